@@ -1,12 +1,11 @@
 import type { BrokerError } from '../base/broker-error.ts';
 import type { Logger } from '../base/logger.ts';
-import { CallbackTimer, TimerWheel } from '../base/timer-wheel.ts';
+import { TimerWheel } from '../base/timer-wheel.ts';
 import { randomUuid } from '../base/uuid.ts';
 import type { PeerSecurity } from '../client/peer-security.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { DynamicBrokerConfigs } from '../config/dynamic-broker-configs.ts';
 import { SECURITY_PROTOCOLS } from '../config/listeners.ts';
-import type { HttpListener } from '../io/http.ts';
 import type { LogDirectory } from '../log/log-directory.ts';
 import type { LogEnvironment } from '../log/log-environment.ts';
 import { LogManager } from '../log/log-manager.ts';
@@ -35,6 +34,9 @@ import { TopicSettingsCache } from '../broker/replicas/topic-settings.ts';
 import { unlessGivenUp } from './given-up.ts';
 import { LogUpkeep } from './log-upkeep.ts';
 import { openNodeDirectories } from './node-directories.ts';
+import { whyUnhealthy } from './node-health.ts';
+import { NodeParts } from './node-parts.ts';
+import { NodeShutdown } from './node-shutdown.ts';
 import { QuorumMember } from './quorum-member.ts';
 import { StorageWatch } from './storage-watch.ts';
 
@@ -60,12 +62,6 @@ export interface BrokerOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** How long a stop waits for pending requests before it ends their connections. */
-const DRAIN_TIMEOUT_MS = 10_000;
-
-/** Where a broker stands; told by `/healthz`. */
-type BrokerState = 'starting' | 'serving' | 'stopping' | 'stopped';
-
 /**
  * One node: the composition root. Several may live in one process, each on ports of its own or on shared
  * ones.
@@ -87,24 +83,12 @@ export class Broker {
   readonly #settings: TopicSettingsCache;
   /** Of connections to other brokers. */
   readonly #security: PeerSecurity;
-  #state: BrokerState = 'starting';
-  #directories: LogDirectory[] = [];
-  #member: QuorumMember | null = null;
-  #logs: LogManager | null = null;
-  #partitions: Partitions | null = null;
-  #moves: ReplicaMoves | null = null;
-  #replication: Replication | null = null;
-  #server: RequestServer | null = null;
-  #apis: BrokerApis | null = null;
-  #lifecycle: Lifecycle | null = null;
-  #admin: HttpListener | null = null;
+  readonly #parts = new NodeParts();
+  readonly #shutdown: NodeShutdown;
   readonly #onStorageLost: ((error: BrokerError) => void) | undefined;
   readonly #signal: AbortSignal | undefined;
   readonly #metadataObserver: MetadataPublisher | undefined;
-  #storageWatch: StorageWatch | null = null;
   #addresses: readonly BoundListener[] = [];
-  #leaving: Promise<void> | null = null;
-  #closing: Promise<void> | null = null;
 
   /** Not to be called: see `Broker.start`. */
   private constructor(options: BrokerOptions) {
@@ -118,6 +102,7 @@ export class Broker {
     this.#metadataObserver = options.metadataObserver;
     this.#environment = { clock, disk, compute, logger: options.logger, random: random.fork() };
     this.#wheel = new TimerWheel(clock);
+    this.#shutdown = new NodeShutdown(this.#parts, { clock, wheel: this.#wheel, logger: options.logger });
     this.#configs = new DynamicBrokerConfigs(options.config);
     this.#settings = new TopicSettingsCache(this.#configs);
     nodeTls(options.config).logTo(options.logger, () => clock.monotonicMs());
@@ -134,7 +119,7 @@ export class Broker {
     try {
       await broker.#start();
     } catch (error) {
-      await broker.#abandon();
+      await broker.#shutdown.abandon();
       throw error;
     }
     return broker;
@@ -147,7 +132,7 @@ export class Broker {
 
   /** Id of the cluster that its directories belong to. */
   get clusterId(): string {
-    return this.#directories[0]?.clusterId ?? '';
+    return this.#parts.directories[0]?.clusterId ?? '';
   }
 
   /** Where it listens: the ports that were really bound. */
@@ -157,12 +142,12 @@ export class Broker {
 
   /** Where its controller listens; empty on a node that is its quorum alone and has no listener for it. */
   get controllerAddresses(): readonly BoundListener[] {
-    return this.#member?.addresses ?? [];
+    return this.#parts.member?.addresses ?? [];
   }
 
   /** Where the admin port is, null when there is none. */
   get adminAddress(): { readonly host: string; readonly port: number } | null {
-    return this.#admin === null ? null : { host: this.#admin.host, port: this.#admin.port };
+    return this.#parts.admin === null ? null : { host: this.#parts.admin.host, port: this.#parts.admin.port };
   }
 
   /** What was counted so far. */
@@ -175,8 +160,7 @@ export class Broker {
    * pending and leaves the brokers while there is a controller to tell; `close` then hands no lead over.
    */
   leave(): Promise<void> {
-    this.#leaving ??= this.#leave();
-    return this.#leaving;
+    return this.#shutdown.leave();
   }
 
   /**
@@ -184,23 +168,22 @@ export class Broker {
    * same promise.
    */
   close(): Promise<void> {
-    this.#closing ??= this.#close();
-    return this.#closing;
+    return this.#shutdown.close();
   }
 
   /** A replica of this broker, null if it has none: for the coordinators beside it and for tests. */
   partition(topic: string, partition: number): Partition | null {
-    return this.#partitions?.find(topic, partition) ?? null;
+    return this.#parts.partitions?.find(topic, partition) ?? null;
   }
 
   /** What is done now and then to the logs, on demand. */
   get upkeep(): LogUpkeep {
-    return new LogUpkeep(this.#logs as LogManager, this.#ports.clock);
+    return new LogUpkeep(this.#parts.logs as LogManager, this.#ports.clock);
   }
 
   /** Faults on demand in what clients are answered. */
   get faults(): Faults {
-    return (this.#server as RequestServer).faults;
+    return (this.#parts.server as RequestServer).faults;
   }
 
   /** Id of a topic, undefined if there is none. */
@@ -210,12 +193,12 @@ export class Broker {
 
   /** Asserts what must hold between two events; for the simulator. */
   checkInvariants(): void {
-    for (const partition of this.#partitions?.all() ?? []) {
+    for (const partition of this.#parts.partitions?.all() ?? []) {
       partition.checkInvariants();
       partition.log?.checkInvariants();
     }
-    this.#apis?.sessions.checkInvariants();
-    this.#apis?.groups.checkInvariants();
+    this.#parts.apis?.sessions.checkInvariants();
+    this.#parts.apis?.groups.checkInvariants();
   }
 
   async #start(): Promise<void> {
@@ -223,14 +206,14 @@ export class Broker {
     await this.#openAdmin();
     const member = await this.#joinQuorum();
     if (this.#config.isBroker) await this.#startBroker(member);
-    else this.#state = 'serving';
+    else this.#parts.state = 'serving';
     if (this.#onStorageLost !== undefined) this.#watchStorage(this.#onStorageLost);
   }
 
   async #startBroker(member: QuorumMember): Promise<void> {
     await this.#openLogs();
     const partitions = this.#followMetadata(member);
-    const isClean = (this.#logs as LogManager).directories.every(({ wasClean }) => wasClean);
+    const isClean = (this.#parts.logs as LogManager).directories.every(({ wasClean }) => wasClean);
     // After a crash the end of each log has to be made durable before it counts again, which is begun at
     // once.
     if (!isClean) {
@@ -239,24 +222,24 @@ export class Broker {
     }
     const server = this.#openServer(member, partitions);
     this.#addresses = server.listen(this.#config.listeners.broker);
-    void this.#until(() => this.#lifecycle?.isKnown === true).then(() => partitions.takeRoles());
+    void this.#until(() => this.#parts.lifecycle?.isKnown === true).then(() => partitions.takeRoles());
     await unlessGivenUp(this.#join(member), this.#ports.clock, this.#signal);
-    this.#replication?.assignments.flush();
+    this.#parts.replication?.assignments.flush();
     await this.#until(() => (isClean ? partitions.hasFollowed : partitions.settled));
-    this.#state = 'serving';
+    this.#parts.state = 'serving';
     server.connections.serve();
     partitions.begin();
-    partitions.whenSettled(() => this.#moves?.resume());
+    partitions.whenSettled(() => this.#parts.moves?.resume());
   }
 
   #watchStorage(onLost: (error: BrokerError) => void): void {
     const { logDirs, metadataLogDir } = this.#config;
-    this.#storageWatch = new StorageWatch({
-      directories: this.#directories,
+    this.#parts.storageWatch = new StorageWatch({
+      directories: this.#parts.directories,
       logDirs,
       metadataLogDir,
       failureTimeoutMs: this.#config.get('log.dir.failure.timeout.ms'),
-      isTold: (directoryId) => this.#lifecycle?.hasToldOffline(directoryId) === true,
+      isTold: (directoryId) => this.#parts.lifecycle?.hasToldOffline(directoryId) === true,
       disk: this.#ports.disk,
       clock: this.#ports.clock,
       onLost,
@@ -265,7 +248,7 @@ export class Broker {
 
   async #openDirectories(): Promise<void> {
     const { disk } = this.#ports;
-    this.#directories = await openNodeDirectories(this.#environment, disk, this.#config);
+    this.#parts.directories = await openNodeDirectories(this.#environment, disk, this.#config);
   }
 
   async #openAdmin(): Promise<void> {
@@ -273,10 +256,10 @@ export class Broker {
     if (admin === null) return;
     const handler = adminHandler({
       metrics: new MetricsPage(this.#counters, () => this.#gauges()),
-      unhealthy: () => this.#unhealthy(),
+      unhealthy: () => whyUnhealthy(this.#parts),
       logger: this.#logger,
     });
-    this.#admin = await new Promise((resolve, reject) => {
+    this.#parts.admin = await new Promise((resolve, reject) => {
       this.#ports.http.listen({ ...admin, handler }, (error, listener) =>
         error === null ? resolve(listener) : reject(error),
       );
@@ -293,12 +276,12 @@ export class Broker {
       wheel: this.#wheel,
       logger: this.#logger,
       counters: this.#counters,
-      directory: this.#directories.find(({ path }) => path === metadataLogDir) ?? null,
+      directory: this.#parts.directories.find(({ path }) => path === metadataLogDir) ?? null,
       view: this.#view,
       observer: this.#metadataObserver,
       signal: this.#signal,
     });
-    this.#member = member;
+    this.#parts.member = member;
     await member.open();
     member.source.subscribe(nodeTls(this.#config));
     return member;
@@ -306,7 +289,7 @@ export class Broker {
 
   async #openLogs(): Promise<void> {
     const config = this.#config;
-    const directories = this.#directories.filter(({ path }) => config.logDirs.includes(path));
+    const directories = this.#parts.directories.filter(({ path }) => config.logDirs.includes(path));
     const options = {
       directories,
       configOf: (topic: string) => this.#settings.of(topic, this.#view.image).log,
@@ -320,11 +303,11 @@ export class Broker {
       highWatermarkCheckpointIntervalMs: config.get('replica.high.watermark.checkpoint.interval.ms'),
       onDirectoryOffline: (directory: LogDirectory, cause: Error) => {
         this.#logger.error('A log directory failed and is offline', { path: directory.path, error: cause });
-        this.#partitions?.directoryFailed(directory);
-        this.#lifecycle?.hurry();
+        this.#parts.partitions?.directoryFailed(directory);
+        this.#parts.lifecycle?.hurry();
       },
     };
-    this.#logs = await new Promise((resolve, reject) => {
+    this.#parts.logs = await new Promise((resolve, reject) => {
       LogManager.open(this.#environment, options, (error, logs) =>
         logs === null ? reject(error) : resolve(logs),
       );
@@ -333,7 +316,7 @@ export class Broker {
 
   #followMetadata({ source, channel }: QuorumMember): Partitions {
     const ways = {
-      brokerEpoch: () => this.#lifecycle?.brokerEpoch ?? -1,
+      brokerEpoch: () => this.#parts.lifecycle?.brokerEpoch ?? -1,
       channel,
       clock: this.#ports.clock,
       logger: this.#logger,
@@ -346,8 +329,8 @@ export class Broker {
       security: this.#security,
       counters: this.#counters,
     });
-    this.#replication = replication;
-    const logs = this.#logs as LogManager;
+    this.#parts.replication = replication;
+    const logs = this.#parts.logs as LogManager;
     const partitions = new Partitions({
       localId: this.nodeId,
       logs,
@@ -358,10 +341,10 @@ export class Broker {
       onAssigned: (...what) => replication.damaged.assigned(...what),
       host: replication.host,
     });
-    this.#partitions = partitions;
+    this.#parts.partitions = partitions;
     replication.begin(() => partitions.all());
     logs.onDamage((met) => replication.damaged.found(partitions.find(met.topic, met.partition), met));
-    this.#moves = new ReplicaMoves({
+    this.#parts.moves = new ReplicaMoves({
       logs,
       clock: this.#ports.clock,
       logger: this.#logger,
@@ -378,7 +361,7 @@ export class Broker {
 
   #openServer({ source, channel, quorum }: QuorumMember, partitions: Partitions): RequestServer {
     const { clock, compute, network, random } = this.#ports;
-    const logs = this.#logs as LogManager;
+    const logs = this.#parts.logs as LogManager;
     const shared = {
       config: this.#config,
       wheel: this.#wheel,
@@ -392,8 +375,8 @@ export class Broker {
       cork: () => logs.cork(),
       uncork: () => logs.uncork(),
     });
-    this.#server = server;
-    this.#apis = new BrokerApis(server, {
+    this.#parts.server = server;
+    this.#parts.apis = new BrokerApis(server, {
       ...shared,
       clusterId: this.clusterId,
       clock,
@@ -404,15 +387,15 @@ export class Broker {
       logs,
       view: this.#view,
       partitions,
-      moves: this.#moves as ReplicaMoves,
-      replicationQuota: (this.#replication as Replication).quotas.leader,
+      moves: this.#parts.moves as ReplicaMoves,
+      replicationQuota: (this.#parts.replication as Replication).quotas.leader,
       channel,
       quorum,
-      brokerEpoch: () => this.#lifecycle?.brokerEpoch ?? -1,
-      isInTouch: () => this.#lifecycle?.isInTouch === true,
+      brokerEpoch: () => this.#parts.lifecycle?.brokerEpoch ?? -1,
+      isInTouch: () => this.#parts.lifecycle?.isInTouch === true,
       groupAssignmentWork: this.#groupAssignmentWork,
     });
-    source.subscribe(this.#apis.groups);
+    source.subscribe(this.#parts.apis.groups);
     source.subscribe(server.connectionConfigs);
     return server;
   }
@@ -428,7 +411,7 @@ export class Broker {
       rack: config.rack,
       endpoints: this.#endpoints(),
       directoryIds: this.#directoryIds(({ offline }) => !offline),
-      previousBrokerEpoch: (this.#logs as LogManager).previousBrokerEpoch,
+      previousBrokerEpoch: (this.#parts.logs as LogManager).previousBrokerEpoch,
       heartbeatIntervalMs: config.get('broker.heartbeat.interval.ms'),
       registrationTimeoutMs: config.get('initial.broker.registration.timeout.ms'),
       channel,
@@ -438,7 +421,7 @@ export class Broker {
       offlineDirectoryIds: () => this.#directoryIds(({ offline }) => offline),
       logger: this.#logger,
     });
-    this.#lifecycle = lifecycle;
+    this.#parts.lifecycle = lifecycle;
     source.subscribe(lifecycle);
     await new Promise<void>((resolve, reject) => {
       lifecycle.start((error) => (error === null ? resolve() : reject(error)));
@@ -461,7 +444,7 @@ export class Broker {
   /** Ids of the data directories for which `wanted` holds, sorted. */
   #directoryIds(wanted: (directory: LogDirectory) => boolean): string[] {
     const { logDirs } = this.#config;
-    return this.#directories
+    return this.#parts.directories
       .filter((directory) => logDirs.includes(directory.path) && wanted(directory))
       .map(({ directoryId }) => directoryId)
       .sort();
@@ -476,99 +459,6 @@ export class Broker {
     });
   }
 
-  async #leave(): Promise<void> {
-    this.#state = 'stopping';
-    this.#storageWatch?.close();
-    await this.#drain();
-    await new Promise<void>((resolve) => (this.#lifecycle ? this.#lifecycle.leave(resolve) : resolve()));
-  }
-
-  async #close(): Promise<void> {
-    if (this.#leaving !== null) this.#member?.forgoHandOver();
-    await this.leave();
-    await this.#drainMember();
-    await this.#closeStorage(true);
-    await this.#closeAdmin();
-    this.#wheel.close();
-    this.#state = 'stopped';
-  }
-
-  /** Takes back what a start that failed has done. */
-  async #abandon(): Promise<void> {
-    this.#state = 'stopping';
-    this.#storageWatch?.close();
-    this.#lifecycle?.stop();
-    this.#member?.abort();
-    this.#abortServer();
-    await this.#closeStorage(false);
-    await this.#closeAdmin();
-    this.#wheel.close();
-    this.#state = 'stopped';
-  }
-
-  async #drain(): Promise<void> {
-    const server = this.#server;
-    if (server === null) return;
-    await this.#within(
-      (done) => server.drain(() => this.#apis?.stopWaiting(), done),
-      () => this.#abortServer(),
-    );
-  }
-
-  async #drainMember(): Promise<void> {
-    const member = this.#member;
-    if (member === null) return;
-    await this.#within(
-      (done) => member.drain(done),
-      () => member.abort(),
-    );
-    await new Promise<void>((resolve) => member.writeLastSnapshot(resolve));
-  }
-
-  /** Has `drain` answer what is pending; connections that take longer than `DRAIN_TIMEOUT_MS` are closed. */
-  async #within(drain: (done: () => void) => void, abort: () => void): Promise<void> {
-    const timer = new CallbackTimer(() => {
-      this.#logger.warn('Requests were still pending; their connections are closed');
-      abort();
-    });
-    this.#wheel.schedule(timer, this.#ports.clock.monotonicMs() + DRAIN_TIMEOUT_MS);
-    await new Promise<void>(drain);
-    this.#wheel.cancel(timer);
-  }
-
-  #abortServer(): void {
-    this.#apis?.stopWaiting();
-    this.#server?.abort();
-  }
-
-  async #closeStorage(clean: boolean): Promise<void> {
-    const brokerEpoch = this.#lifecycle?.brokerEpoch ?? -1;
-    this.#moves?.close();
-    this.#replication?.close();
-    await new Promise<void>((resolve) => (this.#partitions ? this.#partitions.stopAll(resolve) : resolve()));
-    this.#replication?.assignments.close();
-    // The metadata log first: the marker of a clean stop, which the others leave last, says that it is whole,
-    // too.
-    const member = this.#member;
-    if (member !== null) await new Promise<void>((resolve) => member.close(resolve));
-    const logs = this.#logs;
-    if (logs !== null) await new Promise<void>((resolve) => logs.close({ clean, brokerEpoch }, resolve));
-    for (const directory of this.#directories) directory.release();
-  }
-
-  async #closeAdmin(): Promise<void> {
-    const admin = this.#admin;
-    if (admin !== null) await new Promise<void>((resolve) => admin.close(resolve));
-  }
-
-  /** Null when clients are served, else why not. */
-  #unhealthy(): string | null {
-    if (this.#state !== 'serving') return this.#state;
-    if (this.#config.isBroker && this.#lifecycle?.state !== 'active') return 'fenced by the controller';
-    const failed = this.#directories.find(({ offline }) => offline);
-    return failed === undefined ? null : `the log directory ${failed.path} failed`;
-  }
-
   #gauges(): Gauges {
     return brokerGauges({
       nodeId: this.nodeId,
@@ -576,13 +466,13 @@ export class Broker {
       maxTransactionMs: this.#config.get('transaction.max.timeout.ms'),
       view: this.#view,
       settings: this.#settings,
-      directories: this.#directories,
-      logs: this.#logs,
-      partitions: this.#partitions,
-      replication: this.#replication,
-      server: this.#server,
-      apis: this.#apis,
-      quorum: this.#member?.gauges() ?? null,
+      directories: this.#parts.directories,
+      logs: this.#parts.logs,
+      partitions: this.#parts.partitions,
+      replication: this.#parts.replication,
+      server: this.#parts.server,
+      apis: this.#parts.apis,
+      quorum: this.#parts.member?.gauges() ?? null,
     });
   }
 }

@@ -1,0 +1,33 @@
+import type { BrokerApis } from '../broker/api/broker-apis.ts';
+import type { Lifecycle } from '../broker/cluster/broker-lifecycle.ts';
+import type { Partitions } from '../broker/replicas/partitions.ts';
+import type { ReplicaMoves } from '../broker/replicas/replica-moves.ts';
+import type { Replication } from '../broker/replicas/replication.ts';
+import type { HttpListener } from '../io/http.ts';
+import type { LogDirectory } from '../log/log-directory.ts';
+import type { LogManager } from '../log/log-manager.ts';
+import type { RequestServer } from '../server/request-server.ts';
+import type { QuorumMember } from './quorum-member.ts';
+import type { StorageWatch } from './storage-watch.ts';
+
+/** The phase of a node's life. */
+export type NodeState = 'starting' | 'serving' | 'stopping' | 'stopped';
+
+/**
+ * The components of a node, shared by its startup, shutdown and health checks. A component is null until
+ * startup has opened it; a dedicated controller never opens those of a broker.
+ */
+export class NodeParts {
+  state: NodeState = 'starting';
+  directories: LogDirectory[] = [];
+  admin: HttpListener | null = null;
+  member: QuorumMember | null = null;
+  logs: LogManager | null = null;
+  replication: Replication | null = null;
+  partitions: Partitions | null = null;
+  moves: ReplicaMoves | null = null;
+  server: RequestServer | null = null;
+  apis: BrokerApis | null = null;
+  lifecycle: Lifecycle | null = null;
+  storageWatch: StorageWatch | null = null;
+}

@@ -1,0 +1,128 @@
+import type { Logger } from '../base/logger.ts';
+import { CallbackTimer, type TimerWheel } from '../base/timer-wheel.ts';
+import type { Clock } from '../io/clock.ts';
+import type { NodeParts } from './node-parts.ts';
+
+/** How long shutdown waits for pending requests before it closes their connections. */
+const DRAIN_TIMEOUT_MS = 10_000;
+
+/** What shutdown needs besides the components it closes. */
+export interface NodeShutdownOptions {
+  readonly clock: Clock;
+  readonly wheel: TimerWheel;
+  readonly logger: Logger;
+}
+
+/** Closes the components of a node in order. */
+export class NodeShutdown {
+  readonly #parts: NodeParts;
+  readonly #options: NodeShutdownOptions;
+  #leaving: Promise<void> | null = null;
+  #closing: Promise<void> | null = null;
+
+  constructor(parts: NodeParts, options: NodeShutdownOptions) {
+    this.#parts = parts;
+    this.#options = options;
+  }
+
+  /** See `Broker.leave`. */
+  leave(): Promise<void> {
+    this.#leaving ??= this.#leave();
+    return this.#leaving;
+  }
+
+  /** See `Broker.close`. */
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  async #leave(): Promise<void> {
+    this.#parts.state = 'stopping';
+    this.#parts.storageWatch?.close();
+    await this.#drain();
+    await new Promise<void>((resolve) =>
+      this.#parts.lifecycle ? this.#parts.lifecycle.leave(resolve) : resolve(),
+    );
+  }
+
+  async #close(): Promise<void> {
+    if (this.#leaving !== null) this.#parts.member?.forgoHandOver();
+    await this.leave();
+    await this.#drainMember();
+    await this.#closeStorage(true);
+    await this.#closeAdmin();
+    this.#options.wheel.close();
+    this.#parts.state = 'stopped';
+  }
+
+  /** Takes back what a start that failed has done. */
+  async abandon(): Promise<void> {
+    this.#parts.state = 'stopping';
+    this.#parts.storageWatch?.close();
+    this.#parts.lifecycle?.stop();
+    this.#parts.member?.abort();
+    this.#abortServer();
+    await this.#closeStorage(false);
+    await this.#closeAdmin();
+    this.#options.wheel.close();
+    this.#parts.state = 'stopped';
+  }
+
+  async #drain(): Promise<void> {
+    const server = this.#parts.server;
+    if (server === null) return;
+    await this.#within(
+      (done) => server.drain(() => this.#parts.apis?.stopWaiting(), done),
+      () => this.#abortServer(),
+    );
+  }
+
+  async #drainMember(): Promise<void> {
+    const member = this.#parts.member;
+    if (member === null) return;
+    await this.#within(
+      (done) => member.drain(done),
+      () => member.abort(),
+    );
+    await new Promise<void>((resolve) => member.writeLastSnapshot(resolve));
+  }
+
+  /** Has `drain` answer what is pending; connections that take longer than `DRAIN_TIMEOUT_MS` are closed. */
+  async #within(drain: (done: () => void) => void, abort: () => void): Promise<void> {
+    const timer = new CallbackTimer(() => {
+      this.#options.logger.warn('Requests were still pending; their connections are closed');
+      abort();
+    });
+    this.#options.wheel.schedule(timer, this.#options.clock.monotonicMs() + DRAIN_TIMEOUT_MS);
+    await new Promise<void>(drain);
+    this.#options.wheel.cancel(timer);
+  }
+
+  #abortServer(): void {
+    this.#parts.apis?.stopWaiting();
+    this.#parts.server?.abort();
+  }
+
+  async #closeStorage(clean: boolean): Promise<void> {
+    const brokerEpoch = this.#parts.lifecycle?.brokerEpoch ?? -1;
+    this.#parts.moves?.close();
+    this.#parts.replication?.close();
+    await new Promise<void>((resolve) =>
+      this.#parts.partitions ? this.#parts.partitions.stopAll(resolve) : resolve(),
+    );
+    this.#parts.replication?.assignments.close();
+    // The metadata log first: the marker of a clean stop, which the others leave last, says that it is whole,
+    // too.
+    const member = this.#parts.member;
+    if (member !== null) await new Promise<void>((resolve) => member.close(resolve));
+    const logs = this.#parts.logs;
+    if (logs !== null) await new Promise<void>((resolve) => logs.close({ clean, brokerEpoch }, resolve));
+    for (const directory of this.#parts.directories) directory.release();
+  }
+
+  async #closeAdmin(): Promise<void> {
+    const admin = this.#parts.admin;
+    if (admin !== null) await new Promise<void>((resolve) => admin.close(resolve));
+  }
+}
