@@ -59,6 +59,11 @@ export function collected(value: string, former: readonly string[] | undefined):
   return [...(former ?? []), value];
 }
 
+/** For comma-separated options that may be repeated. */
+export function joined(value: string, former: string | undefined): string {
+  return former === undefined ? value : `${former},${value}`;
+}
+
 /** The command line was wrong, in a way that the parser of options does not know. Exits with `EXIT_USAGE`. */
 export class UsageError extends BrokerError {
   override readonly name = 'UsageError';

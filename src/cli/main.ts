@@ -11,6 +11,7 @@ import { commandArguments, exit, lineSink } from '../io/node/process.ts';
 import { EXIT_FAILURE, EXIT_USAGE } from './exit-codes.ts';
 import { failureLines } from './failure.ts';
 import { COMMANDS } from './commands.ts';
+import { rejectRepeatedOptions } from './repeated-options.ts';
 import { startCommand } from './start-command.ts';
 
 const EXAMPLES = `
@@ -56,6 +57,7 @@ async function main(): Promise<void> {
     exit(EXIT_USAGE);
   }
   configureOutput(program, out, err);
+  rejectRepeatedOptions(program);
   try {
     await program.parseAsync(words, { from: 'user' });
   } catch (error) {

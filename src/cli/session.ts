@@ -38,7 +38,7 @@ export interface Session {
  * @throws what the work throws.
  */
 export async function inSession(
-  flags: ConnectionFlags,
+  flags: ConnectionFlags & { readonly dryRun?: boolean },
   work: (session: Session) => Promise<void>,
 ): Promise<void> {
   const { bootstrap, origin, ofControllers = false, security } = connectionOf(flags);
@@ -46,7 +46,14 @@ export async function inSession(
   const ports = createPorts();
   const err = lineSink('stderr');
   const timeouts = { timeoutMs, requestTimeoutMs: timeoutMs };
-  const admin = new Admin(ports, { bootstrap, security, ofControllers, ...timeouts, clientId: CLIENT_ID });
+  const admin = new Admin(ports, {
+    bootstrap,
+    security,
+    ofControllers,
+    ...timeouts,
+    dryRun: flags.dryRun ?? false,
+    clientId: CLIENT_ID,
+  });
   let failed = false;
   try {
     await admin.probe().catch((error: unknown) => {

@@ -13,6 +13,7 @@ import { CLIENT_VERSION, DESCRIBE_CLUSTER, METADATA } from './apis.ts';
 import type { Call } from './call.ts';
 import { brokerAnswer, ClientError, type Done } from './client-error.ts';
 import { Connection, type SendOptions } from './connection.ts';
+import { assertReadOnly } from './dry-run.ts';
 import { FinalizedFeatures } from './finalized-features.ts';
 import { MetadataCache } from './metadata.ts';
 import type { PeerSecurity } from './peer-security.ts';
@@ -49,6 +50,8 @@ export interface ClientOptions {
   readonly ofControllers?: boolean;
   /** Of all connections; left out, they have neither TLS nor SASL. */
   readonly security?: PeerSecurity;
+  /** Asserts that no request can change the cluster. */
+  readonly dryRun?: boolean;
 }
 
 /** Where a request goes: a broker by its id, or whichever can be reached. */
@@ -81,6 +84,7 @@ export class Cluster {
   readonly #bootstrap: readonly Address[];
   readonly #ignoresAdvertised: boolean;
   readonly #ofControllers: boolean;
+  readonly #isDryRun: boolean;
   readonly #security: PeerSecurity | undefined;
   readonly #budget: ReceiveBudget;
   /** By `host:port`. */
@@ -97,6 +101,7 @@ export class Cluster {
     this.#bootstrap = options.bootstrap.map(parseAddress);
     this.#ignoresAdvertised = options.ignoresAdvertised ?? false;
     this.#ofControllers = options.ofControllers ?? false;
+    this.#isDryRun = options.dryRun ?? false;
     this.#security = options.security;
     this.#budget = { maxBytes: this.#maxResponseBytes, usedBytes: 0 };
     if (this.#bootstrap.length === 0)
@@ -119,6 +124,7 @@ export class Cluster {
     options: SendOptions,
     done: Done<Response>,
   ): void {
+    if (this.#isDryRun) assertReadOnly(call, prepare);
     if (this.#closed) {
       done(new ClientError('CLOSED', 'the client is closed'));
     } else if (target === 'any') {

@@ -2,8 +2,6 @@ import type { Admin } from './admin.ts';
 import { ClientError } from './client-error.ts';
 import {
   alterEachConfigs,
-  type ChangedResource,
-  type ConfigChange,
   ConfigOperation,
   type ConfigResource,
   describeConfigs,
@@ -59,24 +57,59 @@ export async function copiesOf(
   return [...copies.values()].filter(({ to }) => to.length > 0);
 }
 
+/** A config that a throttled reassignment sets. */
+export interface ThrottleConfig {
+  readonly resource: ConfigResource;
+  readonly name: string;
+  /** The resource's own value before the reassignment; null if it had none. */
+  readonly original: string | null;
+  /** Every value that was set since, the latest first. A lagging broker may still report an earlier one. */
+  readonly values: readonly string[];
+}
+
 /**
- * Has the brokers that run copy these partitions at `bytesPerSecond` each, in and out (KIP-73), by the
- * configs that Apache Kafka's tool sets, too. @throws ClientError
+ * The configs that limit these copies to `bytesPerSecond` in and out of each running broker (KIP-73).
+ * Apache Kafka's tool sets the same ones.
+ * @param earlier what earlier calls have set and not reverted; `unchanged` is the rest of it
+ * @throws ClientError
  */
-export async function throttleCopies(
+export async function planThrottle(
   admin: Admin,
   copies: readonly CopiedPartition[],
   bytesPerSecond: number,
-): Promise<void> {
+  earlier: readonly ThrottleConfig[],
+): Promise<{ readonly changed: ThrottleConfig[]; readonly unchanged: ThrottleConfig[] }> {
   const involved = new Set(copies.flatMap(({ from, to }) => [...from, ...to]));
   const brokers = (await runningBrokers(admin)).filter(({ name }) => involved.has(Number(name)));
-  const topics = [...Map.groupBy(copies, ({ topic }) => topic)].map(([name, of]) => ({
-    type: ResourceType.TOPIC,
-    name,
-    changes: [set(REPLICAS[0], throttledList(of, 'from')), set(REPLICAS[1], throttledList(of, 'to'))],
-  }));
-  const changes = RATES.map((rate) => set(rate, String(bytesPerSecond)));
-  await alterAll(admin, [...topics, ...brokers.map((broker) => ({ ...broker, changes }))]);
+  const wanted = [
+    ...[...Map.groupBy(copies, ({ topic }) => topic)].flatMap(([topic, of]) => {
+      const resource = { type: ResourceType.TOPIC, name: topic };
+      return [
+        { resource, name: REPLICAS[0], value: throttledList(of, 'from') },
+        { resource, name: REPLICAS[1], value: throttledList(of, 'to') },
+      ];
+    }),
+    ...brokers.flatMap((resource) =>
+      RATES.map((name) => ({ resource, name, value: String(bytesPerSecond) })),
+    ),
+  ];
+  const current = await ownValues(admin, resourcesOf(wanted));
+  const rest = new Map(earlier.map((config) => [keyOf(config), config]));
+  const changed = wanted.map(({ resource, name, value }) => {
+    const key = keyOf({ resource, name });
+    const found = current.get(key) ?? null;
+    const before = rest.get(key);
+    rest.delete(key);
+    return before !== undefined && found !== null && before.values.includes(found)
+      ? { ...before, values: [...new Set([value, ...before.values])] }
+      : { resource, name, original: found, values: [value] };
+  });
+  return { changed, unchanged: [...rest.values()] };
+}
+
+/** Sets the latest value of each config. @throws ClientError */
+export async function applyThrottle(admin: Admin, configs: readonly ThrottleConfig[]): Promise<void> {
+  await assign(admin, configs, ({ values }) => values[0] ?? null);
 }
 
 /**
@@ -89,44 +122,57 @@ export function throttledList(copies: readonly CopiedPartition[], side: 'from' |
 }
 
 /**
- * Removes what `throttleCopies` has set, if no partition is on its way any more.
- * @returns `kept` while some are
+ * Restores the original values, except where an operator has set another value since.
+ * @returns the configs of brokers that are unreachable, to be reverted later
  * @throws ClientError
  */
-export async function removeThrottles(admin: Admin): Promise<'removed' | 'kept' | 'none'> {
-  const brokers = await throttledBrokers(admin);
-  if (brokers.length === 0) return 'none';
-  if ((await movesUnderWay(admin)).length > 0) return 'kept';
-  const names = (await admin.describeTopics(null)).map(({ name }) => name);
-  const topics = await withAny(
-    admin,
-    names.map((name) => ({ type: ResourceType.TOPIC, name })),
-    REPLICAS,
+export async function revertThrottle(
+  admin: Admin,
+  configs: readonly ThrottleConfig[],
+): Promise<ThrottleConfig[]> {
+  const running = new Set((await runningBrokers(admin)).map(({ name }) => name));
+  const reachable = resourcesOf(configs).filter(
+    ({ type, name }) => type === ResourceType.TOPIC || running.has(name),
   );
-  await alterAll(
-    admin,
-    topics.map((topic) => ({ ...topic, changes: REPLICAS.map(remove) })),
+  const current = await ownValues(admin, reachable);
+  const ours = configs.filter((config) => {
+    const found = current.get(keyOf(config));
+    // A lagging broker may not report the throttle yet.
+    return found === config.original || (typeof found === 'string' && config.values.includes(found));
+  });
+  await assign(admin, ours, ({ original }) => original);
+  return configs.filter(
+    (config) => config.resource.type === ResourceType.BROKER && !current.has(keyOf(config)),
   );
-  // Last: without them it would not be known that there is something to remove.
-  await alterAll(
-    admin,
-    brokers.map((broker) => ({ ...broker, changes: RATES.map(remove) })),
-  );
-  return 'removed';
 }
 
-/** One that cannot be reached is left out: it may have ended a moment ago. */
-async function throttledBrokers(admin: Admin): Promise<ConfigResource[]> {
-  const asked = (await runningBrokers(admin)).map(async (broker) => {
-    try {
-      return await withAny(admin, [broker], RATES);
-    } catch (error) {
-      const unreached = error instanceof ClientError && error.reason !== 'BROKER_ANSWER' && error.retriable;
-      if (unreached) return [];
-      throw error;
-    }
-  });
-  return (await Promise.all(asked)).flat();
+/** Deletes the throttle configs of all topics and running brokers. @throws ClientError */
+export async function removeAllThrottles(
+  admin: Admin,
+  options: { readonly validateOnly: boolean },
+): Promise<{ readonly topics: string[]; readonly brokers: number[] }> {
+  const all = (await admin.describeTopics(null)).map(({ name }) => ({ type: ResourceType.TOPIC, name }));
+  const topics = await throttledAmong(admin, all);
+  const brokers = await throttledBrokers(admin);
+  const configs = [...topics, ...brokers].flatMap((resource) =>
+    namesOf(resource).map((name) => ({ resource, name })),
+  );
+  if (!options.validateOnly) await assign(admin, configs, () => null);
+  return { topics: topics.map(({ name }) => name), brokers: brokers.map(({ name }) => Number(name)) };
+}
+
+/** Running brokers with a throttled rate of their own. @throws ClientError */
+export async function throttledBrokers(admin: Admin): Promise<ConfigResource[]> {
+  return await throttledAmong(admin, await runningBrokers(admin));
+}
+
+type ConfigKey = Pick<ThrottleConfig, 'resource' | 'name'>;
+
+async function throttledAmong(admin: Admin, resources: readonly ConfigResource[]): Promise<ConfigResource[]> {
+  const values = await ownValues(admin, resources);
+  return resources.filter((resource) =>
+    namesOf(resource).some((name) => typeof values.get(keyOf({ resource, name })) === 'string'),
+  );
 }
 
 async function runningBrokers(admin: Admin): Promise<ConfigResource[]> {
@@ -134,29 +180,68 @@ async function runningBrokers(admin: Admin): Promise<ConfigResource[]> {
   return brokers.map(({ nodeId }) => ({ type: ResourceType.BROKER, name: String(nodeId) }));
 }
 
-/** The resources for which one of the configs is set: for themselves, not for all. */
-async function withAny(
+/**
+ * Throttle configs by `keyOf`, null where the resource has no value of its own. Deleted topics and brokers
+ * that have just become unreachable are left out.
+ */
+async function ownValues(
   admin: Admin,
   resources: readonly ConfigResource[],
-  names: readonly string[],
-): Promise<ConfigResource[]> {
-  const described = await describeConfigs(admin, resources, names);
-  return described
-    .filter(({ type, configs }) => configs.some(({ source }) => source === OWN_SOURCE[type]))
-    .map(({ type, name }) => ({ type, name }));
+): Promise<Map<string, string | null>> {
+  const byTarget = Map.groupBy(resources, ({ type, name }) => (type === ResourceType.BROKER ? name : 'any'));
+  const responses = [...byTarget].map(async ([target, group]) => {
+    try {
+      return await describeConfigs(admin, group, target === 'any' ? REPLICAS : RATES);
+    } catch (error) {
+      const isUnreachable =
+        error instanceof ClientError && error.reason !== 'BROKER_ANSWER' && error.retriable;
+      if (isUnreachable && target !== 'any') return [];
+      throw error;
+    }
+  });
+  const values = new Map<string, string | null>();
+  for (const { configs, ...resource } of (await Promise.all(responses)).flat())
+    for (const { name, value, source } of configs)
+      values.set(keyOf({ resource, name }), source === OWN_SOURCE[resource.type] ? value : null);
+  return values;
 }
 
 /** Where DescribeConfigs says that a value is set for the resource itself. */
 const OWN_SOURCE: Readonly<Record<number, number>> = { [ResourceType.TOPIC]: 1, [ResourceType.BROKER]: 2 };
 
-async function alterAll(admin: Admin, resources: readonly ChangedResource[]): Promise<void> {
+/** Sets each config to its value, or deletes it for null. */
+async function assign<Config extends ConfigKey>(
+  admin: Admin,
+  configs: readonly Config[],
+  valueOf: (config: Config) => string | null,
+): Promise<void> {
+  const byResource = Map.groupBy(configs, ({ resource }) => resourceKey(resource));
+  const resources = resourcesOf(configs).map((resource) => ({
+    ...resource,
+    changes: (byResource.get(resourceKey(resource)) ?? []).map((config) => {
+      const value = valueOf(config);
+      return {
+        name: config.name,
+        operation: value === null ? ConfigOperation.DELETE : ConfigOperation.SET,
+        value,
+      };
+    }),
+  }));
   for (const { error } of await alterEachConfigs(admin, resources)) if (error !== null) throw error;
 }
 
-function set(name: string, value: string): ConfigChange {
-  return { name, operation: ConfigOperation.SET, value };
+function namesOf({ type }: ConfigResource): readonly string[] {
+  return type === ResourceType.TOPIC ? REPLICAS : RATES;
 }
 
-function remove(name: string): ConfigChange {
-  return { name, operation: ConfigOperation.DELETE, value: null };
+function resourcesOf(configs: readonly ConfigKey[]): ConfigResource[] {
+  return [...new Map(configs.map(({ resource }) => [resourceKey(resource), resource])).values()];
+}
+
+function resourceKey({ type, name }: ConfigResource): string {
+  return `${type}/${name}`;
+}
+
+function keyOf({ resource, name }: ConfigKey): string {
+  return `${resourceKey(resource)}/${name}`;
 }

@@ -20,7 +20,8 @@ import { addFault, type FaultOptions, type PendingFault } from './faults.ts';
 import { closePorts, removeTree, temporaryDirectory } from './node-ports.ts';
 import { OwnClient } from './own-client.ts';
 import type { ProducedRecord, Producible, RecordsOptions, TopicRecord } from './records.ts';
-import { newTopics, settingTexts, type StartOptions } from './start-options.ts';
+import { newTopics, settingTexts, START_OPTIONS, type StartOptions } from './start-options.ts';
+import { warnOfUnknownOptions } from './unknown-options.ts';
 
 /** What a started broker consists of. */
 interface Parts {
@@ -76,6 +77,7 @@ export class Broker {
    * directory, a port that is taken.
    */
   static async start(options: StartOptions = {}): Promise<Broker> {
+    warnOfUnknownOptions('Broker.start', options, START_OPTIONS);
     const hold = new LoopHold();
     return await hold.during(async () => {
       const topics = newTopics(options.topics ?? []);

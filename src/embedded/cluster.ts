@@ -27,7 +27,8 @@ import { ClusterNode } from './cluster-node.ts';
 import { closePorts, removeTree, temporaryDirectory } from './node-ports.ts';
 import { OwnClient } from './own-client.ts';
 import type { ProducedRecord, Producible, RecordsOptions, TopicRecord } from './records.ts';
-import { newTopics, settingTexts, type StartOptions } from './start-options.ts';
+import { newTopics, settingTexts, START_OPTIONS, type StartOptions } from './start-options.ts';
+import { type OptionNames, warnOfUnknownOptions } from './unknown-options.ts';
 
 /** How a cluster is started: as a broker, but for what is said here. */
 export interface ClusterOptions extends StartOptions {
@@ -55,6 +56,7 @@ interface Parts {
 }
 
 const DEFAULT_NODES = 3;
+const CLUSTER_OPTIONS: OptionNames<ClusterOptions> = { ...START_OPTIONS, nodes: true, racks: true };
 
 /** Several nodes in this process that form a cluster. */
 export class Cluster {
@@ -86,6 +88,7 @@ export class Cluster {
 
   /** Not to be called: see `Broker.startCluster`. */
   static async start(options: ClusterOptions): Promise<Cluster> {
+    warnOfUnknownOptions('Broker.startCluster', options, CLUSTER_OPTIONS);
     const hold = new LoopHold();
     return await hold.during(async () => {
       const topics = newTopics(options.topics ?? []);

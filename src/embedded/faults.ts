@@ -7,6 +7,7 @@ import { API_KEYS } from '../protocol/api-keys.ts';
 import { mentionsTopic } from '../server/faults/error-answer.ts';
 import type { Fault } from '../server/faults/faults.ts';
 import { OWN_CLIENT_ID } from './own-client.ts';
+import { type OptionNames, warnOfUnknownOptions } from './unknown-options.ts';
 
 /** Kafka's name of an error. */
 export type ErrorName = Exclude<keyof typeof ErrorCode, 'NONE'>;
@@ -35,8 +36,18 @@ export interface PendingFault {
   clear(): void;
 }
 
+const FAULT_OPTIONS: OptionNames<FaultOptions> = {
+  error: true,
+  disconnect: true,
+  delayMs: true,
+  times: true,
+  topic: true,
+  clientId: true,
+};
+
 /** Has a fault strike the next requests of an API. @throws BrokerError `FAULT_INVALID` */
 export function addFault(node: Node, apiName: string, options: FaultOptions): PendingFault {
+  warnOfUnknownOptions('failNext', options, FAULT_OPTIONS);
   const { faults } = node;
   const served = API_KEYS.filter(({ key }) => faults.isServed(key));
   const api = served.find(({ name }) => name === apiName);

@@ -18,6 +18,9 @@ import {
   type TopicRecord,
 } from './records.ts';
 import { inTopic } from './start-options.ts';
+import { type OptionNames, warnOfUnknownOptions } from './unknown-options.ts';
+
+const RECORDS_OPTIONS: OptionNames<RecordsOptions> = { partition: true, from: true };
 
 /** What it calls itself; faults on demand spare it. */
 export const OWN_CLIENT_ID = 'odradek-embedded';
@@ -99,6 +102,7 @@ export class OwnClient {
 
   /** Reads what is in a topic, by partition and offset. @throws BrokerError */
   records(topic: string, options: RecordsOptions): Promise<TopicRecord[]> {
+    warnOfUnknownOptions('records', options, RECORDS_OPTIONS);
     const read = this.#reading.then(() => asBrokerErrors(() => this.#read(topic, options)));
     this.#reading = read.catch(() => undefined);
     return read;

@@ -6,6 +6,7 @@ import { configError, settingsFrom } from '../config/settings.ts';
 import { topicConfigs } from '../config/tables/topic.ts';
 import type { NewTopic } from '../client/admin.ts';
 import type { LoggerLike } from './any-logger.ts';
+import { type OptionNames, warnOfUnknownOptions } from './unknown-options.ts';
 
 /** A value of a setting, as text or as what the text stands for. */
 export type SettingValue = string | number | boolean;
@@ -40,6 +41,18 @@ export interface StartOptions {
   readonly keepAlive?: boolean;
 }
 
+/** The options of `Broker.start`. */
+export const START_OPTIONS: OptionNames<StartOptions> = {
+  port: true,
+  dataDirectory: true,
+  settings: true,
+  topics: true,
+  logger: true,
+  keepAlive: true,
+};
+
+const TOPIC_OPTIONS: OptionNames<TopicOptions> = { partitions: true, configs: true };
+
 /** Settings as texts. @throws BrokerError `CONFIG_INVALID` for unknown names and values that are no text. */
 export function settingTexts(settings: SettingValues): Record<string, string> {
   const { texts, problems } = textsOf(settings);
@@ -53,7 +66,9 @@ export function newTopics(topics: NonNullable<StartOptions['topics']>): NewTopic
   const named: readonly (readonly [string, TopicOptions])[] = isList(topics)
     ? topics.map((name) => [name, {}])
     : Object.entries(topics);
-  return named.map(([name, { partitions, configs = {} }]) => {
+  return named.map(([name, options]) => {
+    warnOfUnknownOptions(`Topic ${name}`, options, TOPIC_OPTIONS);
+    const { partitions, configs = {} } = options;
     const { texts, problems } = textsOf(configs);
     const unknown = Object.keys(texts).filter((config) => !Object.hasOwn(topicConfigs, config));
     const lines = [...problems, ...unknown.map(unknownTopicConfig)];

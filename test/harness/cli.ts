@@ -1,9 +1,15 @@
+import { rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import process from 'node:process';
 import type { TestContext } from 'node:test';
 import { ODRADEK_PROGRAM } from './odradek-broker.ts';
 import { type RunOptions, type RunResult, run } from './run.ts';
 
 const COMMAND_TIMEOUT_MS = 60_000;
+/** Keeps the developer's profiles out of the tests, and the tests' files out of the home directory. */
+const CONFIG_HOME = join(tmpdir(), `odradek-config-${process.pid}`);
+process.on('exit', () => rmSync(CONFIG_HOME, { recursive: true, force: true }));
 
 /** The commands as a user calls them, each a process of its own, towards one cluster. */
 export class Cli {
@@ -22,6 +28,7 @@ export class Cli {
       timeoutMs: COMMAND_TIMEOUT_MS,
       expectCodes: 'any',
       ...options,
+      env: { XDG_CONFIG_HOME: CONFIG_HOME, ...options.env },
     });
   }
 

@@ -19,11 +19,13 @@ const CLUSTER_NAME = 'kafka-cluster';
 
 /** Options that say which access rights are meant. */
 export interface AccessFlags extends ConnectionFlags {
-  readonly user?: string;
+  readonly user?: readonly string[];
   readonly operation?: readonly string[];
-  readonly host?: string;
+  readonly host?: readonly string[];
   readonly prefixed?: boolean;
+  readonly allow?: boolean;
   readonly deny?: boolean;
+  readonly dryRun?: boolean;
 }
 
 /** A type of resources and the names of some; no names stand for all. @throws UsageError */
@@ -71,18 +73,22 @@ export function filtersOf(
   const about = kind === undefined ? null : resourcesOf(kind, names);
   const base: AccessFilter = {
     ...(about === null ? {} : { resourceType: about.resourceType }),
-    ...(flags.user === undefined ? {} : { principal: principalOf(flags.user) }),
-    ...(flags.host === undefined ? {} : { host: flags.host }),
+    ...(flags.allow === true ? { permission: 'allow' } : {}),
     ...(flags.deny === true ? { permission: 'deny' } : {}),
     ...(flags.prefixed === true ? { patternType: AclPattern.PREFIXED } : {}),
   };
-  const named: AccessFilter[] =
-    about === null || about.names.length === 0
-      ? [base]
-      : about.names.map((resourceName) => ({ ...base, resourceName }));
-  const operations = operationsOf(flags.operation ?? []);
-  if (operations.length === 0) return named;
-  return named.flatMap((filter) => operations.map((operation) => ({ ...filter, operation })));
+  const alternatives: readonly (readonly AccessFilter[])[] = [
+    (about?.names ?? []).map((resourceName) => ({ resourceName })),
+    (flags.user ?? []).map((user) => ({ principal: principalOf(user) })),
+    (flags.host ?? []).map((host) => ({ host })),
+    operationsOf(flags.operation ?? []).map((operation) => ({ operation })),
+  ];
+  return alternatives
+    .filter((choices) => choices.length > 0)
+    .reduce<AccessFilter[]>(
+      (filters, choices) => filters.flatMap((filter) => choices.map((choice) => ({ ...filter, ...choice }))),
+      [base],
+    );
 }
 
 /** An access right as people and programs read it. */

@@ -1,5 +1,5 @@
 /** `odradek acls`: who may do what. */
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { collected, withConfirmation, withConnection } from '../command-options.ts';
 import { addAcls } from './add.ts';
 import { listAcls } from './list.ts';
@@ -29,15 +29,18 @@ export function aclsCommand(): Command {
     .action(listAcls);
   withConnection(acls.command('add <kind> [name...]'))
     .description('Allow a user something, or deny it, which goes before every permission.')
-    .requiredOption('-u, --user <name>', 'whom; "*" is everyone')
+    .requiredOption('-u, --user <name>', 'the principal, "*" for all; may be repeated', collected)
     .requiredOption('-o, --operation <operation,...>', 'what; may be repeated', collected)
-    .option('--host <address>', 'from which address (default: from every one)')
+    .option('--host <address>', 'client IP address (default: all); may be repeated', collected)
     .option('--prefixed', 'with everything whose name begins so')
-    .option('--deny', 'deny it')
+    .addOption(new Option('--allow', 'add an ALLOW rule (the default)').conflicts('deny'))
+    .option('--deny', 'add a DENY rule')
+    .option('--dry-run', 'only show what would be added')
     .addHelpText('after', HELP)
     .action(addAcls);
   withFilter(withConfirmation(withConnection(acls.command('remove <kind> [name...]'))))
     .description('Remove access rights; those of all names of the kind if none is given.')
+    .option('--dry-run', 'only show what would be removed')
     .addHelpText('after', HELP)
     .action(removeAcls);
   return acls;
@@ -45,9 +48,10 @@ export function aclsCommand(): Command {
 
 function withFilter(command: Command): Command {
   return command
-    .option('-u, --user <name>', 'only those of this user')
+    .option('-u, --user <name>', 'only for this principal; may be repeated', collected)
     .option('-o, --operation <operation,...>', 'only for these operations; may be repeated', collected)
-    .option('--host <address>', 'only those for this address')
+    .option('--host <address>', 'only for this address; may be repeated', collected)
     .option('--prefixed', 'only those for everything whose name begins so')
-    .option('--deny', 'only denials');
+    .addOption(new Option('--allow', 'only ALLOW rules').conflicts('deny'))
+    .option('--deny', 'only DENY rules');
 }

@@ -19,7 +19,16 @@ export async function removeAcls(
       else session.note('There are no such access rights.');
       return;
     }
-    if (flags.yes !== true) for (const line of rightsTable(rights)) session.note(line);
+    if (flags.yes !== true && flags.dryRun !== true)
+      for (const line of rightsTable(rights)) session.note(line);
+    for (const right of rights) if (right.permission === 'deny') session.note(denyWarning(right));
+    if (flags.dryRun === true) {
+      if (json) session.out(JSON.stringify(rights.map(described), null, 2));
+      else
+        for (const line of [...rightsTable(rights), `Would remove ${counted(rights.length, 'ACL')}.`])
+          session.out(line);
+      return;
+    }
     if (!(await confirmed(flags, `Remove ${counted(rights.length, 'access right')}`))) return;
     const removed: AccessRight[] = [];
     // What was shown, and nothing that came since.
@@ -27,4 +36,10 @@ export async function removeAcls(
     if (json) session.out(JSON.stringify(removed.map(described), null, 2));
     else session.out(`Removed ${counted(removed.length, 'access right')}.`);
   });
+}
+
+function denyWarning(right: AccessRight): string {
+  const { principal, operation, kind, name, prefixed, host } = described(right);
+  const rule = `DENY ${operation} on ${kind} ${prefixed ? 'prefix ' : ''}${name} for ${principal} from ${host}`;
+  return `Warning: removing ${rule} may grant access; --allow keeps DENY rules.`;
 }

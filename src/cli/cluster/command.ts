@@ -37,7 +37,7 @@ export function clusterCommand(): Command {
     .action(removeControllers);
   withControllers(cluster.command('unregister <broker...>'))
     .description('Remove the registrations of brokers that are gone for good.')
-    .option('--force', 'also of a broker that runs')
+    .option('--force', 'even if the broker is running or has the only replica of a partition')
     .action(unregisterBrokers);
   withControllers(cluster.command('upgrade <feature=level...>'))
     .description('Set levels of features, such as kraft.version=1 or metadata.version=4.2.')

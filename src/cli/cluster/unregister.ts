@@ -1,6 +1,7 @@
 import { type BrokerDescription, describeBrokers } from '../../client/cluster-description.ts';
 import { describeQuorum, unregisterBroker } from '../../client/quorum-admin.ts';
 import { type ConnectionFlags, wholeNumber } from '../command-options.ts';
+import { placesText } from '../groups/topic-argument.ts';
 import { inSession, type Session } from '../session.ts';
 import { isSilent } from './nodes.ts';
 import { Refusal } from './refusal.ts';
@@ -15,6 +16,8 @@ const LOOK_AGAIN_MS = 1_000;
 const LOOKS = 2;
 /** The time of one request may be told a little differently each time. */
 const CLOCK_ERROR_MS = 100;
+/** Partitions that an error message names. */
+const MAX_LISTED = 10;
 
 /** `odradek cluster unregister`. */
 export async function unregisterBrokers(brokers: readonly string[], flags: UnregisterFlags): Promise<void> {
@@ -28,11 +31,36 @@ export async function unregisterBrokers(brokers: readonly string[], flags: Unreg
           `broker ${id} is not registered: the cluster has ${registered.map(({ nodeId }) => nodeId).join(', ')}`,
         );
       if (flags.force !== true) await refuseLiving(session, id, broker);
+    }
+    if (flags.force !== true) await rejectStranding(session, ids);
+    for (const id of ids) {
       await unregisterBroker(session.admin, id);
       if (!session.json) session.out(`Unregistered broker ${id}.`);
     }
     if (session.json) session.out(JSON.stringify({ unregistered: ids }, null, 2));
   });
+}
+
+/** @throws Refusal if the brokers may hold the only complete replica of a partition. */
+async function rejectStranding(session: Session, ids: readonly number[]): Promise<void> {
+  if (session.ofControllers) {
+    session.note(
+      'Controllers do not list partitions; use --bootstrap-server to check for stranded replicas.',
+    );
+    return;
+  }
+  const stranded = (await session.admin.describeTopics(null)).flatMap(({ name: topic, partitions }) =>
+    partitions
+      .filter(({ leader }) => leader < 0 || ids.includes(leader))
+      .filter(({ replicas }) => replicas.some((id) => ids.includes(id)))
+      .map(({ partition }) => ({ topic, partition })),
+  );
+  if (stranded.length === 0) return;
+  const more = stranded.length > MAX_LISTED ? ` and ${stranded.length - MAX_LISTED} more` : '';
+  throw new Refusal(
+    `broker ${ids.join(', ')} may have the only complete replica of ${placesText(stranded.slice(0, MAX_LISTED))}${more}: ` +
+      `start it and run odradek topics reassign --all --away-from ${ids.join()}; --force leaves these partitions offline`,
+  );
 }
 
 /** @throws Refusal for a broker that runs: it registers only when it starts. */

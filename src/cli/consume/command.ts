@@ -1,6 +1,6 @@
 /** `odradek consume`: records become lines. */
 import { Command, Option } from 'commander';
-import { withConnection } from '../command-options.ts';
+import { joined, withConnection } from '../command-options.ts';
 import { JSON_HELP } from '../produce/json-help.ts';
 import { consume } from './consume.ts';
 import { FORMAT_HELP } from './format.ts';
@@ -12,7 +12,7 @@ export function consumeCommand(): Command {
       'Print the records of topics, from their beginning to their end as it is now; --follow goes on.',
     )
     .argument('<topic...>')
-    .option('-p, --partition <number,...>', 'only these partitions')
+    .option('-p, --partition <number,...>', 'only these partitions', joined)
     .option('-o, --offset <place>', 'where to begin: earliest, latest, or an offset')
     .option('--newest <count>', 'begin so many records before the end of each partition')
     .option(

@@ -1,6 +1,6 @@
 /** `odradek groups`: who reads what, how far they are, and how to move them. */
 import { Command } from 'commander';
-import { collected, withConfirmation, withConnection } from '../command-options.ts';
+import { collected, joined, withConfirmation, withConnection } from '../command-options.ts';
 import { deleteGroups } from './delete.ts';
 import { deleteOffsets } from './delete-offsets.ts';
 import { describeGroups } from './describe.ts';
@@ -16,8 +16,8 @@ export function groupsCommand(): Command {
     .description('List and describe groups of consumers, move their offsets, delete them.');
   withConnection(groups.command('list'))
     .description('Groups with their types and states.')
-    .option('--state <state,...>', 'only those in these states, such as Stable or Empty')
-    .option('--type <type,...>', 'only those of these types: classic, consumer')
+    .option('--state <state,...>', 'only those in these states, such as Stable or Empty', joined)
+    .option('--type <type,...>', 'only those of these types: classic, consumer', joined)
     .action(listGroups);
   withConnection(groups.command('describe [group...]'))
     .description('Members, what each reads, committed offsets and lag; of all groups if none is named.')

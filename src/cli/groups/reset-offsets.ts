@@ -1,9 +1,9 @@
 import { BrokerError } from '../../base/broker-error.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { OffsetSpec } from '../../client/list-offsets.ts';
-import { readSmallFile } from '../../io/node/process.ts';
 import { type ConnectionFlags, UsageError } from '../command-options.ts';
 import { tableLines } from '../table.ts';
+import { readTextFile } from '../text-file.ts';
 import { mustBeInactive } from './describe.ts';
 import { type GroupSession, inGroupSession } from './group-session.ts';
 import { parseOffsetFile, parseReset, type ResetFlags, type ResetTarget } from './reset-target.ts';
@@ -28,7 +28,9 @@ interface PlannedOffset extends TopicPartition {
 export async function resetOffsets(groupId: string, flags: ResetOffsetsFlags): Promise<void> {
   const target = parseReset(flags);
   const file =
-    target.kind === 'file' ? parseOffsetFile(target.path, readOffsetFile(target.path), groupId) : null;
+    target.kind === 'file'
+      ? parseOffsetFile(target.path, readTextFile(target.path, '--from-file'), groupId)
+      : null;
   const named = flags.topic !== undefined || flags.allTopics === true;
   if (file !== null && named)
     throw new UsageError('--from-file says itself which partitions: leave --topic out');
@@ -156,14 +158,6 @@ function print(session: GroupSession, planned: readonly PlannedOffset[], flags: 
   ]);
   for (const line of tableLines(['TOPIC', 'PARTITION', 'CURRENT', 'NEW', 'CHANGE'], rows)) session.out(line);
   if (flags.execute !== true) session.note('Nothing was changed: --execute does it.');
-}
-
-function readOffsetFile(path: string): string {
-  try {
-    return readSmallFile(path).toString('utf8');
-  } catch (cause) {
-    throw new BrokerError('FILE_UNREADABLE', `Cannot read ${path} (--from-file)`, { cause });
-  }
 }
 
 function keyOf({ topic, partition }: TopicPartition): string {

@@ -1,6 +1,6 @@
 /** `odradek topics`: what there is, made, changed and deleted. */
 import { Command } from 'commander';
-import { collected, withConfirmation, withConnection } from '../command-options.ts';
+import { collected, joined, withConfirmation, withConnection } from '../command-options.ts';
 import { withChanges } from '../configs/changes.ts';
 import { alterTopics } from './alter.ts';
 import { createTopics } from './create.ts';
@@ -92,14 +92,15 @@ function addReassign(topics: Command): void {
       '--internal',
       'topics that brokers keep for themselves and that have fewer replicas than configured',
     )
-    .option('--brokers <ids>', 'the brokers they may be on, such as 1,2,3 (default: all that run)')
-    .option('--away-from <ids>', 'brokers that are to have none of them any more')
+    .option('--brokers <ids>', 'the brokers they may be on, such as 1,2,3 (default: all that run)', joined)
+    .option('--away-from <ids>', 'brokers that are to have none of them any more', joined)
     .option('-r, --replication-factor <count>', 'replicas of each partition (default: as many as it has)')
     .option('--throttle <bytes>', 'copy at most so many bytes a second to and from each broker')
     .option('--dry-run', 'only show what would move')
     .option('--no-wait', 'do not wait until all is copied')
     .option('--status', 'show what is on its way')
     .option('--cancel', 'leave what is on its way where it was')
+    .option('--remove-throttle', 'delete the replication throttle configs of all topics and brokers')
     .action(reassignTopics);
 }
 

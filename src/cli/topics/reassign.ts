@@ -7,7 +7,7 @@ import {
   type OngoingMove,
   type PartitionMove,
 } from '../../client/reassignments.ts';
-import { copiesOf, removeThrottles, throttleCopies } from '../../client/throttles.ts';
+import { isInternalTopic } from '../../metadata/internal-topics.ts';
 import { type ConnectionFlags, UsageError, wholeNumber } from '../command-options.ts';
 import { EndRequest } from '../end-request.ts';
 import { partitionsOf, placesText } from '../groups/topic-argument.ts';
@@ -15,6 +15,7 @@ import { progress } from '../progress.ts';
 import { inSession, type Session } from '../session.ts';
 import { counted, tableLines } from '../table.ts';
 import { lackingInternalTopics } from './internal-replicas.ts';
+import { endThrottle, removeThrottle, startThrottle } from './reassignment-throttle.ts';
 
 /** Options of `topics reassign`. */
 export interface ReassignFlags extends ConnectionFlags {
@@ -28,13 +29,19 @@ export interface ReassignFlags extends ConnectionFlags {
   readonly wait?: boolean;
   readonly status?: boolean;
   readonly cancel?: boolean;
+  readonly removeThrottle?: boolean;
 }
 
 const POLL_MS = 500;
 
 /** `odradek topics reassign`. */
 export async function reassignTopics(texts: readonly string[], flags: ReassignFlags): Promise<void> {
-  const { all = false, internal = false, status = false, cancel = false } = flags;
+  const { all = false, internal = false, status = false, cancel = false, dryRun = false } = flags;
+  if (flags.removeThrottle === true) {
+    if (all || internal || status || cancel || texts.length > 0 || flags.throttle !== undefined)
+      throw new UsageError('--remove-throttle applies to the whole cluster: give it alone');
+    return await inSession(flags, (session) => removeThrottle(session, dryRun));
+  }
   if (status && cancel) throw new UsageError('give --status or --cancel, not both');
   if ((status || cancel) && flags.throttle !== undefined)
     throw new UsageError('--throttle is for moves: give it with the topics, also to change it on the way');
@@ -42,12 +49,12 @@ export async function reassignTopics(texts: readonly string[], flags: ReassignFl
     throw new UsageError('name topics, or partitions of them as topic:0,1, or give --all or --internal');
   if (internal && flags.replicationFactor !== undefined)
     throw new UsageError('--internal takes the replication factors from the settings of the brokers');
-  await inSession(flags, async (session) => {
+  return await inSession(flags, async (session) => {
     const wanted = texts.length === 0 ? null : await partitionsOf(session, texts);
     if (status) showMoves(session, await movesOf(session, wanted));
-    else if (cancel) await cancelMoves(session, wanted);
-    if (status || cancel) return await endThrottle(session);
-    return await move(session, wanted, flags);
+    else if (cancel) await cancelMoves(session, wanted, dryRun);
+    else await move(session, wanted, flags);
+    if ((status || cancel) && !dryRun) await endThrottle(session);
   });
 }
 
@@ -79,14 +86,21 @@ function showMoves(session: Session, moves: readonly OngoingMove[]): void {
     session.out(line);
 }
 
-async function cancelMoves(session: Session, wanted: readonly TopicPartition[] | null): Promise<void> {
-  const moves = await movesOf(session, wanted);
-  const cancelled = await begin(
-    session,
-    moves.map(({ topic, partition }) => ({ topic, partition, replicas: null })),
-  );
+async function cancelMoves(
+  session: Session,
+  wanted: readonly TopicPartition[] | null,
+  isDryRun: boolean,
+): Promise<void> {
+  const moves = (await movesOf(session, wanted)).map(({ topic, partition }) => ({ topic, partition }));
+  const cancelled = isDryRun
+    ? moves
+    : await begin(
+        session,
+        moves.map((one) => ({ ...one, replicas: null })),
+      );
   if (session.json) session.out(JSON.stringify(cancelled, null, 2));
-  else if (cancelled.length > 0) session.out(`Cancelled the move of ${placesText(cancelled)}.`);
+  else if (cancelled.length > 0)
+    session.out(`${isDryRun ? 'Would cancel' : 'Cancelled'} the move of ${placesText(cancelled)}.`);
   else if (moves.length === 0) session.note('No partition is on its way to other brokers.');
 }
 
@@ -101,32 +115,27 @@ async function move(
       : wholeNumber('--throttle:', flags.throttle, 1, Number.MAX_SAFE_INTEGER);
   const plan = await planned(session, wanted, flags);
   if (flags.dryRun !== true) {
-    if (rate !== null) await throttle(session, plan, rate);
-    const begun = new Set((await begin(session, plan)).map(nameOf));
-    const moving = plan.filter((one) => begun.has(nameOf(one)));
+    const journal = rate === null ? undefined : await startThrottle(session, plan, rate);
+    await begin(session, plan);
+    // The plan counts earlier moves as complete, so they have to be awaited too.
+    const moving = (await movesOf(session, wanted)).filter(
+      ({ topic }) => flags.internal !== true || isInternalTopic(topic),
+    );
     const isMoved = flags.wait !== false && (await untilMoved(session, moving));
-    if (rate !== null) await endThrottle(session);
+    if (journal !== undefined) await endThrottle(session, journal);
     if (flags.wait !== false && !isMoved) return;
   }
   if (session.json) return session.out(JSON.stringify(plan, null, 2));
-  if (plan.length === 0) return session.note('Every partition is where it is to be.');
+  if (plan.length === 0) {
+    const moving = (await movesOf(session, wanted)).length;
+    if (moving === 0) return session.note('Every partition is where it is to be.');
+    return session.note(
+      `Nothing more to move, but ${counted(moving, 'partition')} still being copied: see --status.`,
+    );
+  }
   const rows = plan.map(({ topic, partition, replicas }) => [topic, String(partition), replicas.join()]);
   for (const line of tableLines(['TOPIC', 'PARTITION', 'REPLICAS'], rows)) session.out(line);
   return undefined;
-}
-
-/** Has the brokers copy no more than so many bytes a second, also what is on its way already. */
-async function throttle(session: Session, plan: readonly PlacedPartition[], rate: number): Promise<void> {
-  const copies = await copiesOf(session.admin, plan);
-  if (copies.length > 0) await throttleCopies(session.admin, copies, rate);
-}
-
-/** Removes the throttle of moves that have ended. */
-async function endThrottle(session: Session): Promise<void> {
-  const outcome = await removeThrottles(session.admin);
-  if (outcome === 'removed') session.note('Nothing is moving any more: the throttle is removed.');
-  if (outcome === 'kept')
-    session.note('Moves are throttled; odradek topics reassign --status removes that once they have ended.');
 }
 
 /** Begins moves, and says which are refused. @returns those that have begun */
@@ -212,7 +221,7 @@ async function placedPartitions(
 }
 
 /** @returns false if the person did not want to wait any more */
-async function untilMoved(session: Session, moving: readonly PlacedPartition[]): Promise<boolean> {
+async function untilMoved(session: Session, moving: readonly TopicPartition[]): Promise<boolean> {
   const end = new EndRequest();
   for (;;) {
     const left = (await movesOf(session, moving)).length;

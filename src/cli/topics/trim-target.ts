@@ -1,11 +1,10 @@
-import { BrokerError } from '../../base/broker-error.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { OffsetSpec } from '../../client/list-offsets.ts';
-import { readSmallFile } from '../../io/node/process.ts';
 import { UsageError, wholeNumber } from '../command-options.ts';
 import { parseOffsetFile, parsePointInTime, type PointInTime, wallTimeMs } from '../groups/reset-target.ts';
 import { partitionsOf } from '../groups/topic-argument.ts';
 import type { Session } from '../session.ts';
+import { readTextFile } from '../text-file.ts';
 
 /** Options that say which records go; exactly one is given. */
 export interface TrimTargetFlags {
@@ -73,13 +72,7 @@ function isWhole(value: unknown): value is number {
 }
 
 function readTrimFile(path: string): (TopicPartition & { readonly offset: number })[] {
-  let content: string;
-  try {
-    content = readSmallFile(path).toString('utf8');
-  } catch (cause) {
-    throw new BrokerError('FILE_UNREADABLE', `Cannot read ${path} (--from-file)`, { cause });
-  }
-  const offsets = parseTrimFile(path, content);
+  const offsets = parseTrimFile(path, readTextFile(path, '--from-file'));
   const seen = new Set<string>();
   for (const { topic, partition } of offsets) {
     const key = `${topic}-${partition}`;

@@ -1,6 +1,6 @@
 /** `odradek transactions`: what producers with transactions do, and how to end what nobody else ends. */
 import { Command } from 'commander';
-import { withConfirmation, withConnection } from '../command-options.ts';
+import { joined, withConfirmation, withConnection } from '../command-options.ts';
 import { abortTransaction } from './abort.ts';
 import { describeTransactions } from './describe.ts';
 import { findHanging } from './find-hanging.ts';
@@ -14,8 +14,8 @@ export function transactionsCommand(): Command {
     .description('List and describe transactions, and end those that nobody else ends.');
   withConnection(transactions.command('list'))
     .description('Transactional ids with their producers and states.')
-    .option('--state <state,...>', 'only those in these states, such as Ongoing or CompleteCommit')
-    .option('--producer-id <id,...>', 'only those of these producers')
+    .option('--state <state,...>', 'only those in these states, such as Ongoing or CompleteCommit', joined)
+    .option('--producer-id <id,...>', 'only those of these producers', joined)
     .option('--older-than <duration>', 'only those open for longer, such as 90s, 5m or PT5M')
     .option('--match <pattern>', 'only those that match a regular expression as a whole')
     .action(listTransactions);

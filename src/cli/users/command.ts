@@ -1,6 +1,5 @@
 /** `odradek users`: who can log in by SCRAM. */
 import { Command } from 'commander';
-import { BrokerError } from '../../base/broker-error.ts';
 import {
   describeScramUsers,
   removeScramPassword,
@@ -9,7 +8,6 @@ import {
 } from '../../client/scram-users.ts';
 import { MAX_ITERATIONS, MIN_ITERATIONS, SCRAM_MECHANISMS, type ScramMechanism } from '../../client/scram.ts';
 import { secrets } from '../../io/compute.ts';
-import { readSmallFile } from '../../io/node/process.ts';
 import {
   collected,
   type ConfirmationFlags,
@@ -21,6 +19,7 @@ import {
 } from '../command-options.ts';
 import { confirmed, inSession } from '../session.ts';
 import { tableLines } from '../table.ts';
+import { readTextFile } from '../text-file.ts';
 
 const DEFAULT_MECHANISM = 'SCRAM-SHA-512';
 /** Bytes of a password that is drawn: 24 letters, digits, "-" and "_". */
@@ -126,13 +125,7 @@ function mechanismsOf(names: readonly string[]): ScramMechanism[] {
 }
 
 function passwordIn(path: string): string {
-  let content: string;
-  try {
-    content = readSmallFile(path).toString();
-  } catch (cause) {
-    throw new BrokerError('FILE_UNREADABLE', `Cannot read ${path} (--password-file)`, { cause });
-  }
-  const [password = ''] = content.split(/\r?\n/, 1);
+  const [password = ''] = readTextFile(path, '--password-file').split(/[\r\n]/, 1);
   if (password === '') throw new UsageError(`${path} (--password-file) has no password in its first line`);
   return password;
 }

@@ -1,0 +1,32 @@
+import { type Command, InvalidArgumentError } from 'commander';
+
+/** Wrapper scripts set these and let their callers override them, so the last value wins. */
+const OVERRIDABLE: ReadonlySet<string> = new Set([
+  '--timeout',
+  '--port',
+  '--admin-port',
+  '--data-dir',
+  '--log-level',
+  '--log-format',
+]);
+
+/**
+ * Makes a single-valued option fail when it is given twice with different values, in a command and its
+ * subcommands. Commander would silently keep the last one.
+ */
+export function rejectRepeatedOptions(command: Command): void {
+  for (const option of command.options) {
+    if (!option.required || option.variadic || OVERRIDABLE.has(option.long ?? '')) continue;
+    // A parser of its own accumulates the values, except that of `choices`.
+    if (option.parseArg !== undefined && option.argChoices === undefined) continue;
+    const parse = option.parseArg;
+    let first: string | undefined;
+    option.argParser((value: string, previous: string) => {
+      first ??= value;
+      if (value !== first)
+        throw new InvalidArgumentError(`It takes one value and is already set to '${first}'.`);
+      return parse === undefined ? value : parse(value, previous);
+    });
+  }
+  for (const subcommand of command.commands) rejectRepeatedOptions(subcommand);
+}

@@ -1,0 +1,15 @@
+import { BrokerError } from '../base/broker-error.ts';
+import { decodePropertiesFile } from '../config/properties.ts';
+import { readSmallFile } from '../io/node/process.ts';
+
+/**
+ * Reads the text file that an option names, in any encoding that properties files may have.
+ * @throws BrokerError `FILE_UNREADABLE`
+ */
+export function readTextFile(path: string, option: string): string {
+  try {
+    return decodePropertiesFile(readSmallFile(path));
+  } catch (cause) {
+    throw new BrokerError('FILE_UNREADABLE', `Cannot read ${path} (${option})`, { cause });
+  }
+}

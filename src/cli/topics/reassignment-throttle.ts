@@ -1,0 +1,59 @@
+/** Sets and removes the replication throttle of `topics reassign`. */
+import type { PlacedPartition } from '../../client/placement-plan.ts';
+import { movesUnderWay } from '../../client/reassignments.ts';
+import {
+  applyThrottle,
+  copiesOf,
+  planThrottle,
+  removeAllThrottles,
+  revertThrottle,
+  throttledBrokers,
+} from '../../client/throttles.ts';
+import type { Session } from '../session.ts';
+import { ThrottleJournal } from './throttle-journal.ts';
+
+/** Throttles the planned reassignments and those in progress. */
+export async function startThrottle(
+  session: Session,
+  plan: readonly PlacedPartition[],
+  bytesPerSecond: number,
+): Promise<ThrottleJournal> {
+  const journal = await ThrottleJournal.open(session);
+  const copies = await copiesOf(session.admin, plan);
+  if (copies.length === 0) return journal;
+  const { changed, unchanged } = await planThrottle(session.admin, copies, bytesPerSecond, journal.configs);
+  journal.save([...unchanged, ...changed]);
+  await applyThrottle(session.admin, changed);
+  return journal;
+}
+
+/** Reverts the throttle that this user's commands have set, once no reassignment is in progress. */
+export async function endThrottle(session: Session, opened?: ThrottleJournal): Promise<void> {
+  const { admin } = session;
+  const journal = opened ?? (await ThrottleJournal.open(session));
+  const isMoving = (await movesUnderWay(admin)).length > 0;
+  if (journal.configs.length === 0) {
+    if (!isMoving && (await throttledBrokers(admin)).length > 0)
+      session.note(
+        'Replication is throttled by configs that were set elsewhere; --remove-throttle deletes them.',
+      );
+  } else if (isMoving) {
+    session.note('Moves are throttled; odradek topics reassign --status removes that once they have ended.');
+  } else {
+    journal.save(await revertThrottle(admin, journal.configs));
+    session.note('Nothing is moving any more: the throttle is removed.');
+  }
+}
+
+/** `--remove-throttle`: deletes the throttle configs of all topics and running brokers. */
+export async function removeThrottle(session: Session, isDryRun: boolean): Promise<void> {
+  const removed = await removeAllThrottles(session.admin, { validateOnly: isDryRun });
+  if (!isDryRun) (await ThrottleJournal.open(session)).save([]);
+  if (session.json) return session.out(JSON.stringify(removed, null, 2));
+  const names = [
+    ...removed.topics.map((name) => `topic ${name}`),
+    ...removed.brokers.map((id) => `broker ${id}`),
+  ];
+  if (names.length === 0) return session.note('Replication is not throttled.');
+  return session.out(`${isDryRun ? 'Would remove' : 'Removed'} the throttle of ${names.join(', ')}.`);
+}

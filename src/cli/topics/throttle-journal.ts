@@ -1,0 +1,44 @@
+/**
+ * Records the throttle configs that `topics reassign --throttle` has set, per cluster, so that a later
+ * command reverts exactly those. The cluster itself does not know who set a config.
+ */
+import type { ThrottleConfig } from '../../client/throttles.ts';
+import { deleteUserFile, readUserFile, userDirectory, writeUserFile } from '../../io/node/user-files.ts';
+import type { Session } from '../session.ts';
+
+/** See the head of the file. Without a usable file it lasts for one command. */
+export class ThrottleJournal {
+  readonly #session: Session;
+  readonly #path: string;
+  #configs: readonly ThrottleConfig[] = [];
+
+  private constructor(session: Session, clusterId: string) {
+    this.#session = session;
+    this.#path = `${userDirectory('odradek')}/throttles/${encodeURIComponent(clusterId)}.json`;
+    try {
+      const stored: unknown = JSON.parse(readUserFile(this.#path)?.toString() ?? '[]');
+      if (Array.isArray(stored)) this.#configs = stored;
+    } catch (error) {
+      session.note(`Ignoring ${this.#path}: ${String(error)}`);
+    }
+  }
+
+  static async open(session: Session): Promise<ThrottleJournal> {
+    const { clusterId } = await session.admin.describeCluster();
+    return new ThrottleJournal(session, clusterId ?? 'unknown');
+  }
+
+  get configs(): readonly ThrottleConfig[] {
+    return this.#configs;
+  }
+
+  save(configs: readonly ThrottleConfig[]): void {
+    this.#configs = configs;
+    try {
+      if (configs.length === 0) deleteUserFile(this.#path);
+      else writeUserFile(this.#path, `${JSON.stringify(configs)}\n`);
+    } catch (error) {
+      this.#session.note(`Cannot update ${this.#path}: ${String(error)}`);
+    }
+  }
+}

@@ -1,0 +1,19 @@
+import { assert } from '../base/assert.ts';
+import type { Call } from './call.ts';
+
+const READ_ONLY_API = /^(Describe|List)|Describe$|^(ApiVersions|Fetch|FindCoordinator|OffsetFetch)$/;
+
+/** Asserts that a request cannot change the cluster: it only reads, or only validates. */
+export function assertReadOnly<Request>(
+  call: Call<Request, unknown>,
+  prepare: (version: number) => Request,
+): void {
+  if (READ_ONLY_API.test(call.name)) return;
+  const request: { validateOnly?: boolean; allowAutoTopicCreation?: boolean } = Object(
+    prepare(call.maxVersion),
+  );
+  assert(
+    request.validateOnly === true || request.allowAutoTopicCreation === false,
+    `a dry run must not send ${call.name}`,
+  );
+}

@@ -1,0 +1,67 @@
+// topics reassign and cluster unregister do exactly what they report.
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { Broker, type Cluster } from '../../src/index.ts';
+import { Cli } from '../harness/cli.ts';
+import { untilHolds } from '../harness/wait.ts';
+
+const LEADER_RATE = 'leader.replication.throttled.rate';
+
+/** A cluster with 5 MB in the topic `orders`, whose only replica is on broker 3. */
+async function start(t: TestContext): Promise<{ cluster: Cluster; cli: Cli }> {
+  const cluster = await Broker.startCluster({ settings: { 'min.insync.replicas': 1 } });
+  t.after(() => cluster.close());
+  const cli = new Cli(cluster.nodes[0]?.bootstrapServers ?? '');
+  await cli.text(['topics', 'create', 'orders', '-p', '1', '-r', '1']);
+  await cli.text(['topics', 'reassign', 'orders', '--brokers', '3']);
+  for (let i = 0; i < 6; i++) await cluster.produce('orders', 'x'.repeat(900_000));
+  return { cluster, cli };
+}
+
+async function throttleOf(cli: Cli, kind: string, name: string): Promise<string> {
+  const lines = (await cli.text(['configs', 'describe', kind, name])).split('\n');
+  return lines
+    .flatMap((line) => /^ *(\w+)\.replication\.throttled\.\w+ +(\S+)/.exec(line)?.slice(1).join(' ') ?? [])
+    .join();
+}
+
+test('a dry run cancels nothing, an earlier move is awaited, and throttles of an operator survive', async (t) => {
+  const { cli } = await start(t);
+  await cli.text(['configs', 'alter', 'broker', '3', '-c', `${LEADER_RATE}=70000000`]);
+  await untilHolds(async () => assert.equal(await throttleOf(cli, 'broker', '3'), 'leader 70000000'));
+  assert.match(
+    (await cli.call(['topics', 'reassign', '--status'])).stderr,
+    /set elsewhere; --remove-throttle/,
+  );
+  assert.equal(await throttleOf(cli, 'broker', '3'), 'leader 70000000');
+
+  await cli.text(['topics', 'reassign', 'orders', '--brokers', '2', '--throttle', '1', '--no-wait']);
+  assert.equal(
+    await cli.text(['topics', 'reassign', '--cancel', '--dry-run']),
+    'Would cancel the move of orders:0.\n',
+  );
+  assert.match(await cli.text(['topics', 'reassign', '--status']), /^orders +0 +2 +2 +3$/m);
+
+  // Nothing is left to plan, but broker 3 is not empty until the throttled move is complete.
+  await cli.text(['topics', 'reassign', '--all', '--away-from', '3', '--throttle', '2000000']);
+  assert.deepEqual(await cli.json(['topics', 'reassign', '--status']), []);
+  await untilHolds(async () => assert.equal(await throttleOf(cli, 'broker', '3'), 'leader 70000000'));
+  await untilHolds(async () => assert.equal(await throttleOf(cli, 'broker', '2'), ''));
+  await untilHolds(async () => assert.equal(await throttleOf(cli, 'topic', 'orders'), ''));
+
+  const remove = ['topics', 'reassign', '--remove-throttle'];
+  assert.equal(await cli.text([...remove, '--dry-run']), 'Would remove the throttle of broker 3.\n');
+  assert.equal(await cli.text(remove), 'Removed the throttle of broker 3.\n');
+  await untilHolds(async () => assert.equal(await throttleOf(cli, 'broker', '3'), ''));
+});
+
+test('the broker with the only replica of a partition is unregistered only with --force', async (t) => {
+  const { cluster, cli } = await start(t);
+  await cluster.nodes[2]?.stop();
+  await untilHolds(async () => {
+    const { code, stderr } = await cli.failure(['cluster', 'unregister', '3']);
+    assert.match(stderr, /broker 3 may have the only complete replica of orders:0/);
+    assert.equal(code, 1);
+  });
+  assert.equal(await cli.text(['cluster', 'unregister', '3', '--force']), 'Unregistered broker 3.\n');
+});
