@@ -8,7 +8,7 @@ import { alterConfigsApis } from '../server/api/alter-configs.ts';
 import { apiVersionsApi } from '../server/api/api-versions.ts';
 import { type ClusterNode, describeClusterApi, EndpointType } from '../server/api/describe-cluster.ts';
 import { describeConfigsApi } from '../server/api/describe-configs.ts';
-import { forwardedApis } from '../server/api/forwarded.ts';
+import { createTopicsApis } from '../server/api/create-topics.ts';
 import { quorumApis } from '../server/api/quorum.ts';
 import { updateFeaturesApi } from '../server/api/update-features.ts';
 import type { DispatchTable } from '../server/dispatch.ts';
@@ -65,7 +65,7 @@ export function addControllerApis(table: DispatchTable, options: ControllerApisO
   for (const handler of [...quorumApis(services, quorum), ...nodeApis({ ...options, ...services })])
     table.add(handler);
   for (const handler of [
-    ...forwardedApis(services),
+    ...createTopicsApis(services),
     ...reassignmentApis(services),
     ...securityApis(services),
     ...alterConfigsApis(services, null),

@@ -48,6 +48,7 @@ export function envelopeApi(table: DispatchTable, authorizer: Authorizer): ApiHa
         listener,
         peerHost,
         ...forwarded,
+        isForwarded: true,
         clientSoftwareName: '',
         clientSoftwareVersion: '',
         onEnded: null,

@@ -5,6 +5,7 @@ import { PersistentMap } from '../base/timeline-map.ts';
 import { isReservedDirectory } from '../metadata/directory-id.ts';
 import { INTERNAL_TOPICS } from '../metadata/internal-topics.ts';
 import { type MetadataRecord, metadataRecord } from '../metadata/metadata-record.ts';
+import { deletionKey, invalidDeletion, type TopicDeletion } from '../metadata/topic-deletions.ts';
 import { MAX_NEW_PARTITIONS } from '../metadata/topic-limits.ts';
 import type { TopicImage } from '../metadata/topics-image.ts';
 import { newTopicConfigs } from './configs.ts';
@@ -65,7 +66,7 @@ export function deleteTopics(
   request: ControllerApis[20]['request'],
   apiVersion: number,
 ): ControllerResult<ControllerApis[20]['response']> {
-  const wanted: readonly WantedDeletion[] =
+  const wanted: readonly TopicDeletion[] =
     apiVersion >= 6 ? request.topics : request.topicNames.map((name) => ({ name, topicId: NO_ID }));
   const deletions = new Deletions(context, wanted);
   const records: MetadataRecord[] = [];
@@ -295,74 +296,56 @@ function* addPartitions(
   return yield* newPartitions(context, topic.id, present, placements);
 }
 
-/** A topic that is to be deleted, by its name or its id. */
-interface WantedDeletion {
-  readonly name: string | null;
-  readonly topicId: Uuid;
-}
-
 /** How often a request names each topic. */
 class Deletions {
   readonly #context: ControllerContext;
   /** By name or id, which cannot be the same: an entry with both has a key of its own. */
-  readonly #entries = new Map<string, { readonly deletion: WantedDeletion; count: number }>();
+  readonly #entries = new Map<string, { readonly deletion: TopicDeletion; count: number }>();
 
-  constructor(context: ControllerContext, wanted: readonly WantedDeletion[]) {
+  constructor(context: ControllerContext, wanted: readonly TopicDeletion[]) {
     this.#context = context;
     for (const deletion of wanted) {
-      const entry = this.#entries.get(keyOf(deletion));
-      if (entry === undefined) this.#entries.set(keyOf(deletion), { deletion, count: 1 });
+      const entry = this.#entries.get(deletionKey(deletion));
+      if (entry === undefined) this.#entries.set(deletionKey(deletion), { deletion, count: 1 });
       else entry.count++;
     }
   }
 
   /** Each topic once for every way in which it is named. */
-  *distinct(): IterableIterator<WantedDeletion> {
+  *distinct(): IterableIterator<TopicDeletion> {
     for (const { deletion } of this.#entries.values()) yield deletion;
   }
 
-  topicOf({ name, topicId }: WantedDeletion): TopicImage | undefined {
+  topicOf({ name, topicId }: TopicDeletion): TopicImage | undefined {
     const { topics } = this.#context.state.image;
     return name !== null ? topics.byName(name) : topics.byId(topicId);
   }
 
-  isRepeated(deletion: WantedDeletion): boolean {
-    return (this.#entries.get(keyOf(deletion))?.count ?? 0) > 1;
+  countOf(deletion: TopicDeletion): number {
+    return this.#entries.get(deletionKey(deletion))?.count ?? 0;
   }
 
   /** True if the request names a topic once by its name, and by its id too. */
   isNamedByBoth({ name, id }: TopicImage): boolean {
-    const byName = this.#entries.get(keyOf({ name, topicId: NO_ID }));
-    return byName?.count === 1 && this.#entries.has(keyOf({ name: null, topicId: id }));
+    const byName = this.#entries.get(deletionKey({ name, topicId: NO_ID }));
+    return byName?.count === 1 && this.#entries.has(deletionKey({ name: null, topicId: id }));
   }
-}
-
-function keyOf({ name, topicId }: WantedDeletion): string {
-  return name === null ? `id ${topicId}` : topicId === NO_ID ? `name ${name}` : `both ${topicId} ${name}`;
 }
 
 function deletionProblem(
   context: ControllerContext,
-  deletion: WantedDeletion,
+  deletion: TopicDeletion,
   apiVersion: number,
   deletions: Deletions,
 ): ApiError | null {
-  const { name, topicId } = deletion;
   if (!context.configRules.deleteTopicEnable) {
     const code = apiVersion < 3 ? ErrorCode.INVALID_REQUEST : ErrorCode.TOPIC_DELETION_DISABLED;
     return apiError(code, 'Topic deletion is disabled.');
   }
-  if (name === null && topicId === NO_ID) {
-    return apiError(ErrorCode.INVALID_REQUEST, 'Neither topic name nor id were specified.');
-  }
-  if (name !== null && topicId !== NO_ID) {
-    return apiError(ErrorCode.INVALID_REQUEST, 'You may not specify both topic name and topic id.');
-  }
-  if (deletions.isRepeated(deletion)) {
-    return apiError(ErrorCode.INVALID_REQUEST, `Duplicate topic ${name === null ? 'id' : 'name'}.`);
-  }
+  const invalid = invalidDeletion(deletion, deletions.countOf(deletion));
+  if (invalid !== null) return apiError(ErrorCode.INVALID_REQUEST, invalid);
   if (deletions.topicOf(deletion) !== undefined) return null;
-  return name === null
+  return deletion.name === null
     ? apiError(ErrorCode.UNKNOWN_TOPIC_ID, 'This server does not host this topic ID.')
     : apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'This server does not host this topic-partition.');
 }

@@ -13,6 +13,8 @@ export interface ConnectionInfo {
   readonly principal: string;
   /** True if the client logged in with a delegation token. */
   readonly isTokenAuthenticated?: boolean;
+  /** True inside an Envelope: `principal` and `peerHost` are the client's, `listener` is the broker's. */
+  readonly isForwarded?: boolean;
   /** The logins of a connection whose listener has SASL. */
   readonly sasl?: SaslExchange | null;
   /** Set by ApiVersions v3+; empty before. */

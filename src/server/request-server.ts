@@ -23,7 +23,6 @@ import { Faults } from './faults/faults.ts';
 const MAX_FRAME_BYTES_IN_FLIGHT = 256 << 20;
 /** The same of clients that have not logged in, who must not take the memory of those that have. */
 const MAX_LOGIN_BYTES_IN_FLIGHT = 16 << 20;
-const SASL_AUTHENTICATE = 36;
 /** Equal lines about misbehaving peers that are written in one interval. */
 const PEER_LINES = { maxPerInterval: 10, intervalMs: 10_000 };
 
@@ -78,6 +77,7 @@ export class RequestServer {
     this.#peerLog = limitRepeats(logger, { ...PEER_LINES, monotonicMs });
     const deadlineMs = config.get('request.timeout.ms');
     this.table = new DispatchTable({ counters, monotonicMs, deadlineMs, config });
+    for (const handler of saslApis()) this.table.add(handler);
     this.faults = new Faults({ table: this.table, wheel: options.wheel, monotonicMs });
     this.connectionConfigs = new ConnectionConfigs({
       config,
@@ -121,9 +121,6 @@ export class RequestServer {
     const isSet = config.isSet('socket.listen.backlog.size');
     const queue = isSet ? { backlog: config.get('socket.listen.backlog.size') } : {};
     const withSasl = endpoints.filter((endpoint) => this.#authentication.add(endpoint));
-    // The table of a controller has them only where somebody can log in.
-    if (withSasl.length > 0 && !this.table.isServed(SASL_AUTHENTICATE))
-      for (const handler of saslApis()) this.table.add(handler);
     for (const endpoint of endpoints) {
       const { listenerName, host, port } = endpoint;
       const listener = this.#options.network.listen({

@@ -18,7 +18,6 @@ import { clientQuotas } from '../../security/quota/client-quotas.ts';
 import { apiVersionsApi } from '../../server/api/api-versions.ts';
 import type { Counters } from '../../server/counters.ts';
 import type { DispatchTable } from '../../server/dispatch.ts';
-import { saslApis } from '../../server/api/sasl.ts';
 import type { RequestServer } from '../../server/request-server.ts';
 import type { MetadataCache } from '../cluster/metadata-cache.ts';
 import { ProducerIds } from '../cluster/producer-ids.ts';
@@ -59,7 +58,7 @@ import { deleteTopicsApi } from '../../server/api/delete-topics.ts';
 import { electLeadersApi } from '../../server/api/elect-leaders.ts';
 import { reassignmentApis } from '../../server/api/partition-reassignments.ts';
 import { securityApis } from '../../server/api/security-apis.ts';
-import { forwardedApis } from '../../server/api/forwarded.ts';
+import { createTopicsApis } from '../../server/api/create-topics.ts';
 import { addPartitionsToTxnApi } from './transactions/add-partitions-to-txn.ts';
 import { addOffsetsToTxnApi } from './transactions/add-offsets-to-txn.ts';
 import { txnOffsetCommitApi } from './transactions/txn-offset-commit.ts';
@@ -168,7 +167,6 @@ export class BrokerApis {
         kraftVersion: () => quorum.level,
       }),
     );
-    for (const handler of saslApis()) table.add(handler);
     const { transactions } = this;
     const maxTimeoutMs = config.get('transaction.max.timeout.ms');
     table.add(initProducerIdApi(services, this.#producerIds, transactions, maxTimeoutMs));
@@ -196,7 +194,7 @@ export class BrokerApis {
     table.add(deleteTopicsApi(services));
     for (const handler of quorumApis(services, quorum)) table.add(handler);
     for (const handler of [
-      ...forwardedApis(services),
+      ...createTopicsApis(services),
       ...reassignmentApis(services),
       ...securityApis(services),
     ])

@@ -90,7 +90,10 @@ class TokenSettings {
       ({ listenerName }) => listenerName === connection.listener,
     );
     const protocol = listener?.securityProtocol ?? 'PLAINTEXT';
-    const isKnown = protocol !== 'PLAINTEXT' && !(protocol === 'SSL' && connection.principal === ANONYMOUS);
+    const isAnonymous =
+      protocol === 'PLAINTEXT' || (protocol === 'SSL' && connection.principal === ANONYMOUS);
+    // The listener of a forwarded request says nothing about the client; the broker has checked its own.
+    const isKnown = connection.isForwarded === true || !isAnonymous;
     return isKnown && connection.isTokenAuthenticated !== true
       ? null
       : ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED;

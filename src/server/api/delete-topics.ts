@@ -1,29 +1,22 @@
 /**
- * DeleteTopics, versions 1–6, by name or (v6) by id. The broker leaves out what the client may not delete,
- * and has the active controller delete the rest. Who may not describe a topic does not learn whether it is
- * there.
+ * DeleteTopics, versions 1–6, by name or (v6) by id. The active controller deletes the topics that the client
+ * is authorized for. A client that may not describe a topic does not learn whether its name exists.
  */
 import { ErrorCode } from '../../base/errors.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
-import type { TopicImage } from '../../metadata/topics-image.ts';
+import { deletionKey, invalidDeletion, type TopicDeletion } from '../../metadata/topic-deletions.ts';
 import { DeleteTopicsRequest, DeleteTopicsResponse } from '../../protocol/messages/delete-topics.ts';
-import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../security/authorizer.ts';
+import { AclOperation, ResourceType } from '../../security/authorizer.ts';
 import { type ApiHandler, api } from '../dispatch.ts';
 import type { RequestContext } from '../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
-import { passOn } from './forwarded.ts';
+import { passOnForTopics } from './topic-requests.ts';
 
 const FIRST_VERSION_WITH_TOPIC_IDS = 6;
 const FIRST_VERSION_WITH_DISABLED = 3;
 
 type Result = ControllerApis[20]['response']['responses'][number];
-
-/** A topic as a request names it: by one of the two. */
-interface Wanted {
-  readonly name: string | null;
-  readonly topicId: Uuid;
-}
 
 /** The handler of DeleteTopics. */
 export function deleteTopicsApi(services: AdminServices): ApiHandler {
@@ -34,102 +27,82 @@ export function deleteTopicsApi(services: AdminServices): ApiHandler {
     request: DeleteTopicsRequest,
     response: DeleteTopicsResponse,
     handle(context, request) {
-      const byName = request.topicNames.map((name) => ({ name, topicId: ZERO_UUID }));
-      const wanted = context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS ? request.topics : byName;
-      const failed = (errorCode: ErrorCode) => (topic: Wanted) => ({
-        ...topic,
-        errorCode,
-        errorMessage: null,
-      });
+      const hasIds = context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS;
+      const entries = hasIds
+        ? request.topics
+        : request.topicNames.map((name) => ({ name, topicId: ZERO_UUID }));
       if (!services.limits.deleteTopics) {
         const isKnown = context.apiVersion >= FIRST_VERSION_WITH_DISABLED;
         const disabled = isKnown ? ErrorCode.TOPIC_DELETION_DISABLED : ErrorCode.INVALID_REQUEST;
-        return context.respond({ responses: wanted.map(failed(disabled)) });
+        return context.respond({ responses: entries.map((entry) => failure(entry, disabled)) });
       }
-      const { allowed, refusals } = sort(services, context, wanted);
-      if (allowed.length === 0 && refusals.length > 0) return context.respond({ responses: refusals });
-      const topicNames = allowed.flatMap(({ name }) => name ?? []);
-      return passOn(
-        services,
-        20,
-        context,
-        { ...request, topics: allowed, topicNames },
-        (errorCode, response) => {
-          const answers = response?.responses ?? allowed.map(failed(errorCode));
-          context.respond({ responses: [...answers, ...refusals] });
-        },
-      );
+      const deletion = {
+        operation: AclOperation.DELETE,
+        isImpliedByCluster: true,
+        entries,
+        topicOf: (entry: TopicDeletion) => topicOf(services, context, entry),
+        requestOf: (allowed: TopicDeletion[]) =>
+          hasIds
+            ? { ...request, topics: allowed }
+            : { ...request, topicNames: allowed.flatMap(({ name }) => name ?? []) },
+      };
+      return passOnForTopics(services, 20, context, deletion, ({ allowed, denied, errorCode, response }) => {
+        const results = response?.responses ?? allowed.map((entry) => failure(entry, errorCode));
+        context.respond({ responses: [...results, ...rejections(services, context, denied)] });
+      });
     },
   });
 }
 
-function sort(
+function topicOf(services: AdminServices, context: RequestContext, entry: TopicDeletion): string | undefined {
+  if (invalidDeletion(entry, 1) !== null) return undefined;
+  const { name, topicId } = entry;
+  if (name === null) return nameOf(services, topicId);
+  // Deleting by name also requires DESCRIBE, which DELETE implies unless a DENY rule overrides it.
+  const isOnlyHidden =
+    !permits(services, context, AclOperation.DESCRIBE, name) &&
+    permits(services, context, AclOperation.DELETE, name);
+  return isOnlyHidden ? undefined : name;
+}
+
+/** One result per distinct denied entry. Invalid entries get the same result as from the controller. */
+function rejections(
   services: AdminServices,
   context: RequestContext,
-  wanted: readonly Wanted[],
-): { readonly allowed: Wanted[]; readonly refusals: Result[] } {
-  const { authorizer, view } = services;
-  const { CLUSTER } = ResourceType;
-  if (authorizer.permits(context, AclOperation.DELETE, CLUSTER, CLUSTER_RESOURCE)) {
-    authorizer.authorize(context, AclOperation.DELETE, CLUSTER, CLUSTER_RESOURCE);
-    return { allowed: [...wanted], refusals: [] };
-  }
-  const allowed: Wanted[] = [];
-  const refusals: Result[] = [];
-  const repeated = repetitions(wanted);
-  for (const topic of wanted) {
-    const isMalformed = (topic.name === null) === (topic.topicId === ZERO_UUID);
-    // The controller refuses those whoever asks.
-    const refusal =
-      isMalformed || repeated.has(topic.name ?? topic.topicId)
-        ? null
-        : topic.name === null
-          ? refusalById(services, context, view.image.topics.byId(topic.topicId), topic.topicId)
-          : refusalByName(services, context, topic.name);
-    if (refusal === null) allowed.push(topic);
-    else refusals.push({ errorMessage: null, ...refusal });
-  }
-  return { allowed, refusals };
+  denied: readonly TopicDeletion[],
+): Result[] {
+  return Array.from(Map.groupBy(denied, deletionKey).values(), (equal) => {
+    const entry = equal[0] as TopicDeletion;
+    const errorMessage = invalidDeletion(entry, equal.length);
+    return errorMessage === null
+      ? denial(services, context, entry)
+      : { ...failure(entry, ErrorCode.INVALID_REQUEST), errorMessage };
+  });
 }
 
-/** Names and ids that are there more than once. */
-function repetitions(wanted: readonly Wanted[]): ReadonlySet<string> {
-  const seen = new Set<string>();
-  const repeated = new Set<string>();
-  for (const { name, topicId } of wanted) {
-    const key = name ?? topicId;
-    if (seen.has(key)) repeated.add(key);
-    seen.add(key);
-  }
-  return repeated;
+function denial(services: AdminServices, context: RequestContext, entry: TopicDeletion): Result {
+  const name = entry.name ?? nameOf(services, entry.topicId);
+  if (name === undefined) return failure(entry, ErrorCode.UNKNOWN_TOPIC_ID);
+  if (!permits(services, context, AclOperation.DESCRIBE, name))
+    return failure(entry, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
+  const exists = services.view.image.topics.byName(name) !== undefined;
+  const errorCode = exists ? ErrorCode.TOPIC_AUTHORIZATION_FAILED : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+  return failure({ ...entry, name }, errorCode);
 }
 
-function refusalById(
+function failure({ name, topicId }: TopicDeletion, errorCode: ErrorCode): Result {
+  return { name, topicId, errorCode, errorMessage: null };
+}
+
+function nameOf({ view }: AdminServices, topicId: Uuid): string | undefined {
+  return view.image.topics.byId(topicId)?.name;
+}
+
+function permits(
   services: AdminServices,
   context: RequestContext,
-  topic: TopicImage | undefined,
-  topicId: Uuid,
-): Result | null {
-  if (topic === undefined) return { name: null, topicId, errorCode: ErrorCode.UNKNOWN_TOPIC_ID };
-  if (may(services, context, AclOperation.DELETE, topic.name)) return null;
-  const isVisible = services.authorizer.permits(
-    context,
-    AclOperation.DESCRIBE,
-    ResourceType.TOPIC,
-    topic.name,
-  );
-  return { name: isVisible ? topic.name : null, topicId, errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED };
-}
-
-function refusalByName(services: AdminServices, context: RequestContext, name: string): Result | null {
-  const mayDelete = may(services, context, AclOperation.DELETE, name);
-  const isVisible = services.authorizer.permits(context, AclOperation.DESCRIBE, ResourceType.TOPIC, name);
-  if (mayDelete && isVisible) return null;
-  const isMissing = isVisible && services.view.image.topics.byName(name) === undefined;
-  const errorCode = isMissing ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.TOPIC_AUTHORIZATION_FAILED;
-  return { name, topicId: ZERO_UUID, errorCode };
-}
-
-function may(services: AdminServices, context: RequestContext, operation: number, topic: string): boolean {
-  return services.authorizer.authorize(context, operation, ResourceType.TOPIC, topic);
+  operation: number,
+  topic: string,
+): boolean {
+  return services.authorizer.permits(context, operation, ResourceType.TOPIC, topic);
 }

@@ -1,7 +1,7 @@
 /**
  * SaslHandshake, versions 0–1, and SaslAuthenticate, versions 0–2. On a listener without SASL they come too
  * late, as after an authentication that has succeeded: a client that is set up for SASL ends by this answer
- * and says why. Both APIs are advertised on every listener of a broker, as in Kafka.
+ * and says why. Both APIs are advertised on every listener, as in Kafka.
  */
 import { ErrorCode } from '../../base/errors.ts';
 import {

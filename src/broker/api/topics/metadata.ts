@@ -14,7 +14,7 @@ import { MetadataRequest, MetadataResponse } from '../../../protocol/messages/me
 import type { InputOf } from '../../../protocol/schema.ts';
 import { createMissingTopics, defaultTopic, type NewTopicSettings } from '../../cluster/topic-creation.ts';
 import { StepRunner } from '../../../base/step-runner.ts';
-import { mayCreateTopic } from '../../../server/api/forwarded.ts';
+import { mayCreateTopic } from '../../../server/api/create-topics.ts';
 import { type ApiHandler, api } from '../../../server/dispatch.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
 import { isValidTopicName } from '../../../metadata/topic-names.ts';

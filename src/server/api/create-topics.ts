@@ -1,0 +1,97 @@
+/**
+ * CreateTopics 2–7 and CreatePartitions 0–3. The response is held until this broker has applied the new
+ * metadata, so that the client can use the partitions immediately.
+ */
+import { ErrorCode } from '../../base/errors.ts';
+import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
+import {
+  CreatePartitionsRequest,
+  CreatePartitionsResponse,
+} from '../../protocol/messages/create-partitions.ts';
+import { CreateTopicsRequest, CreateTopicsResponse } from '../../protocol/messages/create-topics.ts';
+import { AclOperation, type Authorizer, ResourceType } from '../../security/authorizer.ts';
+import { type ApiHandler, api } from '../dispatch.ts';
+import type { RequestContext } from '../request-context.ts';
+import type { AdminServices } from './admin-services.ts';
+import { authorizeTopic, passOnForTopics, type TopicAccess, type TopicRequest } from './topic-requests.ts';
+
+const CREATE: TopicAccess = { operation: AclOperation.CREATE, isImpliedByCluster: true };
+const ALTER: TopicAccess = { operation: AclOperation.ALTER, isImpliedByCluster: false };
+
+/** The handlers of both APIs. */
+export function createTopicsApis(services: AdminServices): ApiHandler[] {
+  return [createTopicsApi(services), createPartitionsApi(services)];
+}
+
+/** True if the client has CREATE on the topic or on the cluster. */
+export function mayCreateTopic(authorizer: Authorizer, context: RequestContext, topic: string): boolean {
+  return authorizeTopic(authorizer, context, CREATE, topic);
+}
+
+function createTopicsApi(services: AdminServices): ApiHandler {
+  return api({
+    apiKey: 19,
+    minVersion: 2,
+    maxVersion: 7,
+    request: CreateTopicsRequest,
+    response: CreateTopicsResponse,
+    handle(context, request) {
+      const creation = byName(CREATE, request);
+      passOnForTopics(services, 19, context, creation, ({ allowed, denied, errorCode, response }) => {
+        const results = response?.topics ?? failures(allowed, errorCode);
+        const visible = results.map((result) => withoutHidden(services, context, result));
+        const rejections = failures(denied, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
+        context.respond({ ...response, topics: [...visible, ...rejections] });
+      });
+    },
+  });
+}
+
+function createPartitionsApi(services: AdminServices): ApiHandler {
+  return api({
+    apiKey: 37,
+    minVersion: 0,
+    maxVersion: 3,
+    request: CreatePartitionsRequest,
+    response: CreatePartitionsResponse,
+    handle(context, request) {
+      const extension = byName(ALTER, request);
+      passOnForTopics(services, 37, context, extension, ({ allowed, denied, errorCode, response }) => {
+        const results = response?.results ?? failures(allowed, errorCode);
+        const rejections = failures(denied, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
+        context.respond({ throttleTimeMs: 0, results: [...results, ...rejections] });
+      });
+    },
+  });
+}
+
+function byName<Request extends { readonly topics: readonly { readonly name: string }[] }>(
+  access: TopicAccess,
+  request: Request,
+): TopicRequest<Request['topics'][number], Request> {
+  return {
+    ...access,
+    entries: request.topics,
+    topicOf: ({ name }) => name,
+    requestOf: (topics) => ({ ...request, topics }),
+  };
+}
+
+function failures(topics: readonly { readonly name: string }[], errorCode: ErrorCode) {
+  return topics.map(({ name }) => ({ name, errorCode, errorMessage: null }));
+}
+
+type CreatedTopic = ControllerApis[19]['response']['topics'][number];
+
+/** The answer for a topic without its settings, where the client may not see them. */
+function withoutHidden(
+  { authorizer }: AdminServices,
+  context: RequestContext,
+  topic: CreatedTopic,
+): CreatedTopic {
+  const { name, topicId, errorCode, errorMessage } = topic;
+  if (errorCode !== ErrorCode.NONE) return topic;
+  if (authorizer.permits(context, AclOperation.DESCRIBE_CONFIGS, ResourceType.TOPIC, name)) return topic;
+  const topicConfigErrorCode = ErrorCode.TOPIC_AUTHORIZATION_FAILED;
+  return { name, topicId, errorCode, errorMessage, topicConfigErrorCode, configs: [] };
+}

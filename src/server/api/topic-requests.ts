@@ -1,0 +1,68 @@
+/**
+ * The only path by which a request with one entry per topic reaches the controller. It consults the
+ * authorizer for every entry, whether or not the controller would reject that entry anyway.
+ */
+import { ErrorCode } from '../../base/errors.ts';
+import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
+import { type Authorizer, CLUSTER_RESOURCE, ResourceType } from '../../security/authorizer.ts';
+import type { RequestContext } from '../request-context.ts';
+import type { AdminServices } from './admin-services.ts';
+import { passOn } from './forwarded.ts';
+
+/** An ACL operation on topics. */
+export interface TopicAccess {
+  readonly operation: number;
+  /** True if the same operation on the cluster covers every topic. */
+  readonly isImpliedByCluster: boolean;
+}
+
+/** A request whose entries are authorized one by one. */
+export interface TopicRequest<Entry, Request> extends TopicAccess {
+  readonly entries: readonly Entry[];
+  /** The topic that an entry acts on. Undefined if that is unclear: only a cluster ACL then allows it. */
+  readonly topicOf: (entry: Entry) => string | undefined;
+  /** The request to forward, which must name no other entries than these. */
+  readonly requestOf: (allowed: Entry[]) => Request;
+}
+
+/** The result of a `TopicRequest`. */
+export interface TopicOutcome<Entry, Response> {
+  readonly allowed: readonly Entry[];
+  readonly denied: readonly Entry[];
+  /** Null if no entry was allowed, or if the controller did not respond; `errorCode` then says why. */
+  readonly response: Response | null;
+  readonly errorCode: ErrorCode;
+}
+
+/** Forwards the entries that the client is authorized for. */
+export function passOnForTopics<K extends 19 | 20 | 37, Entry>(
+  services: AdminServices,
+  apiKey: K,
+  context: RequestContext<never>,
+  request: TopicRequest<Entry, ControllerApis[K]['request']>,
+  done: (outcome: TopicOutcome<Entry, ControllerApis[K]['response']>) => void,
+): void {
+  const allowed: Entry[] = [];
+  const denied: Entry[] = [];
+  for (const entry of request.entries) {
+    const isAllowed = authorizeTopic(services.authorizer, context, request, request.topicOf(entry));
+    (isAllowed ? allowed : denied).push(entry);
+  }
+  if (allowed.length === 0) return done({ allowed, denied, response: null, errorCode: ErrorCode.NONE });
+  return passOn(services, apiKey, context, request.requestOf(allowed), (errorCode, response) =>
+    done({ allowed, denied, response, errorCode }),
+  );
+}
+
+/** True if the client may perform the operation on the topic. */
+export function authorizeTopic(
+  authorizer: Authorizer,
+  context: RequestContext<never>,
+  { operation, isImpliedByCluster }: TopicAccess,
+  topic: string | undefined,
+): boolean {
+  // A missing cluster ACL is not a denial for the audit log.
+  if (isImpliedByCluster && authorizer.permits(context, operation, ResourceType.CLUSTER, CLUSTER_RESOURCE))
+    return authorizer.authorize(context, operation, ResourceType.CLUSTER, CLUSTER_RESOURCE);
+  return topic !== undefined && authorizer.authorize(context, operation, ResourceType.TOPIC, topic);
+}

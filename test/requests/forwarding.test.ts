@@ -1,0 +1,86 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { errorName } from '../../src/base/errors.ts';
+import { ZERO_UUID } from '../../src/base/uuid.ts';
+import {
+  CreateDelegationTokenRequest,
+  CreateDelegationTokenResponse,
+} from '../../src/protocol/messages/create-delegation-token.ts';
+import { AclOperation, ResourceType } from '../../src/security/authorizer.ts';
+import { DeleteTopics, SaslHandshake } from '../broker/apis.ts';
+import { BROKER_NODE, CLUSTER_ID, CONTROLLER_NODE, NODES, VirtualCluster } from './virtual-cluster.ts';
+
+async function createTopics(cluster: VirtualCluster, names: readonly string[]): Promise<void> {
+  const admin = await cluster.connect(BROKER_NODE, 'admin');
+  const topics = names.map((name) => ({ name, numPartitions: 1, replicationFactor: 1 }));
+  await cluster.call(admin, 'CreateTopics', 7, { topics, timeoutMs: 5_000 });
+}
+
+function topicNames(cluster: VirtualCluster): string[] {
+  return [...cluster.image().topics.all()].map(({ name }) => name).sort();
+}
+
+test('DeleteTopics authorizes every entry, also duplicate and malformed ones', async () => {
+  const cluster = await VirtualCluster.start();
+  await createTopics(cluster, ['orders', 'own-1', 'own-2']);
+  const acl = { resourceType: ResourceType.TOPIC, resourceName: 'own-', resourcePatternType: 4 };
+  const grant = { principal: 'User:nobody', host: '*', operation: AclOperation.DELETE, permissionType: 3 };
+  const admin = await cluster.connect(BROKER_NODE, 'admin');
+  await cluster.call(admin, 'CreateAcls', 3, { creations: [{ ...acl, ...grant }] });
+  const byName = { name: 'orders', topicId: ZERO_UUID };
+  const byId = { name: null, topicId: cluster.image().topics.byName('orders')?.id ?? '' };
+  for (const nodeId of NODES) {
+    const client = await cluster.connect(nodeId, 'nobody');
+    const errors = async (...topics: { name: string | null; topicId: string }[]): Promise<string[]> => {
+      const { responses } = await cluster.wait(client.call(DeleteTopics, 6, { topics, timeoutMs: 5_000 }));
+      return responses.map(({ errorCode }) => errorName(errorCode));
+    };
+    const [denied, invalid] = ['TOPIC_AUTHORIZATION_FAILED', 'INVALID_REQUEST'];
+    assert.deepEqual(await errors(byName, { name: 'orders', topicId: CLUSTER_ID }), [denied, invalid]);
+    assert.deepEqual(await errors(byId, { name: byId.topicId, topicId: ZERO_UUID }), [denied, denied]);
+    assert.deepEqual(await errors(byName, byName), [invalid]);
+    assert.deepEqual(await errors(byId, byId), [invalid]);
+    assert.deepEqual(await errors(byName, { name: `own-${nodeId}`, topicId: ZERO_UUID }), ['NONE', denied]);
+  }
+  assert.deepEqual(topicNames(cluster), ['orders']);
+  await cluster.stop();
+});
+
+test('DeleteTopics by name works through a broker that is not the controller', async () => {
+  const cluster = await VirtualCluster.start();
+  const client = await cluster.connect(BROKER_NODE, 'admin');
+  for (let version = 1; version <= 5; version++) {
+    await createTopics(cluster, ['orders']);
+    const request = { topicNames: ['orders'], timeoutMs: 5_000 };
+    const { responses } = await cluster.wait(client.call(DeleteTopics, version, request));
+    assert.equal(errorName(responses[0]?.errorCode ?? -1), 'NONE');
+    assert.deepEqual(topicNames(cluster), []);
+  }
+  await cluster.stop();
+});
+
+test('a PLAINTEXT controller listener accepts token requests only if they are forwarded', async () => {
+  const cluster = await VirtualCluster.start();
+  const api = { request: CreateDelegationTokenRequest, response: CreateDelegationTokenResponse };
+  const request = { ownerPrincipalType: null, ownerPrincipalName: null, renewers: [], maxLifetimeMs: -1 };
+  const clients = [
+    await cluster.connect(BROKER_NODE, 'admin'),
+    await cluster.connect(BROKER_NODE, null, 'INTERNAL'),
+    await cluster.connect(CONTROLLER_NODE, null, 'CONTROLLER'),
+  ];
+  const responses = await cluster.wait(Promise.all(clients.map((client) => client.call(api, 3, request))));
+  assert.deepEqual(
+    responses.map(({ errorCode }) => errorName(errorCode)),
+    ['NONE', 'DELEGATION_TOKEN_REQUEST_NOT_ALLOWED', 'DELEGATION_TOKEN_REQUEST_NOT_ALLOWED'],
+  );
+  await cluster.stop();
+});
+
+test('a controller without any SASL listener responds to SaslHandshake with ILLEGAL_SASL_STATE', async () => {
+  const protocols = 'CLIENT:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT,ADMIN:PLAINTEXT';
+  const cluster = await VirtualCluster.start(1, { 'listener.security.protocol.map': protocols });
+  const client = await cluster.connect(CONTROLLER_NODE, null, 'CONTROLLER');
+  const { errorCode } = await cluster.wait(client.call(SaslHandshake, 1, { mechanism: 'PLAIN' }));
+  assert.equal(errorName(errorCode), 'ILLEGAL_SASL_STATE');
+  await cluster.stop();
+});
