@@ -29,7 +29,7 @@ import { joinPublications, replayLog, replaySnapshot } from '../quorum/metadata-
 import { MetadataSnapshots, snapshotLimits } from '../quorum/metadata-snapshots.ts';
 import { QuorumAccess } from '../quorum/quorum-access.ts';
 import type { BatchPosition, RaftClient, RaftClientListener } from '../quorum/raft-client.ts';
-import { metadataLogConfig, type QuorumOptions } from '../quorum/raft-start.ts';
+import { metadataLogConfig, metadataLogFailure, type QuorumOptions } from '../quorum/raft-start.ts';
 
 /**
  * Where a driver stands.
@@ -465,15 +465,9 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     if (this.#isOver()) return;
     this.#logger.error('The controller goes offline: the metadata log failed', { error: cause });
     this.#stop('offline', ErrorCode.KAFKA_STORAGE_ERROR);
-    this.#reportOpened(
-      cause instanceof BrokerError
-        ? cause
-        : new BrokerError(
-            'DISK_FAILED',
-            `the metadata log in ${this.#directory.path} failed: ${cause.message}`,
-            { cause },
-          ),
-    );
+    const error = metadataLogFailure(this.#options, cause);
+    if (this.#opened === null) this.#options.onFailed?.(error);
+    else this.#reportOpened(error);
   }
 
   #stop(state: 'offline' | 'closed', errorCode: ErrorCode): void {

@@ -56,13 +56,18 @@ export class NodeShutdown {
     this.#parts.state = 'stopped';
   }
 
-  /** Takes back what a start that failed has done. */
-  async abandon(): Promise<void> {
-    this.#parts.state = 'stopping';
-    this.#parts.storageWatch?.close();
+  /** Immediately stops heartbeats and closes all connections. The logs stay open until `close`. */
+  halt(): void {
+    if (this.#parts.state !== 'stopped') this.#parts.state = 'stopping';
     this.#parts.lifecycle?.stop();
     this.#parts.member?.abort();
     this.#abortServer();
+  }
+
+  /** Undoes a failed startup. */
+  async abandon(): Promise<void> {
+    this.#parts.storageWatch?.close();
+    this.halt();
     await this.#closeStorage(false);
     await this.#closeAdmin();
     this.#options.wheel.close();

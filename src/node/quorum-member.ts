@@ -59,6 +59,7 @@ export class QuorumMember {
   /** The copy of the metadata log in this process: on a node with the role, the controller's. */
   #replica: QuorumController | MetadataObserver | null = null;
   #channel: ControllerChannel | null = null;
+  readonly #failure = Promise.withResolvers<BrokerError>();
 
   /** Binds the controller listeners. @throws BrokerError `LISTEN_FAILED` */
   constructor(options: QuorumMemberOptions) {
@@ -85,6 +86,17 @@ export class QuorumMember {
     this.#listeners = hasListener
       ? new ControllerListeners({ ...options, network, monotonicMs: () => clock.monotonicMs() })
       : null;
+  }
+
+  /** Resolves when this node can no longer apply metadata. */
+  get failed(): Promise<BrokerError> {
+    return this.#failure.promise;
+  }
+
+  /** Waits for a step of startup that needs metadata. @throws the error of `failed` if that comes first */
+  async unlessFailed(step: Promise<void>): Promise<void> {
+    const error = await Promise.race([step, this.failed]);
+    if (error !== undefined) throw error;
   }
 
   /** Where the metadata of this node comes from. */
@@ -147,6 +159,7 @@ export class QuorumMember {
       environment,
       config,
       directory,
+      onFailed: this.#failure.resolve,
       ...(this.#listeners === null ? {} : { endpoints: this.#listeners.endpoints }),
       ...(membership === null ? {} : { quorum: membership }),
     };

@@ -13,6 +13,7 @@ import {
   refuseLoneVoter,
   refuseOthers,
 } from './raft-start.ts';
+import { WriteOutage } from './write-outage.ts';
 
 /** What a node joins its quorum with. */
 export interface JoiningOptions {
@@ -56,6 +57,7 @@ export function* joinQuorum(joining: JoiningOptions): Steps<Joined | null> {
     raft: raftOptions(options, election),
     start: raftStart(environment, log, store, { election, loadedEndOffset, controlRecords }),
     listener,
+    outage: new WriteOutage(options),
     onDiskError: (error) => directory.fail(error),
   });
   try {

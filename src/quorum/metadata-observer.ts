@@ -16,7 +16,7 @@ import { MetadataReplica } from './metadata-replica.ts';
 import { MetadataSnapshots, snapshotLimits } from './metadata-snapshots.ts';
 import { QuorumAccess } from './quorum-access.ts';
 import type { RaftClient, RaftClientListener } from './raft-client.ts';
-import { metadataLogConfig, type QuorumOptions } from './raft-start.ts';
+import { metadataLogConfig, metadataLogFailure, type QuorumOptions } from './raft-start.ts';
 
 /**
  * The metadata log on a broker that is no controller: fetches log and snapshots from the leader, and
@@ -197,15 +197,11 @@ export class MetadataObserver implements MetadataSource {
 
   #goOffline(cause: Error): void {
     if (this.#isOver) return;
-    // A start that fails is told by its caller.
-    if (this.#opened === null)
-      this.#logger.error('This node follows the metadata no longer: its log failed', { error: cause });
     this.#stop();
-    const { path } = this.#options.directory;
-    const message = `the metadata log in ${path} failed: ${cause.message}`;
-    this.#reportOpened(
-      cause instanceof BrokerError ? cause : new BrokerError('DISK_FAILED', message, { cause }),
-    );
+    const error = metadataLogFailure(this.#options, cause);
+    if (this.#opened !== null) return this.#reportOpened(error);
+    this.#logger.error('The metadata log failed; this node can no longer apply metadata', { error: cause });
+    return this.#options.onFailed?.(error);
   }
 
   #stop(): void {

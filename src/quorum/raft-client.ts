@@ -27,6 +27,7 @@ import { RaftLog } from './raft-log.ts';
 import { batchesIn, filledAnswer, sliceOf } from './raft-records.ts';
 import { quorumStatePath } from './raft-start.ts';
 import type { PeerAnswer, PeerRequest, RaftReply, RaftTransport } from './raft-transport.ts';
+import type { QuorumFile, WriteOutage } from './write-outage.ts';
 
 /** Where a batch goes. */
 export interface BatchPosition {
@@ -94,10 +95,11 @@ export class RaftClient {
     readonly raft: RaftOptions;
     readonly start: RaftStart;
     readonly listener: RaftClientListener;
+    readonly outage: WriteOutage;
     /** Told of a disk error that is no shortage. */
     readonly onDiskError: (error: DiskError) => void;
   }) {
-    const { environment, log, store, listener } = options;
+    const { environment, log, store, listener, outage } = options;
     const { clock, disk } = environment;
     this.#environment = environment;
     const limits = { ...WARNINGS, monotonicMs: () => clock.monotonicMs() };
@@ -106,13 +108,21 @@ export class RaftClient {
     this.#store = store;
     this.#transport = options.transport;
     this.#listener = listener;
+    const cannotWrite = (file: QuorumFile, why: string): void => {
+      listener.onCannotWrite(why);
+      // No metadata changes without the only voter, so it can wait for disk space.
+      if (!this.machine.isOnlyVoter) outage.failed(file, why);
+    };
     this.#raftLog = new RaftLog(log, clock, {
-      onWritten: () => this.#progress(),
+      onWritten: () => {
+        outage.written('log');
+        this.#progress();
+      },
       onFlushed: (ticket) => this.on((nowMs) => this.machine.flushed(ticket, nowMs)),
       onWriteFailed: (endOffset, why) => {
         this.#logger.warn('The metadata log cannot be written', { why, epoch: this.machine.epoch });
         this.on((nowMs) => this.machine.writeFailed(endOffset, nowMs));
-        listener.onCannotWrite(why);
+        cannotWrite('log', why);
       },
       onBroken: (error) => listener.onBroken(error),
     });
@@ -120,9 +130,12 @@ export class RaftClient {
       disk,
       clock,
       path: quorumStatePath(log),
-      persisted: (ticket) => this.on((nowMs) => this.machine.electionPersisted(ticket, nowMs)),
+      persisted: (ticket) => {
+        outage.written('quorum-state');
+        this.on((nowMs) => this.machine.electionPersisted(ticket, nowMs));
+      },
       failed: (error, isShortage) =>
-        isShortage ? listener.onCannotWrite(error.message) : options.onDiskError(error),
+        isShortage ? cannotWrite('quorum-state', error.message) : options.onDiskError(error),
     });
     this.#downloads = new RaftDownloads(environment, store, (frozen) =>
       this.on((nowMs) => this.machine.snapshotFrozen(frozen, nowMs)),

@@ -31,6 +31,8 @@ export interface QuorumOptions {
   readonly endpoints?: readonly Endpoint[];
   /** The other members and how they are reached; left out for a quorum of one node. */
   readonly quorum?: QuorumMembership;
+  /** Called when this node can no longer apply metadata; the owner must stop it. May be called again. */
+  readonly onFailed?: (error: BrokerError) => void;
 }
 
 /** The quorum that a node is a part of. */
@@ -59,6 +61,13 @@ export function metadataLogConfig(config: BrokerConfig): LogConfig {
     retentionMs: -1,
     retentionBytes: -1,
   };
+}
+
+/** The error of a node whose metadata log went offline. */
+export function metadataLogFailure({ directory }: QuorumOptions, cause: Error): BrokerError {
+  if (cause instanceof BrokerError) return cause;
+  const message = `the metadata log in ${directory.path} failed: ${cause.message}`;
+  return new BrokerError('DISK_FAILED', message, { cause });
 }
 
 /** Where `quorum-state` is. */

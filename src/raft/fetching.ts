@@ -26,6 +26,7 @@ export function fetchFromLeader(quorum: Quorum, role: FollowerState, leader: Des
 
 /** A fetch says that all below its offset is durable here; an observer's says nothing. */
 function mayFetch(quorum: Quorum): boolean {
+  if (quorum.nowMs < quorum.fetchResumeMs) return false;
   return !quorum.options.canBecomeVoter || quorum.log.flushedOffset === quorum.log.endOffset;
 }
 

@@ -13,7 +13,7 @@ import type {
 } from './raft-api.ts';
 import { Requests } from './requests.ts';
 import type { LeaderState, RoleState } from './role-states.ts';
-import { randomElectionTimeoutMs } from './timeouts.ts';
+import { randomElectionTimeoutMs, refetchBackoffMs } from './timeouts.ts';
 import { VoteCount } from './vote-count.ts';
 import { VoterHistory } from './voter-history.ts';
 import { type Endpoint, type ReplicaKey, type Voter, VoterSet } from './voter-set.ts';
@@ -42,7 +42,7 @@ export class Quorum {
   leaderId = NO_NODE;
   /** Whom this node gave its vote in the epoch; null for nobody. */
   vote: ReplicaKey | null = null;
-  /** End of what is known to be committed; -1 while nothing is. Never falls. */
+  /** End of the committed part of this log; -1 while unknown. Falls only in `discardUnwritten`. */
   highWatermark = -1;
   /**
    * The highest high watermark that a leader told since the start, also above the end of the log; -1 before.
@@ -62,6 +62,8 @@ export class Quorum {
    */
   hasBeenVoter = false;
   nowMs: number;
+  /** Fetching pauses until then after a failed write. */
+  fetchResumeMs = -Infinity;
   /** Leaders this node no longer is: who waits for them is to be told. */
   abandoned: LeaderState[] = [];
 
@@ -303,6 +305,19 @@ export class Quorum {
     this.history.truncate(endOffset);
     this.emit({ type: 'truncate', endOffset });
     return true;
+  }
+
+  /**
+   * Drops the records that could not be written. A follower learns that records are committed before it has
+   * written them, so some may be below its high watermark. The quorum still has those: they are refetched.
+   */
+  discardUnwritten(endOffset: number): void {
+    const { leading } = this;
+    if (leading === null) {
+      this.highWatermark = Math.min(this.highWatermark, endOffset);
+      this.fetchResumeMs = this.nowMs + refetchBackoffMs(this.options.timeouts);
+    } else leading.resignRequested = true;
+    this.truncate(endOffset);
   }
 
   /**

@@ -165,6 +165,10 @@ export class RaftMachine {
     return leading !== null && (leading.observers.size > 0 || !voters.isOnlyVoter(this.#quorum.key));
   }
 
+  get isOnlyVoter(): boolean {
+    return this.#quorum.isVoter && this.#quorum.voters.isOnlyVoter(this.#quorum.key);
+  }
+
   get isVoter(): boolean {
     return this.#quorum.isVoter;
   }
@@ -190,12 +194,13 @@ export class RaftMachine {
 
   /** When `tick` is next needed; Infinity for never. */
   get nextDeadlineMs(): number {
-    const { role, nowMs, requests, failure } = this.#quorum;
+    const { role, nowMs, requests, failure, fetchResumeMs } = this.#quorum;
     if (failure !== null) return Infinity;
     let deadlineMs = requests.nextDeadlineMs(nowMs);
     const next = (atMs: number): void => {
       deadlineMs = Math.min(deadlineMs, Math.max(atMs, nowMs));
     };
+    if (fetchResumeMs > nowMs) next(fetchResumeMs);
     switch (role.name) {
       case 'leader':
         next(role.checkQuorumDeadlineMs);
@@ -295,10 +300,7 @@ export class RaftMachine {
 
   writeFailed(endOffset: number, nowMs: number): void {
     this.#on(nowMs, () => {
-      const { log, role } = this.#quorum;
-      if (endOffset >= log.endOffset) return;
-      if (!this.#quorum.truncate(endOffset)) return;
-      if (role.name === 'leader') role.resignRequested = true;
+      if (endOffset < this.#quorum.log.endOffset) this.#quorum.discardUnwritten(endOffset);
     });
   }
 

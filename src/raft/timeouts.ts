@@ -27,6 +27,11 @@ export function randomElectionTimeoutMs(timeouts: RaftTimeouts, random: Random):
   return timeouts.electionTimeoutMs + random.below(timeouts.electionTimeoutMs);
 }
 
+/** Pause before records that could not be written are fetched again; well within the fetch timeout. */
+export function refetchBackoffMs(timeouts: RaftTimeouts): number {
+  return Math.ceil(timeouts.fetchTimeoutMs / 10);
+}
+
 /** A leader resigns that has not heard of a majority for so long. */
 export function checkQuorumTimeoutMs(timeouts: RaftTimeouts): number {
   return Math.ceil(timeouts.fetchTimeoutMs * 1.5);

@@ -1,0 +1,267 @@
+/** A cluster of real nodes in virtual time, with production default timeouts. */
+import assert from 'node:assert/strict';
+import { VirtualClock } from '../../sim/virtual/clock.ts';
+import { VirtualCompute } from '../../sim/virtual/compute.ts';
+import { SSD_LATENCY, VirtualDisk } from '../../sim/virtual/disk.ts';
+import { MachineClock } from '../../sim/virtual/machine-clock.ts';
+import { VirtualInternet } from '../../sim/virtual/network.ts';
+import type { BrokerError } from '../../src/base/broker-error.ts';
+import { ErrorCode } from '../../src/base/errors.ts';
+import type { LogFields, Logger } from '../../src/base/logger.ts';
+import { Random } from '../../src/base/random.ts';
+import type { BrokerConfig } from '../../src/config/broker-config.ts';
+import { developmentConfig } from '../../src/config/development.ts';
+import type { HttpHandler, HttpResponse } from '../../src/io/http.ts';
+import { MetadataImage } from '../../src/metadata/metadata-image.ts';
+import { Broker } from '../../src/node/broker.ts';
+import { formatNode } from '../../src/node/format/format-node.ts';
+import { CreateTopics, DescribeQuorum, Produce } from '../broker/apis.ts';
+import { batchOf } from '../broker/records.ts';
+import { TestClient } from '../broker/test-client.ts';
+import type { LoggedLine } from '../broker/worlds.ts';
+
+const CLUSTER_ID = 'q1Sh-9_ISia_zwGINzRvyQ';
+
+/** The directory of the metadata log on every node. */
+export const METADATA_LOG_DIRECTORY = '/data/__cluster_metadata-0';
+
+/** The body of a DescribeQuorum request. */
+export const METADATA_LOG = {
+  topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }],
+};
+
+/** The nodes of a cluster by role; an id in both lists is a combined node. */
+export interface Topology {
+  readonly brokers: readonly number[];
+  readonly controllers: readonly number[];
+  readonly settings?: Readonly<Record<string, string>>;
+  readonly seed?: number;
+}
+
+/** One machine and the node on it. */
+export class VirtualNode {
+  readonly id: number;
+  readonly host: string;
+  readonly disk: VirtualDisk;
+  readonly lines: LoggedLine[] = [];
+  /** Every image that the node has applied. */
+  readonly images: MetadataImage[] = [];
+  /** The error with which the node asked its owner to end it. */
+  failure: BrokerError | null = null;
+  broker: Broker | null = null;
+  readonly #cluster: VirtualNodes;
+  readonly #config: BrokerConfig;
+  readonly #clock: MachineClock;
+  #admin: HttpHandler | null = null;
+  #endProcess: () => void = () => undefined;
+
+  constructor(cluster: VirtualNodes, id: number, topology: Topology) {
+    this.id = id;
+    this.host = `n${id}`;
+    this.#cluster = cluster;
+    this.#config = developmentConfig(settingsOf(id, topology), {
+      hostName: this.host,
+      workingDirectory: '/',
+    });
+    this.#clock = new MachineClock(cluster.clock);
+    this.disk = new VirtualDisk({ clock: this.#clock, random: cluster.random.fork(), latency: SSD_LATENCY });
+  }
+
+  get image(): MetadataImage {
+    return this.images.at(-1) ?? MetadataImage.EMPTY;
+  }
+
+  /** Formats the disk if it is empty, and starts the node. */
+  async start(): Promise<void> {
+    const { internet, random } = this.#cluster;
+    const clock = this.#clock.forHost();
+    const network = internet.host(this.host, { clock: this.#clock });
+    const storage = { clock, disk: this.disk, compute: new VirtualCompute(clock), random: random.fork() };
+    const config = this.#config;
+    this.#endProcess = () => {
+      clock.stop();
+      network.crash('process');
+      this.disk.crash('process');
+    };
+    await formatNode({ ports: storage, config, clusterId: CLUSTER_ID, ignoreFormatted: true });
+    this.broker = await Broker.start({
+      config,
+      ports: {
+        ...storage,
+        network,
+        http: {
+          listen: ({ host, port, handler }, done) => {
+            this.#admin = handler;
+            done(null, { host, port, close: (closed) => closed() });
+          },
+        },
+      },
+      logger: this.#logger(),
+      metadataObserver: { onMetadata: (_delta, image) => void this.images.push(image) },
+      onStorageLost: (error) => {
+        this.failure = error;
+      },
+    });
+  }
+
+  /** A graceful shutdown, as on SIGTERM. */
+  async stop(): Promise<void> {
+    await this.broker?.close();
+    this.kill();
+  }
+
+  kill(): void {
+    this.#endProcess();
+    this.broker = null;
+  }
+
+  /** As SIGSTOP: connections stay open and silent. */
+  freeze(): void {
+    this.#clock.freeze();
+    this.#cluster.internet.freeze(this.host);
+  }
+
+  thaw(): void {
+    this.#clock.thaw();
+    this.#cluster.internet.thaw(this.host);
+  }
+
+  /** A GET on the admin port. */
+  http(path: string): Promise<HttpResponse> {
+    return new Promise((resolve) => this.#admin?.({ method: 'GET', path }, resolve));
+  }
+
+  /** The messages logged at a level. */
+  logged(level: string): string[] {
+    return this.lines.filter((line) => line.level === level).map(({ message }) => message);
+  }
+
+  #logger(): Logger {
+    const at =
+      (level: string) =>
+      (message: string, fields: LogFields = {}): void =>
+        void this.lines.push({ level, message, fields });
+    const logger: Logger = {
+      debug: () => undefined,
+      info: at('info'),
+      warn: at('warn'),
+      error: at('error'),
+      child: () => logger,
+    };
+    return logger;
+  }
+}
+
+/** The machines, their network and a client host. */
+export class VirtualNodes {
+  readonly clock = new VirtualClock();
+  readonly random: Random;
+  readonly internet: VirtualInternet;
+  readonly nodes: readonly VirtualNode[];
+  readonly #topology: Topology;
+  readonly #clientHost: ReturnType<VirtualInternet['host']>;
+
+  constructor(topology: Topology) {
+    this.#topology = topology;
+    this.random = new Random(topology.seed ?? 1);
+    this.internet = new VirtualInternet({ clock: this.clock, random: this.random.fork() });
+    this.#clientHost = this.internet.host('client');
+    const ids = new Set([...topology.brokers, ...topology.controllers]);
+    this.nodes = [...ids].map((id) => new VirtualNode(this, id, topology));
+  }
+
+  /** Resolves when all nodes serve and have seen each other. */
+  static async start(topology: Topology): Promise<VirtualNodes> {
+    const cluster = new VirtualNodes(topology);
+    await cluster.wait(Promise.all(cluster.nodes.map((node) => node.start())));
+    await cluster.until(() =>
+      cluster.nodes.every(({ image }) => topology.brokers.every((id) => image.cluster.isUnfenced(id))),
+    );
+    return cluster;
+  }
+
+  node(id: number): VirtualNode {
+    const node = this.nodes.find((one) => one.id === id);
+    assert.ok(node);
+    return node;
+  }
+
+  wait<T>(promise: Promise<T>): Promise<T> {
+    return this.clock.drive(promise, 400_000);
+  }
+
+  /** @returns the virtual milliseconds until the promise resolved */
+  async timed(promise: Promise<unknown>): Promise<number> {
+    const startMs = this.clock.monotonicMs();
+    await this.wait(promise);
+    return this.clock.monotonicMs() - startMs;
+  }
+
+  /** @returns the virtual milliseconds until the condition held */
+  async until(condition: () => boolean, limitMs = 60_000): Promise<number> {
+    const startMs = this.clock.monotonicMs();
+    assert.ok(await this.clock.driveUntilTrue(condition, limitMs), `never true: ${String(condition)}`);
+    return this.clock.monotonicMs() - startMs;
+  }
+
+  async pass(durationMs: number): Promise<void> {
+    await this.wait(
+      new Promise<void>((resolve) => this.clock.schedule(this.clock.monotonicMs() + durationMs, resolve)),
+    );
+  }
+
+  async connect(id: number, port = 9092): Promise<TestClient> {
+    const client = new TestClient(this.#clientHost, { host: this.node(id).host, port });
+    await this.wait(client.open());
+    return client;
+  }
+
+  async activeController(): Promise<VirtualNode> {
+    const client = await this.connect(this.#topology.brokers[0] ?? -1);
+    const { topics } = await this.wait(client.call(DescribeQuorum, 2, METADATA_LOG));
+    client.close();
+    return this.node(topics[0]?.partitions[0]?.leaderId ?? -1);
+  }
+
+  /** Creates a topic with one partition through its leader. */
+  async createTopic(name: string, replicas: readonly number[]): Promise<void> {
+    const client = await this.connect(replicas[0] ?? -1);
+    const { topics } = await this.wait(client.call(CreateTopics, 7, topicCreation(name, replicas)));
+    client.close();
+    assert.equal(topics[0]?.errorCode, ErrorCode.NONE);
+  }
+}
+
+/** The body of a CreateTopics request for a topic with one partition. */
+export function topicCreation(name: string, replicas: readonly number[], timeoutMs = 30_000) {
+  const assignments = [{ partitionIndex: 0, brokerIds: [...replicas] }];
+  return {
+    topics: [{ name, numPartitions: -1, replicationFactor: -1, assignments, configs: [] }],
+    timeoutMs,
+  };
+}
+
+/** Produces one record to partition 0. @returns the error code; NETWORK_EXCEPTION on a disconnect */
+export async function produce(client: TestClient, topic: string, acks = -1): Promise<number> {
+  const topicData = [{ name: topic, partitionData: [{ index: 0, records: batchOf(['value']) }] }];
+  const response = await client.call(Produce, 12, { acks, timeoutMs: 30_000, topicData }).catch(() => null);
+  return response?.responses[0]?.partitionResponses[0]?.errorCode ?? ErrorCode.NETWORK_EXCEPTION;
+}
+
+function settingsOf(id: number, { brokers, controllers, settings }: Topology): Record<string, string> {
+  const roles = [
+    ...(brokers.includes(id) ? [{ role: 'broker', listener: `PLAINTEXT://n${id}:9092` }] : []),
+    ...(controllers.includes(id) ? [{ role: 'controller', listener: `CONTROLLER://n${id}:9093` }] : []),
+  ];
+  return {
+    'node.id': String(id),
+    'process.roles': roles.map(({ role }) => role).join(','),
+    listeners: roles.map(({ listener }) => listener).join(','),
+    'controller.listener.names': 'CONTROLLER',
+    'controller.quorum.voters': controllers.map((voter) => `${voter}@n${voter}:9093`).join(','),
+    'odradek.auto.format': 'false',
+    'odradek.admin.port': '9644',
+    'log.dir': '/data',
+    ...settings,
+  };
+}
