@@ -27,17 +27,16 @@ static bool attach(struct reactor *reactor, napi_env env, napi_value shared) {
   reactor->arena = shared_bytes(env, shared, SHARED_ARENA);
   struct bytes frames = shared_bytes(env, shared, SHARED_FRAMES), events = shared_bytes(env, shared, SHARED_EVENTS);
   struct bytes results = shared_bytes(env, shared, SHARED_RESULTS), operations = shared_bytes(env, shared, SHARED_OPERATIONS);
-  struct bytes budgets = shared_bytes(env, shared, SHARED_BUDGETS), pace = shared_bytes(env, shared, SHARED_PACE);
+  struct bytes budgets = shared_bytes(env, shared, SHARED_BUDGETS);
   if (addon_pending(env)) return false;
   reactor->frames = (int32_t *)(void *)frames.data;
   reactor->events = (double *)(void *)events.data;
   reactor->results = (double *)(void *)results.data;
   reactor->operations = (double *)(void *)operations.data;
-  reactor->pace.cells = (double *)(void *)pace.data;
   reactor->frame_capacity = (uint32_t)(frames.length / (FRAME_FIELDS * sizeof(int32_t)));
   reactor->event_capacity = (uint32_t)(events.length / (EVENT_FIELDS * sizeof(double)));
   reactor->operation_capacity = (uint32_t)(operations.length / sizeof(double));
-  bool fits = results.length >= events.length && budgets.length >= BUDGETS * BUDGET_FIELDS * sizeof(double) && pace.length >= PACE_FIELDS * sizeof(double) &&
+  bool fits = results.length >= events.length && budgets.length >= BUDGETS * BUDGET_FIELDS * sizeof(double) &&
               reactor->receive.length >= 2 * SMALL_FRAME_BYTES && reactor->frame_capacity > 0 && reactor->event_capacity >= 4096;
   if (!fits) addon_throw(env, "the shared memory is too small");
   for (uint32_t i = 0; fits && i < BUDGETS; i++) {

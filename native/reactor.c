@@ -257,12 +257,9 @@ static void run_bulk(struct reactor *reactor, double others_took_ms) {
   double now_ms = hub_now_ms(), most_ms = now_ms + SEND_SHARE_MS, least_ms = now_ms + others_took_ms;
   do {
     if (events_full(reactor) || reactor->receive_left <= 0 || reactor->send_left <= 0) return;
-    if (!pace_allows(&reactor->pace, now_ms)) return;
-    int64_t left = reactor->send_left;
     run_connection(reactor, CONTAINER_OF(reactor->bulk.next, struct connection, ready));
     look_around(reactor);
     now_ms = hub_now_ms();
-    pace_sent(&reactor->pace, now_ms, (double)(left - reactor->send_left));
   } while (!link_alone(&reactor->bulk) && now_ms < most_ms && (link_alone(&reactor->ready) || now_ms < least_ms));
 }
 
@@ -301,10 +298,8 @@ static void call_js(struct reactor *reactor) {
 
 void reactor_rearm(struct reactor *reactor) {
   if (reactor->in_turn || reactor->shut) return;
-  bool bulk = !link_alone(&reactor->bulk), held = bulk && reactor_has_others(reactor) && !pace_allows(&reactor->pace, hub_now_ms());
-  bool ready = !link_alone(&reactor->ready) || !link_alone(&reactor->large_requests);
-  if (ready || (bulk && !held) || !link_alone(&reactor->closed)) hub_wake(&reactor->hub);
-  else if (held) hub_timer(&reactor->hub, TICK_MIN_MS);  // an early tick does no harm
+  bool ready = !link_alone(&reactor->ready) || !link_alone(&reactor->large_requests) || !link_alone(&reactor->bulk);
+  if (ready || !link_alone(&reactor->closed)) hub_wake(&reactor->hub);
 }
 
 // Starts an empty table for JS, and new shares.

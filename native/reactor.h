@@ -17,7 +17,6 @@
 
 #include "addon.h"
 #include "hub.h"
-#include "pace.h"
 #include "threads.h"
 
 enum {
@@ -161,7 +160,7 @@ enum close_how { CLOSE_HOW_DRAIN, CLOSE_HOW_NOW, CLOSE_HOW_RANGE };
 enum { OPERATION_FIELDS = 4, PART_FIELDS = 4 };
 
 // Indexes in the array of shared objects.
-enum { SHARED_RECEIVE, SHARED_FRAMES, SHARED_EVENTS, SHARED_OPERATIONS, SHARED_RESULTS, SHARED_ARENA, SHARED_BUDGETS, SHARED_PARTS, SHARED_POOL, SHARED_PACE };
+enum { SHARED_RECEIVE, SHARED_FRAMES, SHARED_EVENTS, SHARED_OPERATIONS, SHARED_RESULTS, SHARED_ARENA, SHARED_BUDGETS, SHARED_PARTS, SHARED_POOL };
 
 struct limits {
   uint32_t max_frame_bytes;
@@ -246,7 +245,6 @@ struct reactor {
   double now_ms;
   double cold_ms;  // when a thread last read a window
   double others_ms;  // when an interactive connection last received data
-  struct pace pace;
   uint32_t tick_ms;
   bool ticking, accept_paused;
   int open_files;  // limit of open files

@@ -431,9 +431,9 @@ static bool keep_borrowed(struct reactor *reactor, struct connection *connection
 static void send_given(struct reactor *reactor, struct connection *connection) {
   link_remove(&connection->touched);
   // During an iteration there may be frames that JS has not processed yet, unless it was called for a single
-  // one. Large data is sent after the responses to them. If a rate limit is set, it applies.
+  // one. Large data is sent after the responses to them.
   bool later = reactor_has_others(reactor)
-                   ? connection_is_bulk(connection) && (reactor->in_turn || pace_is_set(&reactor->pace))
+                   ? connection_is_bulk(connection) && reactor->in_turn
                    : connection->unsent > SEND_PIECE_LEAST_BYTES && reactor->in_turn && reactor->frame_count > 1;
   if (!later && !connection_send(reactor, connection)) return;
   if (!keep_borrowed(reactor, connection)) {

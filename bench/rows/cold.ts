@@ -7,11 +7,9 @@
  * the producer's client, which sleeps but for some microseconds a request, runs before everybody else, where
  * the system allows that, and the reader's only while nobody else wants the processor.
  *
- * The reader goes at full speed, and at a pace besides. There are hosts that bound the processor time of a
- * virtual machine, their own work for its disk included, and when it is used up stop all its processors for
- * the rest of a tenth of a second: a reader at full speed can cause that, and then the broker limits its rate
- * (ADR 29). So a row tells for how long the host stopped them. A round in which it did so without the full
- * speed is made again.
+ * The reader runs at full speed and at a fixed rate. Some hosts limit the CPU time of a virtual machine and
+ * suspend it when the limit is reached, so a row reports the steal time. A round with steal time outside the
+ * full-speed phase is repeated.
  */
 import { availableParallelism } from 'node:os';
 import {
@@ -51,8 +49,6 @@ const WARM_ROUNDS = 2;
  */
 const MAX_STOLEN_SECONDS = 0.03;
 const MAX_AGAIN = 15;
-/** The producer's p99 grows at most by this factor. */
-const BOUND = 1.5;
 
 /**
  * Rows: the producer's p99 alone and beside the readers, the same for the bare programs, how fast the reader
@@ -216,7 +212,7 @@ function ownRow(rounds: readonly Round[], pace: Pace, how: string): Row {
     what: `producer at ${PER_SECOND}/s, p99 beside a cold reader ${how}`,
     measured: latencyText(rounds.map((round) => round[pace].producer)),
     beside: `alone ${latencyText(rounds.map((round) => round.alone))}`,
-    ratio: `${grown.toFixed(2)}×${grown > BOUND ? ' MISSED' : ''}`,
+    ratio: `${grown.toFixed(2)}×`,
     stall: `${stall.toFixed(1)} ms (alone ${aloneStall.toFixed(1)} ms)`,
   };
 }

@@ -1,5 +1,4 @@
 /** `odradek start`: the composition of configuration, ports and broker in this process. */
-import type { Logger } from '../base/logger.ts';
 import { printable } from '../base/printable.ts';
 import { Random } from '../base/random.ts';
 import { Broker, type BrokerOptions } from '../node/broker.ts';
@@ -51,7 +50,6 @@ export async function start(flags: StartFlags): Promise<void> {
   }
   const ports = createPorts({
     prefer: config.get('odradek.io') === 'portable' ? 'portable' : 'addon',
-    whenPaced: (bytesPerSecond) => tellOfPace(logger, bytesPerSecond),
   });
   const output = processLogger(config, ports.clock);
   const member = flags.member === true ? GroupMember.connect(config.nodeId) : null;
@@ -100,11 +98,4 @@ async function startOn(
       await new Promise<void>((done) => ports.disk.close(done));
     },
   };
-}
-
-function tellOfPace(logger: Logger, bytesPerSecond: number): void {
-  logger.warn(
-    'The processor time of this container or virtual machine was used up and it was stopped for a while; readers of much data get less while others are active. Give it more processor time if they fall behind',
-    { megabytesPerSecond: Math.round(bytesPerSecond / 1e6) },
-  );
 }

@@ -7,17 +7,14 @@ import type { Network } from '../network.ts';
 import { AddonCompute } from './addon/compute.ts';
 import { AddonFileOperations } from './addon/file-operations.ts';
 import { loadAddon } from './addon/loader.ts';
-import { BulkPace } from './addon/bulk-pace.ts';
 import { AddonNetwork } from './addon/network.ts';
 import { NodeClock } from './clock.ts';
 import { entropy } from './entropy.ts';
 import { NodeHttpServer } from './http-server.ts';
-import { monotonicMs } from './monotonic.ts';
 import { NodeDisk } from './node-disk.ts';
 import { PortableCompute } from './portable/compute.ts';
 import { PortableFileOperations } from './portable/file-operations.ts';
 import { PortableNetwork } from './portable/network.ts';
-import { StopReader } from './processor-stops.ts';
 
 /** Everything a broker needs of the machine. */
 export interface Ports {
@@ -49,16 +46,11 @@ export interface PortsOptions {
    * holds a `LoopHold`.
    */
   readonly background?: boolean;
-  /**
-   * Told when readers of much data get a pace, because the system stops this process's processors while
-   * others are active.
-   */
-  readonly whenPaced?: (bytesPerSecond: number) => void;
 }
 
 /** Makes the ports of this machine. */
 export function createPorts(options: PortsOptions = {}): Ports {
-  const { prefer = 'addon', debugPoison = false, background = false, whenPaced, ...limits } = options;
+  const { prefer = 'addon', debugPoison = false, background = false, ...limits } = options;
   const clock = new NodeClock({ background });
   const http = new NodeHttpServer({ background });
   const random = new Random(...entropy(3));
@@ -76,8 +68,6 @@ export function createPorts(options: PortsOptions = {}): Ports {
     };
   }
   const { binding } = addon;
-  const stops = new StopReader();
-  const pace = new BulkPace({ stops: () => stops.read(), monotonicMs, whenSet: whenPaced });
   return {
     clock,
     http,
@@ -86,7 +76,6 @@ export function createPorts(options: PortsOptions = {}): Ports {
     network: new AddonNetwork({
       binding,
       scribble: debugPoison,
-      pace,
       background,
       secured: (firstId) => new PortableNetwork({ clock, debugPoison, background, firstId }),
     }),

@@ -34,13 +34,6 @@ export const OPERATION_FIELDS = 4;
 /** Numbers per part of a send: kind and three values. */
 export const PART_FIELDS = 4;
 
-/**
- * The numbers of the pace, in the order of `enum pace_field`: its bound and since when (both set here), and
- * what was sent (set by the native side).
- */
-export const PaceField = { BYTES_PER_MS: 0, SINCE_MS: 1, SENT_PER_MS: 2, SPANS: 3 } as const;
-const PACE_FIELDS = 4;
-
 /** What a row of the event table says. */
 export const Event = { ACCEPTED: 0, CONNECTED: 1, PROGRESS: 2, CLOSED: 3, SHORTAGE: 4 } as const;
 /** What an operation asks for. */
@@ -78,8 +71,6 @@ export interface SharedMemory {
   readonly parts: Buffer[];
   /** Buffers of large frames; put there by the native side. */
   readonly pool: (Buffer | undefined)[];
-  /** Indexed by `PaceField`. */
-  readonly pace: Float64Array;
 }
 
 /** Allocates the shared memory of one network. */
@@ -94,6 +85,5 @@ export function createSharedMemory(): SharedMemory {
     budgets: new Float64Array(BUDGET_CAPACITY * BUDGET_FIELDS),
     parts: [],
     pool: [],
-    pace: new Float64Array(PACE_FIELDS),
   };
 }

@@ -14,7 +14,6 @@ import { NodeClock } from '../clock.ts';
 import { NodeDisk } from '../node-disk.ts';
 import type { NodeFile } from '../node-file.ts';
 import type { AddonBinding } from './binding.ts';
-import type { Pace } from './bulk-pace.ts';
 import { AddonFileOperations } from './file-operations.ts';
 import { loadAddon } from './loader.ts';
 import { AddonNetwork } from './network.ts';
@@ -75,12 +74,11 @@ export function limits(some: Partial<ConnectionLimits> = {}): ConnectionLimits {
 export function listening(
   t: TestContext,
   binding: AddonBinding,
-  some: Partial<ConnectionLimits> & { pace?: Pace } = {},
+  some: Partial<ConnectionLimits> = {},
 ): { network: AddonNetwork; recorder: Recorder; port: number; limits: ConnectionLimits; listener: Listener } {
-  const { pace, ...rest } = some;
-  const network = new AddonNetwork({ binding, scribble: true, pace });
+  const network = new AddonNetwork({ binding, scribble: true });
   const recorder = new Recorder();
-  const bounds = limits(rest);
+  const bounds = limits(some);
   const listener = network.listen({
     host: '127.0.0.1',
     port: 0,

@@ -13,7 +13,6 @@ import type { TlsClient, TlsServer } from '../../tls.ts';
 import { addressOf } from '../host-address.ts';
 import type { NativeHandle, NetworkBinding } from './binding.ts';
 import { Budgets } from './budgets.ts';
-import type { Pace } from './bulk-pace.ts';
 import { releaseParts } from '../../send-queue.ts';
 import { Connection } from './connection.ts';
 import { FrameCopies } from './frame-copies.ts';
@@ -26,7 +25,6 @@ import {
   Event,
   EVENT_FIELDS,
   FRAME_FIELDS,
-  PaceField,
   type SharedMemory,
 } from './layout.ts';
 import { Sender, unsentOf } from './sender.ts';
@@ -50,8 +48,6 @@ export interface AddonNetworkOptions {
   readonly binding: NetworkBinding;
   /** Overwrite what frames lay in after each call of `onFrames`: tests find views that were kept too long. */
   readonly scribble?: boolean;
-  /** Bounds who is sent much, beside others, where the system stops this process's processors. */
-  readonly pace?: Pace | undefined;
   /** See `PortsOptions.background`. */
   readonly background?: boolean;
   /**
@@ -73,7 +69,6 @@ export interface AddonNetworkOptions {
 export class AddonNetwork implements Network {
   readonly #binding: NetworkBinding;
   readonly #scribble: boolean;
-  readonly #pace: Pace | null;
   readonly #memory: SharedMemory = createSharedMemory();
   readonly #handle: NativeHandle;
   readonly #sender: Sender;
@@ -94,13 +89,11 @@ export class AddonNetwork implements Network {
   constructor(options: AddonNetworkOptions) {
     this.#binding = options.binding;
     this.#scribble = options.scribble ?? false;
-    this.#pace = options.pace ?? null;
     this.#makeSecured = options.secured;
     this.#budgets = new Budgets(this.#memory);
     this.#window = new FrameWindow(this.#memory, this.#slots, this.#copies);
-    const { receive, frames, events, operations, results, arena, budgets, parts, pool, pace } = this.#memory;
-    const shared = [receive, frames, events, operations, results, arena, budgets, parts, pool, pace];
-    this.#pace?.attach(pace);
+    const { receive, frames, events, operations, results, arena, budgets, parts, pool } = this.#memory;
+    const shared = [receive, frames, events, operations, results, arena, budgets, parts, pool];
     this.#handle = this.#binding.networkOpen(this.#turn, shared, options.background === true ? 1 : 0);
     this.#sender = new Sender({
       binding: this.#binding,
@@ -277,7 +270,6 @@ export class AddonNetwork implements Network {
 
   /** Called by the native side once for each wake-up. */
   readonly #turn = (frames: number, events: number, receivedBytes: number): void => {
-    if (this.#memory.pace[PaceField.SPANS] !== 0) this.#lookAtPace();
     this.#sender.beginTurn();
     try {
       this.#readOpenings(events);
@@ -288,11 +280,6 @@ export class AddonNetwork implements Network {
       this.#sender.endTurn();
     }
   };
-
-  #lookAtPace(): void {
-    this.#memory.pace[PaceField.SPANS] = 0;
-    this.#pace?.look();
-  }
 
   #readOpenings(events: number): void {
     const rows = this.#memory.events;
