@@ -104,10 +104,10 @@ static bool is_stalled(const struct reactor *reactor, const struct connection *c
 
 bool budgets_reclaim(struct reactor *reactor) {
   bool waiting = false;
-  for (uint32_t i = 0; i < BUDGETS; i++) {
+  for (uint32_t i = 0; i < reactor->budget_count; i++) {
     // JS may have released memory.
-    budget_resume(reactor, &reactor->budgets[i]);
-    waiting |= !link_alone(&reactor->budgets[i].waiting);
+    budget_resume(reactor, reactor->budgets[i]);
+    waiting |= !link_alone(&reactor->budgets[i]->waiting);
   }
   for (uint32_t slot = 0; waiting && slot < reactor->slot_count; slot++) {
     struct connection *connection = reactor->slots[slot];

@@ -27,7 +27,6 @@ static bool attach(struct reactor *reactor, napi_env env, napi_value shared) {
   reactor->arena = shared_bytes(env, shared, SHARED_ARENA);
   struct bytes frames = shared_bytes(env, shared, SHARED_FRAMES), events = shared_bytes(env, shared, SHARED_EVENTS);
   struct bytes results = shared_bytes(env, shared, SHARED_RESULTS), operations = shared_bytes(env, shared, SHARED_OPERATIONS);
-  struct bytes budgets = shared_bytes(env, shared, SHARED_BUDGETS);
   if (addon_pending(env)) return false;
   reactor->frames = (int32_t *)(void *)frames.data;
   reactor->events = (double *)(void *)events.data;
@@ -36,13 +35,9 @@ static bool attach(struct reactor *reactor, napi_env env, napi_value shared) {
   reactor->frame_capacity = (uint32_t)(frames.length / (FRAME_FIELDS * sizeof(int32_t)));
   reactor->event_capacity = (uint32_t)(events.length / (EVENT_FIELDS * sizeof(double)));
   reactor->operation_capacity = (uint32_t)(operations.length / sizeof(double));
-  bool fits = results.length >= events.length && budgets.length >= BUDGETS * BUDGET_FIELDS * sizeof(double) &&
-              reactor->receive.length >= 2 * SMALL_FRAME_BYTES && reactor->frame_capacity > 0 && reactor->event_capacity >= 4096;
+  bool fits = results.length >= events.length && reactor->receive.length >= 2 * SMALL_FRAME_BYTES &&
+              reactor->frame_capacity > 0 && reactor->event_capacity >= 4096;
   if (!fits) addon_throw(env, "the shared memory is too small");
-  for (uint32_t i = 0; fits && i < BUDGETS; i++) {
-    reactor->budgets[i].cell = (double *)(void *)budgets.data + (size_t)i * BUDGET_FIELDS;
-    link_init(&reactor->budgets[i].waiting);
-  }
   return fits && napi_create_reference(env, shared, 1, &reactor->shared) == napi_ok;
 }
 
@@ -92,15 +87,37 @@ static struct reactor *reactor_of(napi_env env, napi_value handle) {
   return NULL;
 }
 
+// networkAddBudget(handle, cell) -> index of the budget. JS keeps the cell alive in SHARED_BUDGETS.
+static napi_value network_add_budget(napi_env env, napi_callback_info info) {
+  napi_value arguments[2];
+  if (!addon_arguments(env, info, arguments, 2)) return NULL;
+  struct reactor *reactor = reactor_of(env, arguments[0]);
+  if (!reactor) return NULL;
+  struct bytes cell = addon_bytes(env, arguments[1]);
+  if (cell.length < BUDGET_FIELDS * sizeof(double)) addon_throw(env, "the budget cell is too small");
+  if (addon_pending(env)) return NULL;
+  struct budget **budgets = realloc(reactor->budgets, ((size_t)reactor->budget_count + 1) * sizeof *budgets);
+  if (budgets) reactor->budgets = budgets;
+  struct budget *budget = budgets ? calloc(1, sizeof *budget) : NULL;
+  if (!budget) {
+    addon_throw(env, "out of memory for a receive budget");
+    return NULL;
+  }
+  budget->cell = (double *)(void *)cell.data;
+  link_init(&budget->waiting);
+  budgets[reactor->budget_count] = budget;
+  return addon_make_number(env, reactor->budget_count++);
+}
+
 // Reads maxFrameBytes, sendBufferBytes, receiveBufferBytes, budget.
 static bool read_limits(napi_env env, struct reactor *reactor, const napi_value *values, struct limits *limits) {
   limits->max_frame_bytes = (uint32_t)addon_integer(env, values[0]);
   limits->send_buffer_bytes = (int)addon_integer(env, values[1]);
   limits->receive_buffer_bytes = (int)addon_integer(env, values[2]);
   int64_t budget = addon_integer(env, values[3]);
-  if (budget < 0 || budget >= BUDGETS || limits->max_frame_bytes > INT32_MAX) addon_throw(env, "a limit is out of range");
+  if (budget < 0 || budget >= reactor->budget_count || limits->max_frame_bytes > INT32_MAX) addon_throw(env, "a limit is out of range");
   if (addon_pending(env)) return false;
-  limits->budget = &reactor->budgets[budget];
+  limits->budget = reactor->budgets[budget];
   return true;
 }
 
@@ -176,9 +193,9 @@ static napi_value network_limit(napi_env env, napi_callback_info info) {
   if (!reactor) return NULL;
   struct connection *connection = connection_at(reactor, addon_number(env, arguments[1]), addon_number(env, arguments[2]));
   int64_t max_frame_bytes = addon_integer(env, arguments[3]), budget = addon_integer(env, arguments[4]);
-  if (max_frame_bytes < 0 || max_frame_bytes > INT32_MAX || budget < 0 || budget >= BUDGETS) addon_throw(env, "a limit is out of range");
+  if (max_frame_bytes < 0 || max_frame_bytes > INT32_MAX || budget < 0 || budget >= reactor->budget_count) addon_throw(env, "a limit is out of range");
   if (!connection || addon_pending(env)) return NULL;
-  connection_set_limits(reactor, connection, (uint32_t)max_frame_bytes, &reactor->budgets[budget]);
+  connection_set_limits(reactor, connection, (uint32_t)max_frame_bytes, reactor->budgets[budget]);
   reactor_rearm(reactor);
   return NULL;
 }
@@ -247,7 +264,7 @@ bool network_define(napi_env env, napi_value exports) {
       {"networkConnect", network_connect}, {"networkPeer", network_peer},     {"networkFlush", network_flush},
       {"networkAdopt", network_adopt},     {"networkClose", network_close},
       {"networkAccept", network_accept},   {"networkIdle", network_idle},
-      {"networkLimit", network_limit},
+      {"networkLimit", network_limit},     {"networkAddBudget", network_add_budget},
   };
   return addon_define(env, exports, functions, COUNT_OF(functions));
 }

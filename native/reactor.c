@@ -371,6 +371,8 @@ void reactor_shutdown(struct reactor *reactor) {
 static void on_teardown(struct hub *hub) { reactor_shutdown(CONTAINER_OF(hub, struct reactor, hub)); }
 
 void reactor_free(struct reactor *reactor) {
+  for (uint32_t i = 0; i < reactor->budget_count; i++) free(reactor->budgets[i]);
+  free(reactor->budgets);
   free(reactor->slots);
   free(reactor->generations);
   free(reactor->free_slots);

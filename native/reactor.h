@@ -54,7 +54,6 @@ enum {
   WARMERS = 16,
   // Threads that read old data yield to the event loop when there are more threads than processors.
   WARMER_NICENESS = 5,
-  BUDGETS = 256,
   LISTENERS = 64,
   ACCEPTS_PER_TURN = 64,
   ACCEPT_RETRY_MS = 100,
@@ -234,7 +233,8 @@ struct reactor {
   uint32_t *generations, *free_slots;
   uint32_t slot_count, slot_capacity, free_count;
   struct listener listeners[LISTENERS];
-  struct budget budgets[BUDGETS];
+  struct budget **budgets;
+  uint32_t budget_count;
   struct large *pool;
   uint32_t pool_count;
   uint64_t pool_idle_bytes;
@@ -254,7 +254,7 @@ struct reactor {
   // Memory shared with JS, and the reference that keeps it alive.
   struct bytes receive, arena;
   int32_t *frames;
-  double *events, *results, *operations, *budget_cells;
+  double *events, *results, *operations;
   uint32_t frame_capacity, event_capacity, operation_capacity;  // `results` has as many rows as `events`
   napi_ref shared;  // JS array of the shared objects, see SHARED_RECEIVE
   // State of the current iteration.

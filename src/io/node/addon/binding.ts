@@ -14,6 +14,8 @@ export interface NetworkBinding {
     shared: readonly unknown[],
     background: number,
   ): NativeHandle;
+  /** Registers the cell of a receive budget; returns its index. */
+  networkAddBudget(handle: NativeHandle, cell: Float64Array): number;
   /** Listens; returns `index * 65536 + port`. */
   networkListen(
     handle: NativeHandle,

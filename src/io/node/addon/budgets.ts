@@ -1,9 +1,10 @@
 import { assert } from '../../../base/assert.ts';
 import { DEFAULT_STALL_MS, type ReceiveBudget } from '../../network.ts';
-import { BUDGET_CAPACITY, BUDGET_FIELDS, type SharedMemory } from './layout.ts';
+import { BUDGET_FIELDS, type SharedMemory } from './layout.ts';
 
 interface Entry {
   readonly index: number;
+  readonly cell: Float64Array;
   users: number;
   /** Bytes that the native side had taken when last looked at. */
   usedBytes: number;
@@ -14,11 +15,14 @@ interface Entry {
  * budget.
  */
 export class Budgets {
-  readonly #cells: Float64Array;
+  readonly #cells: Float64Array[];
+  readonly #register: (cell: Float64Array) => number;
   readonly #entries = new Map<ReceiveBudget, Entry>();
-  readonly #free: number[] = Array.from({ length: BUDGET_CAPACITY }, (_, i) => BUDGET_CAPACITY - 1 - i);
+  readonly #free: number[] = [];
 
-  constructor(memory: SharedMemory) {
+  /** @param register passes a new cell to the native side and returns its index */
+  constructor(memory: SharedMemory, register: (cell: Float64Array) => number) {
+    this.#register = register;
     this.#cells = memory.budgets;
   }
 
@@ -26,14 +30,14 @@ export class Budgets {
   acquire(budget: ReceiveBudget): number {
     let entry = this.#entries.get(budget);
     if (entry === undefined) {
-      const index = this.#free.pop();
-      assert(index !== undefined, `at most ${BUDGET_CAPACITY} receive budgets are in use at one time`);
-      entry = { index, users: 0, usedBytes: 0 };
+      const index = this.#free.pop() ?? this.#addCell();
+      const cell = this.#cells[index] as Float64Array;
+      entry = { index, cell, users: 0, usedBytes: 0 };
       this.#entries.set(budget, entry);
-      this.#cells[index * BUDGET_FIELDS + 1] = 0;
-      this.#cells[index * BUDGET_FIELDS + 2] = budget.first === true ? 1 : 0;
-      this.#cells[index * BUDGET_FIELDS + 3] = budget.stallMs ?? DEFAULT_STALL_MS;
-      this.#cells[index * BUDGET_FIELDS + 4] = budget.maxFrames ?? Number.POSITIVE_INFINITY;
+      cell[1] = 0;
+      cell[2] = budget.first === true ? 1 : 0;
+      cell[3] = budget.stallMs ?? DEFAULT_STALL_MS;
+      cell[4] = budget.maxFrames ?? Number.POSITIVE_INFINITY;
       this.#update(budget, entry);
     }
     entry.users++;
@@ -62,10 +66,17 @@ export class Budgets {
     for (const [budget, entry] of this.#entries) this.#update(budget, entry);
   }
 
+  #addCell(): number {
+    const cell = new Float64Array(new ArrayBuffer(BUDGET_FIELDS * Float64Array.BYTES_PER_ELEMENT));
+    const index = this.#register(cell);
+    this.#cells[index] = cell;
+    return index;
+  }
+
   #update(budget: ReceiveBudget, entry: Entry): void {
-    const usedBytes = this.#cells[entry.index * BUDGET_FIELDS + 1] as number;
+    const usedBytes = entry.cell[1] as number;
     budget.usedBytes += usedBytes - entry.usedBytes;
     entry.usedBytes = usedBytes;
-    this.#cells[entry.index * BUDGET_FIELDS] = budget.maxBytes - (budget.usedBytes - usedBytes);
+    entry.cell[0] = budget.maxBytes - (budget.usedBytes - usedBytes);
   }
 }

@@ -19,8 +19,6 @@ const FRAME_CAPACITY = 8192;
 const EVENT_CAPACITY = 4096;
 /** Numbers in the table of operations. */
 export const OPERATION_CAPACITY = 64 * 1024;
-/** Budgets that may be in use at one time. */
-export const BUDGET_CAPACITY = 256;
 
 /** Numbers per budget: maximum, bytes taken, 1 if its connections go first, `stallMs`, and `maxFrames`. */
 export const BUDGET_FIELDS = 5;
@@ -65,8 +63,8 @@ export interface SharedMemory {
   readonly operations: Float64Array;
   readonly results: Float64Array;
   readonly arena: Buffer;
-  /** Rows of budgets. */
-  readonly budgets: Float64Array;
+  /** One cell of `BUDGET_FIELDS` numbers per budget. Only grows: the native side points into each. */
+  readonly budgets: Float64Array[];
   /** Buffers of the current flush. */
   readonly parts: Buffer[];
   /** Buffers of large frames; put there by the native side. */
@@ -82,7 +80,7 @@ export function createSharedMemory(): SharedMemory {
     operations: new Float64Array(OPERATION_CAPACITY),
     results: new Float64Array(EVENT_CAPACITY * EVENT_FIELDS),
     arena: Buffer.allocUnsafeSlow(ARENA_BYTES),
-    budgets: new Float64Array(BUDGET_CAPACITY * BUDGET_FIELDS),
+    budgets: [],
     parts: [],
     pool: [],
   };

@@ -376,3 +376,17 @@ test('a large frame that comes in many pieces is received in a few calls, and th
   const calls = told.split('\n').filter((line) => /(recvfrom|readv)\(.*= [1-9]/.test(line)).length;
   assert.ok(calls > 0 && calls <= 24, `${calls} calls received something`);
 });
+
+test('the number of receive budgets is not limited', { skip }, async (t) => {
+  assert.ok(binding);
+  const { network, recorder, port } = listening(t, binding);
+  const connections = 300;
+  const frame = framed(pattern(70_000, 1));
+  recorder.whenOpen = (connection) => network.send(connection, [frame]);
+  const outgoing = new Recorder();
+  outgoing.whenOpen = (connection) => network.setCredits(connection, 1);
+  for (let i = 0; i < connections; i++)
+    network.connect({ host: '127.0.0.1', port, limits: testLimits(), handler: outgoing });
+  await until(() => outgoing.frames.length === connections, 'a frame on each connection');
+  assert.deepEqual(outgoing.closed, []);
+});

@@ -90,7 +90,7 @@ export class AddonNetwork implements Network {
     this.#binding = options.binding;
     this.#scribble = options.scribble ?? false;
     this.#makeSecured = options.secured;
-    this.#budgets = new Budgets(this.#memory);
+    this.#budgets = new Budgets(this.#memory, (cell) => this.#binding.networkAddBudget(this.#handle, cell));
     this.#window = new FrameWindow(this.#memory, this.#slots, this.#copies);
     const { receive, frames, events, operations, results, arena, budgets, parts, pool } = this.#memory;
     const shared = [receive, frames, events, operations, results, arena, budgets, parts, pool];
