@@ -1,17 +1,18 @@
 // File operations that may wait for the device: syncs, reads into the page cache and, on slow disks, writes.
-// Each lane (a device) has one thread per kind of work, started on first use. JS keeps the buffers of a write
+// Each lane has one thread per kind of work, started on first use. JS keeps the buffers of a write
 // alive and unmodified until it is complete. Results are passed to JS in one call per wake-up.
 #include "files.h"
 #include "hub.h"
 #include "threads.h"
 
-enum { LANES = 64, RESULT_ROWS = 256, RESULT_FIELDS = 3 };
+enum { RESULT_ROWS = 256, RESULT_FIELDS = 3 };
 enum work_kind { WORK_SYNC, WORK_WRITE, WORK_WARM, WORK_KINDS };
 
 struct file_threads {
   struct hub hub;
   struct completions done;
-  struct worker *workers[LANES][WORK_KINDS];
+  struct worker *(*workers)[WORK_KINDS];  // by lane
+  size_t lane_count;
   double *results;  // rows of id, result and duration in ms, shared with JS
   napi_ref shared;
   bool shut, freed_by_js, freed_by_loop;
@@ -78,9 +79,10 @@ static void on_ready(struct hub *hub) {
 static void shut_down(struct file_threads *threads) {
   if (threads->shut) return;
   threads->shut = true;
-  for (uint32_t lane = 0; lane < LANES; lane++)
+  for (size_t lane = 0; lane < threads->lane_count; lane++)
     for (uint32_t kind = 0; kind < WORK_KINDS; kind++)
       if (threads->workers[lane][kind]) worker_stop(threads->workers[lane][kind]);
+  free(threads->workers);
   free_jobs(threads, completions_take(&threads->done));
   napi_delete_reference(threads->hub.env, threads->shared);
   hub_close(&threads->hub);
@@ -131,10 +133,23 @@ static struct file_threads *threads_of(napi_env env, napi_value handle) {
   return NULL;
 }
 
+// Grows the table of workers to `count` lanes. False if out of memory.
+static bool reserve_lanes(struct file_threads *threads, size_t count) {
+  if (count <= threads->lane_count) return true;
+  struct worker *(*workers)[WORK_KINDS] = realloc(threads->workers, count * sizeof *workers);
+  if (!workers) return false;
+  memset(workers + threads->lane_count, 0, (count - threads->lane_count) * sizeof *workers);
+  threads->workers = workers;
+  threads->lane_count = count;
+  return true;
+}
+
 // Submits a job to the thread of its lane and kind. Returns 0 or a negative errno; after an error the caller
 // still owns the job.
 static int submit(struct file_threads *threads, int64_t lane, enum work_kind kind, struct file_job *work) {
-  struct worker **worker = &threads->workers[lane % LANES][kind];
+  if (lane < 0 || lane > INT32_MAX) return -EINVAL;
+  if (!reserve_lanes(threads, (size_t)lane + 1)) return -ENOMEM;
+  struct worker **worker = &threads->workers[lane][kind];
   if (!*worker) *worker = worker_start(0);
   if (!*worker) return -EAGAIN;
   static void (*const runs[WORK_KINDS])(struct job *) = {run_sync, run_write, run_warm};

@@ -182,6 +182,11 @@ export interface Disk {
    * needed: what keeps it from being opened shows then, as does a size that is another (`ESTALE`).
    */
   open(path: string, mode: OpenMode, listed?: DirectoryEntry): DiskFile;
+  /**
+   * From now on, flushes in this directory, and writes to files opened in it, do not queue behind those of
+   * other files. Omitted by implementations that have no shared queue.
+   */
+  prioritize?(directory: string): void;
   /** True if the path names a file or directory. */
   exists(path: string): boolean;
   /** Entries of a directory in byte order of their names; `ENOENT` when there is none. */

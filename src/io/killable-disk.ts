@@ -49,6 +49,10 @@ export class KillableDisk implements Disk {
     return new KillableFile(this.#disk.open(path, mode, listed), this.#pulse);
   }
 
+  prioritize(directory: string): void {
+    this.#disk.prioritize?.(directory);
+  }
+
   exists(path: string): boolean {
     return this.#disk.exists(path);
   }

@@ -26,6 +26,8 @@ export function openMetadataLog(
   done: (error: BrokerError | null, log: PartitionLog | null) => void,
 ): void {
   const path = `${directory.path}/${METADATA_LOG_DIRECTORY}`;
+  // A vote or commit that waits for the fsync of a data segment would cause an election.
+  environment.disk.prioritize?.(path);
   try {
     environment.disk.makeDirectory(path);
   } catch (error) {

@@ -1,5 +1,8 @@
 import type { DirectoryEntry, ListedDirectories, OpenMode } from '../disk.ts';
 
+/** Lane of the files passed to `Disk.prioritize`. Devices have the lanes above it. */
+export const PRIORITY_LANE = 0;
+
 /**
  * The system calls on open files that `NodeDisk` is built on. One implementation uses `node:fs`, the other
  * the addon and its threads. Synchronous calls throw an `Error` whose `code` is the system's name (`ENOSPC`,

@@ -14,7 +14,7 @@ import {
 import { callThen, KeyedQueue } from '../keyed-queue.ts';
 import { LeaseTable } from '../lease.ts';
 import { DescriptorCache } from './descriptor-cache.ts';
-import type { FileLock, FileOperations } from './file-operations.ts';
+import { type FileLock, type FileOperations, PRIORITY_LANE } from './file-operations.ts';
 import { describeLockHolder } from './lock-holder.ts';
 import { NodeFile, type NodeFileOwner } from './node-file.ts';
 import { OpenPaths } from './open-paths.ts';
@@ -50,6 +50,7 @@ export class NodeDisk implements Disk, NodeFileOwner {
   readonly #files = new Set<NodeFile>();
   /** Lane of each device, in the order they were met. */
   readonly #lanes = new Map<number, number>();
+  readonly #prioritized = new Set<string>();
   /** Replacements and directory flushes, by path. */
   readonly #tasks = new KeyedQueue();
   /** Who waits for a directory flush that has not begun: one serves them all. */
@@ -67,6 +68,10 @@ export class NodeDisk implements Disk, NodeFileOwner {
     const file = new NodeFile(this, path, mode, listed);
     this.#files.add(file);
     return file;
+  }
+
+  prioritize(directory: string): void {
+    this.#prioritized.add(directory);
   }
 
   exists(path: string): boolean {
@@ -199,15 +204,20 @@ export class NodeDisk implements Disk, NodeFileOwner {
 
   // What the files ask for.
 
-  inspect(descriptor: number): { sizeBytes: number; lane: number } {
+  inspect(descriptor: number, path: string): { sizeBytes: number; lane: number } {
     const { size, dev } = fs.fstatSync(descriptor);
+    if (this.#isPrioritized(path)) return { sizeBytes: size, lane: PRIORITY_LANE };
     let lane = this.#lanes.get(dev);
-    if (lane === undefined) this.#lanes.set(dev, (lane = this.#lanes.size));
+    if (lane === undefined) this.#lanes.set(dev, (lane = PRIORITY_LANE + 1 + this.#lanes.size));
     return { sizeBytes: size, lane };
   }
 
   forget(file: NodeFile): void {
     this.#files.delete(file);
+  }
+
+  #isPrioritized(path: string): boolean {
+    return this.#prioritized.has(path) || this.#prioritized.has(dirname(path));
   }
 
   /** A call that needs a descriptor for a moment. */
@@ -243,7 +253,7 @@ export class NodeDisk implements Disk, NodeFileOwner {
   /** Makes a file or directory durable through a descriptor of its own. */
   #syncPath(path: string, operation: string, done: DiskCallback): void {
     const again = (): void => this.#syncPath(path, operation, done);
-    if (!this.descriptors.mayWork(again)) return;
+    if (!this.#isPrioritized(path) && !this.descriptors.mayWork(again)) return;
     let descriptor: number;
     try {
       descriptor = this.descriptors.makingRoom(() => this.operations.open(path, 'read'));
@@ -253,7 +263,7 @@ export class NodeDisk implements Disk, NodeFileOwner {
       return;
     }
     this.descriptors.beginWork();
-    this.operations.sync(descriptor, this.inspect(descriptor).lane, (code) => {
+    this.operations.sync(descriptor, this.inspect(descriptor, path).lane, (code) => {
       this.operations.close(descriptor);
       this.descriptors.endWork();
       done(code === null ? null : new DiskError(code, path, operation));

@@ -10,7 +10,7 @@ import {
 import { FileWriter, type WriteTarget } from '../file-writer.ts';
 import { Lease, type LeasedFile, type LeaseTable } from '../lease.ts';
 import { CachedDescriptor, type DescriptorCache } from './descriptor-cache.ts';
-import type { DescriptorRange, FileOperations } from './file-operations.ts';
+import { type DescriptorRange, type FileOperations, PRIORITY_LANE } from './file-operations.ts';
 import type { OpenPaths, PathNode } from './open-paths.ts';
 import { systemCode } from './system-code.ts';
 
@@ -21,7 +21,7 @@ export interface NodeFileOwner {
   readonly leases: LeaseTable;
   readonly paths: OpenPaths<NodeFile>;
   /** Size of an open file, and the lane of its device. */
-  inspect(descriptor: number): { sizeBytes: number; lane: number };
+  inspect(descriptor: number, path: string): { sizeBytes: number; lane: number };
   /** Renames on the disk, and follows with all open paths. @throws DiskError */
   rename(from: string, to: string): void;
   /** Unlinks on the disk, and lets go of the open paths. @throws DiskError */
@@ -85,7 +85,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
       const descriptor = this.#acquire('open');
       // Opened again after an eviction, the file must be there.
       this.#mode = mode === 'read' ? 'read' : 'read-write';
-      const { sizeBytes, lane } = owner.inspect(descriptor);
+      const { sizeBytes, lane } = owner.inspect(descriptor, path);
       this.#lane = lane;
       this.#writer = new FileWriter(this, sizeBytes);
     } else {
@@ -229,7 +229,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     done: (code: string | null, writtenBytes: number) => void,
   ): void {
     const again = (): void => this.writeParts(parts, position, done);
-    const descriptor = this.#owner.descriptors.mayWork(again) ? this.#tryPin(done, again) : -1;
+    const descriptor = this.#mayWork(again) ? this.#tryPin(done, again) : -1;
     if (descriptor < 0) return;
     this.#owner.descriptors.beginWork();
     this.#owner.operations.write(descriptor, parts, position, this.lane, (code, writtenBytes) => {
@@ -241,7 +241,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
 
   sync(done: (code: string | null) => void): void {
     const again = (): void => this.sync(done);
-    const descriptor = this.#owner.descriptors.mayWork(again) ? this.#tryPin(done, again) : -1;
+    const descriptor = this.#mayWork(again) ? this.#tryPin(done, again) : -1;
     if (descriptor < 0) return;
     this.#owner.descriptors.beginWork();
     this.#owner.operations.sync(descriptor, this.lane, (code) => {
@@ -249,6 +249,10 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
       this.#owner.descriptors.endWork();
       done(code);
     });
+  }
+
+  #mayWork(again: () => void): boolean {
+    return this.#lane === PRIORITY_LANE || this.#owner.descriptors.mayWork(again);
   }
 
   cut(sizeBytes: number): string | null {
@@ -273,7 +277,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
    * The first time that a listed file is open: nothing was changed through this handle yet. @throws DiskError
    */
   #checkListed(descriptor: number): void {
-    const { sizeBytes, lane } = this.#owner.inspect(descriptor);
+    const { sizeBytes, lane } = this.#owner.inspect(descriptor, this.path);
     if (sizeBytes === this.sizeBytes) {
       this.#lane = lane;
       this.#unopened = false;

@@ -1,6 +1,7 @@
 import type { DirectoryEntry, ListedDirectories, OpenMode } from '../../disk.ts';
 import type { FileLock, FileOperations } from '../file-operations.ts';
 import { monotonicMs } from '../monotonic.ts';
+import { SyncQueue } from '../sync-queue.ts';
 import type { FilesBinding, NativeHandle } from './binding.ts';
 import { directoriesIn, entriesIn } from './directory-text.ts';
 import { errorName, systemError } from './system-error.ts';
@@ -28,12 +29,10 @@ const SLOW_WRITE_MS = 4;
 const SLOW_LANE_MS = 1000;
 
 /**
- * Syncs of one device share a thread while they are few. Of many, as at the stop of a broker with thousands
- * of partitions, so many go side by side: the file system then commits them together.
+ * Maximum concurrent syncs per lane, each on its own thread. A small sync does not wait for that of a large
+ * segment, and the file system commits concurrent syncs together.
  */
 const SYNC_THREADS = 8;
-/** Syncs before a thread for which another one is started. */
-const SYNCS_A_THREAD = 4;
 
 /**
  * Text of listings that a thread hands over at once, about: hundreds of thousands of files. Directories
@@ -49,8 +48,8 @@ interface Pending {
 }
 
 /**
- * The system calls of the addon: inline where they touch the page cache only, else in the lane's threads (one
- * for syncs, one for writes that must leave the loop).
+ * The system calls of the addon: inline where they touch the page cache only, else in the lane's threads
+ * (several for syncs, one for writes that must leave the loop).
  */
 export class AddonFileOperations implements FileOperations {
   readonly name = 'addon';
@@ -65,8 +64,8 @@ export class AddonFileOperations implements FileOperations {
   /** Until when the writes of a lane go to its thread, and when it was last slow, by lane. */
   readonly #slowUntilMs: number[] = [];
   readonly #lastSlowMs: number[] = [];
-  /** Syncs under way, by lane. */
-  readonly #syncs: number[] = [];
+  /** By lane. */
+  readonly #syncs: SyncQueue[] = [];
   #threads: NativeHandle | null = null;
 
   constructor(binding: FilesBinding) {
@@ -162,15 +161,13 @@ export class AddonFileOperations implements FileOperations {
   }
 
   sync(descriptor: number, lane: number, done: (code: string | null) => void): void {
-    const before = this.#syncs[lane] ?? 0;
-    this.#syncs[lane] = before + 1;
-    const ended = (code: string | null): void => {
-      this.#syncs[lane] = (this.#syncs[lane] as number) - 1;
-      done(code);
-    };
-    const id = this.#begin({ parts: null, done: ended, lane });
-    const error = this.#binding.fileSyncLater(this.#open(), syncLane(lane, before), descriptor, id);
-    if (error < 0) this.#complete(id, error, 0);
+    const queue = (this.#syncs[lane] ??= new SyncQueue(SYNC_THREADS));
+    queue.run((slot, ended) => {
+      const id = this.#begin({ parts: null, done: ended, lane });
+      // Native lanes have one sync thread each.
+      const error = this.#binding.fileSyncLater(this.#open(), lane * SYNC_THREADS + slot, descriptor, id);
+      if (error < 0) this.#complete(id, error, 0);
+    }, done);
   }
 
   lock(path: string): FileLock | null {
@@ -223,15 +220,6 @@ export class AddonFileOperations implements FileOperations {
       this.#slowUntilMs[lane] = nowMs + SLOW_LANE_MS;
     this.#lastSlowMs[lane] = nowMs;
   }
-}
-
-/**
- * The lane whose thread takes a sync, with so many `before` it: those of a device lie `SYNC_THREADS` apart
- * from each other, as there are rarely more devices than that.
- */
-function syncLane(lane: number, before: number): number {
-  if (lane >= SYNC_THREADS) return lane;
-  return lane + SYNC_THREADS * (Math.floor(before / SYNCS_A_THREAD) % SYNC_THREADS);
 }
 
 /** A result that is no error. @throws Error with the system's code */

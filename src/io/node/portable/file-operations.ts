@@ -1,6 +1,7 @@
 import fs from 'node:fs';
 import type { DirectoryEntry, ListedDirectories, OpenMode } from '../../disk.ts';
-import type { FileLock, FileOperations } from '../file-operations.ts';
+import { type FileLock, type FileOperations, PRIORITY_LANE } from '../file-operations.ts';
+import { type SyncCallback, SyncQueue } from '../sync-queue.ts';
 import { systemCode } from '../system-code.ts';
 import { lockWithSqlite } from './sqlite-lock.ts';
 
@@ -13,9 +14,14 @@ const FLAGS: Record<OpenMode, number> = {
   read: O_RDONLY,
 };
 
+/** Size of libuv's thread pool unless `UV_THREADPOOL_SIZE` is set. */
+const DEFAULT_POOL_THREADS = 4;
+
 /** `node:fs`: writes and reads inline, as for warm data they take microseconds; syncs in libuv's threads. */
 export class PortableFileOperations implements FileOperations {
   readonly name = 'portable';
+  /** Leaves one thread of the pool to the priority lane. */
+  readonly #syncs = new SyncQueue(Math.max(1, poolThreads() - 1));
 
   open(path: string, mode: OpenMode): number {
     return fs.openSync(path, FLAGS[mode], 0o666);
@@ -114,8 +120,9 @@ export class PortableFileOperations implements FileOperations {
     fs.ftruncateSync(descriptor, sizeBytes);
   }
 
-  sync(descriptor: number, _lane: number, done: (code: string | null) => void): void {
-    fs.fdatasync(descriptor, (error) => done(error === null ? null : systemCode(error)));
+  sync(descriptor: number, lane: number, done: SyncCallback): void {
+    if (lane === PRIORITY_LANE) syncInPool(descriptor, done);
+    else this.#syncs.run((_slot, ended) => syncInPool(descriptor, ended), done);
   }
 
   lock(path: string): FileLock | null {
@@ -123,4 +130,12 @@ export class PortableFileOperations implements FileOperations {
   }
 
   shutdown(): void {}
+}
+
+function syncInPool(descriptor: number, done: SyncCallback): void {
+  fs.fdatasync(descriptor, (error) => done(error === null ? null : systemCode(error)));
+}
+
+function poolThreads(): number {
+  return Number.parseInt(process.env.UV_THREADPOOL_SIZE ?? '', 10) || DEFAULT_POOL_THREADS;
 }
