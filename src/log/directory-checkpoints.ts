@@ -132,12 +132,12 @@ export class DirectoryCheckpoints {
    * `settle` for a log that must not be written before: tried until it works, or the directory is offline.
    * @param failed called after each attempt in vain
    */
-  settleSurely(log: PartitionLog, done: () => void, failed: () => void): void {
+  settleSurely(log: PartitionLog, done: () => void, failed: (error: DiskError) => void): void {
     this.settle(log, (error) => {
       if (error === null || log.offline) return done();
       const { clock } = this.#environment;
       clock.schedule(clock.monotonicMs() + RETRY_MS, () => this.settleSurely(log, done, failed));
-      return failed();
+      return failed(error);
     });
   }
 

@@ -17,7 +17,7 @@ export interface FlushHost {
   /** None is under way any more, and those who asked were told. */
   settled(): void;
   /** There was no room for a file beside the segments; nothing is lost, and a later flush may do it. */
-  flushPostponed(): void;
+  flushPostponed(error: DiskError): void;
   /** A flush failed: whether the bytes are on the device cannot be known, now or later. */
   flushFailed(error: DiskError): void;
 }
@@ -85,7 +85,7 @@ export class Flusher {
     if (error === null) {
       this.#host.flushed(endOffset);
     } else if (isShortage(error)) {
-      this.#host.flushPostponed();
+      this.#host.flushPostponed(error);
     } else {
       this.#failure = error;
       served = [...served, ...this.#waiting.splice(0)];

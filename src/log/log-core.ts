@@ -75,6 +75,8 @@ export class LogCore implements IndexOwner {
   directoryDirty = false;
   parentDirty = false;
   #isUnnamed: boolean;
+  /** The log end offset when the partition directory was last seen to exist. */
+  #checkedEndOffset = 0;
   /** Grows with each cut: who works on the files over many turns sees by it that they are others. */
   cuts = 0;
   /** Where the records begin that were cut off since somebody asked; see `PartitionLog.takeCut`. */
@@ -150,6 +152,27 @@ export class LogCore implements IndexOwner {
 
   get offline(): boolean {
     return this.broken || this.closed || this.directory.offline;
+  }
+
+  /** Notifies the replica that a write failed or that the log went offline, so that it can step aside. */
+  reportFailure(error: Error): void {
+    const { topic, partition, place } = this;
+    if (!this.closed) this.resources.logFailure.listener?.({ topic, partition, path: place.path, error });
+  }
+
+  /** True if the partition directory is gone. Checks only if something was written since the last call. */
+  hasLostDirectory(): boolean {
+    if (this.offline || this.offsets.end === this.#checkedEndOffset) return false;
+    this.#checkedEndOffset = this.offsets.end;
+    return !this.resources.environment.disk.exists(this.place.path);
+  }
+
+  /** Takes this log offline until the next startup, which recovers it. */
+  markBroken(cause: Error): void {
+    this.broken = true;
+    this.directory.hasBrokenLog = true;
+    this.logger.error('Log is offline until the broker restarts', { path: this.place.path, error: cause });
+    this.reportFailure(cause);
   }
 
   // What readers ask for.

@@ -33,6 +33,11 @@ export class LogDirectory {
   readonly mayLackWrites: boolean;
   /** What a thread lists from the moment the directory is open; the first load takes it. */
   listing: DirectoryListing | null = null;
+  /**
+   * True once a log in it has gone offline on its own. The shutdown then counts as unclean, so that the log
+   * is recovered and the controller does not rely on it having every committed record.
+   */
+  hasBrokenLog = false;
   readonly #lock: DiskLock;
   #offlineCause: Error | null = null;
   readonly #listeners = new Set<(cause: Error) => void>();

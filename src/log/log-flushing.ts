@@ -215,7 +215,9 @@ export class LogFlushing implements FlushHost {
     this.onFlushed?.();
   }
 
-  flushPostponed(): void {
+  flushPostponed(error: DiskError): void {
+    // With flush.messages=1 nothing is acknowledged until the flush succeeds.
+    if (this.#core.config.flushMessages <= 1) this.#core.reportFailure(error);
     this.#core.resources.flushTimer.schedule(this, FLUSH_RETRY_MS);
   }
 

@@ -15,6 +15,7 @@ import { LogCloser } from './log-closer.ts';
 import type { LogConfig } from './log-config.ts';
 import type { LogDirectory } from './log-directory.ts';
 import type { LogEnvironment } from './log-environment.ts';
+import type { LogFailureListener } from './log-failure.ts';
 import { LogMaker } from './log-maker.ts';
 import { type LogResources, newResources } from './log-resources.ts';
 import { ManagerTimers } from './manager-timers.ts';
@@ -328,6 +329,11 @@ export class LogManager {
     this.#resources.damage.listener = listener;
   }
 
+  /** Has `listener` called when any log cannot be written or goes offline on its own. */
+  onFailure(listener: LogFailureListener): void {
+    this.#resources.logFailure.listener = listener;
+  }
+
   /** `producer.id.expiration.ms` from now on, for all logs. */
   expireProducersAfter(durationMs: number): void {
     this.#resources.producerExpiration.afterMs = durationMs;
@@ -489,6 +495,7 @@ export class LogManager {
     this.#timers.stop();
     this.#resources.failures.flush();
     this.#remover.close();
+    for (const log of this.#logs.values()) log.lookAfter();
     const failed = new Set(this.#sleeping.close());
     const { clock, logger } = this.#environment;
     const closed = (log: PartitionLog, error: DiskError | null): void => {
@@ -508,7 +515,8 @@ export class LogManager {
   ): void {
     let left = this.#checkpoints.size;
     for (const checkpoints of this.#checkpoints.values()) {
-      const isClean = options.clean && !failed.has(checkpoints.directory);
+      const { directory } = checkpoints;
+      const isClean = options.clean && !failed.has(directory) && !directory.hasBrokenLog;
       checkpoints.finish(isClean ? options.brokerEpoch : null, () => {
         if (--left === 0) done();
       });

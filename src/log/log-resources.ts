@@ -8,6 +8,7 @@ import { FlushTimer } from './flush-timer.ts';
 import type { DamageListener } from './found-damage.ts';
 import { IndexMemory, MAX_INDEX_BYTES } from './index-memory.ts';
 import type { LogEnvironment } from './log-environment.ts';
+import type { LogFailureListener } from './log-failure.ts';
 import type { ProducerExpiration } from './producer-state.ts';
 
 /** What logs share: the ports, and buffers and timers of which one serves all. */
@@ -25,6 +26,8 @@ export interface LogResources {
   readonly producerExpiration: ProducerExpiration;
   /** Is told of damaged batches that readers meet. */
   readonly damage: { listener: DamageListener | null };
+  /** Notified when a log cannot be written or goes offline. */
+  readonly logFailure: { listener: LogFailureListener | null };
 }
 
 /** Kafka's default of `producer.id.expiration.ms`. */
@@ -62,6 +65,7 @@ export function newResources(
     }),
     producerExpiration: { afterMs: producerIdExpirationMs },
     damage: { listener: null },
+    logFailure: { listener: null },
   };
 }
 

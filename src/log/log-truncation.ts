@@ -86,6 +86,7 @@ export class LogTruncation {
     host.lane.hold();
     const finish = (failure: DiskError | null): void => {
       core.offsets.cutAt = Number.POSITIVE_INFINITY;
+      if (failure !== null && !core.offline) core.reportFailure(failure);
       host.lane.letGo();
       done(failure);
     };

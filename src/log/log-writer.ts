@@ -163,7 +163,10 @@ export class LogWriter implements LaneHost {
     // The whole file system takes nothing more, which the controller should know: others may lead.
     if (isReadOnly(error)) this.#core.directory.fail(error);
     else if (error.code === 'ECUT') this.#breakDown(error);
-    else this.#core.failures.error('Writing to the log failed; nothing of it was kept', { error });
+    else {
+      this.#core.failures.error('Writing to the log failed; nothing of it was kept', { error });
+      this.#core.reportFailure(error);
+    }
   }
 }
 

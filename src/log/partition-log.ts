@@ -50,7 +50,6 @@ export class PartitionLog {
   #unsettled = false;
   /** Null if the log was never cut. */
   #truncation: LogTruncation | null = null;
-  #lookedAfterEnd = 0;
   /**
    * Brings the checkpoints of the directory down to what is true of the log; `done` once they are, or could
    * not be. Like the next one it is set by the manager.
@@ -107,7 +106,7 @@ export class PartitionLog {
    * `settle` tries until it works, or the log is offline; who waits meanwhile hears of each attempt that
    * failed.
    */
-  activate(settle: (done: () => void, failed: () => void) => void): void {
+  activate(settle: (done: () => void, failed: (error: DiskError) => void) => void): void {
     this.#unsettled = true;
     this.#flushing.holdName();
     this.#lane.hold();
@@ -117,7 +116,10 @@ export class PartitionLog {
       if (this.#isUnnamed) this.#holdUntilNamed();
       this.#lane.letGo();
     };
-    settle(settled, () => this.#lane.refuseHeld('The checkpoints of the log directory cannot be written'));
+    settle(settled, (error) => {
+      if (!this.#lane.isIdle) this.#core.reportFailure(error);
+      this.#lane.refuseHeld('The checkpoints of the log directory cannot be written');
+    });
   }
 
   /**
@@ -142,7 +144,8 @@ export class PartitionLog {
     if (this.#core.offline) return;
     this.#isUnnamed = true;
     this.#lane.refuseHeld('The identity of the log cannot be written');
-    if (!isShortage(error)) this.#core.directory.fail(error);
+    if (isShortage(error)) this.#core.reportFailure(error);
+    else this.#core.directory.fail(error);
   }
 
   /** The log directory it lies in. */
@@ -557,16 +560,9 @@ export class PartitionLog {
     this.#closeFiles(null, done);
   }
 
-  /**
-   * Takes the log offline if its directory is gone: what is written to files without a name is lost. Looks
-   * only where something was written since the last call.
-   */
+  /** Takes the log offline if its directory is gone: what is written to unlinked files is lost. */
   lookAfter(): void {
-    const { offsets, place, resources } = this.#core;
-    if (this.offline || offsets.end === this.#lookedAfterEnd) return;
-    this.#lookedAfterEnd = offsets.end;
-    if (!resources.environment.disk.exists(place.path))
-      this.#breakDown(new DiskError('ENOENT', place.path, 'look for'));
+    if (this.#core.hasLostDirectory()) this.#breakDown(new DiskError('ENOENT', this.path, 'look for'));
   }
 
   #shut(): void {
@@ -577,8 +573,7 @@ export class PartitionLog {
   /** The log alone goes offline; the rest of its directory may be well. */
   #breakDown(cause: Error): void {
     if (this.#core.broken) return;
-    this.#core.broken = true;
-    this.#core.logger.error('The log goes offline: its file is not what it should be', { error: cause });
+    this.#core.markBroken(cause);
     this.#shut();
   }
 

@@ -321,8 +321,10 @@ export class Broker {
       clock: this.#ports.clock,
       logger: this.#logger,
     };
+    const logs = this.#parts.logs as LogManager;
     const replication = new Replication({
       ...ways,
+      logs,
       config: this.#config,
       view: this.#view,
       network: this.#ports.network,
@@ -330,7 +332,7 @@ export class Broker {
       counters: this.#counters,
     });
     this.#parts.replication = replication;
-    const logs = this.#parts.logs as LogManager;
+    const { health } = replication;
     const partitions = new Partitions({
       localId: this.nodeId,
       logs,
@@ -338,18 +340,20 @@ export class Broker {
       clock: this.#ports.clock,
       logger: this.#logger,
       settingsOf: (topic, image) => this.#settings.of(topic, image),
-      onAssigned: (...what) => replication.damaged.assigned(...what),
+      onAssigned: (...what) => health.assigned(...what),
+      onCreationFailed: (partition, error) => health.creationFailed(partition, error),
       host: replication.host,
     });
     this.#parts.partitions = partitions;
     replication.begin(() => partitions.all());
-    logs.onDamage((met) => replication.damaged.found(partitions.find(met.topic, met.partition), met));
+    logs.onDamage((met) => health.damaged.found(partitions.find(met.topic, met.partition), met));
+    logs.onFailure((failure) => health.logFailed(partitions.get(failure.topic, failure.partition), failure));
     this.#parts.moves = new ReplicaMoves({
       logs,
       clock: this.#ports.clock,
       logger: this.#logger,
       find: (topic, partition) => partitions.find(topic, partition),
-      onMoved: (partition, directoryId) => replication.damaged.moved(partition, directoryId),
+      onMoved: (partition, directoryId) => health.moved(partition, directoryId),
       quota: replication.quotas.directories,
     });
     source.subscribe(partitions);

@@ -199,7 +199,11 @@ export class Follower {
   }
 
   #appended(fetched: FetchedRecords, outcome: AppendOutcome, done: FollowerCallback): void {
-    if (outcome.errorCode !== ErrorCode.NONE) return done(outcome.errorCode, outcome.errorMessage);
+    const { errorCode, errorMessage } = outcome;
+    // Following the leader's log start offset is how a full disk gets the space that DeleteRecords frees.
+    if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR)
+      return this.#follow(fetched, () => done(errorCode, errorMessage));
+    if (errorCode !== ErrorCode.NONE) return done(errorCode, errorMessage);
     const log = this.#log;
     return this.#follow(fetched, () => {
       // The next fetch says that all of it is here: on the device, where every record is flushed.

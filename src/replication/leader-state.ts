@@ -77,6 +77,8 @@ interface FollowerState {
   leaderEndOffset: number;
   /** Fetches in a row for records that it could have had with the one before. */
   repeats: number;
+  /** True if the controller removed it from the ISR and it has not caught up since. */
+  mustCatchUp: boolean;
 }
 
 /** A leader's state for one leader epoch. */
@@ -205,6 +207,8 @@ export class LeaderState {
    */
   assigned(assignment: Assignment): boolean {
     assert(assignment.leaderEpoch === this.leaderEpoch, 'another leader epoch needs a new leader state');
+    for (const id of this.#proposedIsr ?? this.#isr)
+      if (this.#isr.includes(id) && !assignment.isr.includes(id)) this.#removedByController(id);
     if (assignment.partitionEpoch > this.#partitionEpoch) this.#proposedIsr = null;
     this.#partitionEpoch = assignment.partitionEpoch;
     this.#isr = assignment.isr;
@@ -242,6 +246,7 @@ export class LeaderState {
     if (said.fetchOffset >= logEndOffset) follower.caughtUpMs = nowMs;
     else if (said.fetchOffset >= follower.leaderEndOffset)
       follower.caughtUpMs = Math.max(follower.caughtUpMs, follower.fetchedMs);
+    if (follower.caughtUpMs > Number.NEGATIVE_INFINITY) follower.mustCatchUp = false;
     follower.fetchedMs = nowMs;
     follower.leaderEndOffset = logEndOffset;
     follower.endOffset = said.fetchOffset;
@@ -325,6 +330,19 @@ export class LeaderState {
     });
   }
 
+  /**
+   * A follower that the controller removes from the ISR has failed. Its earlier progress must neither hold
+   * back the high watermark nor qualify it to rejoin.
+   */
+  #removedByController(replicaId: number): void {
+    const follower = this.#followers.get(replicaId);
+    if (follower === undefined) return;
+    follower.caughtUpMs = Number.NEGATIVE_INFINITY;
+    follower.leaderEndOffset = Number.POSITIVE_INFINITY;
+    follower.endOffset = -1;
+    follower.mustCatchUp = true;
+  }
+
   #updateFollowers(): void {
     const followers = new Map<number, FollowerState>();
     for (const id of this.#replicas) {
@@ -341,6 +359,7 @@ export class LeaderState {
           fetchedMs: Number.NEGATIVE_INFINITY,
           leaderEndOffset: Number.POSITIVE_INFINITY,
           repeats: 0,
+          mustCatchUp: false,
         },
       );
     }
@@ -351,9 +370,9 @@ export class LeaderState {
     return endOffset >= this.#localEndOffset || this.#rules.nowMs() - caughtUpMs <= this.#rules.maxLagMs;
   }
 
-  #isEligible(replicaId: number, { brokerEpoch }: FollowerState): boolean {
+  #isEligible(replicaId: number, { brokerEpoch, mustCatchUp }: FollowerState): boolean {
     const epoch = this.#rules.eligibleEpoch(replicaId);
-    return epoch >= 0 && (brokerEpoch === -1 || brokerEpoch === epoch);
+    return !mustCatchUp && epoch >= 0 && (brokerEpoch === -1 || brokerEpoch === epoch);
   }
 
   #isAboutToJoin(replicaId: number, follower: FollowerState): boolean {

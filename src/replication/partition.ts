@@ -215,6 +215,7 @@ export class Partition {
       if (this.#assignment?.leaderEpoch !== assignment?.leaderEpoch || this.#log !== log) return;
       if (this.#heldAppends !== null || !this.#isChangingRole) return;
       this.#isChangingRole = false;
+      if (log.offline) return;
       const mustYield = log.damage.lacksRecords && (this.#assignment?.isr.length ?? 0) > 1;
       if (mustYield && this.#assignment?.leaderId === this.localId) return;
       if (this.#assignment?.leaderId === this.localId) this.#lead(log, this.#assignment);
@@ -230,7 +231,7 @@ export class Partition {
   }
 
   #lead(log: PartitionLog, assignment: Assignment): void {
-    if (!log.offline) log.assignEpoch(assignment.leaderEpoch, log.logEndOffset);
+    log.assignEpoch(assignment.leaderEpoch, log.logEndOffset);
     this.#leader = new LeaderState({
       localId: this.localId,
       assignment,
@@ -248,7 +249,7 @@ export class Partition {
 
   #follow(log: PartitionLog): void {
     const { leaderId, leaderEpoch } = this;
-    if (leaderId < 0 || leaderId === this.localId || log.offline) return;
+    if (leaderId < 0 || leaderId === this.localId) return;
     const beganInSync = this.isInSync(this.localId);
     const onMoved = (): void => this.#watchers?.notify();
     this.#follower = new Follower(log, { leaderId, leaderEpoch, beganInSync }, onMoved);
@@ -257,8 +258,8 @@ export class Partition {
   }
 
   /**
-   * There is no directory that can take the log: everything is answered with KAFKA_STORAGE_ERROR, until one
-   * is attached after all.
+   * The log is offline or cannot be created: every request fails with KAFKA_STORAGE_ERROR, unless a log is
+   * attached later.
    */
   markOffline(): void {
     this.#offline = true;
@@ -528,7 +529,8 @@ export class Partition {
    */
   checkReplicas(): void {
     const leader = this.#leader;
-    if (leader === null || leader.isAlone) return;
+    // Followers cannot fetch from an offline log: they are not the ones that lag.
+    if (leader === null || leader.isAlone || this.#log?.offline === true) return;
     this.#propose(leader.shrinkage());
     if (leader.reconsidered()) this.#highWatermarkMoved();
     this.#deletions.complete(this.#lowWatermark, ErrorCode.NONE);

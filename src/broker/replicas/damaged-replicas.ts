@@ -79,20 +79,25 @@ export class DamagedReplicas {
     });
   }
 
-  /**
-   * The metadata says something new of a replica.
-   * @param directoryId where it is, if the metadata does not know
-   */
-  assigned(partition: Partition, registration: PartitionRegistration, directoryId: Uuid | null): void {
+  /** True from the moment corruption is found until the repaired replica is back in service. */
+  has(partition: Partition): boolean {
+    return this.#damaged.has(partition);
+  }
+
+  /** Handles a change in a replica's metadata. @returns false if the replica is not corrupt */
+  assigned(partition: Partition, registration: PartitionRegistration): boolean {
     const { log } = partition;
-    if (log?.damage.lacksRecords === true && !this.#damaged.has(partition))
-      return this.#foundShort(partition, log, registration);
     const isKnown = this.#damaged.has(partition);
+    if (log?.damage.lacksRecords === true && !isKnown) {
+      this.#foundShort(partition, log, registration);
+      return true;
+    }
     const isSuspect = !isKnown && isLost(directoryOf(registration, this.#options.brokerId));
     const offset = isSuspect ? (partition.log?.damage.remembered ?? null) : null;
     if (offset !== null) this.#add(partition, offset, true).isRemembered = true;
-    if (isKnown || offset !== null) this.#act(partition, registration);
-    else if (directoryId !== null) this.#assign(partition, directoryId);
+    if (!isKnown && offset === null) return false;
+    this.#act(partition, registration);
+    return true;
   }
 
   /** The end of the log was lost while the broker was down; the others may have it. */
@@ -107,11 +112,6 @@ export class DamagedReplicas {
     this.found(partition, { topic, partition: index, offset: log.logEndOffset, what });
     const damaged = this.#damaged.get(partition);
     if (damaged !== undefined) damaged.task.mayLackRecords = true;
-  }
-
-  /** A replica lies in another directory now. That of a damaged one is told when it can be used again. */
-  moved(partition: Partition, directoryId: Uuid): void {
-    if (!this.#damaged.has(partition)) this.#assign(partition, directoryId);
   }
 
   #add(partition: Partition, offset: number, mayLackRecords: boolean): Damaged {
@@ -141,7 +141,7 @@ export class DamagedReplicas {
 
   #act(partition: Partition, registration: PartitionRegistration): void {
     const damaged = this.#damaged.get(partition);
-    if (damaged?.isRemembered !== true || partition.stopped) return;
+    if (damaged?.isRemembered !== true || partition.stopped || partition.log?.offline === true) return;
     const { brokerId, image } = this.#options;
     const step = damageStep(damaged.task, brokerId, registration);
     const canReport = hasDirectoryAssignment(image().features.metadataVersion);

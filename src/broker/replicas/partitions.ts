@@ -18,7 +18,8 @@ import type { ChangedPartitions } from '../../metadata/topics-delta.ts';
 import { Partition } from '../../replication/partition.ts';
 import type { ReplicaHost } from '../../replication/replica-host.ts';
 import type { MetadataCache } from '../cluster/metadata-cache.ts';
-import { placementOrder, ReplicaLogs, type WantedLog } from './replica-logs.ts';
+import { type Assignment, giveRole, type TopicPartitions, wantedBy, type Work } from './partition-work.ts';
+import { placementOrder, ReplicaLogs } from './replica-logs.ts';
 
 /** Partitions looked at between two points where the loop may have its turn. */
 const PARTITIONS_A_SLICE = 256;
@@ -59,51 +60,11 @@ export interface PartitionsOptions {
     registration: PartitionRegistration,
     directoryId: Uuid | null,
   ) => void;
+  /** Called for each attempt to create a log that fails for lack of disk space or file descriptors. */
+  readonly onCreationFailed: (partition: Partition, error: Error) => void;
   /** The ways to the other replicas of each partition. */
   readonly host: ReplicaHost;
 }
-
-interface TopicPartitions {
-  readonly name: string;
-  readonly id: Uuid;
-  readonly partitions: Map<number, Partition>;
-}
-
-interface Assignment {
-  readonly kind: 'assign';
-  readonly topic: TopicPartitions;
-  readonly partition: Partition;
-  /** The newest: an older one that nobody has acted on is passed over. */
-  registration: PartitionRegistration;
-  /** True if the topic was there before this broker started. */
-  readonly atStart: boolean;
-  /** True if there was no room for the log before. */
-  readonly isRetry?: boolean;
-  /** True once somebody has asked for the partition and its log was to be woken. */
-  isUrgent?: boolean;
-}
-
-/** A step that follows from metadata and touches the disk. */
-type Work =
-  | Assignment
-  | {
-      /** The log is there. */
-      readonly kind: 'role';
-      readonly partition: Partition;
-      readonly registration: PartitionRegistration;
-    }
-  | {
-      readonly kind: 'delete';
-      readonly topic: string;
-      readonly topicId: Uuid;
-      readonly partition: number;
-    }
-  | {
-      /** No topic of the cluster claims the log. */
-      readonly kind: 'set-aside';
-      readonly topic: string;
-      readonly partition: number;
-    };
 
 /**
  * All replicas of this broker. Follows the metadata: makes logs for partitions that are assigned here, leads
@@ -146,6 +107,11 @@ export class Partitions implements MetadataPublisher {
   /** A replica of this broker, or null. */
   find(topic: string, partition: number): Partition | null {
     return this.#takenUp(this.#byName.get(topic)?.partitions.get(partition));
+  }
+
+  /** Like `find`, but never loads a log or changes a role. */
+  get(topic: string, partition: number): Partition | null {
+    return this.#byName.get(topic)?.partitions.get(partition) ?? null;
   }
 
   /** A replica of this broker, or null. */
@@ -541,7 +507,7 @@ export class Partitions implements MetadataPublisher {
         logger.error('A partition has no log and is offline', { topic: topic.name, partition: index, error });
       }
       partition.markOffline();
-      if (lacksRoom) this.#retryLater(work);
+      if (lacksRoom) this.#retryLater(work, error);
       else this.#reportPlace(partition, work.registration);
       return false;
     }
@@ -555,7 +521,8 @@ export class Partitions implements MetadataPublisher {
   /**
    * Tries again to make logs for which there was no room; `work` is the last that is known of the partition.
    */
-  #retryLater(work: Assignment): void {
+  #retryLater(work: Assignment, error: Error): void {
+    this.#options.onCreationFailed(work.partition, error);
     this.#lacking.set(work.partition, work);
     const { clock } = this.#options;
     this.#retry ??= clock.schedule(clock.monotonicMs() + ROOM_RETRY_MS, () => {
@@ -567,20 +534,6 @@ export class Partitions implements MetadataPublisher {
       this.#run();
     });
   }
-}
-
-function giveRole({ partition, registration }: Pick<Assignment, 'partition' | 'registration'>): void {
-  partition.assign({
-    leaderId: registration.leader,
-    leaderEpoch: registration.leaderEpoch,
-    partitionEpoch: registration.partitionEpoch,
-    replicas: registration.replicas,
-    isr: registration.isr,
-  });
-}
-
-function wantedBy({ topic, partition, registration, atStart }: Assignment): WantedLog {
-  return { topic: topic.name, topicId: topic.id, partition: partition.partition, registration, atStart };
 }
 
 function isSmall({ topics, configs }: MetadataDelta): boolean {

@@ -3,6 +3,7 @@ import type { PeerSecurity } from '../../client/peer-security.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { Clock, TimerHandle } from '../../io/clock.ts';
 import type { Network } from '../../io/network.ts';
+import type { LogManager } from '../../log/log-manager.ts';
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
@@ -12,16 +13,17 @@ import type { Partition } from '../../replication/partition.ts';
 import type { IsrProposal, ReplicaHost } from '../../replication/replica-host.ts';
 import type { Counters } from '../../server/counters.ts';
 import type { MetadataCache } from '../cluster/metadata-cache.ts';
-import { DamagedReplicas } from './damaged-replicas.ts';
 import { DirectoryAssignments } from './directory-assignments.ts';
 import { ReplicaFetchers } from './fetching/replica-fetchers.ts';
 import { IsrChanges } from './isr-changes.ts';
+import { ReplicaHealth } from './replica-health.ts';
 import { ReplicationQuotas } from './replication-quotas.ts';
 
 /** What replication among brokers works with. */
 export interface ReplicationOptions {
   readonly config: BrokerConfig;
   readonly view: MetadataCache;
+  readonly logs: LogManager;
   readonly channel: ControllerChannel;
   /** -1 while the broker is not registered. */
   readonly brokerEpoch: () => number;
@@ -43,7 +45,7 @@ export class Replication implements MetadataPublisher {
   readonly quotas: ReplicationQuotas;
   /** What the controller is told of where replicas lie. */
   readonly assignments: DirectoryAssignments;
-  readonly damaged: DamagedReplicas;
+  readonly health: ReplicaHealth;
   readonly #options: ReplicationOptions;
   readonly #isrChanges: IsrChanges;
   readonly #fetchers: ReplicaFetchers;
@@ -57,7 +59,7 @@ export class Replication implements MetadataPublisher {
     this.quotas = new ReplicationQuotas(config);
     this.#isrChanges = new IsrChanges({ ...options, brokerId });
     const assignments = (this.assignments = new DirectoryAssignments({ ...options, brokerId }));
-    this.damaged = new DamagedReplicas({
+    this.health = new ReplicaHealth({
       ...options,
       brokerId,
       image: () => view.image,
@@ -122,11 +124,12 @@ export class Replication implements MetadataPublisher {
   /** What the controller did not take while its metadata had no place for it. */
   #tellPlaces(): void {
     for (const partition of this.#partitions())
-      if (partition.log !== null) this.damaged.moved(partition, partition.log.directoryId);
+      if (partition.log !== null) this.health.moved(partition, partition.log.directoryId);
   }
 
   /** Copies nothing and asks for nothing any more. */
   close(): void {
+    this.health.close();
     this.#isrChanges.close();
     this.#fetchers.close();
     this.#partitions = () => [];

@@ -55,7 +55,7 @@ export function brokerGauges(parts: MeasuredParts): Gauges {
       minInsyncReplicasOf: (topic) => settings.of(topic, view.image).minInsyncReplicas,
       fetcherLags: replication?.fetcherLags ?? new Map(),
       byteRates: replication?.byteRates ?? { leader: 0, follower: 0, directories: 0 },
-      damage: replication?.damaged.counts() ?? { damaged: 0, unrepairable: 0 },
+      damage: replication?.health.damaged.counts() ?? { damaged: 0, unrepairable: 0 },
       lateBeforeMs: parts.wallMs - parts.maxTransactionMs - LATENESS_MS,
     }),
     offlineLogDirectories: directories.filter(({ offline }) => offline).length,

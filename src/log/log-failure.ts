@@ -1,0 +1,11 @@
+/** A log could not be written, or went offline on its own while its log directory stayed online. */
+export interface LogFailure {
+  readonly topic: string;
+  readonly partition: number;
+  /** The log's directory, which distinguishes a replica's log from its future log. */
+  readonly path: string;
+  readonly error: Error;
+}
+
+/** Called for every failure, from inside the failing operation: it must not call back into the log. */
+export type LogFailureListener = (failure: LogFailure) => void;

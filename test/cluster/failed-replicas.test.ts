@@ -1,0 +1,149 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { LOST_DIRECTORY } from '../../src/metadata/directory-id.ts';
+import { directoryOf, NO_LEADER } from '../../src/metadata/partition-registration.ts';
+import { LOG_DIR, VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
+
+/** Far below replica.lag.time.max.ms and the broker session timeout: neither may be what ends an outage. */
+const FAILOVER_MS = 2000;
+
+/** Topic `t` on `replicas`, with one committed record. */
+async function withTopic(replicas: number[], minInsyncReplicas: number, features = {}) {
+  const cluster = await VirtualBrokers.start({}, features);
+  await cluster.createTopic('t', [replicas], { 'min.insync.replicas': String(minInsyncReplicas) });
+  const producer = cluster.producer();
+  const send = () => producer.send({ topic: 't', partition: 0, value: 'value' });
+  await cluster.wait(send());
+  const isLost = (id: number): boolean => directoryOf(cluster.partition('t'), id) === LOST_DIRECTORY;
+  const isr = (): number[] => cluster.partition('t').isr.toSorted((a, b) => a - b);
+  const healed = (): Promise<void> =>
+    cluster.until('all replicas are back', () => isr().length === replicas.length && !replicas.some(isLost));
+  return { cluster, send, isLost, isr, healed };
+}
+
+function failWrites(cluster: VirtualBrokers, id: number, code = 'ENOSPC'): () => void {
+  // EIO on a checkpoint would fail the whole directory.
+  const pathPrefix = code === 'EIO' ? `${LOG_DIR}/t-0/0` : LOG_DIR;
+  return cluster.disk(id).faults.add({ operation: ['append', 'makeDirectory'], pathPrefix, code });
+}
+
+test('a leader whose partition directory is removed gives up leadership and loses no record', async () => {
+  const { cluster, send, isr, healed } = await withTopic([1, 2, 3], 1);
+  cluster.disk(1).removeTree(`${LOG_DIR}/t-0`);
+  await cluster.wait(send());
+  await cluster.until('another replica leads', () => cluster.partition('t').leader === 2, 10_000);
+  await cluster.pass(50_000);
+  assert.deepEqual(isr(), [2, 3]);
+  assert.equal((await cluster.wait(send(), FAILOVER_MS)).offset, 2);
+  await cluster.stopNode(1);
+  await cluster.startNode(1);
+  await healed();
+  for (const id of [1, 2, 3]) assert.equal(cluster.broker(id).partition('t', 0)?.log?.logEndOffset, 3);
+});
+
+test('a replica whose log went offline is not an eligible leader after a graceful restart', async () => {
+  const { cluster, send, isLost, healed } = await withTopic([1, 2], 2);
+  cluster.disk(1).removeTree(`${LOG_DIR}/t-0`);
+  await cluster.wait(send());
+  await cluster.until('the replica is lost', () => isLost(1), 10_000);
+  assert.deepEqual(cluster.partition('t').elr, [1]);
+  await cluster.stopNode(2);
+  await cluster.stopNode(1);
+  await cluster.startNode(1);
+  await cluster.pass(3000);
+  assert.equal(cluster.partition('t').leader, NO_LEADER);
+  await cluster.startNode(2);
+  await healed();
+  assert.equal((await cluster.wait(send())).offset, 2);
+});
+
+test('a sole replica whose log went offline leads again after a restart', async () => {
+  const { cluster, send } = await withTopic([1], 1);
+  const lift = cluster.disk(1).faults.add({ operation: ['append', 'cut'], pathPrefix: `${LOG_DIR}/t-0` });
+  const sending = send();
+  await cluster.until('the partition is offline', () => cluster.partition('t').leader === NO_LEADER, 2000);
+  lift();
+  await cluster.stopNode(1);
+  await cluster.startNode(1);
+  assert.equal((await cluster.wait(sending)).offset, 1);
+});
+
+test('before metadata.version 3.7-IV2 an offline log fails its directory and keeps the ISR', async () => {
+  const { cluster, send, isr } = await withTopic([1, 2, 3], 1, { 'metadata.version': 14 });
+  const { directory } = cluster.broker(1).partition('t', 0)?.log ?? assert.fail('no log');
+  cluster.disk(1).removeTree(`${LOG_DIR}/t-0`);
+  await cluster.wait(send());
+  await cluster.until('the directory is offline', () => directory.offline, 10_000);
+  assert.deepEqual(isr(), [1, 2, 3]);
+});
+
+for (const code of ['ENOSPC', 'EIO'])
+  for (const [role, id] of [
+    ['leader', 1],
+    ['follower', 3],
+  ] as const)
+    test(`a ${role} whose writes fail with ${code} leaves the ISR and returns by itself`, async () => {
+      const { cluster, send, isr, isLost, healed } = await withTopic([1, 2, 3], 2);
+      const lift = failWrites(cluster, id, code);
+      assert.equal((await cluster.wait(send(), FAILOVER_MS)).offset, 1);
+      const { partitionEpoch } = cluster.partition('t');
+      await cluster.pass(5000);
+      assert.equal((await cluster.wait(send(), FAILOVER_MS)).offset, 2);
+      assert.ok(isLost(id) && !isr().includes(id));
+      assert.equal(cluster.partition('t').partitionEpoch, partitionEpoch);
+      lift();
+      await healed();
+      assert.equal(cluster.broker(id).partition('t', 0)?.log?.logEndOffset, 3);
+    });
+
+test('a follower that cannot write does not rejoin the ISR while the high watermark stands still', async () => {
+  const { cluster, send, isr, healed } = await withTopic([1, 2], 2);
+  const lift = failWrites(cluster, 2);
+  const sending = send();
+  await cluster.until('the follower has left', () => isr().length === 1, FAILOVER_MS);
+  const { partitionEpoch } = cluster.partition('t');
+  await cluster.pass(10_000);
+  assert.equal(cluster.partition('t').partitionEpoch, partitionEpoch);
+  lift();
+  await healed();
+  assert.equal((await cluster.wait(sending)).offset, 1);
+});
+
+test('when every disk is full one replica keeps leading, and the first with space takes over', async () => {
+  const { cluster, send, isr } = await withTopic([1, 2, 3], 1);
+  const lifts = new Map([1, 2, 3].map((id) => [id, failWrites(cluster, id)]));
+  const sending = send();
+  await cluster.pass(3000);
+  const { leader } = cluster.partition('t');
+  assert.deepEqual(isr(), [1, 2, 3]);
+  assert.equal(cluster.broker(leader).partition('t', 0)?.highWatermark, 1);
+  const other = leader === 1 ? 2 : 1;
+  lifts.get(other)?.();
+  assert.equal((await cluster.wait(sending)).offset, 1);
+  assert.deepEqual(isr(), [other]);
+});
+
+test('a replica that is in sync stays unelectable until its disk has free space', async () => {
+  const { cluster, send, isr, isLost, healed } = await withTopic([1, 2, 3], 2);
+  const disk = cluster.disk(1);
+  disk.faults.add({ operation: 'append', pathPrefix: `${LOG_DIR}/t-0`, code: 'ENOSPC', times: 1 });
+  disk.freeBytes = () => 1024 * 1024;
+  await cluster.wait(send(), FAILOVER_MS);
+  await cluster.pass(10_000);
+  assert.ok(isLost(1) && isr().includes(1));
+  disk.freeBytes = () => 1024 ** 3;
+  await healed();
+});
+
+test('a new partition is led by a broker that has space to create it', async () => {
+  const cluster = await VirtualBrokers.start();
+  const lift = failWrites(cluster, 1);
+  await cluster.createTopic('t', [[1, 2, 3]]);
+  await cluster.wait(cluster.producer().send({ topic: 't', partition: 0, value: 'value' }), FAILOVER_MS);
+  lift();
+  await cluster.until(
+    'the replica is back',
+    () => !cluster.partition('t').directories.includes(LOST_DIRECTORY),
+  );
+  assert.equal(cluster.partition('t').isr.length, 3);
+});
