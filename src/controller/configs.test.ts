@@ -1,11 +1,24 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ZERO_UUID } from '../base/uuid.ts';
+import { metadataRecord } from '../metadata/metadata-record.ts';
+import { ADVERTISED_FEATURES } from '../metadata/supported-features.ts';
 import { ControllerHarness, createTopics } from './controller-harness.test.ts';
 
 const SET = 0;
 const DELETE = 1;
 const APPEND = 2;
 const SUBTRACT = 3;
+/** In the order in which a controller of Apache Kafka 4.2.1 registers them. */
+const KAFKA_FEATURES = [
+  'group.version',
+  'kraft.version',
+  'metadata.version',
+  'share.version',
+  'streams.version',
+  'transaction.version',
+  'eligible.leader.replicas.version',
+];
 
 type Operation = readonly [name: string, operation: number, value: string | null];
 
@@ -20,6 +33,10 @@ function alter(harness: ControllerHarness, type: number, name: string, ...operat
     validateOnly: false,
   });
   return { records, code: response.responses[0]?.errorCode, message: response.responses[0]?.errorMessage };
+}
+
+function partitionEpoch({ controller }: ControllerHarness): number {
+  return controller.image.topics.byName('a')?.partition(0)?.partitionEpoch ?? -1;
 }
 
 function withTopic(): ControllerHarness {
@@ -91,12 +108,42 @@ test('a change of min.insync.replicas clears who was eligible under the former o
   const harness = withTopic();
   assert.deepEqual(alter(harness, 2, 'a', ['min.insync.replicas', SET, '2']).records, [
     'ConfigRecord v0 resourceType=2 resourceName="a" name="min.insync.replicas" value="2"',
-    'ClearElrRecord v0 topicName="a"',
   ]);
   harness.beat(2, { wantFence: true });
   assert.equal(harness.partition('a', 0), '1 e0 isr=[1] elr=[2] last=[]');
-  assert.equal(alter(harness, 4, '', ['min.insync.replicas', SET, '2']).records[1], 'ClearElrRecord v0');
+  const epoch = partitionEpoch(harness);
+  const { records } = alter(harness, 4, '', ['min.insync.replicas', SET, '2']);
+  // Every version of Odradek and Kafka bumps the partition epoch for this record type.
+  assert.deepEqual(
+    records.slice(1).map((record) => record.split(' ')[0]),
+    ['PartitionChangeRecord'],
+  );
   assert.equal(harness.partition('a', 0), '1 e0 isr=[1] elr=[] last=[]');
+  assert.equal(partitionEpoch(harness), epoch + 1);
+});
+
+test('a ClearElrRecord changes the partition epoch as on the controller that wrote it', () => {
+  const cases = [
+    { features: KAFKA_FEATURES, bump: 1 },
+    { features: ADVERTISED_FEATURES.map(({ name }) => name), bump: 0 },
+  ];
+  for (const { features, bump } of cases) {
+    const harness = withTopic();
+    harness.ask(70, {
+      controllerId: 9,
+      incarnationId: ZERO_UUID,
+      zkMigrationReady: false,
+      listeners: [],
+      features: features.map((name) => ({ name, minSupportedVersion: 0, maxSupportedVersion: 29 })),
+    });
+    alter(harness, 2, 'a', ['min.insync.replicas', SET, '2']);
+    harness.beat(2, { wantFence: true });
+    const epoch = partitionEpoch(harness);
+    // The second record finds nothing to clear.
+    for (const topicName of ['a', '']) harness.append([metadataRecord('ClearElrRecord', { topicName })]);
+    assert.equal(harness.partition('a', 0), '1 e0 isr=[1] elr=[] last=[]');
+    assert.equal(partitionEpoch(harness), epoch + bump);
+  }
 });
 
 test('a value that a record cannot hold is refused, also where it grows to that by APPEND', () => {

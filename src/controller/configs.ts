@@ -9,6 +9,8 @@ import {
 } from '../metadata/config-alterations.ts';
 import { ConfigResourceType } from '../metadata/configurations-image.ts';
 import { type MetadataRecord, metadataRecord } from '../metadata/metadata-record.ts';
+import { partitionRecordVersion } from '../metadata/metadata-version.ts';
+import { NO_PARTITION_CHANGE } from '../metadata/partition-registration.ts';
 import { ELR_FEATURE } from '../metadata/supported-features.ts';
 import { MIN_INSYNC_REPLICAS } from './config-rules.ts';
 import type { ControllerContext } from './controller-context.ts';
@@ -72,7 +74,7 @@ function alterResources(
     const changes = refusals[i] ?? nameProblem(alteration) ?? changeRecords(context, alteration);
     const refusal = 'errorCode' in changes ? changes : existenceProblem(context, alteration);
     if (refusal !== null) return { ...refusal, resourceType, resourceName };
-    records.push(...(changes as MetadataRecord[]));
+    for (const record of changes as MetadataRecord[]) records.push(record);
     return { ...apiError(ErrorCode.NONE), resourceType, resourceName };
   });
   return {
@@ -88,7 +90,7 @@ function changeRecords(
   alteration: ConfigAlteration,
 ): MetadataRecord[] | ApiError {
   const { resourceType, resourceName, operations } = alteration;
-  const { configs, features, topics } = context.state.image;
+  const { configs, features } = context.state.image;
   const present = configs.of(resourceType, resourceName);
   const result = applyOperations(resourceType, present, operations);
   if ('errorCode' in result) return result;
@@ -108,14 +110,37 @@ function changeRecords(
     if (value === (present.get(name) ?? null)) continue;
     records.push(metadataRecord('ConfigRecord', { resourceType, resourceName, name, value }));
     if (name !== MIN_INSYNC_REPLICAS || !hasElr) continue;
-    // Who is eligible was told by the former minimum.
-    if (resourceType === ConfigResourceType.TOPIC && topics.byName(resourceName)) {
-      records.push(metadataRecord('ClearElrRecord', { topicName: resourceName }));
-    } else if (resourceType === ConfigResourceType.BROKER && resourceName === '') {
-      records.push(metadataRecord('ClearElrRecord', { topicName: '' }));
-    }
+    for (const record of clearElrRecords(context, alteration)) records.push(record);
   }
   return records;
+}
+
+/**
+ * Clears the eligible leader replicas that were determined under the previous `min.insync.replicas`. Kafka
+ * writes one ClearElrRecord, but released versions of Odradek derive other partition epochs from it.
+ */
+function* clearElrRecords(
+  { state }: ControllerContext,
+  { resourceType, resourceName }: ConfigAlteration,
+): IterableIterator<MetadataRecord> {
+  const { features, topics } = state.image;
+  const isClusterWide = resourceType === ConfigResourceType.BROKER && resourceName === '';
+  const topic = resourceType === ConfigResourceType.TOPIC ? topics.byName(resourceName) : undefined;
+  const affected = isClusterWide ? topics.all() : topic === undefined ? [] : [topic];
+  const version = partitionRecordVersion(features.metadataVersion);
+  for (const { id: topicId, partitions } of affected) {
+    for (const [partitionId, { elr, lastKnownElr }] of partitions) {
+      if (elr.length === 0 && lastKnownElr.length === 0) continue;
+      const change = {
+        ...NO_PARTITION_CHANGE,
+        topicId,
+        partitionId,
+        eligibleLeaderReplicas: [],
+        lastKnownElr: [],
+      };
+      yield metadataRecord('PartitionChangeRecord', change, version);
+    }
+  }
 }
 
 /**

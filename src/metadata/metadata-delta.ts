@@ -2,6 +2,7 @@ import { assert, unreachable } from '../base/assert.ts';
 import { BrokerError } from '../base/broker-error.ts';
 import { finishSteps, type Steps } from '../base/steps.ts';
 import { AclsDelta } from './acls/acls-image.ts';
+import { clearElrEpochBump } from './clear-elr.ts';
 import { ClusterDelta } from './cluster-image.ts';
 import { ConfigurationsDelta } from './configurations-image.ts';
 import { FeaturesDelta } from './features-image.ts';
@@ -171,8 +172,13 @@ export class MetadataDelta {
         return topics.replayPartitionChange(record.value);
       case 'RemoveTopicRecord':
         return this.#configsDelta().removeTopic(topics.replayRemove(record.value.topicId));
-      case 'ClearElrRecord':
-        return topics.replayClearElr(record.value.topicName);
+      case 'ClearElrRecord': {
+        const controllers = new Map([
+          ...this.image.cluster.controllers,
+          ...(this.#cluster?.changedControllers ?? []),
+        ]);
+        return topics.replayClearElr(record.value.topicName, clearElrEpochBump(controllers.values()));
+      }
       default:
         return unreachable(record);
     }

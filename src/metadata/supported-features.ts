@@ -28,7 +28,7 @@ export const KRAFT_VERSION_FEATURE = 'kraft.version';
 
 /**
  * The features this version supports whose levels are metadata, `metadata.version` first; `kraft.version` is
- * not among them.
+ * not among them. `clearElrEpochBump` relies on the order of the first two.
  */
 export const SUPPORTED_FEATURES: readonly FeatureDescription[] = [
   {

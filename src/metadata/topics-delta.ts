@@ -50,10 +50,11 @@ class TopicDelta {
   }
 
   /** Drops the eligible leader replicas of all partitions (ClearElrRecord). */
-  clearElr(): void {
+  clearElr(epochBump: number): void {
     for (const [id, partition] of this.#partitions.freeze()) {
       if (partition.elr.length === 0 && partition.lastKnownElr.length === 0) continue;
-      this.set(id, { ...partition, elr: [], lastKnownElr: [] });
+      const partitionEpoch = partition.partitionEpoch + epochBump;
+      this.set(id, { ...partition, elr: [], lastKnownElr: [], partitionEpoch });
     }
   }
 
@@ -156,13 +157,16 @@ export class TopicsDelta {
     return topic.name;
   }
 
-  /** Clears eligible leader replicas of the named topic, or of all when the name is empty. */
-  replayClearElr(topicName: string): void {
+  /**
+   * Clears eligible leader replicas of the named topic, or of all when the name is empty.
+   * @param epochBump added to the epoch of each partition that changes; see `clearElrEpochBump`
+   */
+  replayClearElr(topicName: string, epochBump: number): void {
     const names = topicName === '' ? [...this.#idOf.freeze().keys()] : [topicName];
     for (const name of names) {
       const id = this.#idOf.get(name);
       if (id === undefined) throw inconsistent(`a ClearElrRecord names topic ${name}, which is not there`);
-      this.#topic(id, 'ClearElrRecord').clearElr();
+      this.#topic(id, 'ClearElrRecord').clearElr(epochBump);
     }
   }
 

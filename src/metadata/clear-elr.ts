@@ -1,0 +1,19 @@
+import type { ControllerRegistration } from './cluster-image.ts';
+import { METADATA_VERSION_FEATURE } from './metadata-version.ts';
+import { ELR_FEATURE } from './supported-features.ts';
+
+/**
+ * What a ClearElrRecord adds to the epoch of a partition that it changes. A node must derive the same epoch as
+ * the controller that wrote the record, or the controller rejects its AlterPartition requests for good.
+ *
+ * Kafka's controller adds 1. Released versions of Odradek add 0, and the current one never writes the record.
+ * The result depends only on the log up to the record, so every node agrees, whenever it replays it.
+ */
+export function clearElrEpochBump(controllers: Iterable<ControllerRegistration>): number {
+  return [...controllers].every(isOdradek) ? 0 : 1;
+}
+
+/** A registration has no product name. Odradek lists these features first, Kafka lists them in hash order. */
+function isOdradek({ features }: ControllerRegistration): boolean {
+  return features[0]?.name === METADATA_VERSION_FEATURE && features[1]?.name === ELR_FEATURE;
+}
