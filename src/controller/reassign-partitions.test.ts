@@ -67,6 +67,24 @@ suite('AlterPartitionReassignments', () => {
     assert.deepEqual(underWay(harness), []);
   });
 
+  test('does not wait for a dead replica that it does not move', () => {
+    const harness = cluster();
+    harness.beat(3, { wantFence: true });
+    reassign(harness, [['a', 0, [1, 5, 3]]]);
+    reassign(harness, [['a', 0, [1, 4, 3]]]);
+    assert.equal(placeOf(harness, 'a', 0), '1,4,3,2,5 +4,5 -2,5 isr 1,2 leader 1 e0');
+    alterIsr(harness, [['a', 0]], [1, 2, 4]);
+    assert.equal(placeOf(harness, 'a', 0), '1,4,3 + - isr 1,4 leader 1 e1');
+  });
+
+  test('waits for all remaining replicas if it lowers the replication factor', () => {
+    const harness = cluster();
+    harness.beat(3, { wantFence: true });
+    reassign(harness, [['a', 0, [4, 3]]]);
+    alterIsr(harness, [['a', 0]], [1, 2, 4]);
+    assert.equal(placeOf(harness, 'a', 0), '4,3,1,2 +4 -1,2 isr 1,2,4 leader 1 e0');
+  });
+
   test('is done at once where nothing has to be copied', () => {
     const harness = cluster();
     assert.deepEqual(reassign(harness, [['a', 0, [3, 2, 1]]]), ['NONE']);

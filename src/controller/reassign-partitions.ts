@@ -23,7 +23,7 @@ const LISTED_A_SLICE = 4096;
 
 /**
  * AlterPartitionReassignments (KIP-455): each partition goes to other replicas, or back to those it had. It
- * has all of them until those that stay are in sync; `completeReassignment` ends that with the change that
+ * has all of them until the new ones are in sync; `completeReassignment` ends that with the change that
  * brings the last.
  */
 export function* alterReassignments(

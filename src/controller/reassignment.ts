@@ -1,6 +1,6 @@
 /**
  * The steps of a reassignment (KIP-455) of one partition: it gets the new replicas beside the old ones, and
- * loses the old ones when all that stay are in sync.
+ * loses the old ones when the new ones are in sync.
  */
 import type { PartitionRegistration } from '../metadata/partition-registration.ts';
 
@@ -48,17 +48,22 @@ export function revertReassignment(
 }
 
 /**
- * What a reassignment leaves when all replicas that stay are in sync; null if that is not so, or none is
- * under way.
+ * The result of a reassignment that can complete with this ISR; null if it cannot, or none is in progress.
+ * The new replicas must be in sync. Replicas that it does not move must be in sync only if fewer replicas are
+ * added than removed, because completing could then shrink the ISR (KAFKA-19975).
  */
 export function completeReassignment(
   assignment: Assignment,
   isr: readonly number[],
 ): CompletedReassignment | null {
   if (!isReassigning(assignment)) return null;
-  const { replicas, removingReplicas } = assignment;
+  const { replicas, addingReplicas, removingReplicas } = assignment;
   const left = { replicas: without(replicas, removingReplicas), isr: without(isr, removingReplicas) };
-  const isComplete = left.replicas.length > 0 && left.replicas.every((replica) => left.isr.includes(replica));
+  // Replicas of an abandoned target are in both lists, and count as removed only once they are in sync.
+  const added = without(addingReplicas, removingReplicas);
+  const removed = without(removingReplicas, without(addingReplicas, isr));
+  const required = added.length > 0 && added.length >= removed.length ? added : left.replicas;
+  const isComplete = required.length > 0 && required.every((replica) => left.isr.includes(replica));
   return isComplete ? left : null;
 }
 
