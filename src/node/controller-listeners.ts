@@ -55,7 +55,7 @@ export class ControllerListeners {
   /** Answers requests with what the controller says, and registers it. */
   serve(controller: QuorumController, serving: ControllerServing): void {
     const { clock, clusterId, incarnationId, view, channel, transport } = serving;
-    const { config, logger, wheel } = this.#options;
+    const { config, logger, network, wheel } = this.#options;
     const authorizer = configuredAuthorizer(config, view, {
       logger,
       monotonicMs: () => clock.monotonicMs(),
@@ -69,6 +69,7 @@ export class ControllerListeners {
       quorum: controller.quorum,
       brokerLost: (brokerId, brokerEpoch) => controller.brokerLost(brokerId, brokerEpoch),
       limits: { deleteTopics: config.get('delete.topic.enable') },
+      network,
       view,
       wheel,
     });

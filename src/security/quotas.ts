@@ -26,6 +26,8 @@ export interface MeteredRequest extends Requester {
 export interface Quotas {
   /** After a Produce, acks=0 too. All of its bytes count, also those of records that were refused. */
   produceThrottleMs(request: MeteredRequest): number;
+  /** Maximum record bytes for a Fetch response: one quota window's worth. Infinity without a quota. */
+  maxFetchBytes(request: MeteredRequest): number;
   /**
    * Before a Fetch answer of `recordBytes` leaves; above 0 an empty answer is sent instead and nothing was
    * used.
@@ -66,6 +68,7 @@ export interface TopicChanges {
 /** Throttles no client: a broker without quotas. */
 export const unlimited: Quotas = {
   produceThrottleMs: () => 0,
+  maxFetchBytes: () => Number.POSITIVE_INFINITY,
   fetchThrottleMs: () => 0,
   requestThrottleMs: () => null,
   requestHandled: () => {},

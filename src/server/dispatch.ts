@@ -121,11 +121,6 @@ export class DispatchTable implements Dispatcher {
     return this.#entries[API_VERSIONS]?.metadata?.() ?? MetadataImage.EMPTY;
   }
 
-  /** True for an API that has a handler. */
-  isServed(apiKey: number): boolean {
-    return this.#entries[apiKey] !== undefined;
-  }
-
   /** The handler of an API that is served. */
   handler(apiKey: number): ApiHandler {
     const handler = this.#entries[apiKey];

@@ -86,10 +86,13 @@ export class VirtualCluster {
     return cluster;
   }
 
-  /** Starts a node from its disk. */
+  /** Starts a node from its disk. Host names that end in `.invalid` do not resolve on it. */
   async startNode(nodeId: number): Promise<void> {
     const ports = this.#ports(nodeId);
     const network = this.#internet.host(`n${nodeId}`);
+    const resolve = network.addressOf.bind(network);
+    network.addressOf = (host, done) =>
+      resolve(host, (address) => done(host.endsWith('.invalid') ? null : address));
     const logger = createLogger({
       sink: (line) => this.lines.push({ ...JSON.parse(line), node: nodeId }),
       wallMs: () => this.clock.wallMs(),

@@ -3,6 +3,7 @@ import type { ConfigTable } from '../../config/definition.ts';
 import { clientQuotaConfigs, ipQuotaConfigs } from '../../config/tables/client-quota.ts';
 import type { ConfigType } from '../../config/values.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
+import { isHost } from '../../metadata/host-names.ts';
 import { type MetadataRecord, metadataRecord } from '../../metadata/metadata-record.ts';
 import { clientQuotaKey } from '../../metadata/record-table.ts';
 import type { ControllerContext } from '../controller-context.ts';
@@ -103,15 +104,6 @@ function valueProblem(table: ConfigTable, key: string, value: number): string | 
   if (value > max)
     return `Proposed value for ${key} is too large for ${type === 'INT' ? 'an' : 'a'} ${type}.`;
   return value % 1 > ROUNDING ? `${key} cannot be a fractional value.` : null;
-}
-
-/**
- * True for an address or what may be the name of a host. Brokers look names up, since a controller that asked
- * the network could not decide the same again.
- */
-function isHost(text: string): boolean {
-  if (text.includes(':')) return /^[\da-f:.]+$/i.test(text) && URL.canParse(`http://[${text}]/`);
-  return /^[\w.-]{1,253}$/.test(text) && URL.canParse(`http://${text}/`);
 }
 
 function invalid(message: string): ApiError {

@@ -98,9 +98,17 @@ export class ClientQuotas implements Quotas {
     return longer(request.throttleMs, meter.delayMs(quota.limit, nowMs));
   }
 
+  /** See `Quotas`. A rate is measured over at least all samples but the current one. */
+  maxFetchBytes(request: MeteredRequest): number {
+    const quota = request.connection.isReplica ? null : this.#quotaOf(request, 'consumer_byte_rate');
+    if (quota === null) return Number.POSITIVE_INFINITY;
+    const { sampleCount, sampleMs } = this.#options;
+    return Math.max(1, Math.floor((quota.limit * Math.max(1, sampleCount - 1) * sampleMs) / 1000));
+  }
+
   /**
-   * See `Quotas`. A client within its quota gets the whole answer, however large, and waits for it with the
-   * next fetch: else one record that is larger than the quota would never be read.
+   * See `Quotas`. A client within its quota gets the whole response and is throttled at its next fetch;
+   * otherwise it could never read a batch that is larger than the quota window.
    */
   fetchThrottleMs(request: MeteredRequest, recordBytes: number): number {
     if (request.connection.isReplica) return 0;

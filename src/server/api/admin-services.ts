@@ -1,3 +1,4 @@
+import type { Network } from '../../io/network.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { Authorizer } from '../../security/authorizer.ts';
 import type { Quotas } from '../../security/quotas.ts';
@@ -6,6 +7,7 @@ import type { ForwardServices } from '../forward.ts';
 /** What the handlers need that brokers and controllers share. */
 export interface AdminServices extends ForwardServices {
   readonly authorizer: Authorizer;
+  readonly network: Pick<Network, 'addressOf'>;
   /** Left out by controllers, which clients ask through brokers. */
   readonly quotas?: Quotas;
   /** The newest published metadata. */

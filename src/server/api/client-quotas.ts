@@ -3,6 +3,7 @@
  * the active controller answers (KIP-546).
  */
 import { ErrorCode } from '../../base/errors.ts';
+import { isHost } from '../../metadata/host-names.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { clientQuotaKey } from '../../metadata/record-table.ts';
 import {
@@ -16,13 +17,16 @@ import {
 import type { InputOf } from '../../protocol/schema.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../security/authorizer.ts';
 import { type ApiHandler, api } from '../dispatch.ts';
+import type { RequestContext } from '../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
-import { passOnForCluster } from './forwarded.ts';
+import { passOn } from './forwarded.ts';
 
 /** How a component of a filter matches. */
 const MatchType = { EXACT: 0, DEFAULT: 1, ANY: 2 } as const;
 
 type Response = InputOf<typeof DescribeClientQuotasResponse>;
+type Alteration = AlterClientQuotasRequest['entries'][number];
+type AlterResults = InputOf<typeof AlterClientQuotasResponse>['entries'];
 type Entry = NonNullable<Response['entries']>[number];
 
 /** DescribeClientQuotas and AlterClientQuotas. */
@@ -63,15 +67,56 @@ function alterApi(services: AdminServices): ApiHandler {
     request: AlterClientQuotasRequest,
     response: AlterClientQuotasResponse,
     handle(context, request) {
-      passOnForCluster(services, 49, context, request, {
-        operation: AclOperation.ALTER_CONFIGS,
-        refuse: (errorCode) => ({
-          throttleTimeMs: 0,
-          entries: request.entries.map(({ entity }) => ({ errorCode, errorMessage: null, entity })),
-        }),
-      });
+      const failures = (entries: readonly Alteration[], errorCode: ErrorCode) =>
+        entries.map(({ entity }) => ({ errorCode, errorMessage: null, entity }));
+      const respond = (entries: AlterResults) => context.respond({ throttleTimeMs: 0, entries });
+      const { ALTER_CONFIGS } = AclOperation;
+      if (!services.authorizer.authorize(context, ALTER_CONFIGS, ResourceType.CLUSTER, CLUSTER_RESOURCE))
+        return respond(failures(request.entries, ErrorCode.CLUSTER_AUTHORIZATION_FAILED));
+      return rejectUnresolvable(services, context, request.entries, (entries, rejections) =>
+        passOn(services, 49, context, { ...request, entries }, (errorCode, response) =>
+          respond([...(response?.entries ?? failures(entries, errorCode)), ...rejections]),
+        ),
+      );
     },
   });
+}
+
+/**
+ * Splits off the entries that set a quota for a host that does not resolve; the controller does no I/O.
+ * Removals pass, since a host may have ceased to exist. One lookup runs at a time.
+ */
+function rejectUnresolvable(
+  { network }: AdminServices,
+  context: RequestContext,
+  entries: readonly Alteration[],
+  done: (valid: Alteration[], rejections: AlterResults) => void,
+): void {
+  const setters = entries.filter(({ ops }) => ops.some(({ remove }) => !remove));
+  const pending = [...new Set(setters.flatMap((entry) => hostOf(entry) ?? []))];
+  const rejections = new Map<string | undefined, AlterResults[number]>();
+  const resolveNext = (): void => {
+    const host = pending.pop();
+    if (host === undefined)
+      return done(
+        entries.filter((entry) => !rejections.has(hostOf(entry))),
+        [...rejections.values()],
+      );
+    return network.addressOf(host, (address) => {
+      const entity = [{ entityType: 'ip', entityName: host }];
+      const rejection = { ...invalid(`${host} is not a valid IP or resolvable host.`), entity };
+      if (address === null) rejections.set(host, rejection);
+      if (!context.cancelled) context.guard(resolveNext);
+    });
+  };
+  resolveNext();
+}
+
+/** The host of a well-formed `ip` entity. */
+function hostOf({ entity }: Alteration): string | undefined {
+  const [only] = entity;
+  if (entity.length !== 1 || only?.entityType !== 'ip' || only.entityName === null) return undefined;
+  return isHost(only.entityName) ? only.entityName : undefined;
 }
 
 interface Filter {

@@ -136,7 +136,11 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
         ? null
         : { rack: request.rackId, listener: context.connection.listener };
     this.#maxWaitMs = request.maxWaitMs;
-    this.#maxBytes = Math.min(request.maxBytes, services.limits.fetchMaxBytes);
+    this.#maxBytes = Math.min(
+      request.maxBytes,
+      services.limits.fetchMaxBytes,
+      services.quotas.maxFetchBytes(context),
+    );
     this.#minBytes = Math.min(request.minBytes, this.#maxBytes);
     this.#committed = request.isolationLevel === READ_COMMITTED;
     this.#options = {
