@@ -3,8 +3,8 @@ import { METADATA_VERSION_FEATURE } from './metadata-version.ts';
 import { ELR_FEATURE } from './supported-features.ts';
 
 /**
- * What a ClearElrRecord adds to the epoch of a partition that it changes. A node must derive the same epoch as
- * the controller that wrote the record, or the controller rejects its AlterPartition requests for good.
+ * What a ClearElrRecord adds to the epoch of a partition that it changes. A node must derive the same epoch
+ * as the controller that wrote the record, or the controller rejects its AlterPartition requests for good.
  *
  * Kafka's controller adds 1. Released versions of Odradek add 0, and the current one never writes the record.
  * The result depends only on the log up to the record, so every node agrees, whenever it replays it.
