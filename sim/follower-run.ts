@@ -5,7 +5,6 @@
  */
 import { assert } from '../src/base/assert.ts';
 import { ErrorCode } from '../src/base/errors.ts';
-import { nullLogger } from '../src/base/logger.ts';
 import type { Random } from '../src/base/random.ts';
 import { randomUuid } from '../src/base/uuid.ts';
 import type { ConnectionId, ConnectionLimits, FrameTable, Network } from '../src/io/network.ts';
@@ -19,6 +18,7 @@ import { type RecordIdentity, recordKey } from './events.ts';
 import { VirtualCompute } from './virtual/compute.ts';
 import { SSD_LATENCY, VirtualDisk } from './virtual/disk.ts';
 import { VirtualInternet } from './virtual/network.ts';
+import { LogCheck } from './log-check.ts';
 import type { World } from './world.ts';
 
 const TOPIC = 'followed';
@@ -85,7 +85,7 @@ export class FollowerRun {
       clock: this.#world.clock.forHost(),
       disk: new VirtualDisk({ clock: this.#world.clock, random: random.fork(), latency: SSD_LATENCY }),
       compute: this.#compute,
-      logger: nullLogger,
+      logger: new LogCheck(this.#world, 'log').logger(),
       random: random.fork(),
     };
     const config = {

@@ -41,6 +41,11 @@ export class MachineDisk extends VirtualDisk {
     super(options);
     this.faults = new CountingFaults(options.random.fork());
   }
+
+  /** True while operations may fail, also for lack of space. */
+  get isFaulty(): boolean {
+    return this.faults.inForce || this.capacityBytes === 0 || this.isFull !== null;
+  }
 }
 
 /** Faults that also know when the machine goes down. */

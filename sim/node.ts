@@ -1,9 +1,11 @@
+import type { BrokerError } from '../src/base/broker-error.ts';
 import { createLogger, type Logger } from '../src/base/logger.ts';
 import type { Random } from '../src/base/random.ts';
 import type { MetadataImage } from '../src/metadata/metadata-image.ts';
 import { Broker } from '../src/node/broker.ts';
 import { developmentConfig } from '../src/config/development.ts';
 import { Violation } from './checkers/checker.ts';
+import { LogCheck } from './log-check.ts';
 import { type CrashKind, MachineDisk } from './machine-disk.ts';
 import type { ChoresPlan, DiskPace, FaultPlan } from './scenario.ts';
 import type { HostClock } from './virtual/clock.ts';
@@ -47,12 +49,15 @@ export interface NodePlan {
   readonly onImage?: (image: MetadataImage) => void;
   /** Is shown each line of the broker's log, as JSON. */
   readonly onLine?: (line: string) => void;
+  /** See `BrokerOptions`. */
+  readonly onStorageLost?: (error: BrokerError) => void;
 }
 
 /** One machine with one broker on it: the broker is the real one, the machine is virtual and outlives it. */
 export class SimulatedNode {
   readonly host: string;
   readonly disk: MachineDisk;
+  readonly logCheck: LogCheck;
   readonly #machineClock: MachineClock;
   readonly #plan: NodePlan;
   readonly #world: World;
@@ -79,6 +84,7 @@ export class SimulatedNode {
     const { faults, chores } = plan;
     this.host = plan.host ?? BROKER_ADDRESS.host;
     this.#plan = plan;
+    this.logCheck = new LogCheck(world, this.host);
     this.#machineClock = new MachineClock(world.clock);
     this.#world = world;
     this.#internet = internet;
@@ -114,6 +120,7 @@ export class SimulatedNode {
     const clock = this.#machineClock.forHost();
     this.#clock = clock;
     this.#network = this.#internet.host(this.host, { clock: this.#machineClock });
+    this.logCheck.restart(this.disk.isFaulty);
     const random = this.#random.fork();
     const starting = Broker.start({
       config: developmentConfig(this.#settings, { hostName: this.host, workingDirectory: '/' }),
@@ -127,6 +134,7 @@ export class SimulatedNode {
       },
       logger: this.#logger(clock),
       groupAssignmentWork: this.#plan.groupAssignmentWork,
+      onStorageLost: this.#plan.onStorageLost,
       metadataObserver: {
         onMetadata: (_delta, image) => this.#plan.onImage?.(image),
       },
@@ -143,6 +151,7 @@ export class SimulatedNode {
       (error: Error) =>
         this.#ifCurrent(clock, () => {
           this.#world.note(`${this.host} did not start: ${error.message}`);
+          this.logCheck.exited(error);
           this.crash('kill');
           done(error);
         }),
@@ -157,6 +166,7 @@ export class SimulatedNode {
     this.#world.note(`${this.state === 'down' ? this.#machineName : this.host} ends: ${kind}`);
     // The marker goes when a start opens the directory.
     if (this.state !== 'down') this.leftClean = false;
+    if (kind === 'power') this.logCheck.injected('lost-writes');
     this.#end(kind);
   }
 
@@ -172,7 +182,7 @@ export class SimulatedNode {
         this.#ifCurrent(clock, () => {
           this.#world.note(`${this.host} is shut down`);
           this.#end('kill');
-          this.leftClean = !this.spoiled;
+          this.leftClean = !this.spoiled && !this.logCheck.hasStorageFault;
           done();
         }),
       (error: Error) =>
@@ -228,6 +238,8 @@ export class SimulatedNode {
       sink: (line) => {
         this.#world.note(`${this.host}: ${line}`);
         this.#plan.onLine?.(line);
+        // What the broker makes of `MachineDown` is not something that a real process lives to log.
+        if (this.fell === null) this.logCheck.check(line);
         if (this.leftClean && this.state === 'changing' && isRecovery(line))
           this.#world.fail(new Violation('a clean stop leaves nothing to recover', line));
       },

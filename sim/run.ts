@@ -9,6 +9,7 @@ import {
   drawClusterScenario,
   isClusterScenario,
 } from './cluster/cluster-scenario.ts';
+import { withNodeFaults } from './cluster/node-fault-plan.ts';
 import { replicationCheckers } from './checkers/replication-checkers.ts';
 import { transactionCheckers } from './checkers/transaction-checkers.ts';
 import { FollowerRun } from './follower-run.ts';
@@ -208,7 +209,7 @@ async function simulateReplication(
   name: ReplicationScenarioName,
   random: Random,
 ): Promise<SimulationResult> {
-  const scenario = drawReplicationRun(name, options.nodes, random.fork());
+  const scenario = withNodeFaults(drawReplicationRun(name, options.nodes, random.fork()), options.seed);
   const promised = promisedTopics(scenario);
   const isIdempotent = (producer: number): boolean => scenario.writers[producer]?.idempotent ?? false;
   const world = new World(random, {
@@ -238,7 +239,7 @@ async function simulateReplication(
 
 /** A run of transactions: records count as acknowledged once they are committed. */
 async function simulateTransactions(options: SimulationOptions, random: Random): Promise<SimulationResult> {
-  const scenario = drawTransactionScenario(options.nodes, random.fork());
+  const scenario = withNodeFaults(drawTransactionScenario(options.nodes, random.fork()), options.seed);
   const world = new World(random, {
     print: options.print ?? null,
     isIdempotent: () => true,

@@ -52,6 +52,7 @@ export function troubleDisk(
   const isBreaking = BREAKING.some((breaking) => breaking === kind);
   world.note(`disk trouble: ${kind}`);
   node.spoiled = true;
+  node.logCheck.injected('storage');
   const lifts: (() => void)[] = [];
   if (kind === 'full') {
     disk.capacityBytes = 0;

@@ -1,4 +1,4 @@
-import type { Random } from '../../src/base/random.ts';
+import { Random } from '../../src/base/random.ts';
 import { randomUuid } from '../../src/base/uuid.ts';
 import { Violation } from '../checkers/checker.ts';
 import { type CrashKind, MachineDown } from '../machine-disk.ts';
@@ -9,6 +9,8 @@ import type { World } from '../world.ts';
 import { type ClusterIdentity, ClusterNode, votersOf } from './cluster-node.ts';
 import type { ClusterPlan } from './cluster-scenario.ts';
 import { ClusterTrouble } from './cluster-trouble.ts';
+import type { NodeFaultPlan } from './node-fault-plan.ts';
+import { injectNodeFault, isDestructive } from './node-faults.ts';
 
 /** How a node ends that does not shut down in good order; `disk` is a loss of power and of the disk. */
 export type UncleanStop = CrashKind | 'disk';
@@ -29,6 +31,8 @@ export interface MachineRules {
   readonly mayStop?: (node: ClusterNode, kind: UncleanStop) => boolean;
   /** Told of each end of a node that was not in good order. */
   readonly onCrash?: (node: ClusterNode, kind: UncleanStop) => void;
+  /** Told when a node loses records while it keeps running. */
+  readonly onDataLoss?: (node: ClusterNode) => void;
   /** Called now and then, to look at what the nodes have. */
   readonly look?: () => void;
 }
@@ -43,6 +47,10 @@ export class ClusterMachines {
   readonly #random: Random;
   readonly #trouble: ClusterTrouble;
   readonly #rules: MachineRules;
+  /** Ends the fault that a node has; it has at most one of `NodeFaultPlan` at a time. */
+  readonly #nodeFaults = new Map<ClusterNode, () => void>();
+  /** Nodes that must not be started yet. */
+  readonly #heldDown = new Set<ClusterNode>();
   #lookAt = 0;
   #healing = false;
 
@@ -60,6 +68,8 @@ export class ClusterMachines {
     });
     this.nodes = plan.nodes.map((node) => new ClusterNode(world, internet, node, { plan, identity }));
     this.#trouble = new ClusterTrouble(world, internet, { nodes: this.nodes, clients }, random);
+    // The process exits immediately, and its supervisor restarts it.
+    for (const node of this.nodes) node.onStorageLost = () => this.#crash(node, 'kill');
   }
 
   /** Hosts of all brokers. */
@@ -102,13 +112,13 @@ export class ClusterMachines {
   // Trouble.
 
   /** Does something again and again until all is healed; 0 means never. */
-  every(meanMs: number, step: () => void): void {
+  every(meanMs: number, step: () => void, random = this.#random): void {
     if (meanMs === 0) return;
     const { clock } = this.#world;
-    clock.schedule(clock.monotonicMs() + 1 + this.#random.below(2 * meanMs), () => {
+    clock.schedule(clock.monotonicMs() + 1 + random.below(2 * meanMs), () => {
       if (this.#healing) return;
       step();
-      this.every(meanMs, step);
+      this.every(meanMs, step, random);
     });
   }
 
@@ -128,6 +138,46 @@ export class ClusterMachines {
       const node = this.#random.pick(this.nodes);
       if (troubleDisk(this.#world, node.machine, diskTroubles, this.#random)) this.#restartSoon(node);
     });
+    if (this.#plan.faults.nodeFaults !== undefined) this.#planNodeFaults(this.#plan.faults.nodeFaults);
+  }
+
+  #planNodeFaults({ seed, kinds, everyMs, durationsMs }: NodeFaultPlan): void {
+    const random = new Random(seed);
+    const { clock } = this.#world;
+    const inject = (): void => {
+      const node = random.pick(this.nodes);
+      const kind = random.pick(kinds);
+      if (node.machine.state !== 'up' || this.#nodeFaults.has(node)) return;
+      if (isDestructive(kind) && this.#rules.mayStop?.(node, 'disk') === false) return;
+      const fault = injectNodeFault(kind, { world: this.#world, cluster: this, node, random });
+      const end = (): void => {
+        if (this.#nodeFaults.get(node) !== end) return;
+        this.#nodeFaults.delete(node);
+        fault.end();
+      };
+      this.#nodeFaults.set(node, end);
+      clock.schedule(clock.monotonicMs() + random.below(random.pick(durationsMs)), end);
+    };
+    this.every(everyMs, inject, random);
+  }
+
+  /** Stops a node and keeps it down. @returns lets it start again */
+  takeDown(node: ClusterNode, kind: 'clean' | CrashKind): () => void {
+    this.#heldDown.add(node);
+    if (kind !== 'clean') this.#crash(node, kind);
+    else node.machine.stop(() => this.#start(node));
+    return () => {
+      this.#heldDown.delete(node);
+      this.#start(node);
+    };
+  }
+
+  /** Removes a directory under a running broker. */
+  removeDirectory(node: ClusterNode, path: string): void {
+    const { tree } = node.machine.disk;
+    const directory = tree.find(path);
+    if (directory !== null) tree.remove(directory);
+    this.#rules.onDataLoss?.(node);
   }
 
   /** The node may be offline in part: somebody starts it again. */
@@ -150,6 +200,7 @@ export class ClusterMachines {
     if (isLost && this.#rules.mayStop?.(node, 'disk') === false) return;
     this.#world.note(`${node.host}: ${SECOND_DIRECTORY} fails`);
     machine.spoiled = true;
+    machine.logCheck.injected('storage');
     const lift = machine.disk.faults.add({ pathPrefix: SECOND_DIRECTORY });
     const { clock } = this.#world;
     clock.schedule(clock.monotonicMs() + random.below(LIMP_MS), () => {
@@ -197,7 +248,7 @@ export class ClusterMachines {
 
   #start(node: ClusterNode): void {
     const { machine } = node;
-    if (machine.state !== 'down' || node.isWithoutDisk) return;
+    if (machine.state !== 'down' || node.isWithoutDisk || this.#heldDown.has(node)) return;
     machine.spoiled = machine.disk.faults.inForce || machine.disk.capacityBytes === 0;
     node.start((error) => {
       if (error !== null) this.#startLater(node);
@@ -211,6 +262,7 @@ export class ClusterMachines {
     this.#healing = true;
     this.#world.note('heal');
     this.#trouble.lift();
+    for (const end of this.#nodeFaults.values()) end();
     for (const node of this.nodes) {
       liftTroubles(node.machine, this.internet);
       // What the disk broke stays broken until the next start.

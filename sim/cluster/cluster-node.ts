@@ -47,6 +47,8 @@ export class ClusterNode {
   image: MetadataImage | null = null;
   /** True while its disk is being replaced. */
   isWithoutDisk = false;
+  /** Called when the broker asks to be shut down because it has lost its storage. */
+  onStorageLost: () => void = () => undefined;
 
   constructor(
     world: World,
@@ -70,6 +72,11 @@ export class ClusterNode {
         settings: this.#settings,
         onImage: (image) => this.#follow(image),
         onLine: (line) => this.#read(line),
+        onStorageLost: (error) => {
+          world.note(`${this.host} exits: ${error.message}`);
+          this.machine.logCheck.exited(error);
+          this.onStorageLost();
+        },
       },
       this.#random.fork(),
     );

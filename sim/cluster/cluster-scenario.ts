@@ -1,4 +1,5 @@
 import type { Random } from '../../src/base/random.ts';
+import type { NodeFaultPlan } from './node-fault-plan.ts';
 import { BREAKING, type DiskPace, type DiskTrouble, SHORTAGES } from '../scenario.ts';
 
 /**
@@ -47,6 +48,8 @@ export interface ClusterFaults {
   readonly diskTroubles: readonly DiskTrouble[];
   /** Mean time between changes of the voters. */
   readonly changeVotersEveryMs: number;
+  /** Faults that a node has to ride out while it keeps running; none if left out. */
+  readonly nodeFaults?: NodeFaultPlan;
 }
 
 /** The nodes of a run and what happens to them. */

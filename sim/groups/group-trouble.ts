@@ -30,6 +30,7 @@ export function troubleGroupDisk(
   );
   world.note(`disk trouble: ${kind}`);
   node.spoiled = true;
+  node.logCheck.injected('storage');
   let lift = (): void => {
     disk.capacityBytes = Number.MAX_SAFE_INTEGER;
   };

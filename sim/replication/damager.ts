@@ -49,6 +49,7 @@ export class Damager {
     const place = random.pick(sound);
     const { offset = 0 } = own.batches[place] ?? {};
     this.#damaged.add(`${name}@${offset}`);
+    node.machine.logCheck.injected('corruption');
     own.damage(place, random, this.#world.clock.monotonicMs());
     this.#world.note(`${node.host} has a wrong byte in ${name}@${offset}`);
   }

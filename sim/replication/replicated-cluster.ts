@@ -50,6 +50,7 @@ export class ReplicatedCluster {
     this.machines = new ClusterMachines(world, plan, clients, {
       mayStop: (node, kind) => this.#mayStop(node, kind),
       onCrash: (node, kind) => this.watch.ended(node.id, kind !== 'kill'),
+      onDataLoss: (node) => this.watch.ended(node.id, true),
       look: () => this.#look(),
     });
     this.watch = new ReplicaWatch(world, this.machines.nodes);

@@ -21,6 +21,8 @@ export interface DiskFault {
   readonly operation?: DiskOperation | readonly DiskOperation[];
   /** Paths it concerns: those that begin so. All when left out. */
   readonly pathPrefix?: string;
+  /** Narrows the paths further. */
+  readonly matches?: (path: string) => boolean;
   /** The system error, `EIO` when left out. */
   readonly code?: string;
   /** How likely one call fails, 1 when left out. */
@@ -71,6 +73,7 @@ export class DiskFaults {
 
 function concerns(fault: DiskFault, operation: DiskOperation, path: string): boolean {
   if (fault.pathPrefix !== undefined && !path.startsWith(fault.pathPrefix)) return false;
+  if (fault.matches?.(path) === false) return false;
   if (fault.operation === undefined) return true;
   return typeof fault.operation === 'string'
     ? fault.operation === operation

@@ -18,7 +18,7 @@ export interface FileOwner {
   /** The same, thrown. @throws DiskError */
   strike(operation: DiskOperation, path: string): void;
   /** Runs `complete` when the disk has come to it, unless the machine crashes before. */
-  later(operation: 'append' | 'flush', complete: () => void): void;
+  later(operation: 'append' | 'flush', path: string, complete: () => void): void;
   freeBytes(path: string): number;
   /** @throws DiskError `ENOSPC` when so many more bytes do not fit */
   requireRoom(growthBytes: number, path: string): void;
@@ -166,7 +166,7 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
     position: number,
     done: (code: string | null, writtenBytes: number) => void,
   ): void {
-    this.#disk.later('append', () => {
+    this.#disk.later('append', this.path, () => {
       const code = this.#disk.fault('append', this.path);
       if (code !== null) return done(code, 0);
       const data = Buffer.concat(parts);
@@ -181,7 +181,7 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
 
   sync(done: (code: string | null) => void): void {
     const mark = this.node.content.flushMark();
-    this.#disk.later('flush', () => {
+    this.#disk.later('flush', this.path, () => {
       const code = this.#disk.fault('flush', this.path);
       if (code === null) this.node.content.flushed(mark);
       done(code);

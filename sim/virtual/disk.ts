@@ -78,6 +78,10 @@ export class VirtualDisk implements Disk, FileOwner {
   readonly clock: Clock;
   /** Bytes that all files may take together; may be changed at any time. */
   capacityBytes: number;
+  /** Which paths are on a volume without free space; null if there is none. */
+  isFull: ((path: string) => boolean) | null = null;
+  /** Extra time that an fsync of a path takes; null for none. */
+  flushDelayMs: ((path: string) => number) | null = null;
   /** Files that are not in memory; see `evict`. */
   readonly #cold = new Set<FileNode>();
   #waitless = false;
@@ -278,7 +282,8 @@ export class VirtualDisk implements Disk, FileOwner {
     return lock;
   }
 
-  freeBytes(_path: string): number {
+  freeBytes(path: string): number {
+    if (this.isFull?.(path) === true) return 0;
     if (this.capacityBytes === Number.MAX_SAFE_INTEGER) return this.capacityBytes;
     let usedBytes = 0;
     for (const file of this.tree.files()) usedBytes += file.content.sizeBytes;
@@ -346,7 +351,7 @@ export class VirtualDisk implements Disk, FileOwner {
     if (writeBackMs !== undefined) node.content.writeBack(this.nowMs - writeBackMs);
   }
 
-  later(operation: 'append' | 'flush' | 'flushDirectory', complete: () => void): void {
+  later(operation: 'append' | 'flush' | 'flushDirectory', path: string, complete: () => void): void {
     const latency = this.#options.latency ?? 'inline';
     if (latency === 'inline' || (operation === 'append' && this.#random.chance(latency.inlineAppends))) {
       complete();
@@ -355,7 +360,8 @@ export class VirtualDisk implements Disk, FileOwner {
     const [leastMs, mostMs] = latency[`${operation}Ms`];
     const delayMs = leastMs + this.#random.below(Math.round((mostMs - leastMs) * 1000) + 1) / 1000;
     const { boot } = this;
-    this.clock.schedule(this.nowMs + delayMs, () => {
+    const extraMs = operation === 'append' ? 0 : (this.flushDelayMs?.(path) ?? 0);
+    this.clock.schedule(this.nowMs + delayMs + extraMs, () => {
       if (boot === this.boot) complete();
     });
   }
@@ -367,7 +373,7 @@ export class VirtualDisk implements Disk, FileOwner {
   #flushDirectory(path: string, done: DiskCallback): void {
     const mark = this.tree.flushMark();
     const directory = this.tree.find(path);
-    this.later('flushDirectory', () => {
+    this.later('flushDirectory', path, () => {
       const code = directory === null ? 'ENOENT' : this.faults.strike('flushDirectory', path);
       if (code !== null) return done(new DiskError(code, path, 'flush directory'));
       assert(directory?.kind === 'directory', 'a directory is flushed');

@@ -29,6 +29,8 @@ export interface EndpointOwner {
 
 /** The most bytes that travel in one packet. */
 const MAX_PACKET_BYTES = 48 * 1024;
+/** Frame size, API key, API version and correlation id precede the client id. */
+const CLIENT_ID_POSITION = 12;
 
 /**
  * One end of a virtual connection.
@@ -52,6 +54,12 @@ export class Endpoint implements ReceiveSource {
   #told = false;
   /** Accepted by the system and not by its owner, who is told nothing of it yet. */
   waits = false;
+  /** True on the side that connected. */
+  isInitiator = false;
+  /** From the first request that this end sent; null before that, and on the accepting side. */
+  clientId: string | null = null;
+  /** A middlebox has forgotten the connection: no packet reaches this end again, and nobody is notified. */
+  isBlackholed = false;
   #drainOwed = false;
   #pumpBooked = false;
   /** Bytes taken from the queue that the other side has not read. */
@@ -102,6 +110,12 @@ export class Endpoint implements ReceiveSource {
     this.#out = out;
   }
 
+  /** Drops all packets of this connection from now on, in both directions. */
+  blackhole(): void {
+    this.isBlackholed = true;
+    if (this.#peer !== null) this.#peer.isBlackholed = true;
+  }
+
   /** The way to the other end may be free again. */
   unblock(): void {
     this.#out?.unblock();
@@ -118,6 +132,7 @@ export class Endpoint implements ReceiveSource {
   }
 
   send(parts: readonly SendPart[]): number {
+    if (this.isInitiator) this.clientId ??= clientIdOf(parts[0]);
     this.#queue.push(parts);
     if (this.#state === 'open') this.#pump();
     const { unsentBytes } = this.#queue;
@@ -277,4 +292,11 @@ export class Endpoint implements ReceiveSource {
       this.#handler.onDrain(this.id);
     }
   }
+}
+
+/** Empty if the bytes are not the start of a Kafka request. */
+function clientIdOf(part: SendPart | undefined): string {
+  const start = CLIENT_ID_POSITION + 2;
+  if (!Buffer.isBuffer(part) || part.length < start) return '';
+  return part.toString('utf8', start, start + part.readInt16BE(CLIENT_ID_POSITION));
 }

@@ -47,6 +47,10 @@ export class VirtualInternet implements PipeSurroundings {
   readonly #dark = new Set<string>();
   /** Machines that stand still. */
   readonly #frozen = new Set<string>();
+  /** See `stallResponses`. */
+  readonly #stalledClientIds = new Set<string>();
+  /** How long a host's name lookups take, by host; no time by default. */
+  readonly lookupDelaysMs = new Map<string, number>();
 
   constructor(options: VirtualInternetOptions) {
     this.clock = options.clock;
@@ -95,6 +99,20 @@ export class VirtualInternet implements PipeSurroundings {
   thaw(name: string): void {
     this.#frozen.delete(name);
     this.#unblockAll();
+  }
+
+  /** Holds back what arrives on the connections opened with this client id. @returns lifts the fault */
+  stallResponses(clientId: string): () => void {
+    this.#stalledClientIds.add(clientId);
+    return () => {
+      this.#stalledClientIds.delete(clientId);
+      this.#unblockAll();
+    };
+  }
+
+  /** Whether a fault of its own connection keeps packets from an endpoint. */
+  isStalled({ isBlackholed, clientId }: Endpoint): boolean {
+    return isBlackholed || (clientId !== null && this.#stalledClientIds.has(clientId));
   }
 
   /** Resets all connections between two hosts. */
@@ -222,6 +240,7 @@ export class VirtualNetwork implements Network, EndpointOwner {
   }): ConnectionId {
     const { host, port } = options;
     const endpoint = this.#add({ host, port }, options);
+    endpoint.isInitiator = true;
     const target = isLocal(host) ? this.name : host;
     const localPort = this.#freePort();
     const refuse = (detail: string): void => endpoint.cut('connect', detail);
@@ -237,8 +256,11 @@ export class VirtualNetwork implements Network, EndpointOwner {
         }
       },
     });
-    knock.transmit({ kind: 'open' });
-    this.clock.schedule(this.clock.monotonicMs() + this.#internet.connectTimeoutMs, () => {
+    const lookupMs = this.#internet.lookupDelaysMs.get(this.name) ?? 0;
+    const open = (): void => knock.transmit({ kind: 'open' });
+    if (lookupMs === 0) open();
+    else this.clock.schedule(this.clock.monotonicMs() + lookupMs, open);
+    this.clock.schedule(this.clock.monotonicMs() + lookupMs + this.#internet.connectTimeoutMs, () => {
       if (!endpoint.wasOpened) refuse(`connection to ${host}:${port} timed out`);
     });
     return endpoint.id;
@@ -270,7 +292,8 @@ export class VirtualNetwork implements Network, EndpointOwner {
 
   /** Hosts are their own addresses. */
   addressOf(host: string, done: (address: string | null) => void): void {
-    this.clock.defer(() => done(isLocal(host) ? this.name : host));
+    const lookupMs = this.#internet.lookupDelaysMs.get(this.name) ?? 0;
+    this.clock.schedule(this.clock.monotonicMs() + lookupMs, () => done(isLocal(host) ? this.name : host));
   }
 
   idleMs(connection: ConnectionId): number {
@@ -345,6 +368,11 @@ export class VirtualNetwork implements Network, EndpointOwner {
     }
   }
 
+  /** Silently drops the connections that have been idle for `idleMs`, as a NAT does. */
+  dropIdleConnections(idleMs: number): void {
+    for (const endpoint of this.#endpoints.values()) if (endpoint.idleMs >= idleMs) endpoint.blackhole();
+  }
+
   /** The ways from this host may be free again. */
   unblock(): void {
     for (const endpoint of this.#endpoints.values()) endpoint.unblock();
@@ -375,7 +403,7 @@ export class VirtualNetwork implements Network, EndpointOwner {
   /** The way from one of this host's ends to the other end. */
   #pipe(from: Endpoint, to: Endpoint, remote: VirtualNetwork): Pipe {
     return new Pipe(this.#internet, {
-      isBlocked: () => this.#internet.isBlocked(this.name, remote.name),
+      isBlocked: () => this.#internet.isBlocked(this.name, remote.name) || this.#internet.isStalled(to),
       arrive: (packet) => to.packet(packet),
       gaveUp: () => from.cut('reset', 'the peer did not answer in time'),
     });

@@ -1,0 +1,81 @@
+import { createLogger, type Logger } from '../src/base/logger.ts';
+import { describeError, isOperatingError } from '../src/base/printable.ts';
+import { Violation } from './checkers/checker.ts';
+import type { World } from './world.ts';
+
+const NO_BUG = 'no assertion fails';
+const NO_UNEXPLAINED_ERROR = 'a node logs no error that no injected fault explains';
+
+/** Injected faults that give a node a reason to log an error. */
+export type ErrorCause = 'storage' | 'corruption' | 'lost-writes';
+
+/** What an error line must mention for a fault to explain it. */
+const EXPLAINED: Readonly<Record<ErrorCause, RegExp>> = {
+  storage: /\b(EIO|ENOSPC|EDQUOT|ENOENT|KAFKA_STORAGE_ERROR)\b|offline|log director/i,
+  corruption: /damaged|corrupt/i,
+  'lost-writes': /records are missing|missing records/i,
+};
+
+/** How the logger prints an exception that is a programming error. */
+const BUG = /\b(AssertionFailure|TypeError|RangeError|ReferenceError): /;
+
+/**
+ * Fails the run when a node logs a failed assertion, at any level, or an error that no fault injected on that
+ * node explains. Request handlers catch what is thrown in them, so the log is the only place where it shows.
+ */
+export class LogCheck {
+  readonly #world: World;
+  readonly #host: string;
+  readonly #causes = new Set<ErrorCause>();
+
+  constructor(world: World, host: string) {
+    this.#world = world;
+    this.#host = host;
+  }
+
+  /** True if the disk has been faulty at some time since the process started. */
+  get hasStorageFault(): boolean {
+    return this.#causes.has('storage');
+  }
+
+  /** Storage faults explain errors until the process restarts; the others stay on the disk. */
+  injected(cause: ErrorCause): void {
+    this.#causes.add(cause);
+  }
+
+  /** A new process starts. */
+  restart(isDiskFaulty: boolean): void {
+    if (isDiskFaulty) this.#causes.add('storage');
+    else this.#causes.delete('storage');
+  }
+
+  /** Checks one line of the log, in JSON format. */
+  check(line: string): void {
+    if (BUG.test(line)) this.#fail(NO_BUG, line);
+    else if (line.includes('"level":"error"') && !this.#isExplained(line))
+      this.#fail(NO_UNEXPLAINED_ERROR, line);
+  }
+
+  /** Checks the error that the process would print on its way out. */
+  exited(error: Error): void {
+    const text = describeError(error);
+    if (BUG.test(text)) this.#fail(NO_BUG, error.stack ?? text);
+    else if (!isOperatingError(error) || !this.#isExplained(text)) this.#fail(NO_UNEXPLAINED_ERROR, text);
+  }
+
+  /** For components that are simulated without a node. @param isAlive false while lines do not count */
+  logger(isAlive: () => boolean = () => true): Logger {
+    const sink = (line: string): void => {
+      if (isAlive()) this.check(line);
+    };
+    return createLogger({ sink, wallMs: () => this.#world.clock.wallMs(), format: 'json', level: 'warn' });
+  }
+
+  #isExplained(text: string): boolean {
+    return [...this.#causes].some((cause) => EXPLAINED[cause].test(text));
+  }
+
+  #fail(invariant: string, text: string): void {
+    this.#world.fail(new Violation(invariant, `${this.#host}: ${text}`));
+  }
+}
