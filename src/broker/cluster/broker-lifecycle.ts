@@ -210,6 +210,7 @@ export class Lifecycle implements MetadataPublisher {
     const mayPass =
       code === ErrorCode.DUPLICATE_BROKER_REGISTRATION ||
       code === ErrorCode.NOT_CONTROLLER ||
+      code === ErrorCode.KAFKA_STORAGE_ERROR ||
       code === ErrorCode.REQUEST_TIMED_OUT;
     if (mayPass && nowMs + RETRY_MS < this.#deadlineMs) {
       const why =
