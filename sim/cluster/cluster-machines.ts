@@ -9,8 +9,8 @@ import type { World } from '../world.ts';
 import { type ClusterIdentity, ClusterNode, votersOf } from './cluster-node.ts';
 import type { ClusterPlan } from './cluster-scenario.ts';
 import { ClusterTrouble } from './cluster-trouble.ts';
-import type { NodeFaultPlan } from './node-fault-plan.ts';
-import { injectNodeFault, isDestructive } from './node-faults.ts';
+import { isDestructive, type NodeFaultPlan } from './node-fault-kinds.ts';
+import { injectNodeFault } from './node-faults.ts';
 
 /** How a node ends that does not shut down in good order; `disk` is a loss of power and of the disk. */
 export type UncleanStop = CrashKind | 'disk';

@@ -1,5 +1,5 @@
 import type { Random } from '../../src/base/random.ts';
-import type { NodeFaultPlan } from './node-fault-plan.ts';
+import type { NodeFaultPlan } from './node-fault-kinds.ts';
 import { BREAKING, type DiskPace, type DiskTrouble, SHORTAGES } from '../scenario.ts';
 
 /**

@@ -1,21 +1,11 @@
 import { Random } from '../../src/base/random.ts';
 import type { Losses } from '../replication/replication-scenario.ts';
 import type { ClusterPlan } from './cluster-scenario.ts';
-import { isDestructive, NODE_FAULTS, type NodeFaultKind } from './node-faults.ts';
+import { isDestructive, NODE_FAULTS, type NodeFaultKind } from './node-fault-kinds.ts';
 
 /** Separates these draws from the stream that decides the rest of a run. */
 const STREAM = 0x6661756c;
 const SHARE_OF_RUNS = 0.6;
-
-/** Which of `NODE_FAULTS` a run injects, on top of its other faults. */
-export interface NodeFaultPlan {
-  readonly seed: number;
-  readonly kinds: readonly NodeFaultKind[];
-  /** Mean time between two faults. */
-  readonly everyMs: number;
-  /** A fault lasts for up to one of these times. */
-  readonly durationsMs: readonly number[];
-}
 
 type Plan = ClusterPlan & { readonly losses: Losses; readonly damageEveryMs?: number };
 

@@ -1,29 +1,10 @@
-// Faults that a node, and the cluster around it, must ride out without being killed first.
 import type { Random } from '../../src/base/random.ts';
 import { DATA_DIRECTORY, SECOND_DIRECTORY } from '../node.ts';
 import type { DiskOperation } from '../virtual/disk-faults.ts';
 import type { VirtualInternet } from '../virtual/network.ts';
 import type { World } from '../world.ts';
 import type { ClusterNode } from './cluster-node.ts';
-
-/** All kinds. */
-export const NODE_FAULTS = [
-  'metadata-lag',
-  'freeze',
-  'one-way-partition',
-  'idle-connections-dropped',
-  'slow-dns',
-  'slow-fsync',
-  'data-disk-full',
-  'metadata-disk-full',
-  'data-disk-eio',
-  'metadata-disk-eio',
-  'partition-directory-lost',
-  'graceful-restart',
-] as const;
-
-/** One of `NODE_FAULTS`. */
-export type NodeFaultKind = (typeof NODE_FAULTS)[number];
+import type { NodeFaultKind } from './node-fault-kinds.ts';
 
 /** What faults need of `ClusterMachines`. */
 interface FaultyCluster {
@@ -80,11 +61,6 @@ const INJECTORS: Readonly<Record<NodeFaultKind, (target: FaultTarget) => NodeFau
   'partition-directory-lost': losePartitionDirectory,
   'graceful-restart': ({ cluster, node }) => ({ end: cluster.takeDown(node, 'clean') }),
 };
-
-/** True if the node loses records that it had written. */
-export function isDestructive(kind: NodeFaultKind): boolean {
-  return kind === 'partition-directory-lost';
-}
 
 /** Puts a fault into effect. */
 export function injectNodeFault(kind: NodeFaultKind, target: FaultTarget): NodeFault {
