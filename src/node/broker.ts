@@ -52,8 +52,9 @@ export interface BrokerOptions {
    */
   readonly groupAssignmentWork?: number | undefined;
   /**
-   * Called once if the node cannot go on for want of its disks; the owner is to end it, by `close` or with
-   * the process. Left out, it stays and refuses what it cannot do.
+   * Called once if the node has lost its disks or can no longer apply metadata; the owner must end it, by
+   * `close` or with the process.
+   * Left out, it stays and refuses what it cannot do.
    */
   readonly onStorageLost?: ((error: BrokerError) => void) | undefined;
   /** Is told of the node's metadata from the first image on, before all that acts on it. */
@@ -207,7 +208,7 @@ export class Broker {
     const member = await this.#joinQuorum();
     if (this.#config.isBroker) await this.#startBroker(member);
     else this.#parts.state = 'serving';
-    if (this.#onStorageLost !== undefined) this.#watchStorage(this.#onStorageLost);
+    if (this.#onStorageLost !== undefined) this.#watchStorage(member, this.#onStorageLost);
   }
 
   async #startBroker(member: QuorumMember): Promise<void> {
@@ -217,22 +218,22 @@ export class Broker {
     // After a crash the end of each log has to be made durable before it counts again, which is begun at
     // once.
     if (!isClean) {
-      await this.#until(() => partitions.hasFollowed);
+      await member.unlessFailed(this.#until(() => partitions.hasFollowed));
       partitions.begin();
     }
     const server = this.#openServer(member, partitions);
     this.#addresses = server.listen(this.#config.listeners.broker);
     void this.#until(() => this.#parts.lifecycle?.isKnown === true).then(() => partitions.takeRoles());
-    await unlessGivenUp(this.#join(member), this.#ports.clock, this.#signal);
+    await unlessGivenUp(member.unlessFailed(this.#join(member)), this.#ports.clock, this.#signal);
     this.#parts.replication?.assignments.flush();
-    await this.#until(() => (isClean ? partitions.hasFollowed : partitions.settled));
+    await member.unlessFailed(this.#until(() => (isClean ? partitions.hasFollowed : partitions.settled)));
     this.#parts.state = 'serving';
     server.connections.serve();
     partitions.begin();
     partitions.whenSettled(() => this.#parts.moves?.resume());
   }
 
-  #watchStorage(onLost: (error: BrokerError) => void): void {
+  #watchStorage(member: QuorumMember, onLost: (error: BrokerError) => void): void {
     const { logDirs, metadataLogDir } = this.#config;
     this.#parts.storageWatch = new StorageWatch({
       directories: this.#parts.directories,
@@ -243,6 +244,10 @@ export class Broker {
       disk: this.#ports.disk,
       clock: this.#ports.clock,
       onLost,
+    });
+    void member.failed.then((error) => {
+      this.#shutdown.halt();
+      this.#parts.storageWatch?.report(error);
     });
   }
 

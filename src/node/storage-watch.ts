@@ -53,6 +53,13 @@ export class StorageWatch {
     for (const stop of this.#listening) stop();
   }
 
+  /** Passes a fatal error on to the owner, unless one was reported already. */
+  report(error: BrokerError): void {
+    if (this.#closed) return;
+    this.close();
+    this.#options.clock.defer(() => this.#options.onLost(error));
+  }
+
   #after(durationMs: number, act: () => void): void {
     const { clock } = this.#options;
     const timer = clock.schedule(clock.monotonicMs() + durationMs, () => {
@@ -102,10 +109,7 @@ export class StorageWatch {
   }
 
   #lost(why: string, { offlineCause }: LogDirectory): void {
-    if (this.#closed) return;
-    this.close();
     const message = `${why}. Repair the disk or change log.dirs, then start the broker again`;
-    const error = new BrokerError('STORAGE_LOST', message, { cause: offlineCause });
-    this.#options.clock.defer(() => this.#options.onLost(error));
+    this.report(new BrokerError('STORAGE_LOST', message, { cause: offlineCause }));
   }
 }

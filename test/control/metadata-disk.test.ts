@@ -1,0 +1,71 @@
+// A node whose metadata log cannot be written either catches up or stops.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ErrorCode } from '../../src/base/errors.ts';
+import { METADATA_LOG_DIRECTORY, produce, type VirtualNode, VirtualNodes } from './virtual-nodes.ts';
+
+const TOPOLOGIES = {
+  'an observer': { brokers: [1, 2], controllers: [9] },
+  'a voter': { brokers: [1, 2, 3], controllers: [1, 2, 3] },
+};
+
+function fillMetadataDisk({ disk }: VirtualNode): () => void {
+  return disk.faults.add({ operation: 'append', pathPrefix: METADATA_LOG_DIRECTORY, code: 'ENOSPC' });
+}
+
+async function followerAndPeer(cluster: VirtualNodes): Promise<[VirtualNode, VirtualNode]> {
+  const active = await cluster.activeController();
+  const [follower, peer] = cluster.nodes.filter((node) => node !== active);
+  assert.ok(follower && peer);
+  return [follower, peer];
+}
+
+for (const [role, topology] of Object.entries(TOPOLOGIES)) {
+  test(`${role} refetches the metadata after a brief ENOSPC, with backoff`, async () => {
+    const cluster = await VirtualNodes.start(topology);
+    const [follower, peer] = await followerAndPeer(cluster);
+    const freeSpace = fillMetadataDisk(follower);
+    await cluster.createTopic('late', [peer.id]);
+    const eventsBefore = cluster.clock.eventsRun;
+    await cluster.pass(3000);
+    assert.ok(cluster.clock.eventsRun - eventsBefore < 3000, 'the follower does not spin');
+    freeSpace();
+    await cluster.until(() => follower.image.topics.byName('late') !== undefined, 1000);
+    await cluster.pass(20_000);
+    assert.equal(follower.failure, null);
+  });
+
+  test(`${role} stops serving when its metadata disk stays full for a session timeout`, async () => {
+    const cluster = await VirtualNodes.start(topology);
+    const [follower, peer] = await followerAndPeer(cluster);
+    await cluster.createTopic('t', [follower.id, peer.id]);
+    const client = await cluster.connect(follower.id);
+    fillMetadataDisk(follower);
+    await cluster.until(() => follower.failure !== null, 11_000);
+    assert.match(follower.failure?.message ?? '', /metadata log in \/data has not been writable/);
+    assert.equal(await cluster.wait(produce(client, 't', 1)), ErrorCode.NETWORK_EXCEPTION);
+    assert.equal((await follower.http('/healthz')).status, 503);
+    assert.ok((await cluster.timed(follower.stop())) < 1000);
+    await cluster.until(() => peer.image.topics.byName('t')?.partition(0)?.leader === peer.id, 4000);
+  });
+
+  test(`${role} stops serving when its metadata log goes offline`, async () => {
+    const cluster = await VirtualNodes.start(topology);
+    const [follower] = await followerAndPeer(cluster);
+    await cluster.createTopic('t', [follower.id]);
+    const client = await cluster.connect(follower.id);
+    follower.disk.faults.add({ operation: 'flush', pathPrefix: METADATA_LOG_DIRECTORY });
+    await cluster.until(() => follower.failure !== null, 2000);
+    assert.equal(await cluster.wait(produce(client, 't', 1)), ErrorCode.NETWORK_EXCEPTION);
+  });
+}
+
+test('the only voter waits out a full metadata disk', async () => {
+  const cluster = await VirtualNodes.start({ brokers: [1], controllers: [9] });
+  const controller = cluster.node(9);
+  const freeSpace = fillMetadataDisk(controller);
+  await cluster.pass(30_000);
+  freeSpace();
+  await cluster.createTopic('t', [1]);
+  assert.equal(controller.failure, null);
+});
