@@ -17,6 +17,11 @@ export interface PeerAddress {
   readonly port: number;
 }
 
+/** True if `other` is the same host and port. */
+export function isSameAddress(one: PeerAddress, other: PeerAddress | null): boolean {
+  return one.host === other?.host && one.port === other.port;
+}
+
 /** What links are made with. */
 export interface PeerLinksOptions {
   readonly network: Network;
@@ -73,6 +78,14 @@ export class PeerLinks {
    */
   recycle(bytes: Buffer): void {
     this.#options.network.recycle(bytes);
+  }
+
+  /** Closes the connection to one node and fails its requests in flight. The next request reconnects. */
+  disconnect({ host, port }: PeerAddress): void {
+    const address = `${host}:${port}`;
+    this.#connections
+      .get(address)
+      ?.close(new ClientError('CONNECTION_CLOSED', `the connection to ${address} was abandoned`));
   }
 
   /** Ends all connections; what waits for an answer gets an error. */

@@ -255,10 +255,10 @@ export class AppendLane implements GatedLane {
   #judge(entry: LaneEntry, view: BatchView, checkSequence: boolean): boolean {
     if (!view.hasProducerId) return true;
     const marker = markerOf(view);
-    const { transactionVersion = 0 } = entry.request;
+    const { transactionVersion = 0, guard } = entry.request;
     const verdict =
       marker === null
-        ? this.#producers.check(view, checkSequence)
+        ? this.#producers.check(view, checkSequence, guard)
         : this.#producers.checkMarker(view, marker, transactionVersion);
     if (verdict.kind === 'accepted') return true;
     if (verdict.kind === 'refused') {

@@ -1,5 +1,6 @@
 import type { ErrorCode } from '../base/errors.ts';
 import type { RecordError } from '../records/record-error.ts';
+import type { VerificationGuard } from './verification-guard.ts';
 
 /**
  * Who made the batches.
@@ -34,6 +35,8 @@ export interface AppendRequest {
    * must be a new one (KIP-890). For `coordinator` only.
    */
   readonly transactionVersion?: number;
+  /** For a transactional batch of a `client`; left out where verification is disabled. */
+  readonly guard?: VerificationGuard | undefined;
 }
 
 /** What became of an append. */

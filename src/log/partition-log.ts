@@ -249,10 +249,9 @@ export class PartitionLog {
     return this.#core.producers.entries();
   }
 
-  /** True while that producer has an open transaction here, as far as batches are in the log. */
-  isInTransaction(producerId: number, producerEpoch: number): boolean {
-    const entry = this.#core.producers.get(producerId);
-    return entry?.isOpen === true && entry.epoch === producerEpoch;
+  /** The state of a producer as of the published batches, read-only; null for an unknown one. */
+  producer(producerId: number): ProducerEntry | null {
+    return this.#core.producers.get(producerId);
   }
 
   /** When the producer of the earliest open transaction last wrote here, ms; -1 when none is open. */

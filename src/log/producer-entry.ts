@@ -35,6 +35,8 @@ export class ProducerEntry {
   coordinatorEpoch: number = NONE;
   /** First offset of the open transaction, -1 when there is none. */
   currentTxnFirstOffset: number = NONE;
+  /** Offset of the last marker, -1 for none. Not in snapshots: only verifications in flight need it. */
+  lastMarkerOffset: number = NONE;
   /** Timestamp of the last batch or marker, ms; what expiry counts from. */
   lastTimestampMs: number = NONE;
   /** Number of the freeze before which it was made; see `ProducerState.freeze`. */
@@ -53,6 +55,7 @@ export class ProducerEntry {
     copy.#packed = this.#packed.slice();
     copy.coordinatorEpoch = this.coordinatorEpoch;
     copy.currentTxnFirstOffset = this.currentTxnFirstOffset;
+    copy.lastMarkerOffset = this.lastMarkerOffset;
     copy.lastTimestampMs = this.lastTimestampMs;
     return copy;
   }

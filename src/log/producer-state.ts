@@ -6,15 +6,13 @@ import { firstSequenceOf, isNextSequence, type ProducerBatch, ProducerEntry } fr
 import type { Steps } from '../base/steps.ts';
 import type { AbortedTransaction } from './transaction-index.ts';
 import { UnstableTransactions } from './unstable-transactions.ts';
+import { type GuardedProducer, isVerified, type VerificationGuard } from './verification-guard.ts';
 
 /** What decides on the next batch of a producer. */
-interface ProducerOutlook {
-  readonly epoch: number;
+interface ProducerOutlook extends GuardedProducer {
   /** -1 when none is known in this epoch. */
   readonly lastSequence: number;
   readonly coordinatorEpoch: number;
-  /** True if it has an open transaction. */
-  readonly isOpen: boolean;
 }
 
 /**
@@ -39,7 +37,13 @@ export type SequenceVerdict<Ticket> =
 /** Stands for an empty map; never written to. */
 const NO_ENTRIES = new Map<number, never>();
 const ACCEPTED = { kind: 'accepted' } as const;
-const UNKNOWN: ProducerOutlook = { epoch: NONE, lastSequence: NONE, coordinatorEpoch: NONE, isOpen: false };
+const UNKNOWN: ProducerOutlook = {
+  epoch: NONE,
+  lastSequence: NONE,
+  coordinatorEpoch: NONE,
+  isOpen: false,
+  lastMarkerOffset: NONE,
+};
 /** The `transaction.version` whose markers carry a higher epoch than their transaction (KIP-890). */
 const FIRST_VERSION_THAT_BUMPS = 2;
 /** Producers that expiry looks at in one step. */
@@ -114,7 +118,7 @@ export class ProducerState<Ticket> {
    * Judges a batch with a producer id, not a marker, that would be appended next. `checkSequence` for batches
    * from clients.
    */
-  check(batch: BatchView, checkSequence: boolean): SequenceVerdict<Ticket> {
+  check(batch: BatchView, checkSequence: boolean, guard?: VerificationGuard): SequenceVerdict<Ticket> {
     const { producerId, producerEpoch: epoch } = batch;
     const outlook = this.#outlook(producerId);
     if (checkSequence && outlook.epoch === epoch) {
@@ -126,6 +130,10 @@ export class ProducerState<Ticket> {
         ErrorCode.INVALID_PRODUCER_EPOCH,
         `Epoch of producer ${producerId} is ${epoch}, which is smaller than the last seen epoch ${outlook.epoch}`,
       );
+    }
+    if (guard !== undefined) {
+      const verdict = checkGuard(batch, outlook, guard);
+      if (verdict !== ACCEPTED) return verdict;
     }
     if (checkSequence) {
       const verdict = this.#checkSequence(batch, outlook);
@@ -206,6 +214,7 @@ export class ProducerState<Ticket> {
             lastSequence: batch.lastSequence,
             coordinatorEpoch: before.coordinatorEpoch,
             isOpen: before.isOpen || batch.isTransactional,
+            lastMarkerOffset: before.lastMarkerOffset,
             ticket,
           }
         : {
@@ -214,6 +223,7 @@ export class ProducerState<Ticket> {
             lastSequence: epoch === before.epoch ? before.lastSequence : NONE,
             coordinatorEpoch: marker.coordinatorEpoch,
             isOpen: false,
+            lastMarkerOffset: batch.baseOffset,
             ticket,
           };
     const list = this.#pending.get(producerId);
@@ -313,6 +323,7 @@ export class ProducerState<Ticket> {
     const { producerId, currentTxnFirstOffset: firstOffset } = entry;
     const lastOffset = batch.baseOffset;
     entry.endTransaction(batch.producerEpoch, marker.coordinatorEpoch, batch.maxTimestamp);
+    entry.lastMarkerOffset = lastOffset;
     if (firstOffset === NONE) return null;
     const lastStableOffset = this.transactions.complete(firstOffset, lastOffset);
     return marker.type === 'ABORT' ? { producerId, firstOffset, lastOffset, lastStableOffset } : null;
@@ -409,6 +420,21 @@ function isRange(batch: PendingBatch<unknown>, firstSequence: number, lastSequen
 
 function refused(errorCode: ErrorCode, message: string): SequenceVerdict<never> {
   return { kind: 'refused', errorCode, message };
+}
+
+function checkGuard(
+  batch: BatchView,
+  outlook: ProducerOutlook,
+  guard: VerificationGuard,
+): SequenceVerdict<never> {
+  if (!isVerified(guard, outlook, batch.producerEpoch))
+    return refused(
+      ErrorCode.INVALID_TXN_STATE,
+      `The batch of producer ${batch.producerId} is not part of an ongoing transaction`,
+    );
+  if (guard.bumpsEpoch && outlook.epoch === NONE && batch.baseSequence !== 0)
+    return outOfOrder(batch, 'no producer state (expected 0)');
+  return ACCEPTED;
 }
 
 function judgeSequence(batch: BatchView, knownEpoch: number, lastKnown: number): SequenceVerdict<never> {

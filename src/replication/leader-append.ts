@@ -1,5 +1,6 @@
 import type { ErrorCode } from '../base/errors.ts';
 import type { AppendOutcome } from '../log/append-request.ts';
+import type { VerificationGuard } from '../log/verification-guard.ts';
 
 /** An append by a client through the leader. */
 export interface LeaderAppend {
@@ -12,6 +13,8 @@ export interface LeaderAppend {
   readonly nowMs: number;
   /** See `AppendRequest`; of markers. */
   readonly transactionVersion?: number;
+  /** See `AppendRequest`. */
+  readonly guard?: VerificationGuard | undefined;
   /** -1 (all), 0 or 1. */
   readonly acks: number;
 }

@@ -356,6 +356,7 @@ export class Partition {
         produceVersion: append.produceVersion,
         nowMs: append.nowMs,
         transactionVersion: append.transactionVersion ?? 0,
+        guard: append.guard,
       },
       done,
     );

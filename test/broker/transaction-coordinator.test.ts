@@ -147,12 +147,14 @@ test('nothing is written behind the marker of its transaction, whichever comes f
 testInWorlds('a transaction may begin at once after the last, by either protocol', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('a');
-  const producer = await TransactionalProducer.open(bench, 'quick');
-  for (let round = 0; round < 5; round++)
-    for (const protocol of [FIRST_PROTOCOL, NEWER_PROTOCOL]) {
+  for (const protocol of [FIRST_PROTOCOL, NEWER_PROTOCOL]) {
+    // A client changes its protocol only together with its epoch.
+    const producer = await TransactionalProducer.open(bench, 'quick');
+    for (let round = 0; round < 5; round++) {
       if (protocol === FIRST_PROTOCOL)
         assert.equal(errorName(await world.wait(producer.add('a'))), 'NONE', `round ${round}`);
       assert.equal(errorName(await world.wait(producer.write('a', 'x', protocol.produce))), 'NONE');
       assert.equal(errorName(await world.wait(producer.end(true, protocol.endTxn))), 'NONE');
     }
+  }
 });

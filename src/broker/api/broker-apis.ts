@@ -114,7 +114,9 @@ export class BrokerApis {
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
   readonly #producerIds: ProducerIds;
-  readonly #links: PeerLinks;
+  /** Separate connections: a marker waits for replication, and must not delay the start of transactions. */
+  readonly #markerLinks: PeerLinks;
+  readonly #verificationLinks: PeerLinks;
   readonly #options: BrokerApisOptions;
 
   /** Adds the handlers to the server's table. */
@@ -134,19 +136,22 @@ export class BrokerApis {
     });
     const { compute, network, security, clock, brokerEpoch, channel } = options;
     this.#producerIds = new ProducerIds(config.nodeId, brokerEpoch, channel);
-    this.#links = new PeerLinks({
-      network,
-      security,
-      clock,
-      clientId: `transactions-${config.nodeId}`,
-      requestTimeoutMs: config.get('request.timeout.ms'),
-    });
+    const linksFor = (purpose: string): PeerLinks =>
+      new PeerLinks({
+        network,
+        security,
+        clock,
+        clientId: `transaction-${purpose}-${config.nodeId}`,
+        requestTimeoutMs: config.get('request.timeout.ms'),
+      });
+    this.#markerLinks = linksFor('markers');
+    this.#verificationLinks = linksFor('verification');
     this.transactions = new TransactionCoordinator(services, {
       config,
       compute,
       random: random.fork(),
       producerIds: this.#producerIds,
-      links: this.#links,
+      links: this.#markerLinks,
       addressOf: this.#addressOf,
     });
     this.#add(server.table, services);
@@ -172,7 +177,7 @@ export class BrokerApis {
     table.add(initProducerIdApi(services, this.#producerIds, transactions, maxTimeoutMs));
     table.add(addPartitionsToTxnApi(services, transactions));
     table.add(endTxnApi(services, transactions));
-    table.add(writeTxnMarkersApi(services, this.#options.compute, this.groups, verification.verifier));
+    table.add(writeTxnMarkersApi(services, this.#options.compute, this.groups));
     table.add(addOffsetsToTxnApi(services, this, offsetsTopicSettings(config)));
     table.add(describeTransactionsApi(services, transactions));
     table.add(listTransactionsApi(services, transactions));
@@ -231,7 +236,8 @@ export class BrokerApis {
       clock,
       partitionFor: (transactionalId) => this.transactions.partitionFor(transactionalId),
       addressOf: this.#addressOf,
-      links: this.#links,
+      links: this.#verificationLinks,
+      requestTimeoutMs: config.get('request.timeout.ms'),
       retryMs: config.get('add.partitions.to.txn.retry.backoff.ms'),
       maxRetryMs: config.get('add.partitions.to.txn.retry.backoff.max.ms'),
     });
@@ -270,6 +276,7 @@ export class BrokerApis {
     this.waiters.stopWaiting();
     this.groups.close();
     this.transactions.close();
-    this.#links.close();
+    this.#markerLinks.close();
+    this.#verificationLinks.close();
   }
 }

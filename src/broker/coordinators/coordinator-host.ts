@@ -72,6 +72,11 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
     return hosted.shard.write(operation, hosted.now(), done);
   }
 
+  /** See `Shard.hasUnwrittenMarker`. */
+  hasUnwrittenMarker(partition: number, producerId: number): boolean {
+    return this.#shards.get(partition)?.shard.hasUnwrittenMarker(producerId) === true;
+  }
+
   /** Ends a transaction on a partition; see `Shard.endTransaction`. */
   endTransaction(partition: number, end: TransactionEnd, done: OperationCallback<null>): void {
     const hosted = this.#shards.get(partition);
@@ -144,13 +149,6 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
     const hosted: HostedShard<C> = new HostedShard(this.#options, partition, () => {
       hosted.close();
       if (this.#closed || this.#shards.get(index) !== hosted) return;
-      this.#options.logger.warn(
-        'Somebody else writes to a partition of a coordinator, which is loaded anew',
-        {
-          topic: this.#options.topic,
-          partition: index,
-        },
-      );
       this.#load(index);
     });
     this.#shards.set(index, hosted);

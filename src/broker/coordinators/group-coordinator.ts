@@ -18,6 +18,8 @@ import type { MetadataCache } from '../cluster/metadata-cache.ts';
 import { CoordinatorHost, type CoordinatorHostOptions } from './coordinator-host.ts';
 
 const MINUTE_MS = 60_000;
+/** Record keys hold the group id with an int16 length. */
+const MAX_GROUP_ID_BYTES = 0x7fff;
 
 /** Services of the broker that coordinators run on. */
 export type GroupCoordinatorServices = Pick<
@@ -85,7 +87,14 @@ export class GroupCoordinator implements MetadataPublisher {
     operation: (shard: GroupShard) => CoordinatorResult<R>,
     done: OperationCallback<R>,
   ): void {
-    this.#host.write(this.partitionFor(groupId), operation, done);
+    // A group that is created in memory but has no valid key could never be deleted.
+    if (Buffer.byteLength(groupId) > MAX_GROUP_ID_BYTES) done(ErrorCode.INVALID_GROUP_ID, null);
+    else this.#host.write(this.partitionFor(groupId), operation, done);
+  }
+
+  /** See `Shard.hasUnwrittenMarker`. */
+  hasUnwrittenMarker(partition: number, producerId: number): boolean {
+    return this.#host.hasUnwrittenMarker(partition, producerId);
   }
 
   /** Ends a transaction in which offsets were committed; see `Shard.endTransaction`. */

@@ -36,6 +36,8 @@ export interface ShardHostOptions<C extends Coordinator> {
 }
 
 const KEEP_ATTRIBUTES = null;
+/** Backoff before a shard is reloaded after an internal error. */
+const RELOAD_BACKOFF_MS = 1_000;
 
 /**
  * One shard and the partition under it, for one leader epoch: loads it, appends its batches, tells it the
@@ -49,8 +51,8 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
   wakePending = false;
   readonly #options: ShardHostOptions<C>;
   readonly #link = new ProgressLink(this, 0);
-  readonly #timer = new CallbackTimer(() => this.#tick());
-  /** Called when the shard has to be loaded anew: somebody else wrote to its partition. */
+  readonly #timer = new CallbackTimer(() => this.#guard(() => this.#tick()));
+  /** Called when the shard has to be reloaded, because its state may differ from its log. */
   readonly #onLost: () => void;
 
   constructor(options: ShardHostOptions<C>, partition: Partition, onLost: () => void) {
@@ -66,6 +68,7 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
         lingerMs: options.lingerMs,
         writeTimeoutMs: options.writeTimeoutMs,
         onWork: () => options.wakes.wake(this),
+        onError: (error) => this.#logError('Coordinator operation failed', error),
       },
       this.now(),
     );
@@ -102,9 +105,28 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
       this.close();
       return;
     }
-    this.shard.committed(this.partition.highWatermark, this.now());
-    this.#flush();
-    this.#armTimer();
+    this.#guard(() => {
+      this.shard.committed(this.partition.highWatermark, this.now());
+      this.#flush();
+      this.#armTimer();
+    });
+  }
+
+  /** A bug outside any one operation leaves the state unknown: the shard is reloaded. */
+  #guard(work: () => void): void {
+    try {
+      work();
+    } catch (error) {
+      const { clock } = this.#options;
+      this.#logError('Coordinator failed; reloading its partition', error);
+      this.close();
+      clock.schedule(clock.monotonicMs() + RELOAD_BACKOFF_MS, this.#onLost);
+    }
+  }
+
+  #logError(message: string, error: unknown): void {
+    const { topic, partition } = this.partition;
+    this.#options.logger.error(message, { topic, partition, error });
   }
 
   /** Replays the partition; `done` is called once, also when that fails or the shard is closed meanwhile. */
@@ -124,8 +146,8 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
     return runSteps(clock, loadShard(load, progress), (error, endOffset) => {
       if (this.shard.state === 'closed') return done();
       if (error !== null || endOffset === undefined) {
-        if (!(error instanceof BrokerError)) throw error;
-        if (error.code === 'COORDINATOR_LOG_DAMAGED') log.damage.report(log.logStartOffset, error.message);
+        if (error instanceof BrokerError && error.code === 'COORDINATOR_LOG_DAMAGED')
+          log.damage.report(log.logStartOffset, error.message);
         logger.error(
           'A coordinator cannot be loaded; its clients are refused until another broker leads, or this one is started anew',
           {
@@ -137,7 +159,7 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
         this.close();
         return done();
       }
-      this.shard.loaded(endOffset, this.partition.highWatermark, this.now());
+      this.#guard(() => this.shard.loaded(endOffset, this.partition.highWatermark, this.now()));
       if (progress.records > 0) {
         const durationMs = Math.round(clock.monotonicMs() - startMs);
         logger.info('Loaded a coordinator', { topic, partition, ...progress, durationMs });
@@ -170,14 +192,21 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
     const records = batch.records.map(({ key, value }) => ({ key, value, timestampMs }));
     const transaction = producer === null ? {} : { ...producer, baseSequence: 0, transactional: true };
     const input = { records, baseOffset: batch.baseOffset, ...transaction };
-    buildCompressedBatch(input, { codec: compression, level: KEEP_ATTRIBUTES }, compute, (error, buffer) => {
-      if (buffer === null)
-        this.#failed(ErrorCode.UNKNOWN_SERVER_ERROR, error?.message ?? 'compression failed');
-      else this.#appendBuffer(buffer, timestampMs);
-    });
+    buildCompressedBatch(input, { codec: compression, level: KEEP_ATTRIBUTES }, compute, (error, buffer) =>
+      this.#guard(() => {
+        if (buffer === null)
+          this.#failed(ErrorCode.UNKNOWN_SERVER_ERROR, error?.message ?? 'compression failed');
+        else this.#appendBuffer(buffer, timestampMs);
+      }),
+    );
   }
 
   #appendBuffer(buffer: Buffer, nowMs: number, transactionVersion = 0): void {
+    // Compression is asynchronous; by now another shard may own the partition, in a later leader epoch.
+    if (this.shard.state === 'closed' || !this.isCurrent) {
+      this.close();
+      return;
+    }
     const append = {
       buffer,
       start: 0,
@@ -186,7 +215,7 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
       produceVersion: 0,
     } as const;
     const errorCode = this.partition.append({ ...append, nowMs, transactionVersion, acks: -1 }, (outcome) =>
-      this.#appended(outcome),
+      this.#guard(() => this.#appended(outcome)),
     );
     if (errorCode !== ErrorCode.NONE) this.#failed(errorCode, null);
   }
@@ -197,6 +226,11 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
       return;
     }
     if (!this.shard.appended(baseOffset)) {
+      const { topic, partition } = this.partition;
+      this.#options.logger.warn('Another writer appended to a coordinator partition; reloading it', {
+        topic,
+        partition,
+      });
       this.#onLost();
       return;
     }

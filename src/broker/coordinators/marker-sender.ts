@@ -6,7 +6,7 @@
 import { ErrorCode, errorName } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { ClientError } from '../../client/client-error.ts';
-import type { PeerAddress, PeerLinks } from '../../client/peer-links.ts';
+import { isSameAddress, type PeerAddress, type PeerLinks } from '../../client/peer-links.ts';
 import { WRITE_TXN_MARKERS } from '../../client/transaction-apis.ts';
 import type { EndedTransaction } from '../../coordinator/transaction/transaction-shard.ts';
 import type { Clock } from '../../io/clock.ts';
@@ -28,6 +28,16 @@ const FINAL: ReadonlySet<number> = new Set([
   ErrorCode.TRANSACTION_COORDINATOR_FENCED,
 ]);
 
+/** Errors that a leader change or a lagging follower explains. Others are retried too, but logged. */
+const RETRIABLE: ReadonlySet<number> = new Set([
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  ErrorCode.NOT_ENOUGH_REPLICAS,
+  ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
+  ErrorCode.REQUEST_TIMED_OUT,
+  ErrorCode.KAFKA_STORAGE_ERROR,
+]);
+
 type Marker = InputOf<typeof WriteTxnMarkersRequest>['markers'][number];
 type Answer = MessageOf<typeof WriteTxnMarkersResponse>;
 
@@ -38,6 +48,7 @@ interface Ending {
   readonly ended: EndedTransaction;
   missing: number;
   cancelled: boolean;
+  hasWarned: boolean;
 }
 
 /** A marker that is due. */
@@ -47,16 +58,23 @@ interface Due {
   readonly partition: number;
 }
 
+/** A request in flight, with the markers that still depend on its response. */
+interface Request {
+  readonly address: PeerAddress;
+  due: readonly Due[];
+}
+
 /** What waits for one broker. */
 interface Queue {
   due: Due[];
-  isAsking: boolean;
+  inFlight: Request | null;
 }
 
 /** What the sender works with. */
 export interface MarkerSenderOptions {
   readonly view: MetadataCache;
   readonly addressOf: (brokerId: number) => PeerAddress | null;
+  /** Used by no one else. Their request timeout is the deadline of a WriteTxnMarkers request. */
   readonly links: PeerLinks;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -73,6 +91,10 @@ export class MarkerSender {
 
   constructor(options: MarkerSenderOptions) {
     this.#options = options;
+    options.view.wait(() => {
+      this.#followLeaders();
+      return this.#closed;
+    });
   }
 
   /** Transactions that lack markers. */
@@ -82,7 +104,14 @@ export class MarkerSender {
 
   /** Writes the markers of a transaction that the coordinator of `statePartition` has ended. */
   send(statePartition: number, coordinatorEpoch: number, ended: EndedTransaction): void {
-    const ending: Ending = { statePartition, coordinatorEpoch, ended, missing: 1, cancelled: false };
+    const ending: Ending = {
+      statePartition,
+      coordinatorEpoch,
+      ended,
+      missing: 1,
+      cancelled: false,
+      hasWarned: false,
+    };
     this.#endings.add(ending);
     for (const [topic, partitions] of ended.partitions)
       for (const partition of partitions) {
@@ -119,13 +148,13 @@ export class MarkerSender {
   #route(due: Due): void {
     const { view, clock } = this.#options;
     if (due.ending.cancelled || this.#closed) return undefined;
-    // A topic that was deleted since needs no marker.
+    // A partition joins a transaction only if its coordinator knows it, so an unknown one has been deleted.
     if (!view.hasPartition(due.topic, due.partition)) return this.#written(due.ending);
     const { leaderId } = view.leader(due.topic, due.partition);
     if (leaderId < 0) return this.#retry([due]);
-    const queue = this.#queues.get(leaderId) ?? { due: [], isAsking: false };
+    const queue = this.#queues.get(leaderId) ?? { due: [], inFlight: null };
     this.#queues.set(leaderId, queue);
-    if (queue.due.push(due) === 1 && !queue.isAsking) clock.defer(() => this.#ask(leaderId, queue));
+    if (queue.due.push(due) === 1 && queue.inFlight === null) clock.defer(() => this.#ask(leaderId, queue));
     return undefined;
   }
 
@@ -136,24 +165,48 @@ export class MarkerSender {
   }
 
   #ask(brokerId: number, queue: Queue): void {
-    if (queue.isAsking || this.#closed) return undefined;
-    const due = queue.due.splice(0, MAX_MARKERS).filter(({ ending }) => !ending.cancelled);
-    if (due.length === 0) return undefined;
+    if (queue.inFlight !== null || this.#closed) return undefined;
+    queue.due = queue.due.filter(({ ending }) => !ending.cancelled);
+    if (queue.due.length === 0) return undefined;
     const address = this.#options.addressOf(brokerId);
-    if (address === null) return this.#retry(due);
-    queue.isAsking = true;
-    return this.#options.links.send(
-      address,
-      WRITE_TXN_MARKERS,
-      { markers: markersOf(due) },
-      {},
-      (outcome) => {
-        queue.isAsking = false;
-        if (outcome instanceof ClientError) this.#retry(due);
-        else this.#answered(due, outcome);
-        this.#ask(brokerId, queue);
-      },
-    );
+    if (address === null) return this.#retry(queue.due.splice(0));
+    const request: Request = { address, due: queue.due.splice(0, MAX_MARKERS) };
+    queue.inFlight = request;
+    const markers = markersOf(request.due);
+    return this.#options.links.send(address, WRITE_TXN_MARKERS, { markers }, {}, (outcome) => {
+      if (queue.inFlight !== request) return;
+      queue.inFlight = null;
+      if (outcome instanceof ClientError) this.#retry(request.due);
+      else this.#answered(request.due, outcome);
+      this.#ask(brokerId, queue);
+    });
+  }
+
+  /**
+   * Reroutes the markers of partitions whose leader has changed: the previous one may never respond. The
+   * others stay in flight, because a duplicate marker could end the producer's next transaction.
+   */
+  #followLeaders(): void {
+    const { view, addressOf, links } = this.#options;
+    const moved: Due[] = [];
+    for (const [brokerId, queue] of this.#queues) {
+      const request = queue.inFlight;
+      if (request === null) continue;
+      const isReachable = isSameAddress(request.address, addressOf(brokerId));
+      const keep = (due: readonly Due[]): Due[] =>
+        due.filter((one) => {
+          const stays = isReachable && view.leader(one.topic, one.partition).leaderId === brokerId;
+          if (!stays) moved.push(one);
+          return stays;
+        });
+      request.due = keep(request.due);
+      queue.due = keep(queue.due);
+      if (request.due.length > 0) continue;
+      queue.inFlight = null;
+      links.disconnect(request.address);
+      this.#ask(brokerId, queue);
+    }
+    for (const due of moved) this.#route(due);
   }
 
   #answered(due: readonly Due[], answer: Answer): void {
@@ -165,12 +218,27 @@ export class MarkerSender {
     const again: Due[] = [];
     for (const one of due) {
       const { ending, topic, partition } = one;
-      const code = codes.get(`${ending.ended.producerId}:${topic}-${partition}`) ?? ErrorCode.NONE;
+      const code =
+        codes.get(`${ending.ended.producerId}:${topic}-${partition}`) ?? ErrorCode.UNKNOWN_SERVER_ERROR;
       if (code === ErrorCode.NONE) this.#written(ending);
       else if (FINAL.has(code)) this.#fenced(ending, code);
-      else again.push(one);
+      else {
+        if (!RETRIABLE.has(code)) this.#warn(one, code);
+        again.push(one);
+      }
     }
     this.#retry(again);
+  }
+
+  #warn({ ending, topic, partition }: Due, errorCode: number): void {
+    if (ending.hasWarned) return;
+    ending.hasWarned = true;
+    this.#options.logger.warn('Failed to write a transaction marker; retrying', {
+      transactionalId: ending.ended.transactionalId,
+      topic,
+      partition,
+      error: errorName(errorCode),
+    });
   }
 
   #fenced(ending: Ending, errorCode: number): void {

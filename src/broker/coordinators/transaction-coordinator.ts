@@ -2,6 +2,7 @@ import { ErrorCode } from '../../base/errors.ts';
 import type { Random } from '../../base/random.ts';
 import type { PeerAddress, PeerLinks } from '../../client/peer-links.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
+import { appendErrorToAnswer } from '../../coordinator/runtime/append-error.ts';
 import type { CoordinatorResult } from '../../coordinator/runtime/coordinator-result.ts';
 import { partitionFor } from '../../coordinator/runtime/partition-for.ts';
 import type { OperationCallback } from '../../coordinator/runtime/shard.ts';
@@ -37,7 +38,7 @@ export interface TransactionCoordinatorOptions {
   readonly compute: Compute;
   readonly random: Random;
   readonly producerIds: ProducerIds;
-  /** To the other brokers. */
+  /** For markers alone, whose responses wait for replication. */
   readonly links: PeerLinks;
   readonly addressOf: (brokerId: number) => PeerAddress | null;
 }
@@ -101,7 +102,7 @@ export class TransactionCoordinator {
   #complete(statePartition: number, ended: EndedTransaction): void {
     this.#host.write(
       statePartition,
-      (shard) => shard.markersWritten(ended.transactionalId, ended),
+      (shard) => shard.markersWritten(ended),
       (errorCode) => {
         this.#ending.ended(ended.transactionalId);
         // The next coordinator writes the markers again.
@@ -126,13 +127,15 @@ export class TransactionCoordinator {
     return partitionCount === 0 ? -1 : partitionFor(transactionalId, partitionCount);
   }
 
-  /** Runs an operation on the shard of a transactional id. */
+  /** Runs an operation on the shard of a transactional id; `done` gets error codes for clients. */
   write<R>(
     transactionalId: string,
     operation: (shard: TransactionShard) => CoordinatorResult<R>,
     done: OperationCallback<R>,
   ): void {
-    this.#host.write(this.partitionFor(transactionalId), operation, done);
+    this.#host.write(this.partitionFor(transactionalId), operation, (errorCode, response) =>
+      done(appendErrorToAnswer(errorCode), response),
+    );
   }
 
   /**

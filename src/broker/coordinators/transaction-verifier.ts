@@ -1,6 +1,6 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { ClientError } from '../../client/client-error.ts';
-import type { PeerAddress, PeerLinks } from '../../client/peer-links.ts';
+import { isSameAddress, type PeerAddress, type PeerLinks } from '../../client/peer-links.ts';
 import { ADD_PARTITIONS_TO_TXN } from '../../client/transaction-apis.ts';
 import type { ProducerIdentity } from '../../coordinator/transaction/transaction-shard.ts';
 import type { Clock } from '../../io/clock.ts';
@@ -15,14 +15,21 @@ const FIRST_VERSION_OF_BROKERS = 4;
  * short, and each is twice as long as the one before.
  */
 const FIRST_PAUSE_MS = 1;
-/** What the coordinator answers while it cannot tell: the producer tries again. */
+/** A verification blocks its producer's connection, and repeating it is harmless. */
+const MAX_TIMEOUT_MS = 5_000;
+/** Errors that say nothing about the transaction, so that the client should retry. */
 const UNDECIDED: ReadonlySet<number> = new Set([
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
-  ErrorCode.COORDINATOR_NOT_AVAILABLE,
   ErrorCode.NOT_COORDINATOR,
+  // The coordinator's metadata lacks this partition, or another one of the request.
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.OPERATION_NOT_ATTEMPTED,
+  // Older versions of this broker pass on the errors of their log.
   ErrorCode.REQUEST_TIMED_OUT,
   ErrorCode.NOT_ENOUGH_REPLICAS,
   ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
+  ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  ErrorCode.KAFKA_STORAGE_ERROR,
 ]);
 
 /** What is asked of the coordinator of a transactional id. */
@@ -40,25 +47,25 @@ export interface TransactionVerifierOptions {
   /** See `TransactionCoordinator.partitionFor`. */
   readonly partitionFor: (transactionalId: string) => number;
   readonly addressOf: (brokerId: number) => PeerAddress | null;
+  /** Used by no one else. */
   readonly links: PeerLinks;
+  /** `request.timeout.ms`. */
+  readonly requestTimeoutMs: number;
   readonly clock: Clock;
   /** `add.partitions.to.txn.retry.backoff.ms`, the longest pause, and `.max.ms`, the time for all. */
   readonly retryMs: number;
   readonly maxRetryMs: number;
 }
 
-/** What a coordinator has answered for the partitions of a transaction. */
-export interface TransactionVerdict {
-  /**
-   * `NONE` if a batch may be appended now, or why not. The transaction may have ended since the coordinator
-   * answered.
-   */
-  readonly codeOf: (topic: string, partition: number) => ErrorCode;
-  /** To be called when nothing more is appended by it. */
-  readonly release: () => void;
-}
+/**
+ * The coordinator's result for a partition: `NONE` if it was in the transaction, `COORDINATOR_NOT_AVAILABLE`
+ * if that is unknown. The transaction may have ended since; see `VerificationGuard`.
+ */
+export type VerificationCodes = (topic: string, partition: number) => ErrorCode;
 
-type CodeOf = TransactionVerdict['codeOf'];
+type Response = MessageOf<typeof AddPartitionsToTxnResponse>;
+
+const UNAVAILABLE: VerificationCodes = () => ErrorCode.COORDINATOR_NOT_AVAILABLE;
 
 /**
  * How long a coordinator is asked again while the last transaction of the producer has not ended for good.
@@ -68,10 +75,12 @@ interface Patience {
   readonly deadlineMs: number;
 }
 
-/** Partitions of which a producer is being verified, and those where its transaction has ended meanwhile. */
-interface Watch {
-  readonly producerId: number;
-  readonly ended: Set<string>;
+/** A request in flight to a coordinator. */
+interface Attempt {
+  readonly verification: Verification;
+  readonly patience: Patience;
+  readonly done: (codes: VerificationCodes) => void;
+  readonly address: PeerAddress;
 }
 
 /**
@@ -80,45 +89,33 @@ interface Watch {
  */
 export class TransactionVerifier {
   readonly #options: TransactionVerifierOptions;
-  readonly #watches = new Set<Watch>();
+  readonly #inFlight = new Set<Attempt>();
 
   constructor(options: TransactionVerifierOptions) {
     this.#options = options;
+    options.view.wait(() => {
+      this.#abandonMoved();
+      return false;
+    });
   }
 
   /** `done` is called once, in a later turn. */
-  verify(verification: Verification, done: (verdict: TransactionVerdict) => void): void {
+  verify(verification: Verification, done: (codes: VerificationCodes) => void): void {
     const { clock, maxRetryMs } = this.#options;
-    const watch: Watch = { producerId: verification.producer.producerId, ended: new Set() };
-    // Markers of the newer protocol have a higher epoch than what was written before them: the log tells.
-    if (!verification.adds) this.#watches.add(watch);
-    const patience = { pauseMs: FIRST_PAUSE_MS, deadlineMs: clock.monotonicMs() + maxRetryMs };
-    this.#ask(verification, patience, (codeOf) =>
-      done({
-        codeOf: (topic, partition) =>
-          watch.ended.has(`${topic}-${partition}`)
-            ? ErrorCode.TRANSACTION_ABORTABLE
-            : codeOf(topic, partition),
-        release: () => this.#watches.delete(watch),
-      }),
-    );
+    this.#send(verification, { pauseMs: FIRST_PAUSE_MS, deadlineMs: clock.monotonicMs() + maxRetryMs }, done);
   }
 
-  /**
-   * A marker of a producer is about to be written: what was verified before must not come behind it, where it
-   * would begin a transaction that nobody ends.
-   */
-  ends(topic: string, partition: number, producerId: number): void {
-    for (const watch of this.#watches)
-      if (watch.producerId === producerId) watch.ended.add(`${topic}-${partition}`);
-  }
-
-  #ask(verification: Verification, patience: Patience, done: (codeOf: CodeOf) => void): void {
-    const { view, partitionFor, addressOf, links, clock, retryMs } = this.#options;
-    const { transactionalId, producer, topics, adds } = verification;
+  #coordinatorOf({ transactionalId }: Verification): PeerAddress | null {
+    const { view, partitionFor, addressOf } = this.#options;
     const { leaderId } = view.leader(TRANSACTION_STATE_TOPIC, partitionFor(transactionalId));
-    const address = leaderId < 0 ? null : addressOf(leaderId);
-    if (address === null) return clock.defer(() => done(() => ErrorCode.NOT_ENOUGH_REPLICAS));
+    return leaderId < 0 ? null : addressOf(leaderId);
+  }
+
+  #send(verification: Verification, patience: Patience, done: Attempt['done']): void {
+    const { links, clock, requestTimeoutMs } = this.#options;
+    const { transactionalId, producer, topics, adds } = verification;
+    const address = this.#coordinatorOf(verification);
+    if (address === null) return clock.defer(() => done(UNAVAILABLE));
     const transaction = {
       transactionalId,
       ...producer,
@@ -132,37 +129,59 @@ export class TransactionVerifier {
       v3AndBelowProducerEpoch: 0,
       v3AndBelowTopics: [],
     };
+    const attempt: Attempt = { verification, patience, done, address };
+    this.#inFlight.add(attempt);
     return links.send(
       address,
       { ...ADD_PARTITIONS_TO_TXN, minVersion: FIRST_VERSION_OF_BROKERS },
       request,
-      {},
+      { timeoutMs: Math.min(requestTimeoutMs, MAX_TIMEOUT_MS) },
       (outcome) => {
-        if (outcome instanceof ClientError) return done(() => ErrorCode.NOT_ENOUGH_REPLICAS);
-        const codes = codesOf(outcome);
-        const isBusy = [...codes.values()].includes(ErrorCode.CONCURRENT_TRANSACTIONS);
-        const { pauseMs, deadlineMs } = patience;
-        const nextMs = clock.monotonicMs() + Math.min(pauseMs, retryMs);
-        // The markers of the last transaction are on their way.
-        if (isBusy && nextMs < deadlineMs) {
-          clock.schedule(nextMs, () => this.#ask(verification, { pauseMs: pauseMs * 2, deadlineMs }, done));
-          return undefined;
-        }
-        return done((topic, partition) => {
-          const code = codes.get(`${topic}-${partition}`) ?? outcome.errorCode;
-          if (code === ErrorCode.PRODUCER_FENCED) return ErrorCode.INVALID_PRODUCER_EPOCH;
-          // This broker lacks a right, not the client.
-          if (code === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) return ErrorCode.INVALID_TXN_STATE;
-          return UNDECIDED.has(code) ? ErrorCode.NOT_ENOUGH_REPLICAS : (code as ErrorCode);
-        });
+        if (!this.#inFlight.delete(attempt)) return;
+        if (outcome instanceof ClientError) done(UNAVAILABLE);
+        else this.#onResponse(attempt, outcome);
       },
     );
   }
+
+  #onResponse({ verification, patience, done }: Attempt, response: Response): void {
+    const { clock, retryMs } = this.#options;
+    const codes = codesOf(response);
+    const { pauseMs, deadlineMs } = patience;
+    const nextMs = clock.monotonicMs() + Math.min(pauseMs, retryMs);
+    // The markers of the previous transaction are still being written.
+    if (nextMs < deadlineMs && [...codes.values()].includes(ErrorCode.CONCURRENT_TRANSACTIONS)) {
+      clock.schedule(nextMs, () => this.#send(verification, { pauseMs: pauseMs * 2, deadlineMs }, done));
+      return;
+    }
+    const missing =
+      response.errorCode === ErrorCode.NONE ? ErrorCode.COORDINATOR_NOT_AVAILABLE : response.errorCode;
+    done((topic, partition) => clientCode(codes.get(`${topic}-${partition}`) ?? missing));
+  }
+
+  /** Resends the requests whose coordinator has changed: the previous one may never respond. */
+  #abandonMoved(): void {
+    const stale = [...this.#inFlight]
+      .filter(({ verification, address }) => !isSameAddress(address, this.#coordinatorOf(verification)))
+      .map(({ address }) => address);
+    // Responses come in order, so every request on such a connection would wait for the abandoned one.
+    const moved = [...this.#inFlight].filter(({ address }) =>
+      stale.some((one) => isSameAddress(one, address)),
+    );
+    for (const attempt of moved) this.#inFlight.delete(attempt);
+    for (const address of stale) this.#options.links.disconnect(address);
+    for (const { verification, patience, done } of moved) this.#send(verification, patience, done);
+  }
 }
 
-function codesOf({
-  resultsByTransaction,
-}: MessageOf<typeof AddPartitionsToTxnResponse>): Map<string, number> {
+function clientCode(code: number): ErrorCode {
+  if (code === ErrorCode.PRODUCER_FENCED) return ErrorCode.INVALID_PRODUCER_EPOCH;
+  // This broker is not authorized, not the client.
+  if (code === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) return ErrorCode.INVALID_TXN_STATE;
+  return UNDECIDED.has(code) ? ErrorCode.COORDINATOR_NOT_AVAILABLE : (code as ErrorCode);
+}
+
+function codesOf({ resultsByTransaction }: Response): Map<string, number> {
   const codes = new Map<string, number>();
   for (const { topicResults } of resultsByTransaction)
     for (const { name, resultsByPartition } of topicResults)

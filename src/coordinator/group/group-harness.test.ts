@@ -154,6 +154,9 @@ export class GroupBench {
         lingerMs: this.#lingerMs,
         writeTimeoutMs: 5_000,
         onWork: () => {},
+        onError: (error) => {
+          throw error;
+        },
       },
       this.now,
     );

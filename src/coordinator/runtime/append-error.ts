@@ -19,3 +19,19 @@ const ANSWERS: ReadonlyMap<ErrorCode, ErrorCode> = new Map([
 export function appendErrorToAnswer(errorCode: ErrorCode): ErrorCode {
   return ANSWERS.get(errorCode) ?? errorCode;
 }
+
+/** Errors that describe the partition rather than the batch that met them. */
+const PARTITION_ERRORS: ReadonlySet<ErrorCode> = new Set([
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.NOT_ENOUGH_REPLICAS,
+  ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  ErrorCode.KAFKA_STORAGE_ERROR,
+]);
+
+/**
+ * The error for operations that are rolled back because an earlier batch failed with `errorCode`. An error
+ * about that batch, such as a fenced producer, must not reach other clients: they retry.
+ */
+export function rollbackError(errorCode: ErrorCode): ErrorCode {
+  return PARTITION_ERRORS.has(errorCode) ? errorCode : ErrorCode.COORDINATOR_NOT_AVAILABLE;
+}

@@ -10,6 +10,8 @@ const RECORD_OVERHEAD_BYTES = 36;
 export interface PendingOperation {
   /** Time at which it fails with a timeout, `monotonicMs`; ascends within a batch and from batch to batch. */
   readonly deadlineMs: number;
+  /** False if it has no records in the batch and only waits for state that it has read. */
+  readonly hasRecords: boolean;
   /** Called once. */
   settle(errorCode: ErrorCode): void;
 }
@@ -81,13 +83,16 @@ export class ShardBatch {
     }
   }
 
-  /** Settles all waiting operations. */
-  settle(errorCode: ErrorCode): void {
+  /** Settles all waiting operations. @param readersCode for those without records in this batch */
+  settle(errorCode: ErrorCode, readersCode: ErrorCode = errorCode): void {
     const pending = this.#pending;
     const from = this.#settledUpTo;
     this.#pending = [];
     this.#settledUpTo = 0;
-    for (let i = from; i < pending.length; i++) pending[i]?.settle(errorCode);
+    for (let i = from; i < pending.length; i++) {
+      const operation = pending[i] as PendingOperation;
+      operation.settle(operation.hasRecords ? errorCode : readersCode);
+    }
   }
 }
 

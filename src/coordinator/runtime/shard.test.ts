@@ -69,6 +69,9 @@ function bench(options: Partial<ShardOptions<Numbers>> = {}) {
       lingerMs: -1,
       writeTimeoutMs: 5_000,
       onWork: () => {},
+      onError: (error) => {
+        throw error;
+      },
       ...options,
     },
     NOW,
@@ -157,6 +160,60 @@ test('a failed append takes back its batch and all behind it, and nothing before
   assert.deepEqual(outcomes.slice(2), ['a:0:1', 'b:0:4']);
   assert.deepEqual(values(), { a: 1, b: 4 });
   shard.checkInvariants();
+});
+
+test('only the writers of a rejected batch get its error; the others are told to retry', () => {
+  const { shard, outcomes, put } = activeBench();
+  put('fenced', 1);
+  shard.write(
+    () => answered('seen'),
+    NOW,
+    (errorCode) => outcomes.push(`reader:${errorCode}`),
+  );
+  shard.takeBatch(0);
+  put('later', 2);
+  shard.appendFailed(ErrorCode.INVALID_PRODUCER_EPOCH, NOW);
+  assert.deepEqual(outcomes, [
+    `fenced:${ErrorCode.INVALID_PRODUCER_EPOCH}:null`,
+    `reader:${ErrorCode.COORDINATOR_NOT_AVAILABLE}`,
+    `later:${ErrorCode.COORDINATOR_NOT_AVAILABLE}:null`,
+  ]);
+});
+
+test('a record that cannot be replayed never reaches the log', () => {
+  const errors: unknown[] = [];
+  const { shard, outcomes, put, values } = activeBench({ onError: (error) => errors.push(error) });
+  put('a', 1);
+  // `Numbers` cannot replay a tombstone.
+  const records = [set('b', 2), { ...set('c', 3), value: null }];
+  shard.write(
+    () => written(records, null),
+    NOW,
+    (errorCode) => outcomes.push(`bad:${errorCode}`),
+  );
+  assert.deepEqual(outcomes, [
+    `a:${ErrorCode.COORDINATOR_NOT_AVAILABLE}:null`,
+    `bad:${ErrorCode.UNKNOWN_SERVER_ERROR}`,
+  ]);
+  assert.equal(errors.length, 1);
+  put('d', 4);
+  assert.deepEqual(values(), { d: 4 });
+  assert.equal(shard.takeBatch(0)?.records.length, 1);
+  shard.checkInvariants();
+});
+
+test('an operation or callback that throws is reported and does not affect the others', () => {
+  const errors: unknown[] = [];
+  const { shard, outcomes, put } = activeBench({ onError: (error) => errors.push(error) });
+  const bug = (): never => assert.fail('bug');
+  shard.write(bug, NOW, (errorCode) => outcomes.push(`bad:${errorCode}`));
+  shard.write(() => written([set('a', 1)], null), NOW, bug);
+  put('b', 2);
+  shard.takeBatch(0);
+  shard.appended(0);
+  shard.committed(2, NOW);
+  assert.deepEqual(outcomes, [`bad:${ErrorCode.UNKNOWN_SERVER_ERROR}`, 'b:0:2']);
+  assert.equal(errors.length, 2);
 });
 
 test('an operation without records waits for what it has seen, and for nothing else', () => {

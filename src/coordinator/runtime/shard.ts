@@ -5,6 +5,8 @@ import type { TimelineKey } from '../../base/timeline-hash.ts';
 import type { PersistentMap } from '../../base/timeline-map.ts';
 import { Timeline, type TimelineMap } from '../../base/timeline.ts';
 import type { Timer } from '../../base/timer-wheel.ts';
+import { ProtocolError } from '../../protocol/protocol-error.ts';
+import { rollbackError } from './append-error.ts';
 import { type CoordinatorRecord, type EncodedRecord, encodeCoordinatorRecord } from './coordinator-record.ts';
 import type { CoordinatorResult, TransactionalProducer } from './coordinator-result.ts';
 import type { Coordinator, ShardContext } from './coordinator.ts';
@@ -27,6 +29,8 @@ export interface ShardOptions<C extends Coordinator> {
   readonly writeTimeoutMs: number;
   /** Called when there is a batch to append or an earlier deadline. */
   readonly onWork: () => void;
+  /** Reports a bug: an operation, the replay of its records or its callback threw. The shard carries on. */
+  readonly onError: (error: unknown) => void;
 }
 
 /** Both clocks of an event. */
@@ -52,7 +56,7 @@ const MAX_QUEUED_BYTES = 64 << 20;
  *
  *     write → operation → records → replayed at once, gathered in the open batch → `takeBatch` → the driver appends
  *           → `appended`: the batch waits for the high watermark → `committed`: answered
- *           → `appendFailed`: this batch and all later ones are rolled back and refused
+ *           → `appendFailed`: this batch and all later ones are rolled back and fail
  *
  * At most one batch is being appended; records that arrive in the meantime share the next. The timeline takes
  * a snapshot at the end of each batch and releases snapshots below the committed offset. Reads see committed
@@ -145,7 +149,7 @@ export class Shard<C extends Coordinator> {
     this.#written.length = 0;
     this.#forgetUnwritten();
     for (const batch of batches) batch.settle(errorCode);
-    if (wasActive) this.coordinator.onUnloaded();
+    if (wasActive) this.#guard(() => this.coordinator.onUnloaded());
   }
 
   // Operations.
@@ -177,14 +181,21 @@ export class Shard<C extends Coordinator> {
   }
 
   #run<R>(operation: () => CoordinatorResult<R>, done: OperationCallback<R>): void {
-    const result = operation();
+    let result: CoordinatorResult<R>;
+    try {
+      result = operation();
+    } catch (error) {
+      this.#options.onError(error);
+      return done(ErrorCode.UNKNOWN_SERVER_ERROR, null);
+    }
     const { errorCode, records, response, onSettled } = result;
     if (errorCode !== ErrorCode.NONE) return done(errorCode, response);
     const pending: PendingOperation = {
       deadlineMs: this.#now.monotonicMs + this.#options.writeTimeoutMs,
+      hasRecords: records.length > 0,
       settle: (outcome) => {
-        onSettled?.(outcome);
-        done(outcome, outcome === ErrorCode.NONE ? response : null);
+        if (onSettled !== null) this.#guard(() => onSettled(outcome));
+        this.#guard(() => done(outcome, outcome === ErrorCode.NONE ? response : null));
       },
     };
     let batch: ShardBatch | null = null;
@@ -196,8 +207,7 @@ export class Shard<C extends Coordinator> {
       const parts = result.atomic ? [records] : records.map((record) => [record]);
       for (const part of parts) {
         const added = this.#add(part, result);
-        // Larger than the maximum batch size.
-        if (added === null) return pending.settle(ErrorCode.RECORD_LIST_TOO_LARGE);
+        if (!(added instanceof ShardBatch)) return pending.settle(added);
         batch = added;
       }
     }
@@ -207,23 +217,52 @@ export class Shard<C extends Coordinator> {
     return undefined;
   }
 
+  /** Callbacks run on behalf of one request; what they throw must not reach the others in the batch. */
+  #guard(callback: () => void): void {
+    try {
+      callback();
+    } catch (error) {
+      this.#options.onError(error);
+    }
+  }
+
   /**
-   * Adds records that must be in one batch and replays them unless they are in place; null when they exceed
-   * the maximum batch size.
+   * Adds records that must be in one batch and replays them unless they are in place. Returns the batch, or
+   * the reason why they are not written. A record that cannot be replayed never reaches the log, where it
+   * would prevent every later load.
    */
   #add(
     records: readonly CoordinatorRecord[],
     { replayed, producer }: Pick<CoordinatorResult<unknown>, 'replayed' | 'producer'>,
-  ): ShardBatch | null {
-    const encoded = records.map(encodeCoordinatorRecord);
-    const batch = this.#batchFor(encoded, producer);
-    if (batch === null) return null;
-    for (const record of encoded) batch.add(record);
-    const producerId = producer?.producerId ?? -1;
-    if (replayed)
-      records.forEach((record, i) => this.coordinator.replay(record, this.#nextOffset + i, producerId));
-    this.#nextOffset += records.length;
-    return batch;
+  ): ShardBatch | ErrorCode {
+    let batch: ShardBatch | null = null;
+    try {
+      const encoded = records.map(encodeCoordinatorRecord);
+      batch = this.#batchFor(encoded, producer);
+      if (batch === null) return ErrorCode.RECORD_LIST_TOO_LARGE;
+      for (const record of encoded) batch.add(record);
+      const producerId = producer?.producerId ?? -1;
+      if (replayed)
+        records.forEach((record, i) => this.coordinator.replay(record, this.#nextOffset + i, producerId));
+      this.#nextOffset += records.length;
+      return batch;
+    } catch (error) {
+      // A string that fits a request may not fit a record: invalid UTF-8 triples in size when decoded.
+      if (batch === null && error instanceof ProtocolError && error.reason === 'length')
+        return ErrorCode.RECORD_LIST_TOO_LARGE;
+      if (batch !== null) this.#discardOpen(batch);
+      this.#options.onError(error);
+      return ErrorCode.UNKNOWN_SERVER_ERROR;
+    }
+  }
+
+  /** Rolls back the open batch, whose records are only partly replayed. */
+  #discardOpen(batch: ShardBatch): void {
+    this.#open = null;
+    this.#queuedBytes -= batch.sizeBytes - EMPTY_BATCH_BYTES;
+    this.#timeline.rollbackTo(batch.baseOffset);
+    this.#nextOffset = batch.baseOffset;
+    batch.settle(ErrorCode.COORDINATOR_NOT_AVAILABLE);
   }
 
   /** The last uncommitted batch, or null. */
@@ -270,9 +309,15 @@ export class Shard<C extends Coordinator> {
     this.#timeline.snapshot(batch.endOffset);
     batch.wait({
       deadlineMs: this.#now.monotonicMs + this.#options.writeTimeoutMs,
-      settle: (outcome) => done(outcome, null),
+      hasRecords: true,
+      settle: (outcome) => this.#guard(() => done(outcome, null)),
     });
     return this.#options.onWork();
+  }
+
+  /** True if a marker of this producer is queued or being appended. */
+  hasUnwrittenMarker(producerId: number): boolean {
+    return this.#unwritten().some(({ end }) => end?.producerId === producerId);
   }
 
   #seal(): void {
@@ -316,12 +361,14 @@ export class Shard<C extends Coordinator> {
   appendFailed(errorCode: ErrorCode, now: Now): void {
     if (this.#appending === null) return;
     this.#setNow(now);
-    const failed = this.#unwritten();
+    const [rejected, ...later] = this.#unwritten();
     const { baseOffset } = this.#appending;
     this.#forgetUnwritten();
     this.#timeline.rollbackTo(baseOffset);
     this.#nextOffset = baseOffset;
-    for (const batch of failed) batch.settle(errorCode);
+    const othersCode = rollbackError(errorCode);
+    rejected?.settle(errorCode, othersCode);
+    for (const batch of later) batch.settle(othersCode);
   }
 
   /** Sets the high watermark of the partition; called after every change. */

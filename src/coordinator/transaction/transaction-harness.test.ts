@@ -65,8 +65,7 @@ export class TransactionBench {
 
   /** All markers that are due are written. */
   writeMarkers(): void {
-    for (const { transactionalId, producerId, producerEpoch } of this.markers.splice(0))
-      this.run((shard) => shard.markersWritten(transactionalId, { producerId, producerEpoch }));
+    for (const ended of this.markers.splice(0)) this.run((shard) => shard.markersWritten(ended));
   }
 
   /** `State id/epoch`. */
@@ -140,6 +139,9 @@ export class TransactionBench {
         lingerMs: -1,
         writeTimeoutMs: 5_000,
         onWork: () => {},
+        onError: (error) => {
+          throw error;
+        },
       },
       this.#now,
     );

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { written } from '../runtime/coordinator-result.ts';
 import { TIMEOUT_MS, TransactionBench } from './transaction-harness.test.ts';
-import { fromValue, TransactionState } from './transaction.ts';
+import { transactionRecord } from './transaction-records.ts';
 
 const P0 = { producerId: 100, producerEpoch: 0 };
 const P1 = { producerId: 100, producerEpoch: 1 };
@@ -219,20 +220,71 @@ test('the markers are written once the decision is committed, also if nobody wai
   assert.equal(bench.add('t', P1, { a: [0] }), 'NONE');
 });
 
-test('a record of an open transaction that nobody could fence is not taken up', () => {
-  const open = {
-    producerId: 1,
-    previousProducerId: 1,
-    nextProducerId: -1,
-    producerEpoch: 0x7ffe,
-    nextProducerEpoch: -1,
-    transactionTimeoutMs: 1,
-    transactionStatus: TransactionState.ONGOING,
-    transactionPartitions: [],
-    transactionLastUpdateTimestampMs: 1,
-    transactionStartTimestampMs: 1,
-    clientTransactionVersion: 2,
-  };
-  assert.equal(fromValue(open).producerEpoch, 0x7ffe);
-  assert.throws(() => fromValue({ ...open, producerEpoch: 0x7fff }), /can be fenced/);
+const LAST = { producerId: 100, producerEpoch: 32_766 };
+
+/** A coordinator that has loaded an open transaction of producer 100 in this epoch. */
+function benchWithOpenTransaction(producerEpoch: number): TransactionBench {
+  const bench = new TransactionBench();
+  bench.init('t');
+  bench.add('t', P0, { a: [0] });
+  bench.run((shard) => {
+    const open = shard.committedOf('t');
+    assert.ok(open !== undefined);
+    return written([transactionRecord('t', { ...open, producerEpoch }, 1)], null);
+  });
+  bench.move();
+  return bench;
+}
+
+function benchTimedOutInLastEpoch(): TransactionBench {
+  const bench = benchWithOpenTransaction(LAST.producerEpoch);
+  bench.advance(2 * TIMEOUT_MS);
+  bench.writeMarkers();
+  assert.equal(bench.stateOf('t'), 'CompleteAbort 100/32767');
+  return bench;
+}
+
+test('a producer that aborts after a timeout in its last epoch gets a new id', () => {
+  const bench = benchTimedOutInLastEpoch();
+  assert.equal(bench.add('t', { producerId: 100, producerEpoch: 32_767 }, { a: [0] }), 'PRODUCER_FENCED');
+  assert.equal(bench.end('t', LAST, true), 'INVALID_TXN_STATE');
+  assert.equal(bench.end('t', LAST, false), '101/0');
+  bench.move();
+  assert.equal(bench.end('t', LAST, false), '101/0', 'a retry');
+  assert.equal(bench.add('t', { producerId: 101, producerEpoch: 0 }, { a: [0] }), 'NONE');
+});
+
+test('a producer that reinitializes after a timeout in its last epoch gets a new id', () => {
+  const bench = benchTimedOutInLastEpoch();
+  assert.equal(bench.init('t', LAST), '101/0');
+  assert.equal(bench.init('t', LAST), '101/0', 'a retry');
+});
+
+test('a log with a transaction open in the highest epoch loads, and the transaction can end', () => {
+  const timedOut = benchWithOpenTransaction(32_767);
+  timedOut.advance(2 * TIMEOUT_MS);
+  const [marker] = timedOut.markers;
+  assert.deepEqual([marker?.producerEpoch, marker?.version], [32_767, 1], 'a marker without an epoch bump');
+  timedOut.writeMarkers();
+  assert.equal(timedOut.init('t'), '101/0');
+
+  const committed = benchWithOpenTransaction(32_767);
+  assert.equal(committed.end('t', { producerId: 100, producerEpoch: 32_767 }, true), '101/0');
+  committed.writeMarkers();
+  assert.equal(committed.stateOf('t'), 'CompleteCommit 101/0');
+});
+
+test('a repeated completion does not complete the next transaction of the same epoch', () => {
+  const bench = new TransactionBench();
+  bench.version = 1;
+  bench.init('t');
+  bench.add('t', P0, { a: [0] });
+  bench.end('t', P0, true);
+  const first = [...bench.markers];
+  bench.writeMarkers();
+  bench.add('t', P0, { b: [0] });
+  bench.end('t', P0, true);
+  bench.markers.splice(0, 1, ...first);
+  bench.writeMarkers();
+  assert.equal(bench.stateOf('t'), 'PrepareCommit 100/0');
 });

@@ -10,6 +10,7 @@ import type { TimelineMap } from '../../base/timeline.ts';
 import type { CoordinatorRecord } from '../runtime/coordinator-record.ts';
 import { answered, type CoordinatorResult, NOTHING, written } from '../runtime/coordinator-result.ts';
 import type { Coordinator, ShardContext } from '../runtime/coordinator.ts';
+import { verdictOnEnd, verdictOnEndWithNewEpoch } from './end-verdict.ts';
 import {
   fromValue,
   hasAll,
@@ -21,6 +22,7 @@ import {
   type TransactionPartitions,
   TransactionState,
   union,
+  VERSION_WITH_NEW_EPOCHS,
 } from './transaction.ts';
 import { TRANSACTION_LOG, transactionRecord } from './transaction-records.ts';
 
@@ -83,10 +85,11 @@ export const NEEDS_PRODUCER_ID: ProducerAnswer = {
   producerEpoch: NONE,
 };
 
-/** The last epoch there is: only to fence a producer. */
+/**
+ * The highest epoch. It only fences: no producer is given it, and no transaction starts in it. Logs of older
+ * versions and of Apache Kafka may still hold a transaction that is open in this epoch.
+ */
 const MAX_EPOCH = 0x7fff;
-/** `transaction.version` from which every end begins a new epoch. */
-const VERSION_WITH_NEW_EPOCHS = 2;
 
 /** See the head of the file. */
 export class TransactionShard implements Coordinator {
@@ -98,6 +101,8 @@ export class TransactionShard implements Coordinator {
   readonly #ongoing: TimelineMap<string, true>;
   /** The one thing of a transaction that is not in the log, by the value of its record. */
   readonly #lastEpochs = new WeakMap<object, number>();
+  /** The state that each set of markers was requested for. */
+  readonly #decisions = new WeakMap<EndedTransaction, Transaction>();
   readonly #abortTimer = new CallbackTimer(() => this.#abortTimedOut());
   readonly #expiryTimer = new CallbackTimer(() => this.#expire());
 
@@ -148,9 +153,11 @@ export class TransactionShard implements Coordinator {
       return this.#fence(transactionalId, known, ErrorCode.CONCURRENT_TRANSACTIONS);
     const begun = { ...this.#blank(timeoutMs), producerId: known.producerId, version: known.version };
     const { producerEpoch } = known;
-    if (isExhausted(producerEpoch) && (expected === null || expected.producerEpoch === producerEpoch)) {
+    const isCurrent = expected === null || expected.producerEpoch === producerEpoch;
+    const wasTimedOut = producerEpoch === MAX_EPOCH && expected?.producerEpoch === known.lastProducerEpoch;
+    if (isExhausted(producerEpoch) && (isCurrent || wasTimedOut)) {
       if (newProducerId === null) return answered(NEEDS_PRODUCER_ID);
-      const lastProducerEpoch = expected === null ? NONE : producerEpoch;
+      const lastProducerEpoch = expected?.producerEpoch ?? NONE;
       const previousProducerId = known.producerId;
       return this.#initialized(transactionalId, {
         ...begun,
@@ -188,6 +195,7 @@ export class TransactionShard implements Coordinator {
     const problem = problemOf(known, producer);
     if (known === undefined || problem !== ErrorCode.NONE) return answered(problem);
     const isOngoing = known.state === TransactionState.ONGOING;
+    if (!isOngoing && known.producerEpoch === MAX_EPOCH) return answered(ErrorCode.PRODUCER_FENCED);
     if (isOngoing && hasAll(known.partitions, partitions)) return answered(ErrorCode.NONE);
     const { wallMs } = this.#context;
     const changed: Transaction = {
@@ -231,6 +239,8 @@ export class TransactionShard implements Coordinator {
     const verdict = bumps
       ? verdictOnEndWithNewEpoch(known, producer, isCommitted)
       : verdictOnEnd(known, producer, isCommitted);
+    if (verdict === 'done' && bumps && known.producerEpoch === MAX_EPOCH)
+      return this.#rotate(transactionalId, known, newProducerId);
     if (verdict === 'done') {
       const { producerId, producerEpoch } = bumps ? known : { producerId: NONE, producerEpoch: NONE };
       return answered({ errorCode: ErrorCode.NONE, producerId, producerEpoch });
@@ -249,12 +259,15 @@ export class TransactionShard implements Coordinator {
     });
   }
 
-  /** All markers of a transaction are where they belong. */
-  markersWritten(transactionalId: string, producer: ProducerIdentity): CoordinatorResult<null> {
+  /**
+   * All markers of a transaction are written. A late or repeated call must not complete the next transaction,
+   * which may have the same producer id and epoch.
+   * @param ended the object that was passed to `writeMarkers`
+   */
+  markersWritten(ended: EndedTransaction): CoordinatorResult<null> {
+    const { transactionalId } = ended;
     const known = this.#transactions.get(transactionalId);
-    const isSame =
-      known?.producerId === producer.producerId && known.producerEpoch === producer.producerEpoch;
-    if (known === undefined || !isSame || !isEnding(known)) return answered(null);
+    if (known === undefined || known !== this.#decisions.get(ended)) return answered(null);
     const done = { ...completed(known), updatedMs: this.#context.wallMs };
     return written([this.#record(transactionalId, done)], null);
   }
@@ -267,11 +280,29 @@ export class TransactionShard implements Coordinator {
     known: Transaction,
     errorCode: ErrorCode,
   ): CoordinatorResult<ProducerAnswer> {
-    assert(known.producerEpoch < MAX_EPOCH, 'there is always an epoch to fence a producer with');
     const version = this.#host.version();
     const fenced = this.#ended(known, false, { version, nextProducerId: NONE, bumps: true });
     const ended = version < VERSION_WITH_NEW_EPOCHS ? { ...fenced, lastProducerEpoch: NONE } : fenced;
     return this.#end(transactionalId, ended, { errorCode, producerId: NONE, producerEpoch: NONE });
+  }
+
+  /**
+   * Gives a new id to a producer whose timed-out transaction used up the last epoch. The timeout itself does
+   * not rotate the id, so that it never waits for the controller.
+   */
+  #rotate(
+    transactionalId: string,
+    known: Transaction,
+    producerId: number | null,
+  ): CoordinatorResult<ProducerAnswer> {
+    if (producerId === null) return answered(NEEDS_PRODUCER_ID);
+    return this.#initialized(transactionalId, {
+      ...known,
+      producerId,
+      previousProducerId: known.producerId,
+      producerEpoch: 0,
+      updatedMs: this.#context.wallMs,
+    });
   }
 
   #ended(
@@ -285,7 +316,7 @@ export class TransactionShard implements Coordinator {
       ...known,
       previousProducerId: known.producerId,
       nextProducerId,
-      producerEpoch: known.producerEpoch + (bumps ? 1 : 0),
+      producerEpoch: Math.min(known.producerEpoch + (bumps ? 1 : 0), MAX_EPOCH),
       lastProducerEpoch: bumps ? known.producerEpoch : known.lastProducerEpoch,
       state: isCommitted ? TransactionState.PREPARE_COMMIT : TransactionState.PREPARE_ABORT,
       partitions: isOngoing ? known.partitions : NO_PARTITIONS,
@@ -329,16 +360,13 @@ export class TransactionShard implements Coordinator {
   }
 
   #writeMarkers(transactionalId: string, ended: Transaction): void {
-    const { producerId, producerEpoch, partitions, version } = ended;
+    const { producerId, producerEpoch, partitions } = ended;
     const isCommitted = ended.state === TransactionState.PREPARE_COMMIT;
-    this.#host.writeMarkers({
-      transactionalId,
-      producerId,
-      producerEpoch,
-      isCommitted,
-      partitions,
-      version,
-    });
+    // A marker of version 2 needs a higher epoch than its records, which may already have the highest.
+    const version = producerEpoch === MAX_EPOCH ? Math.min(ended.version, 1) : ended.version;
+    const markers = { transactionalId, producerId, producerEpoch, isCommitted, partitions, version };
+    this.#decisions.set(markers, this.#transactions.get(transactionalId) ?? ended);
+    this.#host.writeMarkers(markers);
   }
 
   // Records.
@@ -476,55 +504,6 @@ function problemOf(known: Transaction | undefined, producer: ProducerIdentity): 
   if (isEnding(known)) return ErrorCode.CONCURRENT_TRANSACTIONS;
   if (known.producerId !== producer.producerId) return ErrorCode.INVALID_PRODUCER_ID_MAPPING;
   return known.producerEpoch === producer.producerEpoch ? ErrorCode.NONE : ErrorCode.PRODUCER_FENCED;
-}
-
-/** `end`: it ends now. `done`: this is a retry of what has been done. */
-type Verdict = 'end' | 'done' | ErrorCode;
-
-/** What an end is that `state` speaks of, null for a state without one. */
-function decisionOf(state: TransactionState): boolean | null {
-  if (state === TransactionState.PREPARE_COMMIT || state === TransactionState.COMPLETE_COMMIT) return true;
-  if (state === TransactionState.PREPARE_ABORT || state === TransactionState.COMPLETE_ABORT) return false;
-  return null;
-}
-
-function verdictOnEnd(known: Transaction, producer: ProducerIdentity, isCommitted: boolean): Verdict {
-  if (known.producerId !== producer.producerId) return ErrorCode.INVALID_PRODUCER_ID_MAPPING;
-  if (known.producerEpoch !== producer.producerEpoch) return ErrorCode.PRODUCER_FENCED;
-  if (known.state === TransactionState.ONGOING) return 'end';
-  if (isEnding(known)) return ErrorCode.CONCURRENT_TRANSACTIONS;
-  return decisionOf(known.state) === isCommitted ? 'done' : ErrorCode.INVALID_TXN_STATE;
-}
-
-/** With a new epoch for every transaction a retry is known by the epoch before (formats §28). */
-function verdictOnEndWithNewEpoch(
-  known: Transaction,
-  producer: ProducerIdentity,
-  isCommitted: boolean,
-): Verdict {
-  if (isEnding(known)) return ErrorCode.CONCURRENT_TRANSACTIONS;
-  const { state, producerEpoch } = known;
-  const isCurrent = producer.producerEpoch === producerEpoch;
-  const isRetryAfterRotation =
-    known.previousProducerId === producer.producerId &&
-    known.producerId !== producer.producerId &&
-    isExhausted(producer.producerEpoch) &&
-    producerEpoch === 0;
-  // The end of a client that keeps its epoch answers nobody else: a producer that it had fenced would become
-  // its double.
-  const isBumped = known.version >= VERSION_WITH_NEW_EPOCHS && producerEpoch === producer.producerEpoch + 1;
-  const isRetry = isRetryAfterRotation || isBumped;
-  if (known.producerId !== producer.producerId && !isRetryAfterRotation)
-    return ErrorCode.INVALID_PRODUCER_ID_MAPPING;
-  if (state === TransactionState.ONGOING) return isCurrent ? 'end' : ErrorCode.PRODUCER_FENCED;
-  if (state === TransactionState.EMPTY) {
-    if (!isCurrent) return ErrorCode.PRODUCER_FENCED;
-    return isCommitted ? ErrorCode.INVALID_TXN_STATE : 'end';
-  }
-  if (isRetry) return decisionOf(state) === isCommitted ? 'done' : ErrorCode.INVALID_TXN_STATE;
-  if (!isCurrent) return ErrorCode.PRODUCER_FENCED;
-  // There is nothing to commit; an abort without a transaction begins a new epoch all the same.
-  return isCommitted ? ErrorCode.INVALID_TXN_STATE : 'end';
 }
 
 function failed(errorCode: ErrorCode): CoordinatorResult<ProducerAnswer> {

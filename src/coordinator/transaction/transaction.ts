@@ -1,4 +1,3 @@
-import { assert } from '../../base/assert.ts';
 import type { TransactionLogValue } from '../../protocol/records/transaction-log.ts';
 
 /**
@@ -33,6 +32,9 @@ export const STATE_NAMES: Readonly<Record<TransactionState, string>> = {
 export const NONE = -1;
 /** The last epoch that a producer may have: the one behind it is kept to fence that producer. */
 const LAST_EPOCH = 0x7ffe;
+
+/** `transaction.version` from which every end begins a new epoch. */
+export const VERSION_WITH_NEW_EPOCHS = 2;
 
 /** Partitions by topic. */
 export type TransactionPartitions = ReadonlyMap<string, ReadonlySet<number>>;
@@ -114,8 +116,6 @@ export function toValue(transaction: Transaction, recordVersion: number): Transa
 
 /** The transaction in a record. */
 export function fromValue(value: TransactionLogValue): Transaction {
-  const isOpen = value.transactionStatus === TransactionState.ONGOING;
-  assert(!isOpen || value.producerEpoch <= LAST_EPOCH, 'an open transaction can be fenced');
   return {
     producerId: value.producerId,
     previousProducerId: value.previousProducerId,

@@ -233,8 +233,7 @@ class OffsetFetchCall {
 /** Clients of before 3.9 retry on no other error than this one. */
 function unstableError(errorCode: ErrorCode): ErrorCode {
   const told = appendErrorToAnswer(errorCode);
-  const isRetried = told !== errorCode && told === ErrorCode.COORDINATOR_NOT_AVAILABLE;
-  return isRetried ? ErrorCode.NOT_COORDINATOR : told;
+  return told === ErrorCode.COORDINATOR_NOT_AVAILABLE ? ErrorCode.NOT_COORDINATOR : told;
 }
 
 function refuse({ name, topicId, partitionIndexes }: Topic, errorCode: ErrorCode): TopicAnswer {

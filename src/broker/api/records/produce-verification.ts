@@ -1,9 +1,12 @@
 import { ErrorCode } from '../../../base/errors.ts';
 import type { ProducerIdentity } from '../../../coordinator/transaction/transaction-shard.ts';
+import type { VerificationGuard } from '../../../log/verification-guard.ts';
 import type { ProduceRequest } from '../../../protocol/messages/produce.ts';
 import { BATCH_HEADER_BYTES, BatchAttribute, BatchField } from '../../../records/batch.ts';
 import { readInt64 } from '../../../records/int64.ts';
-import type { TransactionVerdict, TransactionVerifier } from '../../coordinators/transaction-verifier.ts';
+import type { Partition } from '../../../replication/partition.ts';
+import { PartitionVerification } from '../../coordinators/partition-verification.ts';
+import type { TransactionVerifier, VerificationCodes } from '../../coordinators/transaction-verifier.ts';
 import type { Partitions } from '../../replicas/partitions.ts';
 
 /** From this version on leaders add partitions to transactions, clients do not (KIP-890). */
@@ -24,9 +27,66 @@ export function isTransactional(records: Buffer | null): boolean {
   return (records.readInt16BE(BatchField.attributes) & BatchAttribute.transactional) !== 0;
 }
 
+/** True if the transactional batches of a request differ in producer id or epoch. */
+export function hasSeveralProducers({ topicData }: ProduceRequest): boolean {
+  let first: ProducerIdentity | null = null;
+  for (const { partitionData } of topicData)
+    for (const { records } of partitionData) {
+      if (records === null || !isTransactional(records)) continue;
+      const producer = producerOf(records);
+      first ??= producer;
+      const isSameId = Object.is(producer.producerId, first.producerId);
+      if (!isSameId || producer.producerEpoch !== first.producerEpoch) return true;
+    }
+  return false;
+}
+
+/** The result of verifying the transactional batches of a request. */
+export class ProduceVerdict {
+  readonly #verifications: ReadonlyMap<Partition, PartitionVerification>;
+  readonly #codes: VerificationCodes | null;
+  readonly #apiVersion: number;
+
+  /** @param codes null if no partition needed the coordinator */
+  constructor(
+    verifications: ReadonlyMap<Partition, PartitionVerification>,
+    codes: VerificationCodes | null,
+    apiVersion: number,
+  ) {
+    this.#verifications = verifications;
+    this.#codes = codes;
+    this.#apiVersion = apiVersion;
+  }
+
+  /** `NONE` if a transactional batch may be passed to the log, together with `guardOf(partition)`. */
+  codeOf(partition: Partition): ErrorCode {
+    const verification = this.#verifications.get(partition);
+    if (verification === undefined || !verification.isCurrent) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
+    if (!verification.needsCoordinator || this.#codes === null) return ErrorCode.NONE;
+    const code = this.#codes(partition.topic, partition.partition);
+    switch (code) {
+      case ErrorCode.TRANSACTION_ABORTABLE:
+        return this.#apiVersion < FIRST_VERSION_WITH_ABORTABLE ? ErrorCode.INVALID_TXN_STATE : code;
+      case ErrorCode.CONCURRENT_TRANSACTIONS:
+        return this.#apiVersion < FIRST_VERSION_THAT_ADDS ? ErrorCode.NOT_ENOUGH_REPLICAS : code;
+      // Not every producer retries a Produce that fails with a coordinator's error.
+      case ErrorCode.COORDINATOR_NOT_AVAILABLE:
+        return ErrorCode.NOT_ENOUGH_REPLICAS;
+      default:
+        return code;
+    }
+  }
+
+  /** The guard for the append of a transactional batch. */
+  guardOf(partition: Partition): VerificationGuard | undefined {
+    return this.#verifications.get(partition)?.guard;
+  }
+}
+
 /**
- * Has the coordinator asked about the partitions of a request in which the producer begins to write. Calls
- * `done` at once with null if there are none.
+ * Verifies with the coordinator the partitions in which a request starts a transaction. Calls `done`
+ * synchronously if there are none, and with null if verification does not apply.
+ * @param request with at most one producer; see `hasSeveralProducers`
  */
 export function verifyTransaction(
   { verifier, isEnabled }: ProduceVerification,
@@ -34,41 +94,35 @@ export function verifyTransaction(
   request: ProduceRequest,
   apiVersion: number,
   nameOf: (topic: ProduceRequest['topicData'][number]) => string,
-  done: (verdict: TransactionVerdict | null) => void,
+  done: (verdict: ProduceVerdict | null) => void,
 ): void {
   const adds = apiVersion >= FIRST_VERSION_THAT_ADDS;
   const { transactionalId } = request;
   if (transactionalId === null || (!adds && !isEnabled)) return done(null);
+  const verifications = new Map<Partition, PartitionVerification>();
   const topics = new Map<string, number[]>();
   let producer: ProducerIdentity | null = null;
   for (const topic of request.topicData) {
     const name = nameOf(topic);
     for (const { index, records } of topic.partitionData) {
       if (records === null || !isTransactional(records)) continue;
-      const identity = producerOf(records);
-      // No coordinator gives such ids: the batch is refused when it is to be appended.
-      if (!Number.isSafeInteger(identity.producerId) || identity.producerId < 0) continue;
-      const log = partitions.find(name, index)?.log;
-      if (!log || log.isInTransaction(identity.producerId, identity.producerEpoch)) continue;
-      producer = identity;
+      producer ??= producerOf(records);
+      // No coordinator issues such ids, and the log rejects the batches.
+      if (!Number.isSafeInteger(producer.producerId) || producer.producerId < 0) return done(null);
+      const partition = partitions.find(name, index);
+      if (partition === null || !partition.isLeader || verifications.has(partition)) continue;
+      const verification = new PartitionVerification(partition, producer, adds);
+      verifications.set(partition, verification);
+      if (!verification.needsCoordinator) continue;
       const known = topics.get(name);
       if (known === undefined) topics.set(name, [index]);
       else known.push(index);
     }
   }
-  if (producer === null) return done(null);
-  return verifier.verify({ transactionalId, producer, topics, adds }, ({ codeOf, release }) =>
-    done({
-      release,
-      codeOf(topic, partition) {
-        if (topics.get(topic)?.includes(partition) !== true) return ErrorCode.NONE;
-        const code = codeOf(topic, partition);
-        // What older clients do not know as the answer to a write.
-        if (code === ErrorCode.TRANSACTION_ABORTABLE && apiVersion < FIRST_VERSION_WITH_ABORTABLE)
-          return ErrorCode.INVALID_TXN_STATE;
-        return code === ErrorCode.CONCURRENT_TRANSACTIONS && !adds ? ErrorCode.NOT_ENOUGH_REPLICAS : code;
-      },
-    }),
+  if (producer === null || topics.size === 0)
+    return done(new ProduceVerdict(verifications, null, apiVersion));
+  return verifier.verify({ transactionalId, producer, topics, adds }, (codes) =>
+    done(new ProduceVerdict(verifications, codes, apiVersion)),
   );
 }
 

@@ -22,8 +22,13 @@ import { isInternalTopic } from '../../../metadata/internal-topics.ts';
 import { LeaderHints } from '../../cluster/leader-hints.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';
-import type { TransactionVerdict } from '../../coordinators/transaction-verifier.ts';
-import { isTransactional, type ProduceVerification, verifyTransaction } from './produce-verification.ts';
+import {
+  hasSeveralProducers,
+  isTransactional,
+  type ProduceVerdict,
+  type ProduceVerification,
+  verifyTransaction,
+} from './produce-verification.ts';
 
 const ACKS_ALL = -1;
 const FIRST_VERSION_WITH_TOPIC_IDS = 13;
@@ -104,7 +109,7 @@ class ProduceCall extends Timer {
   #unacknowledged = 0;
   #failed = false;
   #released = false;
-  #verdict: TransactionVerdict | null = null;
+  #verdict: ProduceVerdict | null = null;
   /** True once the batches have been handed to their partitions. */
   hasStarted = false;
 
@@ -127,7 +132,7 @@ class ProduceCall extends Timer {
    * none overtakes this one in a partition.
    * @param verdict of the coordinator of a transaction that begins in some of them
    */
-  start(request: ProduceRequest, runner: StepRunner, verdict: TransactionVerdict | null): void {
+  start(request: ProduceRequest, runner: StepRunner, verdict: ProduceVerdict | null): void {
     const { context } = this;
     this.hasStarted = true;
     this.#verdict = verdict;
@@ -151,7 +156,8 @@ class ProduceCall extends Timer {
   }
 
   /** An error that every partition gets, or `NONE`. */
-  #checkWhole({ transactionalId, topicData }: ProduceRequest): ErrorCode {
+  #checkWhole(request: ProduceRequest): ErrorCode {
+    const { transactionalId, topicData } = request;
     if (topicData.some((topic) => topic.partitionData.some(({ records }) => isTransactional(records)))) {
       const { authorizer } = this.services;
       const mayWrite =
@@ -163,6 +169,7 @@ class ProduceCall extends Timer {
           transactionalId,
         );
       if (!mayWrite) return ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+      if (hasSeveralProducers(request)) return ErrorCode.INVALID_PRODUCER_ID_MAPPING;
     }
     return this.acks < ACKS_ALL || this.acks > 1 ? ErrorCode.INVALID_REQUIRED_ACKS : ErrorCode.NONE;
   }
@@ -232,11 +239,12 @@ class ProduceCall extends Timer {
       this.#refuse(topic, result, ErrorCode.INVALID_RECORD);
       return;
     }
-    const verdict = this.#verdict?.codeOf(topic, result.index) ?? ErrorCode.NONE;
-    if (verdict !== ErrorCode.NONE) {
-      this.services.counters.failedTransactionVerifications++;
+    const verdict = this.#verdict !== null && isTransactional(records) ? this.#verdict : null;
+    const rejection = verdict?.codeOf(partition) ?? ErrorCode.NONE;
+    if (rejection !== ErrorCode.NONE) {
+      if (partition.isLeader) this.services.counters.failedTransactionVerifications++;
       partition.log?.turnedAway(records);
-      this.#refuse(topic, result, verdict);
+      this.#refuse(topic, result, rejection);
       return;
     }
     const item = new PartitionAppend(this, partition, result, records.length);
@@ -250,11 +258,13 @@ class ProduceCall extends Timer {
         produceVersion: this.context.apiVersion,
         nowMs: this.nowMs,
         acks: this.acks,
+        guard: verdict?.guardOf(partition),
       },
       (outcome) => this.context.guard(() => item.onAppended(outcome)),
     );
     if (errorCode === ErrorCode.NONE) return;
     this.#appending--;
+    if (verdict !== null) partition.log?.turnedAway(records);
     this.#refuse(topic, result, errorCode);
   }
 
@@ -272,7 +282,6 @@ class ProduceCall extends Timer {
     this.#resume = null;
     resume?.();
     if (this.#appending > 0) return;
-    this.#verdict?.release();
     this.#verdict = null;
     this.#released = true;
     if (this.#unacknowledged === 0) {

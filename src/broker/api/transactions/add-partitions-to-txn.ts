@@ -14,6 +14,7 @@ import { isInternalTopic } from '../../../metadata/internal-topics.ts';
 import { type ApiHandler, api } from '../../../server/dispatch.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
+import type { MetadataCache } from '../../cluster/metadata-cache.ts';
 import type { TransactionCoordinator } from '../../coordinators/transaction-coordinator.ts';
 import type { Services } from '../services.ts';
 import { fencedCode } from './fenced-code.ts';
@@ -67,16 +68,10 @@ function addForClient(
     const mayWrite =
       !isInternalTopic(topic) && authorizer.authorize(context, AclOperation.WRITE, ResourceType.TOPIC, topic);
     if (!mayWrite) return ErrorCode.TOPIC_AUTHORIZATION_FAILED;
-    return view.hasPartition(topic, partition) ? ErrorCode.NONE : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+    return existence(view, topic, partition);
   };
-  const isRefused = topics.some(({ name, partitions }) =>
-    partitions.some((partition) => problemOf(name, partition) !== ErrorCode.NONE),
-  );
-  if (isRefused)
-    return answer((topic, partition) => {
-      const problem = problemOf(topic, partition);
-      return problem === ErrorCode.NONE ? ErrorCode.OPERATION_NOT_ATTEMPTED : problem;
-    });
+  const rejection = rejectionOf(topics, problemOf);
+  if (rejection !== null) return answer(rejection);
   const producer = {
     producerId: request.v3AndBelowProducerId,
     producerEpoch: request.v3AndBelowProducerEpoch,
@@ -87,7 +82,7 @@ function addForClient(
 }
 
 function addForBroker(
-  { authorizer }: Services,
+  { authorizer, view }: Services,
   transactions: TransactionCoordinator,
   context: Context,
   { transactions: asked }: AddPartitionsToTxnRequest,
@@ -115,7 +110,10 @@ function addForBroker(
       results.push({ transactionalId, topicResults: resultsOf(topics, codeOf) });
       finish();
     };
-    if (verifyOnly) verify(transactions, transactionalId, producer, done);
+    const rejection = rejectionOf(topics, (topic, partition) => existence(view, topic, partition));
+    if (rejection !== null) done(rejection);
+    else if (transactionalId === '') done(() => ErrorCode.INVALID_REQUEST);
+    else if (verifyOnly) verify(transactions, transactionalId, producer, done);
     else
       transactions.write(
         transactionalId,
@@ -124,6 +122,23 @@ function addForBroker(
       );
   }
   return finish();
+}
+
+/** The coordinator writes no marker for a partition that its metadata lacks, so it must not accept one. */
+function existence(view: MetadataCache, topic: string, partition: number): ErrorCode {
+  return view.hasPartition(topic, partition) ? ErrorCode.NONE : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+}
+
+/** The error codes if any partition has a problem, in which case none is added; otherwise null. */
+function rejectionOf(topics: Topics, problemOf: CodeOf): CodeOf | null {
+  const isRejected = topics.some(({ name, partitions }) =>
+    partitions.some((partition) => problemOf(name, partition) !== ErrorCode.NONE),
+  );
+  if (!isRejected) return null;
+  return (topic, partition) => {
+    const problem = problemOf(topic, partition);
+    return problem === ErrorCode.NONE ? ErrorCode.OPERATION_NOT_ATTEMPTED : problem;
+  };
 }
 
 function verify(
@@ -144,8 +159,12 @@ function verify(
   );
 }
 
+/** A topic may be listed more than once. */
 function partitionsOf(topics: Topics): TransactionPartitions {
-  return new Map(topics.map(({ name, partitions }) => [name, new Set(partitions)]));
+  const all = new Map<string, Set<number>>();
+  for (const { name, partitions } of topics)
+    for (const partition of partitions) all.set(name, (all.get(name) ?? new Set<number>()).add(partition));
+  return all;
 }
 
 function resultsOf(topics: Topics, codeOf: CodeOf): TopicResults {

@@ -4,6 +4,7 @@
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import { ZERO_UUID } from '../../../base/uuid.ts';
+import type { OffsetCommitAnswer } from '../../../coordinator/group/offsets/offset-commit.ts';
 import { appendErrorToAnswer } from '../../../coordinator/runtime/append-error.ts';
 import {
   TxnOffsetCommitRequest,
@@ -15,12 +16,15 @@ import { type ApiHandler, api } from '../../../server/dispatch.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
+import { PartitionVerification } from '../../coordinators/partition-verification.ts';
 import type { ProduceVerification } from '../records/produce-verification.ts';
 import type { Services } from '../services.ts';
 
 const FIRST_VERSION_THAT_ADDS = 5;
 /** The first that knows TRANSACTION_ABORTABLE. */
 const FIRST_VERSION_WITH_ABORTABLE = 4;
+/** Older clients treat COORDINATOR_LOAD_IN_PROGRESS as fatal. */
+const FIRST_VERSION_WITH_LOADING = 2;
 const NO_RETENTION_OF_ITS_OWN = -1;
 /** A version of OffsetCommit in which a group that is not there has an illegal generation, as here. */
 const COMMIT_VERSION = 8;
@@ -28,11 +32,17 @@ const COMMIT_VERSION = 8;
 type Topics = TxnOffsetCommitRequest['topics'];
 type CodeOf = (topic: string, partition: number) => ErrorCode;
 
+interface Parts {
+  readonly services: Services;
+  readonly groups: GroupCoordinator;
+  readonly verification: ProduceVerification;
+}
+
 /** The handler of TxnOffsetCommit. */
 export function txnOffsetCommitApi(
   services: Services,
   groups: GroupCoordinator,
-  { verifier, isEnabled }: ProduceVerification,
+  verification: ProduceVerification,
 ): ApiHandler {
   return api({
     apiKey: 28,
@@ -41,59 +51,73 @@ export function txnOffsetCommitApi(
     request: TxnOffsetCommitRequest,
     response: TxnOffsetCommitResponse,
     handle(context, request) {
-      const { transactionalId, groupId, topics } = request;
-      const answer = (codeOf: CodeOf): void => {
+      const { groupId, topics } = request;
+      const { apiVersion } = context;
+      const respond = (codeOf: CodeOf): void => {
         if (!context.cancelled) context.respond({ throttleTimeMs: 0, topics: resultsOf(topics, codeOf) });
       };
       const refusal = refusalOf(services, context, request);
-      if (refusal !== ErrorCode.NONE) return answer(() => refusal);
-      const problemOf: CodeOf = (topic, partition) => problemWith(services, context, topic, partition);
-      const isPossible = topics.some(({ name, partitions }) =>
-        partitions.some(({ partitionIndex }) => problemOf(name, partitionIndex) === ErrorCode.NONE),
-      );
-      if (!isPossible) return answer(problemOf);
-      const commit = (): void =>
-        groups.write(
-          groupId,
-          (shard) => shard.commitOffsets(toCommit(request, problemOf), COMMIT_VERSION, request),
-          (errorCode, committed) => {
-            const codes = new Map<string, ErrorCode>();
-            for (const { name, partitions } of committed?.topics ?? [])
-              for (const { partitionIndex, errorCode: code } of partitions)
-                codes.set(`${name}-${partitionIndex}`, code as ErrorCode);
-            const told = appendErrorToAnswer(errorCode);
-            answer((topic, partition) => {
-              const problem = problemOf(topic, partition);
-              return problem === ErrorCode.NONE ? (codes.get(`${topic}-${partition}`) ?? told) : problem;
-            });
-          },
+      if (refusal !== ErrorCode.NONE) return respond(() => refusal);
+      const problems = problemsOf(services, context, topics);
+      const problemOf: CodeOf = (topic, partition) => problems.get(`${topic}-${partition}`) ?? ErrorCode.NONE;
+      const commit = toCommit(request, problemOf);
+      if (commit.topics.every(({ partitions }) => partitions.length === 0)) return respond(problemOf);
+      const finish = (errorCode: ErrorCode, committed: OffsetCommitAnswer | null): void => {
+        const codes = new Map(problems);
+        for (const { name, partitions } of committed?.topics ?? [])
+          for (const { partitionIndex, errorCode: code } of partitions)
+            codes.set(`${name}-${partitionIndex}`, code as ErrorCode);
+        respond(
+          (topic, partition) => codes.get(`${topic}-${partition}`) ?? clientCode(errorCode, apiVersion),
         );
-      const partition = groups.partitionFor(groupId);
-      const adds = context.apiVersion >= FIRST_VERSION_THAT_ADDS;
-      if (partition < 0) return answer(() => ErrorCode.NOT_COORDINATOR);
-      if (!adds && !isEnabled) return commit();
-      const asked = new Map([[GROUP_METADATA_TOPIC, [partition]]]);
-      const producer = { producerId: request.producerId, producerEpoch: request.producerEpoch };
-      return verifier.verify({ transactionalId, producer, topics: asked, adds }, (verdict) =>
-        context.guard(() => {
-          const code = verdict.codeOf(GROUP_METADATA_TOPIC, partition);
-          verdict.release();
-          if (code === ErrorCode.NONE) return commit();
-          return answer(() => toldCode(code, context.apiVersion));
-        }),
-      );
+      };
+      return verify({ services, groups, verification }, context, request, (errorCode) => {
+        if (errorCode !== ErrorCode.NONE) return finish(errorCode, null);
+        return groups.write(groupId, (shard) => shard.commitOffsets(commit, COMMIT_VERSION, request), finish);
+      });
     },
   });
 }
 
-/**
- * Clients look for another coordinator, or try again, where the leader of a partition would say that it
- * cannot.
- */
-function toldCode(code: ErrorCode, apiVersion: number): ErrorCode {
-  if (code === ErrorCode.NOT_ENOUGH_REPLICAS) return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
-  const isUnknown = code === ErrorCode.TRANSACTION_ABORTABLE && apiVersion < FIRST_VERSION_WITH_ABORTABLE;
-  return isUnknown ? ErrorCode.INVALID_TXN_STATE : code;
+/** Calls `done` with `NONE` if the offsets belong to an open transaction; it must write immediately. */
+function verify(
+  { services, groups, verification }: Parts,
+  context: RequestContext,
+  { transactionalId, groupId, producerId, producerEpoch }: TxnOffsetCommitRequest,
+  done: (errorCode: ErrorCode) => void,
+): void {
+  if (groupId === '') return done(ErrorCode.INVALID_GROUP_ID);
+  if (producerId < 0 || producerEpoch < 0) return done(ErrorCode.INVALID_PRODUCER_ID_MAPPING);
+  const index = groups.partitionFor(groupId);
+  const partition = services.partitions.find(GROUP_METADATA_TOPIC, index);
+  if (partition === null || !partition.isLeader) return done(ErrorCode.NOT_COORDINATOR);
+  const adds = context.apiVersion >= FIRST_VERSION_THAT_ADDS;
+  if (!adds && !verification.isEnabled) return done(ErrorCode.NONE);
+  const producer = { producerId, producerEpoch };
+  const started = new PartitionVerification(partition, producer, adds);
+  // A batch that the log rejects would roll back the writes of other clients that are queued behind it.
+  const admit = (): void =>
+    done(
+      groups.hasUnwrittenMarker(index, producerId) ? ErrorCode.COORDINATOR_LOAD_IN_PROGRESS : started.check(),
+    );
+  if (!started.needsCoordinator) return admit();
+  const topics = new Map([[GROUP_METADATA_TOPIC, [index]]]);
+  return verification.verifier.verify({ transactionalId, producer, topics, adds }, (codes) =>
+    context.guard(() => {
+      const code = codes(GROUP_METADATA_TOPIC, index);
+      if (code === ErrorCode.NONE) admit();
+      // The client should retry here: it is the transaction coordinator that is unavailable, not the group's.
+      else done(code === ErrorCode.COORDINATOR_NOT_AVAILABLE ? ErrorCode.COORDINATOR_LOAD_IN_PROGRESS : code);
+    }),
+  );
+}
+
+function clientCode(code: ErrorCode, apiVersion: number): ErrorCode {
+  if (code === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS && apiVersion < FIRST_VERSION_WITH_LOADING)
+    return ErrorCode.COORDINATOR_NOT_AVAILABLE;
+  if (code === ErrorCode.TRANSACTION_ABORTABLE && apiVersion < FIRST_VERSION_WITH_ABORTABLE)
+    return ErrorCode.INVALID_TXN_STATE;
+  return appendErrorToAnswer(code);
 }
 
 function refusalOf(
@@ -108,15 +132,26 @@ function refusalOf(
   return ErrorCode.NONE;
 }
 
-function problemWith(
+/**
+ * The partitions that cannot be committed, by `topic-partition`. Decided once: metadata and ACLs may change
+ * while the request waits, and the response must describe what was written.
+ */
+function problemsOf(
   { authorizer, view }: Services,
   context: RequestContext,
-  topic: string,
-  partition: number,
-): ErrorCode {
-  if (!authorizer.authorize(context, AclOperation.READ, ResourceType.TOPIC, topic))
-    return ErrorCode.TOPIC_AUTHORIZATION_FAILED;
-  return view.hasPartition(topic, partition) ? ErrorCode.NONE : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+  topics: Topics,
+): Map<string, ErrorCode> {
+  const problems = new Map<string, ErrorCode>();
+  for (const { name, partitions } of topics) {
+    const isAuthorized = authorizer.authorize(context, AclOperation.READ, ResourceType.TOPIC, name);
+    const problem = isAuthorized
+      ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+      : ErrorCode.TOPIC_AUTHORIZATION_FAILED;
+    for (const { partitionIndex } of partitions)
+      if (!isAuthorized || !view.hasPartition(name, partitionIndex))
+        problems.set(`${name}-${partitionIndex}`, problem);
+  }
+  return problems;
 }
 
 /** The same as OffsetCommit has it, without what cannot be committed. */

@@ -17,10 +17,15 @@ import type { Partition } from '../../../replication/partition.ts';
 import { type ApiHandler, api } from '../../../server/dispatch.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
-import type { TransactionVerifier } from '../../coordinators/transaction-verifier.ts';
 import type { Services } from '../services.ts';
 
 const ACKS_ALL = -1;
+/** Errors of the group coordinator. Apache Kafka's transaction coordinator only retries a leader's errors. */
+const COORDINATOR_ERRORS: ReadonlySet<ErrorCode> = new Set([
+  ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+  ErrorCode.COORDINATOR_NOT_AVAILABLE,
+  ErrorCode.NOT_COORDINATOR,
+]);
 
 type Marker = WriteTxnMarkersRequest['markers'][number];
 type Results = InputOf<
@@ -33,7 +38,6 @@ export function writeTxnMarkersApi(
   services: Services,
   compute: Compute,
   groups: GroupCoordinator,
-  verifier: TransactionVerifier,
 ): ApiHandler {
   return api({
     apiKey: 27,
@@ -59,6 +63,8 @@ export function writeTxnMarkersApi(
           partitions: partitionIndexes.map((partitionIndex): Result => {
             const result: Result = { partitionIndex, errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED };
             if (!isAllowed) return result;
+            if (marker.producerId < 0 || marker.producerEpoch < 0)
+              return { partitionIndex, errorCode: ErrorCode.INVALID_REQUEST };
             const partition = partitions.find(name, partitionIndex);
             if (partition === null) {
               result.errorCode = partitions.whyMissing(name, partitionIndex);
@@ -66,10 +72,11 @@ export function writeTxnMarkersApi(
             }
             open++;
             const done = (errorCode: ErrorCode): void => {
-              result.errorCode = errorCode;
-              settled();
+              result.errorCode = COORDINATOR_ERRORS.has(errorCode)
+                ? ErrorCode.NOT_LEADER_OR_FOLLOWER
+                : errorCode;
+              context.guard(settled);
             };
-            verifier.ends(name, partitionIndex, marker.producerId);
             // There the coordinator writes, which has to know what becomes of the offsets.
             if (name === GROUP_METADATA_TOPIC) groups.endTransaction(partitionIndex, endOf(marker), done);
             else write(partition, marker, { compute, nowMs }, done);

@@ -84,11 +84,15 @@ function commitRefusal(
       ? ErrorCode.NONE
       : ErrorCode.COORDINATOR_NOT_AVAILABLE;
   }
-  return group.commitRefusal({
+  const errorCode = group.commitRefusal({
     memberId: request.memberId,
     groupInstanceId: request.groupInstanceId,
     generationIdOrMemberEpoch: request.generationIdOrMemberEpoch,
     apiVersion,
     transactional,
   });
+  // Producers treat STALE_MEMBER_EPOCH as fatal, and ILLEGAL_GENERATION as a reason to abort.
+  return transactional && errorCode === ErrorCode.STALE_MEMBER_EPOCH
+    ? ErrorCode.ILLEGAL_GENERATION
+    : errorCode;
 }

@@ -1,0 +1,48 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualClock } from '../../../sim/virtual/clock.ts';
+import { VirtualInternet } from '../../../sim/virtual/network.ts';
+import { nullLogger } from '../../base/logger.ts';
+import { Random } from '../../base/random.ts';
+import { PeerLinks } from '../../client/peer-links.ts';
+import { UNSECURED } from '../../client/peer-security.ts';
+import type { EndedTransaction } from '../../coordinator/transaction/transaction-shard.ts';
+import { GROUP_METADATA_TOPIC } from '../../metadata/internal-topics.ts';
+import { InternalPartition } from './internal-partition.test.ts';
+import { MarkerSender } from './marker-sender.ts';
+
+function ended(producerId: number): EndedTransaction {
+  const partitions = new Map([[GROUP_METADATA_TOPIC, new Set([0])]]);
+  return {
+    transactionalId: `t${producerId}`,
+    producerId,
+    producerEpoch: 0,
+    isCommitted: true,
+    partitions,
+    version: 0,
+  };
+}
+
+test('a marker is sent although more than a full request of cancelled ones is queued before it', () => {
+  const metadata = new InternalPartition();
+  metadata.publish();
+  const clock = new VirtualClock();
+  const network = new VirtualInternet({ clock, random: new Random(1) }).host('coordinator');
+  const contacted = new Set<number>();
+  const sender = new MarkerSender({
+    view: metadata.services.view,
+    addressOf: (brokerId) => {
+      contacted.add(brokerId);
+      return { host: 'leader', port: 9092 };
+    },
+    links: new PeerLinks({ network, clock, clientId: 'test', requestTimeoutMs: 1_000, security: UNSECURED }),
+    clock,
+    logger: nullLogger,
+    onWritten: () => {},
+  });
+  for (let producerId = 0; producerId < 10_000; producerId++) sender.send(0, 0, ended(producerId));
+  sender.send(1, 0, ended(10_000));
+  sender.forget(0);
+  clock.runUntil(clock.monotonicMs() + 10);
+  assert.deepEqual([...contacted], [2]);
+});

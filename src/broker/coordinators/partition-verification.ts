@@ -1,0 +1,45 @@
+import { ErrorCode } from '../../base/errors.ts';
+import type { ProducerIdentity } from '../../coordinator/transaction/transaction-shard.ts';
+import { continuesTransaction, isVerified, type VerificationGuard } from '../../log/verification-guard.ts';
+import { NONE } from '../../records/batch.ts';
+import type { Partition } from '../../replication/partition.ts';
+
+/** The state of a partition at the moment its leader starts to verify a transactional write. */
+export class PartitionVerification {
+  readonly partition: Partition;
+  readonly guard: VerificationGuard;
+  readonly #producer: ProducerIdentity;
+  readonly #leaderEpoch: number;
+
+  /** @param partition led by this broker */
+  constructor(partition: Partition, producer: ProducerIdentity, bumpsEpoch: boolean) {
+    const { log } = partition;
+    this.partition = partition;
+    this.#producer = producer;
+    this.#leaderEpoch = partition.leaderEpoch;
+    const isOpen = continuesTransaction(log?.producer(producer.producerId) ?? null, producer.producerEpoch);
+    this.guard = { verifiedAtOffset: isOpen ? NONE : (log?.logEndOffset ?? NONE), bumpsEpoch };
+  }
+
+  /** False if the transaction is already open in the partition. */
+  get needsCoordinator(): boolean {
+    return this.guard.verifiedAtOffset !== NONE;
+  }
+
+  /** False after a leader change: another leader may have written the marker, or truncated the log. */
+  get isCurrent(): boolean {
+    return this.partition.isLeader && this.partition.leaderEpoch === this.#leaderEpoch;
+  }
+
+  /**
+   * Checks the guard against the published state of the log. Only for the sole writer of a partition, while
+   * it has no marker of this producer in flight; other writers pass `guard` to the append.
+   */
+  check(): ErrorCode {
+    if (!this.isCurrent) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
+    const { producerId, producerEpoch } = this.#producer;
+    const entry = this.partition.log?.producer(producerId) ?? null;
+    if (entry !== null && producerEpoch < entry.epoch) return ErrorCode.INVALID_PRODUCER_EPOCH;
+    return isVerified(this.guard, entry, producerEpoch) ? ErrorCode.NONE : ErrorCode.INVALID_TXN_STATE;
+  }
+}

@@ -1,0 +1,175 @@
+// Transactions in a virtual cluster with default timeouts, where a broker hangs or its metadata lags.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ClusterMachines } from '../../sim/cluster/cluster-machines.ts';
+import { BROKER_PORT, hostOf } from '../../sim/cluster/cluster-node.ts';
+import type { ClusterFaults } from '../../sim/cluster/cluster-scenario.ts';
+import { World } from '../../sim/world.ts';
+import { Random } from '../../src/base/random.ts';
+import { CreateTopics } from './apis.ts';
+import { TestClient } from './test-client.ts';
+import { end, init, openTransactions, type Producer, produce, stateOf } from './transaction-requests.ts';
+
+const CONTROLLER = 9;
+const STATE_TOPIC = '__transaction_state';
+const NO_FAULTS: ClusterFaults = {
+  stopEveryMs: 0,
+  powerShare: 0,
+  killShare: 0,
+  downMs: [0],
+  cutEveryMs: 0,
+  freezeEveryMs: 0,
+  dropConnectionEveryMs: 0,
+  disk: 'fast',
+  diskTroubleEveryMs: 0,
+  diskTroubles: [],
+  changeVotersEveryMs: 0,
+};
+
+/** Brokers 1 and 2 with a dedicated controller. */
+class Cluster {
+  readonly world = new World(new Random(1), {
+    print: null,
+    isIdempotent: () => true,
+    isRetained: () => false,
+    looksInside: true,
+    checkers: [],
+  });
+  readonly machines: ClusterMachines;
+  readonly #clients;
+
+  constructor(settings: Readonly<Record<string, string>>) {
+    const nodes = [1, 2, CONTROLLER].map((id) => ({
+      id,
+      isBroker: id !== CONTROLLER,
+      isController: id === CONTROLLER,
+    }));
+    const plan = {
+      nodes,
+      hasDynamicVoters: false,
+      faults: NO_FAULTS,
+      settings: { 'transaction.state.log.num.partitions': '1', ...settings },
+    };
+    this.machines = new ClusterMachines(this.world, plan, []);
+    this.#clients = this.machines.internet.host('client');
+  }
+
+  static async start(settings: Readonly<Record<string, string>> = {}): Promise<Cluster> {
+    const cluster = new Cluster(settings);
+    await cluster.machines.start();
+    await cluster.machines.expect(() => cluster.machines.findUnhealed());
+    return cluster;
+  }
+
+  get nowMs(): number {
+    return this.world.clock.monotonicMs();
+  }
+
+  async wait<T>(promise: Promise<T>): Promise<T> {
+    const result = await this.world.clock.drive(promise, 120_000);
+    assert.equal(this.world.failure, null);
+    return result;
+  }
+
+  pass(durationMs: number): Promise<void> {
+    return this.wait(
+      new Promise((resolve) => void this.world.clock.schedule(this.nowMs + durationMs, resolve)),
+    );
+  }
+
+  async connect(brokerId: number): Promise<TestClient> {
+    const client = new TestClient(this.#clients, { host: hostOf(brokerId), port: BROKER_PORT });
+    await this.wait(client.open());
+    return client;
+  }
+
+  async createTopic(client: TestClient, name: string, brokerIds: readonly number[]): Promise<void> {
+    const topic = {
+      name,
+      numPartitions: -1,
+      replicationFactor: -1,
+      assignments: [{ partitionIndex: 0, brokerIds }],
+      configs: [],
+    };
+    const { topics } = await this.wait(client.call(CreateTopics, 7, { topics: [topic] }));
+    assert.equal(topics[0]?.errorCode, 0);
+    await this.pass(600);
+  }
+
+  async init(client: TestClient, transactionalId: string): Promise<Producer> {
+    const producer = await this.wait(init(client, transactionalId));
+    assert.equal(producer.error, 'NONE');
+    return producer;
+  }
+
+  write(client: TestClient, producer: Producer, topic: string): Promise<string> {
+    return this.wait(produce(client, 12, producer, [{ topic, sequence: 0 }]));
+  }
+
+  freeze(brokerId: number): void {
+    this.machines.nodes.find(({ id }) => id === brokerId)?.machine.freeze();
+  }
+}
+
+test('a coordinator whose metadata lags does not accept a partition that it would write no marker for', async () => {
+  const cluster = await Cluster.start();
+  const [leader, coordinator] = [await cluster.connect(1), await cluster.connect(2)];
+  await cluster.createTopic(leader, STATE_TOPIC, [2]);
+  const producer = await cluster.init(coordinator, 'app');
+  cluster.machines.internet.block(hostOf(CONTROLLER), hostOf(2), 'one-way');
+  await cluster.createTopic(leader, 'new', [1]);
+  assert.equal(await cluster.write(leader, producer, 'new'), 'NOT_ENOUGH_REPLICAS');
+  cluster.machines.internet.heal();
+  await cluster.pass(3_000);
+  assert.equal(await cluster.write(leader, producer, 'new'), 'NONE');
+  assert.equal(await cluster.wait(end(coordinator, 5, producer, true)), 'NONE');
+  await cluster.pass(100);
+  assert.equal(await cluster.wait(openTransactions(leader, 'new')), 0);
+});
+
+test('a marker that waits for a hung follower does not delay the start of other transactions', async () => {
+  const cluster = await Cluster.start();
+  const client = await cluster.connect(1);
+  await cluster.createTopic(client, STATE_TOPIC, [1]);
+  await cluster.createTopic(client, 'replicated', [1, 2]);
+  await cluster.createTopic(client, 'local', [1]);
+  const [first, second] = [await cluster.init(client, 'first'), await cluster.init(client, 'second')];
+  assert.equal(await cluster.write(client, first, 'replicated'), 'NONE');
+  cluster.freeze(2);
+  await cluster.wait(end(client, 5, first, true));
+  await cluster.pass(100);
+  const startMs = cluster.nowMs;
+  assert.equal(await cluster.write(client, second, 'local'), 'NONE');
+  assert.ok(cluster.nowMs - startMs < 100, `took ${cluster.nowMs - startMs} ms`);
+});
+
+/** A hung broker is fenced after about 2 s. */
+const SHORT_SESSIONS = { 'broker.session.timeout.ms': '2000', 'broker.heartbeat.interval.ms': '500' };
+
+test('a marker in flight to a hung leader follows the leadership', async () => {
+  const cluster = await Cluster.start(SHORT_SESSIONS);
+  const [coordinator, leader] = [await cluster.connect(1), await cluster.connect(2)];
+  await cluster.createTopic(coordinator, STATE_TOPIC, [1]);
+  await cluster.createTopic(coordinator, 'a', [2, 1]);
+  const producer = await cluster.init(coordinator, 'app');
+  assert.equal(await cluster.write(leader, producer, 'a'), 'NONE');
+  cluster.freeze(2);
+  await cluster.wait(end(coordinator, 5, producer, true));
+  await cluster.pass(4_000);
+  assert.equal(await cluster.wait(stateOf(coordinator, producer)), 'CompleteCommit');
+});
+
+test('a verification in flight to a hung coordinator follows the leadership', async () => {
+  const cluster = await Cluster.start(SHORT_SESSIONS);
+  const [leader, coordinator] = [await cluster.connect(1), await cluster.connect(2)];
+  await cluster.createTopic(leader, STATE_TOPIC, [2, 1]);
+  await cluster.createTopic(leader, 'a', [1]);
+  const producer = await cluster.init(coordinator, 'app');
+  cluster.freeze(2);
+  const startMs = cluster.nowMs;
+  // The new coordinator may still be loading.
+  assert.match(await cluster.write(leader, producer, 'a'), /^(NONE|NOT_ENOUGH_REPLICAS)$/);
+  assert.ok(cluster.nowMs - startMs < 4_000, `took ${cluster.nowMs - startMs} ms`);
+  await cluster.pass(100);
+  assert.equal(await cluster.write(leader, producer, 'a'), 'NONE');
+});

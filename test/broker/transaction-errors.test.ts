@@ -1,0 +1,270 @@
+// Transaction requests that race with markers, contradict themselves or meet a failing log.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { errorName } from '../../src/base/errors.ts';
+import { DiskError } from '../../src/io/disk.ts';
+import { codecOf } from '../../src/protocol/codec.ts';
+import { encodeRequest, responseBodyStart } from '../../src/protocol/headers.ts';
+import type { InputOf, MessageOf, MessageSpec } from '../../src/protocol/schema.ts';
+import { ConsumerGroupHeartbeat, FindCoordinator, InitProducerId, OffsetCommit } from './apis.ts';
+import { Bench } from './records.ts';
+import type { TestApi, TestClient } from './test-client.ts';
+import {
+  abortMarker,
+  add,
+  commitOffsets,
+  end,
+  init,
+  openTransactions,
+  type Producer,
+  produce,
+  stateOf,
+} from './transaction-requests.ts';
+import { type VirtualTestWorld, virtualWorld } from './worlds.ts';
+
+const OFFSETS = '__consumer_offsets';
+const LONG_NAME = 'z'.repeat(20_000);
+const JOIN = {
+  groupId: 'g',
+  memberId: 'm',
+  memberEpoch: 0,
+  rebalanceTimeoutMs: 60_000,
+  subscribedTopicNames: ['a'],
+  topicPartitions: [],
+};
+const SLOW_DISK = { appendMs: [5, 5], flushMs: [1, 1], flushDirectoryMs: [1, 1], inlineAppends: 0 } as const;
+
+interface Setup {
+  readonly world: VirtualTestWorld;
+  readonly bench: Bench;
+  readonly client: TestClient;
+  /** A second connection. */
+  readonly other: TestClient;
+  readonly producer: Producer;
+}
+
+/** Runs a test on a broker with topics `a` and `b`, where every append takes 5 ms. */
+function brokerTest(
+  title: string,
+  run: (setup: Setup) => Promise<void>,
+  settings: Record<string, string> = {},
+): void {
+  test(title, async () => {
+    const world = virtualWorld(1, SLOW_DISK);
+    try {
+      const partitions = { 'offsets.topic.num.partitions': '1', 'transaction.state.log.num.partitions': '1' };
+      const bench = await Bench.open(world, { ...partitions, ...settings });
+      const { client } = bench;
+      for (const topic of ['a', 'b']) await bench.createTopic(topic);
+      for (const keyType of [0, 1])
+        await world.wait(client.call(FindCoordinator, 4, { keyType, coordinatorKeys: ['g'] }));
+      await world.pass(100);
+      const producer = await world.wait(init(client, 'app'));
+      assert.equal(producer.error, 'NONE');
+      const other = await world.connect(bench.broker);
+      world.internet.latencyMs = [0.1, 0.1];
+      await run({ world, bench, client, other, producer });
+      assert.deepEqual(
+        world.lines.filter(({ level, fields }) => level === 'error' && !(fields.error instanceof DiskError)),
+        [],
+      );
+    } finally {
+      await world.end();
+    }
+  });
+}
+
+brokerTest(
+  'a batch that arrives while the marker is being written is rejected',
+  async ({ world, client, other, producer }) => {
+    await world.wait(add(client, producer, [['a', 0]]));
+    assert.equal(await world.wait(produce(client, 9, producer, [{ topic: 'a', sequence: 0 }])), 'NONE');
+    assert.equal(await world.wait(end(client, 3, producer, false)), 'NONE');
+    await world.pass(2);
+    assert.equal(
+      await world.wait(produce(other, 9, producer, [{ topic: 'a', sequence: 1 }])),
+      'INVALID_TXN_STATE',
+    );
+    await world.pass(50);
+    assert.equal(await world.wait(openTransactions(client, 'a')), 0);
+  },
+);
+
+brokerTest(
+  'a marker that overtakes a verification invalidates it',
+  async ({ world, bench, client, other, producer }) => {
+    const admins = { a: await world.connect(bench.broker), b: await world.connect(bench.broker) };
+    await world.wait(
+      add(client, producer, [
+        ['a', 0],
+        ['b', 0],
+      ]),
+    );
+    await world.wait(produce(client, 9, producer, [{ topic: 'a', sequence: 0 }]));
+    // The verification of `b` waits for this record of another transactional id.
+    const busy = init(client, 'busy');
+    await world.pass(1);
+    const writing = produce(other, 9, producer, [
+      { topic: 'a', sequence: 1 },
+      { topic: 'b', sequence: 0 },
+    ]);
+    await world.pass(1);
+    await world.wait(
+      Promise.all([busy, abortMarker(admins.a, producer, 'a'), abortMarker(admins.b, producer, 'b')]),
+    );
+    assert.equal(await world.wait(writing), 'INVALID_TXN_STATE INVALID_TXN_STATE');
+  },
+);
+
+brokerTest(
+  'a new producer of the second protocol must start at sequence 0',
+  async ({ world, client, producer }) => {
+    const write = (sequence: number) => world.wait(produce(client, 12, producer, [{ topic: 'a', sequence }]));
+    assert.equal(await write(1), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
+    assert.deepEqual([await write(0), await write(1)], ['NONE', 'NONE']);
+  },
+);
+
+brokerTest('a Produce request with two producer ids is rejected', async ({ world, client, producer }) => {
+  const second = await world.wait(init(client, 'second'));
+  const writes = [
+    { topic: 'a', sequence: 0, producer: second },
+    { topic: 'b', sequence: 0 },
+  ];
+  assert.equal(
+    await world.wait(produce(client, 12, producer, writes)),
+    'INVALID_PRODUCER_ID_MAPPING INVALID_PRODUCER_ID_MAPPING',
+  );
+  assert.equal(await world.wait(openTransactions(client, 'a')), 0);
+});
+
+brokerTest(
+  'a topic listed twice in AddPartitionsToTxn keeps all its partitions',
+  async ({ world, bench, client, producer }) => {
+    await bench.createTopic('c', 2);
+    assert.equal(
+      await world.wait(
+        add(client, producer, [
+          ['c', 0],
+          ['c', 1],
+        ]),
+      ),
+      'NONE',
+    );
+    assert.equal(await world.wait(stateOf(client, producer)), 'Ongoing c-0 c-1');
+  },
+);
+
+brokerTest(
+  'offsets of a fenced producer fail without affecting other clients',
+  async ({ world, bench, client, other, producer }) => {
+    assert.equal(await world.wait(commitOffsets(client, 5, producer, ['a'])), 'NONE');
+    await world.wait(abortMarker(client, { ...producer, producerEpoch: 1 }, OFFSETS));
+    const third = await world.connect(bench.broker);
+    const partitions = [{ partitionIndex: 0, committedOffset: 1, committedMetadata: '' }];
+    const commit = async (on: TestClient): Promise<string> => {
+      const response = await on.call(OffsetCommit, 8, {
+        groupId: 'plain',
+        memberId: '',
+        topics: [{ name: 'a', partitions }],
+      });
+      return errorName(response.topics[0]?.partitions[0]?.errorCode ?? -1);
+    };
+    // Both queue up while the first commit is being appended.
+    const first = commit(other);
+    await world.pass(0.5);
+    const fenced = commitOffsets(client, 5, producer, ['a']);
+    await world.pass(2);
+    assert.deepEqual(await world.wait(Promise.all([first, fenced, commit(third)])), [
+      'NONE',
+      'INVALID_PRODUCER_EPOCH',
+      'NONE',
+    ]);
+  },
+);
+
+brokerTest(
+  'offsets with a stale member epoch get an error that lets the producer abort',
+  async ({ world, client, producer }) => {
+    const { memberEpoch } = await world.wait(client.call(ConsumerGroupHeartbeat, 1, JOIN));
+    const commit = (generationId: number) =>
+      world.wait(commitOffsets(client, 5, { ...producer, memberId: 'm', generationId }, ['a']));
+    assert.equal(await commit(memberEpoch - 1), 'ILLEGAL_GENERATION');
+    assert.equal(await commit(memberEpoch), 'NONE');
+  },
+);
+
+brokerTest(
+  'offsets and markers without a valid producer id are rejected',
+  async ({ world, client, producer }) => {
+    const nobody = { ...producer, producerId: -1, producerEpoch: -1 };
+    assert.equal(await world.wait(commitOffsets(client, 3, nobody, ['a'])), 'INVALID_PRODUCER_ID_MAPPING');
+    for (const topic of [OFFSETS, 'a'])
+      assert.equal(await world.wait(abortMarker(client, nobody, topic)), 'INVALID_REQUEST');
+  },
+  { 'transaction.partition.verification.enable': 'false' },
+);
+
+brokerTest(
+  'errors of the transaction log reach clients as coordinator errors, and markers complete later',
+  async ({ world, client, producer }) => {
+    await world.wait(add(client, producer, [['a', 0]]));
+    const lift = world.disk.faults.add({
+      pathPrefix: '/data/__transaction_state',
+      operation: 'append',
+      code: 'ENOSPC',
+    });
+    assert.equal((await world.wait(init(client, 'second'))).error, 'NOT_COORDINATOR');
+    assert.equal(await world.wait(add(client, producer, [['b', 0]])), 'NOT_COORDINATOR');
+    assert.equal(await world.wait(end(client, 3, producer, true)), 'NOT_COORDINATOR');
+    assert.equal(
+      await world.wait(produce(client, 12, producer, [{ topic: 'b', sequence: 0 }])),
+      'NOT_ENOUGH_REPLICAS',
+    );
+    lift();
+    assert.equal(await world.wait(end(client, 3, producer, true)), 'NONE');
+    const liftAgain = world.disk.faults.add({
+      pathPrefix: '/data/__transaction_state',
+      operation: 'append',
+      code: 'ENOSPC',
+    });
+    await world.pass(500);
+    assert.equal(await world.wait(stateOf(client, producer)), 'PrepareCommit a-0');
+    liftAgain();
+    await world.pass(5_000);
+    assert.equal(await world.wait(stateOf(client, producer)), 'CompleteCommit');
+  },
+);
+
+/** Sends a request with invalid UTF-8 for `LONG_NAME`, which decodes to three times its size. */
+async function callWithInvalidName<Q extends MessageSpec, R extends MessageSpec>(
+  client: TestClient,
+  api: TestApi<Q, R>,
+  version: number,
+  body: InputOf<Q>,
+): Promise<MessageOf<R>> {
+  const correlationId = 1_000;
+  const bytes = Buffer.concat(encodeRequest(api, version, correlationId, 'test', body) as Buffer[]);
+  const start = bytes.indexOf(LONG_NAME);
+  const response = client.expect(correlationId);
+  client.sendRaw(bytes.fill(0xff, start, start + LONG_NAME.length));
+  const frame = await response;
+  return codecOf(api.response, version).decode(
+    frame,
+    responseBodyStart(api, version, frame, 0, frame.length),
+  );
+}
+
+brokerTest(
+  'a name that fits a request but not a record fails only that request',
+  async ({ world, client }) => {
+    const initialized = callWithInvalidName(client, InitProducerId, 4, {
+      transactionalId: LONG_NAME,
+      transactionTimeoutMs: 1_000,
+    });
+    assert.equal(errorName((await world.wait(initialized)).errorCode), 'UNKNOWN_SERVER_ERROR');
+    const joined = callWithInvalidName(client, ConsumerGroupHeartbeat, 1, { ...JOIN, groupId: LONG_NAME });
+    assert.equal(errorName((await world.wait(joined)).errorCode), 'INVALID_GROUP_ID');
+    assert.equal((await world.wait(init(client, 'second'))).error, 'NONE');
+  },
+);
