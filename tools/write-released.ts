@@ -5,13 +5,14 @@
  *
  * takes the commit of format 2 from `testdata/released/formats.json`, where its line is added first. Programs
  * written against it are put into `programs/` there by hand, among them its examples. What is kept of a
- * format is never changed afterwards.
+ * format is never changed afterwards. `ODRADEK_CHECKOUT` names an existing build of that commit.
  */
 import { join } from 'node:path';
 import process from 'node:process';
 import { temporaryDirectory } from '../test/harness/temporary.ts';
+import { writeCluster } from '../test/released/cluster-writing.ts';
 import { FORMATS, keep, keepDirectories } from '../test/released/fixtures.ts';
-import { STEPS, takeSteps } from '../test/released/steps.ts';
+import { STEPS, TOUR_SETTINGS, takeSteps } from '../test/released/steps.ts';
 import { readSurface } from '../test/released/surface.ts';
 import { brokerOn, type Ending, writeDirectories } from '../test/released/writing.ts';
 import { buildCommit } from './built-commit.ts';
@@ -24,7 +25,7 @@ if (found === undefined) {
   process.exit(2);
 }
 console.log(`building ${found.commit}`);
-const { directory } = buildCommit(found.commit);
+const directory = process.env['ODRADEK_CHECKOUT'] ?? buildCommit(found.commit).directory;
 keep(found.format, 'surface.json', await readSurface(directory));
 await keepCommands(found.format, directory);
 for (const ending of ENDINGS) {
@@ -33,11 +34,15 @@ for (const ending of ENDINGS) {
   keepDirectories(found.format, ending, path, await writeDirectories(directory, path, ending));
   remove();
 }
+console.log('writing directories of a cluster');
+const root = temporaryDirectory('released');
+keepDirectories(found.format, 'cluster', root.path, await writeCluster(directory, root.path));
+root.remove();
 process.exit(0);
 
 async function keepCommands(format: number, checkout: string): Promise<void> {
   const { path, remove } = temporaryDirectory('released');
-  const broker = await brokerOn(checkout, join(path, 'data'), {});
+  const broker = await brokerOn(checkout, join(path, 'data'), TOUR_SETTINGS);
   await broker.start();
   const place = { bootstrap: broker.bootstrap, directory: path };
   keep(format, 'commands.json', await takeSteps(STEPS, checkout, place));

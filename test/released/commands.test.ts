@@ -11,12 +11,15 @@ import { withClient } from '../harness/node-content.ts';
 import { freePort, temporaryDirectory } from '../harness/temporary.ts';
 import { FORMATS, readKept } from './fixtures.ts';
 import { missing } from './missing.ts';
-import { type AnsweredStep, takeSteps } from './steps.ts';
+import { type AnsweredStep, TOUR_SETTINGS, takeSteps } from './steps.ts';
 import type { Surface } from './surface.ts';
 import { brokerOn } from './writing.ts';
 
 /** Another build to test, to see that the test is right about a released one. */
 const CHECKOUT = process.env['ODRADEK_CHECKOUT'] ?? ROOT_DIRECTORY;
+/** Options that many commands share are not exercised with each of them. */
+const SHARED_OPTIONS =
+  /^--(help|version|bootstrap-server|bootstrap-controller|profile|command-config|timeout|json)$/;
 const CLUSTER_ID = 'promise-promise-promis';
 
 /** Ways to start a broker; `FILE`, `DATA`, `PORT` and `ADMIN` are filled in. */
@@ -26,23 +29,23 @@ const STARTS = {
   long: 'start -c FILE --data-dir DATA --format --port PORT --log-level warn',
 } as const;
 
-for (const { format, commit } of FORMATS)
-  test(`the commands answer as those of ${commit.slice(0, 7)}`, async (t) => {
-    const directory = temporaryDirectory('commands');
-    const broker = await brokerOn(CHECKOUT, join(directory.path, 'data'), {});
-    t.after(async () => {
-      await broker.dispose();
-      directory.remove();
-    });
-    await broker.start();
-    const released = readKept<AnsweredStep[]>(format, 'commands.json');
-    const place = { bootstrap: broker.bootstrap, directory: directory.path };
-    const today = await takeSteps(released, CHECKOUT, place);
+test('the commands respond like those of every released version', async (t) => {
+  const directory = temporaryDirectory('commands');
+  const broker = await brokerOn(CHECKOUT, join(directory.path, 'data'), TOUR_SETTINGS);
+  t.after(async () => {
+    await broker.dispose();
+    directory.remove();
+  });
+  await broker.start();
+  const tours = FORMATS.map(({ format }) => readKept<AnsweredStep[]>(format, 'commands.json'));
+  const place = { bootstrap: broker.bootstrap, directory: directory.path };
+  const today = await takeSteps(tours.at(-1) ?? [], CHECKOUT, place);
+  for (const released of tours)
     assert.deepEqual(
       released.flatMap((step, i) => missing(step, today[i], step.line)),
       [],
     );
-  });
+});
 
 test('every option of every released command is used here', () => {
   for (const { format } of FORMATS) {
@@ -50,11 +53,10 @@ test('every option of every released command is used here', () => {
     const { commands } = readKept<Surface>(format, 'surface.json');
     for (const [words, { options }] of Object.entries(commands)) {
       const isStart = words === '' || words === 'start';
-      const used = (isStart ? Object.values(STARTS) : lines.filter((line) => line.startsWith(words))).join(
-        ' ',
-      );
+      const steps = lines.filter((line) => line.startsWith(isStart ? 'start' : words));
+      const used = [...steps, ...(isStart ? Object.values(STARTS) : [])].join(' ');
       for (const [long, written] of Object.entries(options)) {
-        const isAsked = /^--(help|version|bootstrap-server|timeout|json)$/.test(long);
+        const isAsked = SHARED_OPTIONS.test(long);
         const isUsed = written
           .split(/[ ,]+/)
           .some((name) => name.startsWith('-') && new RegExp(`(^| )${name}( |=|$)`).test(used));

@@ -37,7 +37,7 @@ async function checkDirectories(
   ending: Ending,
 ): Promise<void> {
   const directory = temporaryDirectory('released');
-  const released = unpackDirectories(format, ending, directory.path);
+  const released = unpackDirectories<ClusterContent>(format, ending, directory.path);
   const broker = await brokerOn(ROOT_DIRECTORY, directory.path, SETTINGS);
   t.after(async () => {
     await broker.dispose();

@@ -7,13 +7,15 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 import { ROOT_DIRECTORY } from '../harness/environment.ts';
-import type { ClusterContent } from './content.ts';
 import type { Ending } from './writing.ts';
 
 const DIRECTORY = join(ROOT_DIRECTORY, 'testdata/released');
 const MAX_UNPACKED_BYTES = 256 * 1024 * 1024;
 /** Brotli's largest common window, 16 MB: logs in several directories share their bytes. */
 const WINDOW_BITS = 24;
+
+/** A single node that was stopped or killed, or three nodes. */
+export type Archive = Ending | 'cluster';
 
 /** A released version that stands for a format. */
 export interface ReleasedFormat {
@@ -48,7 +50,7 @@ export function keep(format: number, name: string, content: unknown): void {
 }
 
 /** Keeps log directories below `root`, and what clients read there. */
-export function keepDirectories(format: number, ending: Ending, root: string, content: ClusterContent): void {
+export function keepDirectories(format: number, name: Archive, root: string, content: unknown): void {
   const options = ['--sparse', '--sort=name', '--owner=0', '--group=0', '--numeric-owner'];
   const archive = execFileSync('tar', [...options, '-cf', '-', '.'], {
     cwd: root,
@@ -59,13 +61,13 @@ export function keepDirectories(format: number, ending: Ending, root: string, co
     [constants.BROTLI_PARAM_LGWIN]: WINDOW_BITS,
     [constants.BROTLI_PARAM_SIZE_HINT]: archive.length,
   };
-  keep(format, `${ending}.json`, content);
-  writeFileSync(keptFile(format, `${ending}.tar.br`), brotliCompressSync(archive, { params }));
+  keep(format, `${name}.json`, content);
+  writeFileSync(keptFile(format, `${name}.tar.br`), brotliCompressSync(archive, { params }));
 }
 
 /** Puts kept log directories below `root`. @returns what clients of the released version read there. */
-export function unpackDirectories(format: number, ending: Ending, root: string): ClusterContent {
-  const input = brotliDecompressSync(readFileSync(keptFile(format, `${ending}.tar.br`)));
+export function unpackDirectories<T>(format: number, name: Archive, root: string): T {
+  const input = brotliDecompressSync(readFileSync(keptFile(format, `${name}.tar.br`)));
   execFileSync('tar', ['-xf', '-'], { cwd: root, input });
-  return readKept(format, `${ending}.json`);
+  return readKept(format, `${name}.json`);
 }

@@ -26,7 +26,7 @@ for (const program of programs)
       cwd: ROOT_DIRECTORY,
       env: AS_A_USER,
     });
-    assert.match(stdout, /partition 2 holds 3 records|pass 1\b|every export works/);
+    assert.match(stdout, /partition 2 holds 3 records|pass [1-9]|every export works/);
   });
 
 test('they compile against the declarations of the package', async (t) => {

@@ -29,14 +29,33 @@ export interface AnsweredStep extends Step {
 const FILES: Readonly<Record<string, string>> = {
   'lines.txt': 'from a file\nin two lines\n',
   'offsets.csv': 't,0,1\nt,1,0\n',
+  'password.txt': 'secret\n',
+  'client.properties': 'security.protocol=PLAINTEXT\n',
+  'server.properties': [
+    'process.roles=broker,controller',
+    'node.id=1',
+    'listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093',
+    'controller.listener.names=CONTROLLER',
+    'controller.quorum.bootstrap.servers=127.0.0.1:9093',
+    'log.dirs=formatted',
+  ].join('\n'),
 };
 
 /**
  * Values that differ in each run, and texts for people, by the name of their member; only their type is kept.
  */
 const VOLATILE =
-  /^(error|topicId|clusterId|timestampMs|memberId|host|address|coordinator|epoch|leaderEpoch)$/;
+  /^(error|topicId|clusterId|timestampMs|memberId|host|address|coordinator|epoch|leaderEpoch|port|path|directoryId|\w+(Time|time|Timestamp|Fetch|CaughtUp)Ms|totalBytes|usableBytes)$/;
 const TIMEOUT_MS = 60_000;
+/** Commands that do not connect to a broker. */
+const OFFLINE = /^(start|format|random-uuid|certificates|profile|completion)\b/;
+const UUID = 'q1Sh-9_ISia_zwGINzRvyQ';
+
+/** Of the broker that the steps run against. */
+export const TOUR_SETTINGS = {
+  'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'super.users': 'User:ANONYMOUS',
+};
 
 const JSON_RECORDS = [
   {
@@ -50,7 +69,7 @@ const JSON_RECORDS = [
   { key: null, value: null, partition: 1, timestampMs: 1_767_225_602_000 },
 ];
 
-/** All steps, in their order. */
+/** All steps, in their order. A release only appends, so that one tour covers all formats. */
 export const STEPS: readonly Step[] = [
   { line: 'topics create t -p 3 -r 1 -c retention.ms=-1 --config min.insync.replicas=1 --json' },
   { line: 'topics create t --if-not-exists --json' },
@@ -100,6 +119,83 @@ export const STEPS: readonly Step[] = [
   { line: 'topics delete u --yes --json' },
   { line: 'topics delete u v --if-exists -y --json' },
   { line: 'topics delete u --yes' },
+  { line: 'topics create w -p 2 -c retention.ms=-1 --command-config client.properties --json' },
+  { line: 'topics list ^w --json' },
+  { line: 'topics describe w --json' },
+  { line: 'topics describe --regex w.* --under-replicated --under-min-isr --at-min-isr --unavailable' },
+  {
+    line: 'topics alter w.* --regex --if-exists -p 3 -c segment.ms=600000 -d flush.ms --append-config cleanup.policy=compact --dry-run --json',
+  },
+  { line: 'topics alter w --partitions 3 --subtract-config cleanup.policy=compact --json' },
+  { line: 'produce w -p 0 --raw --transactional-id tx --transaction-duration 1m', input: 'a\r\nb\n' },
+  { line: 'produce w -p 1 --encoding windows-1252', input: 'c\nd\ne\n' },
+  { line: 'produce t --json --repartition', input: '{"key":"k","value":"v","partition":9}\n' },
+  { line: 'consume w -p 0 --rack a --isolation read_committed -n 2 --follow --format %S\\n' },
+  {
+    line: 'transactions list --state CompleteCommit,PrepareCommit --producer-id 0,1 --older-than 1h --match t.*',
+  },
+  { line: 'transactions list --json' },
+  { line: 'transactions describe tx --json' },
+  { line: 'transactions producers w:0 --json' },
+  { line: 'transactions find-hanging w --older-than 1h --json' },
+  { line: 'transactions abort w:0 0 --yes' },
+  { line: 'topics trim w:1 --offset 1 --yes --json' },
+  { line: 'topics trim w:1 --before 2026-01-01T00:00:00 --dry-run --json' },
+  { line: 'topics trim w:1 --all --dry-run --json' },
+  { line: 'topics trim --from-file offsets.csv --dry-run --json' },
+  { line: 'topics offsets w --at 2026-01-01T00:00:00 --json' },
+  { line: 'topics elect-leaders --all --unclean --yes --json' },
+  { line: 'topics reassign w --brokers 1 -r 1 --throttle 1000000 --no-wait --json' },
+  { line: 'topics reassign --all --away-from 1 --dry-run' },
+  { line: 'topics reassign --internal --json' },
+  { line: 'topics reassign --status --json' },
+  { line: 'topics reassign w --cancel --json' },
+  { line: 'log-dirs --broker 1 --topic w --json' },
+  { line: 'log-dirs --summary' },
+  {
+    line: 'configs alter topic w -c segment.ms=600000 -d flush.ms --append-config cleanup.policy=compact --json',
+  },
+  { line: 'configs alter topic w --subtract-config cleanup.policy=compact --dry-run --json' },
+  { line: 'configs describe topic w --all --config segment.ms --json' },
+  { line: 'topics delete --regex w.* --yes --json' },
+  { line: 'acls add topic app- --prefixed --user anna --operation read,write --json' },
+  { line: 'acls add group g -u bert -o read --host 192.0.2.7 --deny --json' },
+  { line: 'acls list topic app- --prefixed --user anna --operation read --json' },
+  { line: 'acls list --host 192.0.2.7 --deny --json' },
+  { line: 'acls remove topic app- --prefixed --user anna --operation write --yes --json' },
+  { line: 'acls remove group g --user bert --host 192.0.2.7 --deny --yes --json' },
+  { line: 'users add anna --password-file password.txt --mechanism SCRAM-SHA-256 --iterations 8192 --json' },
+  { line: 'users list --json' },
+  { line: 'users remove anna --mechanism SCRAM-SHA-256 --yes --json' },
+  { line: 'quotas set user=anna client-id=app producer_byte_rate=1000000 --json' },
+  { line: 'quotas set ip=192.0.2.7 connection_creation_rate=20 --dry-run --json' },
+  { line: 'quotas remove user=anna client-id=app --dry-run --json' },
+  { line: 'quotas list --json' },
+  { line: 'cluster' },
+  {
+    line: `cluster add-controller 2 --directory-id ${UUID} --endpoint CONTROLLER://127.0.0.1:9093 --dry-run`,
+  },
+  { line: 'cluster remove-controller 2 --force --dry-run' },
+  { line: 'cluster unregister 2 --force' },
+  { line: 'cluster upgrade group.version=0 --downgrade --dry-run --json' },
+  { line: 'random-uuid' },
+  { line: 'completion bash' },
+  { line: 'certificates node --directory certificates --host broker.example --days 7 --force' },
+  {
+    line: `format -c server.properties -t ${UUID} --standalone -r 4.0 -f group.version=1 -S SCRAM-SHA-512=[name=anna,password=secret]`,
+  },
+  { line: `format -c server.properties -t ${UUID} --no-initial-controllers --ignore-formatted` },
+  {
+    line: `format -c server.properties -t ${UUID} --initial-controllers 1@127.0.0.1:9093:${UUID} --set log.dirs=listed`,
+  },
+  { line: 'profile create local -b 127.0.0.1:9092 -c client.id=tour --from-file client.properties --force' },
+  { line: 'profile list --json' },
+  { line: 'profile show local --json' },
+  { line: 'profile use --none' },
+  { line: 'topics list --profile local --json' },
+  { line: 'profile delete local' },
+  { line: 'start --check --nodes 3 --racks a,b' },
+  { line: 'start --check --secure' },
 ];
 
 /**
@@ -115,10 +211,12 @@ export async function takeSteps(
   const answered: AnsweredStep[] = [];
   for (const { line, input } of steps) {
     const words = line.split(' ').map((word) => word.replaceAll('~', ' '));
-    const args = [join(checkout, 'dist/odradek.mjs'), ...words, '--bootstrap-server', bootstrap];
+    const connection = OFFLINE.test(line) ? [] : ['--bootstrap-server', bootstrap];
+    const args = [join(checkout, 'dist/odradek.mjs'), ...words, ...connection];
     const { code, stdout } = await run(process.execPath, args, {
       timeoutMs: TIMEOUT_MS,
       cwd: directory,
+      env: { HOME: directory, XDG_CONFIG_HOME: directory },
       expectCodes: 'any',
       ...(input === undefined ? {} : { input }),
     });
