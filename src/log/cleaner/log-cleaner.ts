@@ -18,6 +18,9 @@ const IN_PROGRESS_MS = 5;
 /** Largest buffer that a cleaner reads into, bytes. */
 const MAX_BUFFER_BYTES = 1024 * 1024;
 
+/** Upper bound of the backoff for a log whose passes keep failing, unless `log.cleaner.backoff.ms` is higher. */
+const MAX_RETRY_BACKOFF_MS = 300_000;
+
 /** How cleaners work. */
 export interface CleanerSettings {
   /** `log.cleaner.threads`: logs that are cleaned at the same time, all on the one thread. */
@@ -94,6 +97,8 @@ export class LogCleaner {
   readonly #inProgress = new Set<PartitionLog>();
   /** Logs that could not be cleaned, until the next start or repair; with the number of repairs before. */
   readonly #uncleanable = new Map<PartitionLog, number>();
+  /** Logs whose last pass failed or made no progress. */
+  readonly #retries = new WeakMap<PartitionLog, { readonly atMs: number; readonly backoffMs: number }>();
   readonly #timers = new Set<TimerHandle>();
   #running = 0;
   #stopping: (() => void) | null = null;
@@ -271,6 +276,7 @@ export class LogCleaner {
       !log.offline &&
       !this.#inProgress.has(log) &&
       !this.#uncleanable.has(log) &&
+      (this.#retries.get(log)?.atMs ?? 0) <= this.#environment.clock.monotonicMs() &&
       this.#logs.mayClean(log)
     );
   }
@@ -301,6 +307,8 @@ export class LogCleaner {
       });
       const tookMs = clock.monotonicMs() - stats.startedMs;
       this.#last = [stats, tookMs];
+      if (endOffset > range.firstDirtyOffset) this.#retries.delete(log);
+      else this.#backOff(log, false);
       this.#logs.cleaned(log);
       logger.info('A log is cleaned', {
         partition: partitionDirectoryName(log.topic, log.partition),
@@ -322,6 +330,7 @@ export class LogCleaner {
 
   #failed(log: PartitionLog, error: unknown): void {
     const { logger } = this.#environment;
+    this.#backOff(log, error instanceof DiskError);
     const isExpected = error instanceof CleaningAborted || (error instanceof DiskError && log.offline);
     if (isExpected) logger.debug('The cleaning of a log is given up', { path: log.path, error });
     else if (error instanceof UncleanableLog) {
@@ -332,6 +341,13 @@ export class LogCleaner {
     else if (error instanceof DiskError) {
       log.directory.fail(error);
     } else throw error;
+  }
+
+  /** Skips the log for a while. The backoff grows after disk errors: each attempt fills the disk again. */
+  #backOff(log: PartitionLog, grows: boolean): void {
+    const previousMs = grows ? (this.#retries.get(log)?.backoffMs ?? 0) : 0;
+    const backoffMs = Math.max(Math.min(2 * previousMs, MAX_RETRY_BACKOFF_MS), this.#settings.backoffMs, 1);
+    this.#retries.set(log, { atMs: this.#environment.clock.monotonicMs() + backoffMs, backoffMs });
   }
 
   #giveUp(log: PartitionLog, error: Error): void {
