@@ -2,6 +2,7 @@ import { DiskError } from '../io/disk.ts';
 import type { LogCore } from './log-core.ts';
 import type { Segment } from './segment.ts';
 import type { SegmentDeleter } from './segment-deleter.ts';
+import { isShortage, lacksDescriptors } from './shortage.ts';
 import { awaitDisk } from '../io/disk-steps.ts';
 import { runSteps, type Steps } from '../base/steps.ts';
 
@@ -16,6 +17,7 @@ export class LogStartDeletion {
   readonly #saveLogStart: (done: (error: DiskError | null) => void) => void;
   /** It could not be written. */
   #isDue = false;
+  #isFreeingSpace = false;
   /** Grows with each deletion of segments whose renaming is not durable yet; 0 without any. */
   #burials = 0;
 
@@ -52,8 +54,35 @@ export class LogStartDeletion {
   #saveThenBury(): void {
     this.#saveLogStart((error) => {
       if (error === null) this.#core.background.whenQuiet(() => this.#bury());
+      else if (isShortage(error) && !lacksDescriptors(error)) this.#freeSpace();
       else this.#isDue = true;
     });
+  }
+
+  /** The disk is too full for the checkpoint: deletes one segment without it, then tries again. */
+  #freeSpace(): void {
+    const { background, resources } = this.#core;
+    this.#isDue = true;
+    if (this.#isFreeingSpace || this.#deleter.isEmpty) return;
+    this.#isFreeingSpace = true;
+    background.whenQuiet(() => {
+      background.begin();
+      runSteps(resources.environment.clock, this.#unlinkOldest(), (error, isUnlinked) => {
+        if (error !== null) throw error;
+        this.#isFreeingSpace = false;
+        background.end();
+        if (isUnlinked === true) this.tryAgain();
+      });
+    });
+  }
+
+  /** Earlier deletions are made durable first, so that a power loss cannot leave a gap between segments. */
+  *#unlinkOldest(): Steps<boolean> {
+    const { place, resources } = this.#core;
+    const error = yield* awaitDisk((done) => resources.environment.disk.flushDirectory(place.path, done));
+    if (error !== null || this.#core.offline) return false;
+    yield* this.#deleter.unlinkOldest();
+    return true;
   }
 
   /**

@@ -67,6 +67,15 @@ export class SegmentDeleter {
     if (graves.length > 0) this.#unlinkLater(graves);
   }
 
+  /** Unlinks the oldest waiting segment without the usual delay. */
+  *unlinkOldest(): Steps<void> {
+    const [segment] = this.#waiting;
+    while (segment?.isFlushing === true) yield (resume) => segment.whenFlushed(resume);
+    if (segment === undefined || this.#waiting[0] !== segment) return;
+    this.#waiting.shift();
+    this.#unlink(this.#rename(segment));
+  }
+
   /** The log is closed: what is not unlinked yet stays, under its new name. */
   close(): void {
     for (const segment of this.#waiting.splice(0)) segment.close();
