@@ -157,7 +157,7 @@ export class AppendLane implements GatedLane {
       if (entry.sizeBytes >= BATCH_HEADER_BYTES) {
         const view = this.#view.at(entry.buffer, entry.start);
         if (view.magic === CURRENT_MAGIC && view.hasProducerId && !view.isControl)
-          this.#producers.appendRefused(view);
+          this.#producers.appendFailed(view);
         view.release();
       }
       this.#refuse(entry, ErrorCode.KAFKA_STORAGE_ERROR, message);

@@ -102,7 +102,7 @@ test('a reserved batch counts like a published one, until its write fails', () =
   assert.equal(verdict(state, batch(0)), 'duplicate of 0');
   state.dropPending();
   assert.equal(verdict(state, batch(1, 2)), 'accepted');
-  assert.equal(verdict(state, batch(3)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
+  assert.equal(verdict(state, batch(3)), 'KAFKA_STORAGE_ERROR');
   state.reserve(second, null, 'second');
   state.publish(second, null);
   assert.equal(verdict(state, batch(1, 2)), 'duplicate of 1');
@@ -114,8 +114,8 @@ test('what a new producer sent behind a batch that was not written is refused un
   state.reserve(batch(0, 2), null, 'first');
   state.reserve(batch(2, 2), null, 'second');
   state.dropPending();
-  assert.equal(verdict(state, batch(4)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
-  assert.equal(verdict(state, batch(2, 2)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
+  assert.equal(verdict(state, batch(4)), 'KAFKA_STORAGE_ERROR');
+  assert.equal(verdict(state, batch(2, 2)), 'KAFKA_STORAGE_ERROR');
   assert.equal(verdict(state, batch(0, 2)), 'accepted');
   assert.equal(verdict(state, batch(7, 1, { producerEpoch: 1 })), 'accepted');
   state.reserve(batch(0, 2), null, 'first');

@@ -2,6 +2,7 @@ import { assert } from '../base/assert.ts';
 import { ErrorCode } from '../base/errors.ts';
 import { type BatchView, NONE } from '../records/batch.ts';
 import type { TransactionMarker } from '../records/transaction-marker.ts';
+import { FailedWrites } from './failed-writes.ts';
 import { firstSequenceOf, isNextSequence, type ProducerBatch, ProducerEntry } from './producer-entry.ts';
 import type { Steps } from '../base/steps.ts';
 import type { AbortedTransaction } from './transaction-index.ts';
@@ -72,6 +73,8 @@ export class ProducerState<Ticket> {
    * behind it must not come before it.
    */
   #expected: Map<number, { readonly epoch: number; readonly sequence: number }> = NO_ENTRIES;
+  /** Null before the first failed write. */
+  #failedWrites: FailedWrites | null = null;
   /** Freezes so far, and how many of them still hold. */
   #generation = 0;
   #frozen = 0;
@@ -119,6 +122,18 @@ export class ProducerState<Ticket> {
    * from clients.
    */
   check(batch: BatchView, checkSequence: boolean, guard?: VerificationGuard): SequenceVerdict<Ticket> {
+    const verdict = this.#judge(batch, checkSequence, guard);
+    const isOutOfOrder =
+      verdict.kind === 'refused' && verdict.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER;
+    if (!isOutOfOrder || this.#failedWrites?.explains(batch.producerId, batch.producerEpoch) !== true)
+      return verdict;
+    return refused(
+      ErrorCode.KAFKA_STORAGE_ERROR,
+      `An earlier batch of producer ${batch.producerId} could not be written`,
+    );
+  }
+
+  #judge(batch: BatchView, checkSequence: boolean, guard?: VerificationGuard): SequenceVerdict<Ticket> {
     const { producerId, producerEpoch: epoch } = batch;
     const outlook = this.#outlook(producerId);
     if (checkSequence && outlook.epoch === epoch) {
@@ -206,6 +221,7 @@ export class ProducerState<Ticket> {
     const { producerId, producerEpoch: epoch } = batch;
     const before = this.#outlook(producerId);
     if (marker === null) this.#expected.delete(producerId);
+    this.#failedWrites?.delete(producerId);
     const pending =
       marker === null
         ? {
@@ -252,7 +268,9 @@ export class ProducerState<Ticket> {
   dropPending(): void {
     for (const [producerId, pending] of this.#pending) {
       const first = pending.find(({ firstSequence }) => firstSequence !== NONE);
-      if (first !== undefined) this.#expect(producerId, first.epoch, first.firstSequence);
+      if (first === undefined) continue;
+      this.#expect(producerId, first.epoch, first.firstSequence);
+      (this.#failedWrites ??= new FailedWrites()).add(producerId, first.epoch);
     }
     this.#pending.clear();
   }
@@ -265,6 +283,12 @@ export class ProducerState<Ticket> {
     const { producerId, producerEpoch: epoch } = batch;
     const isFirst = !this.#pending.has(producerId) && this.#expected.get(producerId)?.epoch !== epoch;
     if (isFirst) this.#expect(producerId, epoch, batch.baseSequence);
+  }
+
+  /** `appendRefused` for a batch that failed with KAFKA_STORAGE_ERROR. */
+  appendFailed(batch: BatchView): void {
+    this.appendRefused(batch);
+    (this.#failedWrites ??= new FailedWrites()).add(batch.producerId, batch.producerEpoch);
   }
 
   /** Of a producer that is known, the last sequence says as much. */
