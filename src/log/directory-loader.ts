@@ -40,6 +40,8 @@ export interface LoadedDirectory {
 /** How the logs of a directory are loaded. */
 export interface DirectoryLoading {
   readonly configOf: (topic: string) => LogConfig;
+  /** True for a topic whose logs must not be loaded: that would discard the epochs of remote segments. */
+  readonly isTiered: (topic: string) => boolean;
   /** True if logs that a clean stop left are only to be found, not to be loaded. */
   readonly leavesSleeping: boolean;
   /**
@@ -61,11 +63,15 @@ export function* loadDirectory(
   directory: LogDirectory,
   loading: DirectoryLoading,
 ): Steps<LoadedDirectory> {
-  const { sleeping, ...found } = yield* findLogs(resources, directory, loading.progress);
-  if (directory.wasClean && loading.leavesSleeping) return { ...found, logs: [], sleeping, gapped: [] };
+  const { sleeping: all, ...found } = yield* findLogs(resources, directory, loading.progress);
+  if (directory.wasClean && loading.leavesSleeping) return { ...found, logs: [], sleeping: all, gapped: [] };
   const logs: PartitionLog[] = [];
   const gapped: PartitionLog[] = [];
   const keepsBehindGaps = directory.mayLackWrites ? 'compacted' : 'all';
+  const tiered = all.flatMap((log): SleepingLog[] =>
+    loading.isTiered(log.topic) ? [{ ...log, keepsBehindGaps }] : [],
+  );
+  const sleeping = all.filter(({ topic }) => !loading.isTiered(topic));
   let failure: unknown = null;
   let next = 0;
   const loadSome = function* (): Steps<void> {
@@ -91,7 +97,7 @@ export function* loadDirectory(
       });
     }
   };
-  if (failure === null) return { ...found, logs, sleeping: [], gapped };
+  if (failure === null) return { ...found, logs, sleeping: tiered, gapped };
   for (const log of logs) log.abandon(() => {});
   throw failure;
 }

@@ -22,6 +22,7 @@ import { ManagerTimers } from './manager-timers.ts';
 import type { PartitionLog } from './partition-log.ts';
 import { type SleepingLog, SleepingLogs } from './sleeping-logs.ts';
 import { lacksDescriptors, tooManyFiles } from './shortage.ts';
+import { setAsideStaleCopies } from './stale-copies.ts';
 import { StepRunner } from '../base/step-runner.ts';
 import { runSteps, type Steps } from '../base/steps.ts';
 import { TreeRemover } from './tree-remover.ts';
@@ -35,6 +36,10 @@ export interface LogManagerOptions {
    * `PartitionLog.updateConfig`.
    */
   readonly configOf: (topic: string) => LogConfig;
+  /** The current id of a topic, undefined if it does not exist. Decides between logs with the same name. */
+  readonly topicIdOf?: (topic: string) => Uuid | undefined;
+  /** True for a topic that uses tiered storage. Its logs stay asleep, even after a crash. */
+  readonly isTiered?: (topic: string) => boolean;
   /**
    * True if logs that a clean stop left are loaded when `wake` asks for them, and not before; `get` and `all`
    * know those only that are awake.
@@ -158,12 +163,26 @@ export class LogManager {
     done: (error: BrokerError | null, manager: LogManager | null) => void,
   ): void {
     const manager = new LogManager(environment, options);
+    const { directories, topicIdOf } = options;
+    assert(directories.length > 0, 'a log manager has a directory');
+    manager.futures.settle(directories);
+    if (topicIdOf === undefined) return LogManager.#load(manager, done);
+    return runSteps(environment.clock, setAsideStaleCopies(environment, directories, topicIdOf), (error) => {
+      if (error !== null) throw error;
+      LogManager.#load(manager, done);
+    });
+  }
+
+  static #load(
+    manager: LogManager,
+    done: (error: BrokerError | null, manager: LogManager | null) => void,
+  ): void {
+    const environment = manager.#environment;
+    const options = manager.#options;
     let left = options.directories.length;
     let failure: BrokerError | null = null;
-    assert(left > 0, 'a log manager has a directory');
     const runner = new StepRunner(environment.clock);
     const progress = new LoadProgress(environment);
-    manager.futures.settle(options.directories);
     const { configOf, recoveryThreads: parallel = 2, leavesSleeping = false } = options;
     for (const directory of options.directories) {
       if (directory.offline) {
@@ -173,6 +192,7 @@ export class LogManager {
       }
       const steps = loadDirectory(manager.#resources, directory, {
         configOf,
+        isTiered: options.isTiered ?? (() => false),
         leavesSleeping,
         parallel,
         runner,
@@ -497,6 +517,7 @@ export class LogManager {
     this.#remover.close();
     for (const log of this.#logs.values()) log.lookAfter();
     const failed = new Set(this.#sleeping.close());
+    for (const { trusted, directory } of this.#sleeping.all()) if (!trusted) failed.add(directory);
     const { clock, logger } = this.#environment;
     const closed = (log: PartitionLog, error: DiskError | null): void => {
       if (error !== null || log.directory.offline) failed.add(log.directory);

@@ -67,7 +67,7 @@ export class PartitionLog {
       aborted: parts.abortedDirty,
       metadata: parts.writeMetadata,
     });
-    this.#writer = new LogWriter(core, this.#flushing, (cause) => this.#breakDown(cause));
+    this.#writer = new LogWriter(core, this.#flushing, (cause) => this.takeOffline(cause));
     this.#lane = new AppendLane(this.#writer, resources.validation, core.producers, resources.gate);
     this.#deleter = new SegmentDeleter(resources.environment, () => core.config.fileDeleteDelayMs);
     this.#deletion = new LogStartDeletion(core, this.#deleter, (done) => this.saveLogStart(this, done));
@@ -419,7 +419,7 @@ export class PartitionLog {
       deleter: this.#deleter,
       whenIdle: (done) => this.whenIdle(done),
       settleCheckpoints: (done) => this.settleCheckpoints(this, done),
-      breakDown: (cause) => this.#breakDown(cause),
+      breakDown: (cause) => this.takeOffline(cause),
     });
     return this.#truncation;
   }
@@ -561,7 +561,7 @@ export class PartitionLog {
 
   /** Takes the log offline if its directory is gone: what is written to unlinked files is lost. */
   lookAfter(): void {
-    if (this.#core.hasLostDirectory()) this.#breakDown(new DiskError('ENOENT', this.path, 'look for'));
+    if (this.#core.hasLostDirectory()) this.takeOffline(new DiskError('ENOENT', this.path, 'look for'));
   }
 
   #shut(): void {
@@ -570,7 +570,7 @@ export class PartitionLog {
   }
 
   /** The log alone goes offline; the rest of its directory may be well. */
-  #breakDown(cause: Error): void {
+  takeOffline(cause: Error): void {
     if (this.#core.broken) return;
     this.#core.markBroken(cause);
     this.#shut();

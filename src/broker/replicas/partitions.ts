@@ -40,6 +40,8 @@ const TURN_BUDGET_MS = 4;
 export interface TopicSettings {
   readonly log: LogConfig;
   readonly minInsyncReplicas: number;
+  /** `remote.storage.enable`, which only Apache Kafka can have set. */
+  readonly isTiered: boolean;
 }
 
 /** What the partitions are made of. */
@@ -96,6 +98,8 @@ export class Partitions implements MetadataPublisher {
   #withoutRole: Map<Partition, Assignment> | null = new Map();
   /** Partitions whose logs could not be made for lack of room, and when they are tried again. */
   readonly #lacking = new Map<Partition, Assignment>();
+  /** Tiered topics that have been logged. */
+  readonly #tiered = new WeakSet<TopicPartitions>();
   #retry: TimerHandle | null = null;
   #image: MetadataImage | null = null;
 
@@ -260,7 +264,7 @@ export class Partitions implements MetadataPublisher {
     atStart: boolean,
   ): Steps<void> {
     const { localId, logs } = this.#options;
-    const { minInsyncReplicas } = this.#options.settingsOf(name, this.#image as MetadataImage);
+    const { minInsyncReplicas, isTiered } = this.#options.settingsOf(name, this.#image as MetadataImage);
     let count = 0;
     for (const [index, registration] of placementOrder(changed, localId, logs)) {
       if (++count % PARTITIONS_A_SLICE === 0) yield;
@@ -271,6 +275,10 @@ export class Partitions implements MetadataPublisher {
       }
       const topic = this.#topic(name, id);
       const partition = known ?? this.#newPartition(topic, index, minInsyncReplicas);
+      if (isTiered) {
+        this.#rejectTiered(topic, partition, registration);
+        continue;
+      }
       const pending = this.#pending.get(partition);
       // Without a log, one that was tried in vain is still as it was then.
       const isOld = atStart || known?.log === null;
@@ -278,6 +286,22 @@ export class Partitions implements MetadataPublisher {
       else this.#assignLater({ kind: 'assign', topic, partition, registration, atStart: isOld });
     }
     yield;
+  }
+
+  /**
+   * Keeps a replica of a tiered topic offline and its files untouched. Serving it would hide its remote
+   * segments, and loading it would remove their leader epochs.
+   */
+  #rejectTiered(topic: TopicPartitions, partition: Partition, registration: PartitionRegistration): void {
+    const reason = 'this version has no tiered storage; move its replicas to Apache Kafka brokers';
+    if (!this.#tiered.has(topic))
+      this.#options.logger.error('Replicas of a tiered topic are offline', { topic: topic.name, reason });
+    this.#tiered.add(topic);
+    this.#pending.delete(partition);
+    this.#lacking.delete(partition);
+    partition.markOffline();
+    partition.log?.takeOffline(new Error(`remote.storage.enable was set: ${reason}`));
+    if (registration.replicas.length > 1) this.#reportPlace(partition, registration);
   }
 
   #assignLater(work: Assignment): void {
@@ -347,6 +371,10 @@ export class Partitions implements MetadataPublisher {
     for (const partition of topic.partitions.values()) {
       partition.log?.updateConfig(settings.log);
       partition.updateMinInsyncReplicas(settings.minInsyncReplicas);
+      const registration = settings.isTiered
+        ? image.topics.partition(topic.id, partition.partition)
+        : undefined;
+      if (registration !== undefined) this.#rejectTiered(topic, partition, registration);
     }
   }
 
@@ -429,8 +457,9 @@ export class Partitions implements MetadataPublisher {
     if (work.kind === 'role') return false;
     const { topic, partition } = work.kind === 'assign' ? work.partition : work;
     // That of a partition that is gone is woken to be deleted.
-    if ((work.kind === 'assign' && work.partition.stopped) || !logs.isSleeping(topic, partition))
-      return false;
+    const isObsolete =
+      work.kind === 'assign' && (work.partition.stopped || this.#pending.get(work.partition) !== work);
+    if (isObsolete || !logs.isSleeping(topic, partition)) return false;
     let isAwake = false;
     let isLate = false;
     logs.wake(topic, partition, () => {

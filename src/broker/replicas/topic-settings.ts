@@ -1,6 +1,6 @@
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { DynamicBrokerConfigs } from '../../config/dynamic-broker-configs.ts';
-import { resolveTopicConfig } from '../../config/topic-config.ts';
+import { resolveTopicConfig, topicConfigValue } from '../../config/topic-config.ts';
 import { configInForce } from '../../metadata/config-in-force.ts';
 import { type ConfigEntries, ConfigResourceType } from '../../metadata/configurations-image.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
@@ -52,5 +52,6 @@ export class TopicSettingsCache {
 
 function resolve(config: BrokerConfig, overrides: ReadonlyMap<string, string>): TopicSettings {
   const resolved = resolveTopicConfig(config, overrides);
-  return { log: resolved, minInsyncReplicas: resolved.minInsyncReplicas };
+  const isTiered = topicConfigValue(config, overrides, 'remote.storage.enable').value === true;
+  return { log: resolved, minInsyncReplicas: resolved.minInsyncReplicas, isTiered };
 }

@@ -18,7 +18,7 @@ const IN_PROGRESS_MS = 5;
 /** Largest buffer that a cleaner reads into, bytes. */
 const MAX_BUFFER_BYTES = 1024 * 1024;
 
-/** Upper bound of the backoff for a log whose passes keep failing, unless `log.cleaner.backoff.ms` is higher. */
+/** Maximum backoff for a log whose passes keep failing, unless `log.cleaner.backoff.ms` is higher. */
 const MAX_RETRY_BACKOFF_MS = 300_000;
 
 /** How cleaners work. */
