@@ -12,10 +12,8 @@ RUN npm install --global --ignore-scripts /tmp/odradek.tgz && rm /tmp/odradek.tg
 RUN mkdir --parents /var/lib/odradek && chown node:node /var/lib/odradek
 USER node
 WORKDIR /var/lib/odradek
-ENV KAFKA_LOG_DIRS=/var/lib/odradek
-ENV KAFKA_LISTENERS=PLAINTEXT://0.0.0.0:9092
-ENV KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092
-ENV KAFKA_ODRADEK_ADMIN_PORT=9644
+# Selects the defaults in src/config/container.ts. ENV KAFKA_... lines would override a mounted configuration file.
+ENV ODRADEK_PROFILE=container
 EXPOSE 9092
 VOLUME /var/lib/odradek
 HEALTHCHECK --start-period=60s CMD ["node", "-e", "fetch('http://127.0.0.1:9644/healthz').then((a) => process.exit(a.ok ? 0 : 1), () => process.exit(1))"]

@@ -1,9 +1,12 @@
 import { BrokerError } from '../base/broker-error.ts';
 import { configureForHost } from '../config/advertised-host.ts';
 import { BrokerConfig } from '../config/broker-config.ts';
+import { withoutSingleNodeDefaults } from '../config/development.ts';
+import { isClusterMember } from '../config/quorum-rules.ts';
 import type { Settings } from '../config/settings.ts';
 import { type ConfigFlags, gatherSettings } from '../config/sources.ts';
 import { canonicalHostName } from '../io/node/canonical-host.ts';
+import { hasSoleVoter, isFormatted, isOwnHost } from '../io/node/host-info.ts';
 import { environment, hostName, readSmallFile, workingDirectory } from '../io/node/process.ts';
 import { providerSources } from '../io/node/provider-sources.ts';
 
@@ -25,7 +28,16 @@ export async function configOf(settings: Settings): Promise<BrokerConfig> {
   return await configureForHost(make, { own: hostName(), canonical: canonicalHostName });
 }
 
-/** Both in one. @throws BrokerError as they do */
+/** As `configOf`, but a member of a cluster gets no single-node defaults. @throws BrokerError `CONFIG_INVALID` */
+export async function startupConfigOf(settings: Settings): Promise<BrokerConfig> {
+  const config = await configOf(settings);
+  const inCluster = withoutSingleNodeDefaults(settings);
+  if (inCluster.size === settings.size) return config;
+  const isMember = await isClusterMember(config, { isFormatted, hasSoleVoter, isOwnHost });
+  return isMember ? await configOf(inCluster) : config;
+}
+
+/** `readNodeSettings` and `configOf` in one. @throws BrokerError as they do */
 export async function readNodeConfig(path: string | undefined, flags: ConfigFlags): Promise<BrokerConfig> {
   return await configOf(readNodeSettings(path, flags));
 }

@@ -2,6 +2,16 @@ import { BrokerConfig, type HostInfo } from './broker-config.ts';
 import { type ProviderSources, resolveVariables } from './providers.ts';
 import { DEVELOPMENT_ORIGIN, overlay, type Settings, settingsFrom } from './settings.ts';
 
+/** The part of the development profile that is unsafe for a member of a cluster. */
+const SINGLE_NODE_DEFAULTS: Readonly<Record<string, string>> = {
+  'offsets.topic.replication.factor': '1',
+  'transaction.state.log.replication.factor': '1',
+  'transaction.state.log.min.isr': '1',
+  'share.coordinator.state.topic.replication.factor': '1',
+  'share.coordinator.state.topic.min.isr': '1',
+  'group.initial.rebalance.delay.ms': '0',
+};
+
 /**
  * What a start without `--config` takes in place of a file: one node that is broker and controller, reachable
  * from this machine only, with its data below the working directory. It has no listener for controllers,
@@ -13,12 +23,7 @@ export const DEVELOPMENT_PROFILE: Readonly<Record<string, string>> = {
   listeners: 'PLAINTEXT://127.0.0.1:9092',
   'controller.listener.names': 'CONTROLLER',
   'log.dir': 'odradek-data',
-  'offsets.topic.replication.factor': '1',
-  'transaction.state.log.replication.factor': '1',
-  'transaction.state.log.min.isr': '1',
-  'share.coordinator.state.topic.replication.factor': '1',
-  'share.coordinator.state.topic.min.isr': '1',
-  'group.initial.rebalance.delay.ms': '0',
+  ...SINGLE_NODE_DEFAULTS,
   'odradek.auto.format': 'true',
 };
 
@@ -30,6 +35,15 @@ export function developmentSettings(above: Settings): Settings {
   const settings = new Map(settingsFrom(DEVELOPMENT_PROFILE, DEVELOPMENT_ORIGIN));
   if (above.has('broker.id') && !above.has('node.id')) settings.delete('node.id');
   return settings;
+}
+
+/** The settings for a member of a cluster, where Kafka's defaults replace the single-node ones. */
+export function withoutSingleNodeDefaults(settings: Settings): Settings {
+  return new Map(
+    [...settings].filter(
+      ([name, { text, origin }]) => origin !== DEVELOPMENT_ORIGIN || text !== SINGLE_NODE_DEFAULTS[name],
+    ),
+  );
 }
 
 /**

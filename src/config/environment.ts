@@ -1,4 +1,5 @@
 /** Settings in environment variables, named as in Kafka's container images. */
+import { SECRET_VARIABLES } from './image-secrets.ts';
 import { addSetting, type Setting, type Settings } from './settings.ts';
 
 const PREFIX = 'KAFKA_';
@@ -93,6 +94,7 @@ function isIgnored(variable: string, text: string): boolean {
   return (
     IGNORED_VARIABLES.has(variable) ||
     CLUSTER_ID_VARIABLES.includes(variable) ||
+    SECRET_VARIABLES.has(variable) ||
     IGNORED_VARIABLE_PREFIXES.some((prefix) => variable.startsWith(prefix)) ||
     SERVICE_VARIABLE.test(variable) ||
     (variable.endsWith('_PORT') && SERVICE_ADDRESS.test(text))

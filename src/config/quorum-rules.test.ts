@@ -54,7 +54,7 @@ listeners=PLAINTEXT://:9092
 controller.listener.names=CONTROLLER
 `;
 
-test('a start never formats the directories of one of several nodes, and names the command that does', async () => {
+test('without a cluster id startup does not format a member of a cluster, and names the command that does', async () => {
   const [id, both] = [
     /--cluster-id ID", where ID is the same/,
     /--initial-controllers VOTERS", where both values/,
@@ -81,6 +81,13 @@ test('a start never formats the directories of one of several nodes, and names t
     assert.deepEqual(await check(file + FORMATS, 'formatted'), [], file);
     assert.deepEqual(await check(file), [], file);
   }
+});
+
+test('with a cluster id startup formats static voters and brokers, but no controller of a dynamic quorum', async () => {
+  const formats = `${FORMATS}odradek.cluster.id=c\n`;
+  assert.deepEqual(await check(`${COMBINED}controller.quorum.voters=1@a:9093,2@b:9093\n${formats}`), []);
+  assert.deepEqual(await check(`${OBSERVER}controller.quorum.bootstrap.servers=a:9093\n${formats}`), []);
+  await assert.rejects(check(servers('kafka-1:9093,kafka-2:9093') + formats), /--initial-controllers/);
 });
 
 test('voters and roles that do not fit together are refused', async () => {

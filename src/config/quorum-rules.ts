@@ -67,26 +67,40 @@ export interface QuorumHostInfo {
   readonly isOwnHost: (host: string) => Promise<boolean | null>;
 }
 
+/** True if the settings name other controllers and the node does not keep a single-node cluster of its own. */
+export async function isClusterMember(config: QuorumSettings, hostInfo: QuorumHostInfo): Promise<boolean> {
+  return !hasOwnCluster(config, hostInfo) && (await otherControllers(config, hostInfo)) !== null;
+}
+
 /**
- * Has a start never format the metadata log of a node that is one of several, since the node would begin a
- * cluster of its own. One that has such a cluster goes on with it.
+ * Keeps startup from formatting a member of a cluster in a way that would found a second cluster. A node
+ * that already has a cluster of its own keeps it.
  * @returns lines for the log.
  * @throws BrokerError `CONFIG_INVALID` if the directory of the metadata log is blank and would be formatted.
  */
 export async function checkMembership(config: QuorumSettings, hostInfo: QuorumHostInfo): Promise<string[]> {
   const { metadataLogDir } = config;
-  const isAlone =
-    config.isController && config.quorumVoters.length === 0 && hostInfo.hasSoleVoter(metadataLogDir);
+  const isAlone = hasOwnCluster(config, hostInfo);
   const formats = config.get('odradek.auto.format') && !hostInfo.isFormatted(metadataLogDir);
   if (!isAlone && !formats) return [];
   const others = await otherControllers(config, hostInfo);
   if (others === null) return [];
   const [name, found] = others;
+  if (formats && canFormatAsMember(config)) return [];
   if (formats)
     throw configError([
       config.complaint(name, `${found}, and ${metadataLogDir} is not formatted: ${formatHint(config)}`),
     ]);
   return [`${name}: ${found}; it has a cluster of its own and does not join others`];
+}
+
+function hasOwnCluster(config: QuorumSettings, hostInfo: QuorumHostInfo): boolean {
+  return config.isController && config.quorumVoters.length === 0 && hostInfo.hasSoleVoter(config.metadataLogDir);
+}
+
+/** As in Kafka's image, the cluster id suffices except for a controller of a dynamic quorum. */
+function canFormatAsMember(config: QuorumSettings): boolean {
+  return config.get('odradek.cluster.id') !== null && (!config.isController || config.quorumVoters.length > 0);
 }
 
 /** The setting that names controllers besides this node, and what it says; null if there is none. */
@@ -116,7 +130,8 @@ function formatHint({ isController, quorumVoters }: QuorumSettings): string {
   const command = 'odradek format --config FILE --cluster-id ID';
   const needsVoters = isController && quorumVoters.length === 0;
   return (
-    'a start formats only a node that runs alone. Format this one with ' +
+    `startup formats a member of a cluster only with ${needsVoters ? `${VOTERS} and ` : ''}CLUSTER_ID. ` +
+    'Otherwise format it with ' +
     `"${command}${needsVoters ? ' --initial-controllers VOTERS' : ''}", ` +
     `where ${needsVoters ? 'both values are' : 'ID is'} the same on all nodes`
   );

@@ -1,6 +1,8 @@
-/** All that a start is told, laid over each other: development profile or file, environment, flags. */
+/** The layers of settings, lowest first: development profile, container image, file, environment, flags. */
+import { containerSettings } from './container.ts';
 import { environmentSettings } from './environment.ts';
 import { developmentSettings } from './development.ts';
+import { secretSettings } from './image-secrets.ts';
 import { formatEndpoint, parseEndpoint } from './listeners.ts';
 import { decodePropertiesFile, parseProperties } from './properties.ts';
 import { type ProviderSources, resolveVariables } from './providers.ts';
@@ -36,15 +38,17 @@ export interface ConfigFlags {
  * what cannot be read at all.
  */
 export function gatherSettings(sources: ConfigSources): Settings {
-  const { file, flags } = sources;
+  const { file, environment, flags, providers } = sources;
+  const explicit = overlay(environmentSettings(environment), flagSettings(flags));
   const given = overlay(
     file === null ? new Map() : fileSettings(file.name, file.content),
-    environmentSettings(sources.environment),
-    flagSettings(flags),
+    providers === undefined ? new Map() : secretSettings(providers, explicit),
+    explicit,
   );
-  const all = file === null ? overlay(developmentSettings(given), given) : given;
-  const settings = sources.providers === undefined ? all : resolveVariables(all, sources.providers);
-  return flags.port === undefined ? settings : withPort(settings, flags.port);
+  const settings = providers === undefined ? given : resolveVariables(given, providers);
+  const profile = file === null ? developmentSettings(settings) : new Map();
+  const all = overlay(profile, containerSettings(environment, settings), settings);
+  return flags.port === undefined ? all : withPort(all, flags.port);
 }
 
 /** Settings of a properties file, the last of each name. */

@@ -1,0 +1,27 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { gatherSettings } from '../config/sources.ts';
+import { startupConfigOf } from './node-config.ts';
+
+/** Replicas of the offsets topic, then replicas and minimum ISR of the transaction log. */
+async function durabilityWith(variables: Record<string, string>): Promise<number[]> {
+  const environment = {
+    KAFKA_LISTENERS: 'PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093',
+    KAFKA_LOG_DIRS: '/nonexistent',
+    ...variables,
+  };
+  const config = await startupConfigOf(gatherSettings({ file: null, environment, flags: {} }));
+  return [
+    config.get('offsets.topic.replication.factor'),
+    config.get('transaction.state.log.replication.factor'),
+    config.get('transaction.state.log.min.isr'),
+  ];
+}
+
+test('single-node defaults do not apply to a cluster that is configured by environment variables', async () => {
+  const voters = { KAFKA_CONTROLLER_QUORUM_VOTERS: '1@127.0.0.1:9093,2@127.0.0.1:9094' };
+  assert.deepEqual(await durabilityWith({ KAFKA_CONTROLLER_QUORUM_VOTERS: '1@127.0.0.1:9093' }), [1, 1, 1]);
+  assert.deepEqual(await durabilityWith(voters), [3, 3, 2]);
+  assert.deepEqual(await durabilityWith({ ...voters, KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: '1' }), [1, 3, 2]);
+  assert.deepEqual(await durabilityWith({ KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: '127.0.0.1:9094' }), [3, 3, 2]);
+});

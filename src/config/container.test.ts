@@ -1,0 +1,90 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { BrokerConfig } from './broker-config.ts';
+import { formatEndpoint } from './listeners.ts';
+import { gatherSettings } from './sources.ts';
+
+const DOCKERFILE = readFileSync(new URL('../../Dockerfile', import.meta.url), 'utf8');
+const IMAGE = Object.fromEntries([...DOCKERFILE.matchAll(/^ENV (\w+)=(.*)$/gm)].map(([, k, v]) => [k, v]));
+const NODE = 'process.roles=broker,controller\nnode.id=1\ncontroller.listener.names=CONTROLLER\n';
+const SECRETS: Readonly<Record<string, string>> = { '/etc/kafka/secrets/store_creds': 'abcdefgh\n' };
+
+function inImage(variables: Record<string, string>, file?: string): BrokerConfig {
+  const environment = { ...IMAGE, ...variables };
+  const settings = gatherSettings({
+    file: file === undefined ? null : { name: 'server.properties', content: Buffer.from(file) },
+    environment,
+    flags: {},
+    providers: {
+      environment,
+      readFile: (path) => Buffer.from(SECRETS[path] ?? assert.fail('no such file')),
+      kindOf: () => 'file',
+    },
+  });
+  return new BrokerConfig(settings, { hostName: 'container-1', workingDirectory: '/' });
+}
+
+function endpointsOf({ listeners }: BrokerConfig): string {
+  return [listeners.broker, listeners.advertised].map((each) => each.map(formatEndpoint).join()).join(' as ');
+}
+
+test('the image serves a published port without any setting', () => {
+  const config = inImage({});
+  assert.equal(endpointsOf(config), 'PLAINTEXT://0.0.0.0:9092 as PLAINTEXT://localhost:9092');
+  assert.deepEqual(config.logDirs, ['/var/lib/odradek']);
+  assert.equal(config.admin?.port, 9644);
+  assert.deepEqual(config.warnings, []);
+});
+
+test('a mounted file overrides every default of the image', () => {
+  const config = inImage({}, `${NODE}listeners=SASL_SSL://:9092\nlog.dir=/data\nodradek.admin.port=-1`);
+  assert.equal(endpointsOf(config), 'SASL_SSL://:9092 as SASL_SSL://container-1:9092');
+  assert.deepEqual(config.logDirs, ['/data']);
+  assert.equal(config.admin, null);
+});
+
+test('listeners and advertised listeners default to what fits the other', () => {
+  for (const [variables, expected] of [
+    [
+      { KAFKA_ADVERTISED_LISTENERS: 'PLAINTEXT://localhost:29092' },
+      'PLAINTEXT://0.0.0.0:9092 as PLAINTEXT://localhost:29092',
+    ],
+    [{ KAFKA_ADVERTISED_LISTENERS: 'SSL://kafka:9094' }, 'SSL://0.0.0.0:9094 as SSL://kafka:9094'],
+    [
+      { KAFKA_LISTENERS: 'PLAINTEXT://:9092,CONTROLLER://:9093' },
+      'PLAINTEXT://:9092 as PLAINTEXT://localhost:9092',
+    ],
+    [
+      { KAFKA_PROCESS_ROLES: 'broker', KAFKA_CONTROLLER_QUORUM_VOTERS: '2@controller:9093' },
+      'PLAINTEXT://0.0.0.0:9092 as PLAINTEXT://container-1:9092',
+    ],
+  ] as const)
+    assert.equal(endpointsOf(inImage(variables)), expected);
+});
+
+test('a dedicated controller gets no broker listener from the image', () => {
+  const config = inImage({ KAFKA_PROCESS_ROLES: 'controller', KAFKA_LISTENERS: 'CONTROLLER://:9093' });
+  assert.deepEqual([config.listeners.broker, config.listeners.advertised], [[], []]);
+});
+
+test('with a mounted file the image formats only if it is given a cluster id', () => {
+  assert.equal(inImage({}, NODE).get('odradek.auto.format'), false);
+  assert.equal(inImage({ CLUSTER_ID: 'c' }, NODE).get('odradek.auto.format'), true);
+});
+
+test("the FILENAME and CREDENTIALS variables of Kafka's image name files in /etc/kafka/secrets", () => {
+  const config = inImage({
+    KAFKA_SSL_KEYSTORE_FILENAME: 'node.jks',
+    KAFKA_SSL_KEYSTORE_CREDENTIALS: 'store_creds',
+    KAFKA_SSL_KEY_CREDENTIALS: 'missing',
+    KAFKA_SSL_KEY_PASSWORD: 'explicit',
+  });
+  assert.equal(config.get('ssl.keystore.location'), '/etc/kafka/secrets/node.jks');
+  assert.equal(config.get('ssl.keystore.password')?.reveal(), 'abcdefgh');
+  assert.equal(config.get('ssl.key.password')?.reveal(), 'explicit');
+  assert.deepEqual(config.warnings, []);
+  assert.throws(() => inImage({ KAFKA_SSL_KEY_CREDENTIALS: 'missing' }), {
+    message: /^Cannot read \/etc\/kafka\/secrets\/missing \(KAFKA_SSL_KEY_CREDENTIALS\)/,
+  });
+});

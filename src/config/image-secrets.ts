@@ -1,0 +1,36 @@
+/** The variables with which Kafka's container images name keystores and the files that hold their passwords. */
+import { posix } from 'node:path';
+import type { ProviderSources } from './providers.ts';
+import { configError, type Setting, type Settings } from './settings.ts';
+
+const SECRETS_DIRECTORY = '/etc/kafka/secrets';
+
+/** The setting that each variable stands for. */
+export const SECRET_VARIABLES: ReadonlyMap<string, string> = new Map([
+  ['KAFKA_SSL_KEYSTORE_FILENAME', 'ssl.keystore.location'],
+  ['KAFKA_SSL_TRUSTSTORE_FILENAME', 'ssl.truststore.location'],
+  ['KAFKA_SSL_KEY_CREDENTIALS', 'ssl.key.password'],
+  ['KAFKA_SSL_KEYSTORE_CREDENTIALS', 'ssl.keystore.password'],
+  ['KAFKA_SSL_TRUSTSTORE_CREDENTIALS', 'ssl.truststore.password'],
+]);
+
+/**
+ * The settings that these variables stand for.
+ * @param explicit settings that take precedence; no file is read for them
+ * @throws BrokerError `CONFIG_INVALID` if a password file cannot be read
+ */
+export function secretSettings({ environment, readFile }: ProviderSources, explicit: Settings): Settings {
+  const settings = new Map<string, Setting>();
+  for (const [variable, name] of SECRET_VARIABLES) {
+    const fileName = environment[variable];
+    if (!fileName || explicit.has(name)) continue;
+    const path = posix.resolve(SECRETS_DIRECTORY, fileName);
+    try {
+      const text = name.endsWith('.location') ? path : readFile(path).toString().trim();
+      settings.set(name, { text, origin: variable, isVariable: true });
+    } catch (error) {
+      throw configError([`Cannot read ${path} (${variable}): ${(error as Error).message}`]);
+    }
+  }
+  return settings;
+}
