@@ -56,3 +56,16 @@ test('rules in another form are refused with their place', () => {
       rules,
     );
 });
+
+test('named groups and POSIX classes yield the principal that Java yields', () => {
+  const of = (rules: string) => principals(`${rules},DEFAULT`)('CN=anna,OU=Lab 1,O=x');
+  assert.equal(of('RULE:^CN=(?<user>[^,]+),OU=(?<unit>\\w+).*$/${user}@${unit}/'), 'User:anna@Lab');
+  assert.equal(of('RULE:^CN=(\\p{Alpha}+),.*$/$1/'), 'User:anna');
+  assert.equal(of('RULE:(?i)^cn=(?!root)(\\p{Upper}++),ou=(lab)\\h.*$/$2-$1/'), 'User:Lab-anna');
+  assert.equal(of('RULE:^CN=([a-z&&[^n]]+).*$/$1/'), 'User:a');
+});
+
+test('a rule that cannot be applied as in Java is rejected at startup', () => {
+  assert.throws(() => principals('RULE:^CN=(?<user>.*)$/${name}/'), /has no group named name/);
+  assert.throws(() => principals('RULE:^CN=(\\p{InGreek}+)$/$1/'), /\\p\{InGreek\} is not supported/);
+});

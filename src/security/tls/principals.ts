@@ -1,6 +1,7 @@
 /** Names of clients that show a certificate: `ssl.principal.mapping.rules` (KIP-371). */
 import { RE2JS } from 're2js';
 import { BrokerError } from '../../base/broker-error.ts';
+import { type JavaRegex, translateJavaRegex } from '../../base/java-regex.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 
 /** The principal of a connection over TLS that shows no certificate. */
@@ -17,6 +18,8 @@ interface Match {
 }
 
 const RULES = 'ssl.principal.mapping.rules';
+/** In a replacement: an escaped character, a group number, or a group name. */
+const REFERENCE = /\\(.)|\$(\d+)|\$\{([^}]*)\}/gs;
 const KEEP: Rule = (distinguishedName) => distinguishedName;
 
 /**
@@ -73,14 +76,18 @@ export function parseMappingRules(text: string): Rule[] {
 }
 
 function mappingRule(pattern: string, replacement: string, letters: string): Rule {
-  const matchesOf = matcher(pattern);
+  const regex = translated(pattern);
+  const matchesOf = matcher(regex);
+  for (const [, , , name] of replacement.matchAll(REFERENCE))
+    if (name !== undefined && !regex.groupNames.has(name))
+      throw new Error(`"${pattern}" has no group named ${name}`);
   return (distinguishedName) => {
     const matches = matchesOf(distinguishedName);
     if (matches === null) return null;
     let name = '';
     let end = 0;
     for (const { start, groups } of matches) {
-      name += distinguishedName.slice(end, start) + expand(replacement, groups);
+      name += distinguishedName.slice(end, start) + expand(replacement, groups, regex.groupNames);
       end = start + (groups[0] ?? '').length;
     }
     name += distinguishedName.slice(end);
@@ -89,17 +96,28 @@ function mappingRule(pattern: string, replacement: string, letters: string): Rul
   };
 }
 
+function translated(pattern: string): JavaRegex {
+  try {
+    return translateJavaRegex(pattern);
+  } catch (cause) {
+    throw new Error(`"${pattern}" is no regular expression that can be used: ${(cause as Error).message}`, {
+      cause,
+    });
+  }
+}
+
 /**
- * All matches of a pattern in a text that it matches as a whole, else null. RE2 takes time in proportion to
- * the text; what it does not know of Java's patterns, such as lookahead, Node's own expressions do.
- * @throws Error for a pattern that neither takes
+ * All matches of a pattern in a text that it matches as a whole, else null. RE2 runs in linear time, so it is
+ * used wherever it can express the pattern.
  */
-function matcher(pattern: string): (text: string) => Match[] | null {
+function matcher(regex: JavaRegex): (text: string) => Match[] | null {
+  if (regex.re2 === null) return byRegExp(regex);
   let whole: RE2JS;
   try {
-    whole = RE2JS.compile(pattern);
+    whole = RE2JS.compile(regex.re2);
   } catch {
-    return byRegExp(pattern);
+    // RE2 limits repetition counts.
+    return byRegExp(regex);
   }
   return (text) => {
     if (!whole.matches(text)) return null;
@@ -114,25 +132,23 @@ function matcher(pattern: string): (text: string) => Match[] | null {
   };
 }
 
-function byRegExp(pattern: string): (text: string) => Match[] | null {
-  let whole: RegExp;
-  try {
-    whole = new RegExp(`^(?:${pattern})$`, 's');
-  } catch (cause) {
-    throw new Error(`"${pattern}" is no regular expression`, { cause });
-  }
-  return (text) =>
-    whole.test(text)
-      ? [...text.matchAll(new RegExp(pattern, 'g'))].map((match) => ({ start: match.index, groups: match }))
-      : null;
+function byRegExp({ javascript, groupCount }: JavaRegex): (text: string) => Match[] | null {
+  const whole = new RegExp(`^(?:${javascript})$`, 'v');
+  const each = new RegExp(javascript, 'gv');
+  const matchOf = (match: RegExpExecArray): Match => ({
+    start: match.index,
+    groups: [match[0], ...Array.from({ length: groupCount }, (_, i) => match.groups?.[`g${i + 1}`])],
+  });
+  return (text) => (whole.test(text) ? [...text.matchAll(each)].map(matchOf) : null);
 }
 
 /**
- * A replacement in Java's notation: `$1` is a group, with as many digits as there are groups for, and a
- * backslash takes the next character as it is. A group that the pattern does not have stays as written.
+ * A replacement in Java's notation: `${name}` or `$1` is a group, with as many digits as there are groups
+ * for, and a backslash escapes the next character. A group number that the pattern lacks stays as written.
  */
-function expand(replacement: string, groups: Match['groups']): string {
-  return replacement.replace(/\\(.)|\$(\d+)/gs, (written, literal?: string, digits?: string) => {
+function expand(replacement: string, groups: Match['groups'], names: JavaRegex['groupNames']): string {
+  return replacement.replace(REFERENCE, (written, literal?: string, digits?: string, name?: string) => {
+    if (name !== undefined) return groups[names.get(name) ?? -1] ?? '';
     if (digits === undefined) return literal ?? '';
     for (let length = digits.length; length > 0; length--) {
       const group = Number(digits.slice(0, length));

@@ -1,0 +1,105 @@
+/** Java's character classes, written as the members of a class of JavaScript or RE2. */
+
+/** The engine that a pattern is translated for. */
+export type Dialect = 'javascript' | 're2';
+
+/** Pairs of first and last character. Java's POSIX classes and `\d`, `\s`, `\w` cover ASCII only. */
+const RANGES: ReadonlyMap<string, string> = new Map([
+  ['\\d', '09'],
+  ['\\h', '\t\t  \xa0\xa0\u1680\u1680\u180e\u180e\u2000\u200a\u202f\u202f\u205f\u205f\u3000\u3000'],
+  ['\\s', '\t\r  '],
+  ['\\v', '\n\r\x85\x85\u2028\u2029'],
+  ['\\w', '09AZ__az'],
+  ['ASCII', '\0\x7f'],
+  ['Alnum', '09AZaz'],
+  ['Alpha', 'AZaz'],
+  ['Blank', '\t\t  '],
+  ['Cntrl', '\0\x1f\x7f\x7f'],
+  ['Digit', '09'],
+  ['Graph', '!~'],
+  ['Lower', 'az'],
+  ['Print', ' ~'],
+  ['Punct', '!/:@[`{~'],
+  ['Space', '\t\r  '],
+  ['Upper', 'AZ'],
+  ['XDigit', '09AFaf'],
+]);
+
+const LINE_TERMINATORS = '\n\n\r\r\x85\x85\u2028\u2029';
+const MAX_CODE_POINT = 0x10ffff;
+
+/** First and last letter of each case, and the distance to the other case. */
+const ASCII_CASES = [
+  [0x41, 0x5a, 0x20],
+  [0x61, 0x7a, -0x20],
+] as const;
+
+/** Java's names of Unicode properties, without `Is`, where JavaScript has the same set. */
+const PROPERTIES: ReadonlyMap<string, string> = new Map([
+  ['Alphabetic', 'Alphabetic'],
+  ['Digit', 'Nd'],
+  ['Letter', 'L'],
+  ['Lowercase', 'Lowercase'],
+  ['Punctuation', 'P'],
+  ['Uppercase', 'Uppercase'],
+  ['White_Space', 'White_Space'],
+  ['javaDigit', 'Nd'],
+  ['javaLetter', 'L'],
+  ['javaLowerCase', 'Lowercase'],
+  ['javaUpperCase', 'Uppercase'],
+]);
+
+/** Writes sets of characters for one engine. */
+export class CharacterSets {
+  readonly #dialect: Dialect;
+
+  constructor(dialect: Dialect) {
+    this.#dialect = dialect;
+  }
+
+  /** The class that `.` stands for. */
+  dot(matchesAll: boolean): string {
+    return matchesAll
+      ? `[${this.range(0, MAX_CODE_POINT, false)}]`
+      : `[^${this.#ranges(LINE_TERMINATORS, false)}]`;
+  }
+
+  /** Code points from `first` to `last` inclusive. Java ignores case in ASCII only. */
+  range(first: number, last: number, ignoresCase: boolean): string {
+    let members = first === last ? this.#escape(first) : `${this.#escape(first)}-${this.#escape(last)}`;
+    for (const [low, high, distance] of ignoresCase ? ASCII_CASES : []) {
+      const [from, to] = [Math.max(first, low), Math.min(last, high)];
+      if (from <= to) members += this.range(from + distance, to + distance, false);
+    }
+    return members;
+  }
+
+  /**
+   * A predefined class such as `\d`, or the name in `\p{...}`. Unicode properties are for JavaScript only.
+   * @throws Error for one that is not supported
+   */
+  named(name: string, ignoresCase: boolean): { readonly members: string; readonly isUnicode: boolean } {
+    const ranges = RANGES.get(name);
+    if (ranges !== undefined) return { members: this.#ranges(ranges, ignoresCase), isUnicode: false };
+    const bare = name.replace(/^(Is|gc=|general_category=|sc=|script=)/, '');
+    const property = PROPERTIES.get(bare) ?? (/^[A-Z][a-z]?$/.test(bare) ? bare : `Script=${bare}`);
+    try {
+      RegExp(`\\p{${property}}`, 'v');
+    } catch (cause) {
+      throw new Error(`\\p{${name}} is not supported`, { cause });
+    }
+    const isCased = ignoresCase && /^(L[ult]|Lowercase|Uppercase)$/.test(property);
+    return { members: `\\p{${isCased ? 'LC' : property}}`, isUnicode: true };
+  }
+
+  #ranges(pairs: string, ignoresCase: boolean): string {
+    let members = '';
+    for (let i = 0; i < pairs.length; i += 2)
+      members += this.range(pairs.charCodeAt(i), pairs.charCodeAt(i + 1), ignoresCase);
+    return members;
+  }
+
+  #escape(code: number): string {
+    return `\\${this.#dialect === 'javascript' ? 'u' : 'x'}{${code.toString(16)}}`;
+  }
+}

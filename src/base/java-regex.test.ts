@@ -1,0 +1,55 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { RE2JS } from 're2js';
+import { translateJavaRegex, wholeMatchRegExp } from './java-regex.ts';
+
+/** A pattern, a text that Java matches with it, and one that it does not. */
+const CASES = [
+  [String.raw`\p{Alpha}+`, 'anna', 'p{Alpha}'],
+  [String.raw`\p{Lower}\P{Digit}`, 'a-', 'é-'],
+  [String.raw`\p{IsLatin}\pL`, 'éж', 'жé'],
+  [String.raw`[a-z&&[^n]]+`, 'abc', 'anna'],
+  [String.raw`[[:alpha:]]+`, 'a:l', 'b'],
+  [String.raw`[]\w-]+`, ']a-', '['],
+  [String.raw`[^\W_]`, 'a', '_'],
+  [String.raw`\h\v\s`, '\t\r\v', 'hv '],
+  [String.raw`\Qa.b\E\,`, 'a.b,', 'axb,'],
+  [String.raw`(?i)cn=é`, 'CN=é', 'CN=É'],
+  [String.raw`(?i:a)b`, 'Ab', 'AB'],
+  [String.raw`a.(?s).`, 'ab\r', 'a\rb'],
+  [String.raw`a*+b|c*+c`, 'aab', 'cc'],
+  [String.raw`(?>a|ab)c`, 'ac', 'abc'],
+  [String.raw`(?<x>.)\k<x>\1`, 'aaa', 'aab'],
+  [String.raw`\A\x41\u0042\0103\z`, 'ABC', 'AABCz'],
+] as const;
+
+test('a translated pattern matches what Java matches, in both engines', () => {
+  for (const [pattern, good, bad] of CASES) {
+    const { re2 } = translateJavaRegex(pattern);
+    const whole = wholeMatchRegExp(pattern);
+    assert.deepEqual([whole.test(good), whole.test(bad)], [true, false], pattern);
+    if (re2 !== null)
+      assert.deepEqual([RE2JS.matches(re2, good), RE2JS.matches(re2, bad)], [true, false], pattern);
+  }
+});
+
+test('the usual mapping rules run in linear time', () => {
+  assert.notEqual(translateJavaRegex(String.raw`(?i)^CN=(?<n>[^,]+?),OU=\p{Alnum}*.*$`).re2, null);
+});
+
+test('what is invalid or has no exact translation is rejected', () => {
+  for (const pattern of [
+    '(',
+    ')',
+    '[a',
+    '*a',
+    'a\\',
+    '[b-a]',
+    '(?x)a b',
+    '(?U)\\w',
+    '\\p{InGreek}',
+    '\\X',
+    '\\k<n>',
+  ])
+    assert.throws(() => translateJavaRegex(pattern), Error, pattern);
+});

@@ -1,0 +1,215 @@
+/**
+ * Translates `java.util.regex` patterns. JavaScript and RE2 accept much of Java's syntax with another meaning
+ * (`\p{Alpha}`, `[a-z&&[^x]]`, `\h`), so no pattern from a Kafka setting goes to either engine untranslated.
+ */
+import { CharacterSets, type Dialect } from './java-regex-sets.ts';
+
+/** A translated pattern. */
+export interface JavaRegex {
+  /** For `RegExp` with the flag `v`. Java's group N is the named group `gN`. */
+  readonly javascript: string;
+  /** Null if the pattern needs lookaround, backreferences, atomic groups or set operations. */
+  readonly re2: string | null;
+  readonly groupCount: number;
+  /** Numbers of the named groups. */
+  readonly groupNames: ReadonlyMap<string, number>;
+}
+
+/** @throws Error that names what is invalid or unsupported */
+export function translateJavaRegex(pattern: string): JavaRegex {
+  const translator = new Translator(pattern, 'javascript');
+  const javascript = translator.translate();
+  RegExp(javascript, 'v');
+  const re2 = translator.needsBacktracking ? null : new Translator(pattern, 're2').translate();
+  return { javascript, re2, groupCount: translator.groupCount, groupNames: translator.groupNames };
+}
+
+/** An expression that tests a whole text, like Java's `matches()`. @throws Error as `translateJavaRegex` */
+export function wholeMatchRegExp(pattern: string): RegExp {
+  return new RegExp(`^(?:${translateJavaRegex(pattern).javascript})$`, 'v');
+}
+
+const MAX_DEPTH = 100;
+
+const CONTROL_ESCAPES: Readonly<Record<string, number>> = { t: 9, n: 10, f: 12, r: 13, a: 7, e: 27 };
+
+/** One recursive-descent pass over a pattern, for one engine. */
+class Translator {
+  readonly groupNames = new Map<string, number>();
+  groupCount = 0;
+  needsBacktracking = false;
+  readonly #dialect: Dialect;
+  readonly #sets: CharacterSets;
+  #rest: string;
+  #flags = '';
+  #depth = 0;
+  #atomicCount = 0;
+
+  constructor(pattern: string, dialect: Dialect) {
+    this.#dialect = dialect;
+    this.#sets = new CharacterSets(dialect);
+    this.#rest = pattern.replace(/\\Q(.*?)(?:\\E|$)|\\./gs, (escape, quoted?: string) =>
+      quoted === undefined ? escape : quoted.replace(/[^]/gu, (one) => `\\x{${codeOf(one).toString(16)}}`),
+    );
+  }
+
+  translate(): string {
+    const text = this.#alternatives();
+    if (this.#rest !== '') throw new Error('unmatched closing parenthesis');
+    return text;
+  }
+
+  #take(token: RegExp): RegExpExecArray | null {
+    const found = token.exec(this.#rest);
+    if (found !== null) this.#rest = this.#rest.slice(found[0].length);
+    return found;
+  }
+
+  #alternatives(): string {
+    let text = '';
+    while (this.#rest !== '' && !this.#rest.startsWith(')'))
+      text += this.#take(/^\|/) === null ? this.#quantified(this.#atom()) : '|';
+    return text;
+  }
+
+  #quantified(atom: string): string {
+    const [, quantifier, mode = ''] = this.#take(/^([*+?]|\{\d+(?:,\d*)?\})([?+]?)/) ?? [];
+    if (quantifier === undefined) return atom;
+    return mode === '+' ? this.#atomic(`(?:${atom})${quantifier}`) : `(?:${atom})${quantifier}${mode}`;
+  }
+
+  /** JavaScript never backtracks into a lookahead, so capturing one and matching the capture is atomic. */
+  #atomic(text: string): string {
+    this.needsBacktracking = true;
+    const name = `a${this.#atomicCount++}`;
+    return `(?=(?<${name}>${text}))\\k<${name}>`;
+  }
+
+  #atom(): string {
+    if (this.#take(/^\(/)) return this.#nested(() => this.#group());
+    if (this.#take(/^\[/)) return this.#nested(() => this.#characterClass());
+    if (this.#take(/^\./)) return this.#sets.dot(this.#flags.includes('s'));
+    const anchor = this.#take(/^(?:[$^]|\\[AzZbB])/)?.[0];
+    if (anchor !== undefined) return this.#anchor(anchor);
+    const reference = this.#take(/^\\(?:([1-9])|k<(\w+)>)/);
+    if (reference !== null) return this.#backreference(reference[1], reference[2]);
+    if (/^[*+?{]/.test(this.#rest)) throw new Error(`dangling ${this.#rest[0]}`);
+    const predefined = this.#predefined();
+    if (predefined !== null) return `[${predefined.isNegated ? '^' : ''}${predefined.members}]`;
+    const code = this.#codePoint();
+    return `[${this.#sets.range(code, code, this.#flags.includes('i'))}]`;
+  }
+
+  #nested(read: () => string): string {
+    if (++this.#depth > MAX_DEPTH) throw new Error('too deeply nested');
+    const text = read();
+    this.#depth--;
+    return text;
+  }
+
+  #anchor(anchor: string): string {
+    if (/[bB]/.test(anchor)) return anchor;
+    if (!this.#flags.includes('m') || anchor.length > 1) return /[\^A]/.test(anchor) ? '^' : '$';
+    this.needsBacktracking = true;
+    return `(?${anchor === '^' ? '<' : ''}!${this.#sets.dot(false)})`;
+  }
+
+  #backreference(digit: string | undefined, name: string | undefined): string {
+    let group = digit === undefined ? this.groupNames.get(name ?? '') : Number(digit);
+    if (group === undefined) throw new Error(`there is no group named ${name}`);
+    if (this.#flags.includes('i')) throw new Error('case-insensitive backreferences are not supported');
+    while (
+      digit !== undefined &&
+      /^\d/.test(this.#rest) &&
+      group * 10 + Number(this.#rest[0]) <= this.groupCount
+    )
+      group = group * 10 + Number(this.#take(/^\d/)?.[0]);
+    this.needsBacktracking = true;
+    return `\\k<g${group}>`;
+  }
+
+  #group(): string {
+    const outer = this.#flags;
+    const [, on = '', off = '', end] = this.#take(/^\?([a-zA-Z]*)(?:-([a-zA-Z]*))?([:)])/) ?? [];
+    const unsupported = /[^ims]/.exec(on)?.[0];
+    if (unsupported !== undefined) throw new Error(`the flag (?${unsupported}) is not supported`);
+    this.#flags = [...(outer + on)].filter((flag) => !off.includes(flag)).join('');
+    if (end === ')') return '';
+    const kind = end === ':' ? '?:' : this.#take(/^\?(?:<?[=!]|>)/)?.[0];
+    const opening = kind ?? this.#capture();
+    if (kind !== undefined && kind !== '?:') this.needsBacktracking = true;
+    const inner = this.#alternatives();
+    if (!this.#take(/^\)/)) throw new Error('unclosed group');
+    this.#flags = outer;
+    return kind === '?>' ? this.#atomic(inner) : `(${opening}${inner})`;
+  }
+
+  #capture(): string {
+    const group = ++this.groupCount;
+    const name = this.#take(/^\?P?<([a-zA-Z]\w*)>/)?.[1];
+    if (name !== undefined && this.groupNames.has(name)) throw new Error(`two groups are named ${name}`);
+    if (name !== undefined) this.groupNames.set(name, group);
+    return this.#dialect === 'javascript' ? `?<g${group}>` : '';
+  }
+
+  /** After the opening bracket. Negation applies to the whole class, as in Java 9 and later. */
+  #characterClass(): string {
+    const negation = this.#take(/^\^/)?.[0] ?? '';
+    const operands = [this.#classMembers()];
+    while (this.#take(/^&&/)) operands.push(this.#classMembers());
+    if (!this.#take(/^\]/)) throw new Error('unclosed character class');
+    if (operands.length === 1) return `[${negation}${operands[0]}]`;
+    this.needsBacktracking = true;
+    return `[${negation}${operands.map((members) => `[${members}]`).join('&&')}]`;
+  }
+
+  #classMembers(): string {
+    let members = '';
+    // A closing bracket at the start is a literal.
+    while (this.#rest !== '' && (members === '' || !/^(?:\]|&&)/.test(this.#rest)))
+      members += this.#classMember();
+    return members;
+  }
+
+  #classMember(): string {
+    if (this.#take(/^\[/)) {
+      this.needsBacktracking = true;
+      return this.#nested(() => this.#characterClass());
+    }
+    const predefined = this.#predefined();
+    if (predefined?.isNegated === true) this.needsBacktracking = true;
+    if (predefined !== null) return predefined.isNegated ? `[^${predefined.members}]` : predefined.members;
+    const first = this.#codePoint();
+    const last = this.#take(/^-(?![\][])/) === null ? first : this.#codePoint();
+    if (last < first) throw new Error('illegal character range');
+    return this.#sets.range(first, last, this.#flags.includes('i'));
+  }
+
+  #predefined(): { readonly members: string; readonly isNegated: boolean } | null {
+    const [, letter, property, braced, single] =
+      this.#take(/^\\(?:([dhsvw])|(p)(?:\{([^}]*)\}|(\w)))/i) ?? [];
+    const kind = letter ?? property;
+    if (kind === undefined) return null;
+    const name = letter === undefined ? (braced ?? single ?? '') : `\\${letter.toLowerCase()}`;
+    const { members, isUnicode } = this.#sets.named(name, this.#flags.includes('i'));
+    if (isUnicode) this.needsBacktracking = true;
+    return { members, isNegated: kind !== kind.toLowerCase() };
+  }
+
+  #codePoint(): number {
+    const hex = this.#take(/^\\(?:x([\da-fA-F]{2})|x\{([\da-fA-F]{1,6})\}|u([\da-fA-F]{4}))/);
+    if (hex !== null) return Number.parseInt(hex[1] ?? hex[2] ?? hex[3] ?? '', 16);
+    const octal = this.#take(/^\\0([0-3][0-7]{2}|[0-7]{1,2})/)?.[1];
+    if (octal !== undefined) return Number.parseInt(octal, 8);
+    const [, backslash, character = ''] = this.#take(/^(\\?)([^])/u) ?? [];
+    if (character === '' || (backslash === '' && character === '\\')) throw new Error('unexpected end');
+    if (backslash === '' || !/[a-zA-Z\d]/.test(character)) return codeOf(character);
+    const control = CONTROL_ESCAPES[character];
+    if (control === undefined) throw new Error(`\\${character} is not supported`);
+    return control;
+  }
+}
+
+function codeOf(character: string): number {
+  return character.codePointAt(0) ?? 0;
+}
