@@ -99,6 +99,8 @@ function ask(url: URL, { form, authorization, tls, ...timeouts }: ResourceReques
   const host = url.hostname.replace(/^\[|\]$/g, '');
   const address = { host, port: Number(url.port) || (isSecure ? 443 : 80) };
   const headers = {
+    // `node:http` does not know that the connection is TLS and would append its own default port.
+    host: url.host,
     accept: 'application/json',
     'cache-control': 'no-cache',
     ...(authorization !== null && { authorization }),
