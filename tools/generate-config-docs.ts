@@ -86,16 +86,26 @@ Odradek takes the settings of Apache Kafka 4.2 by their names, from these places
 
 A value that is not allowed, or that does not fit the others, stops the start; the message names the setting, its value, where it was
 set and what is allowed.
-An unknown name is ignored with a warning. \`odradek --config server.properties --check\` reads the settings, prints each with where
-it was set, and ends. Relative directories are below the working directory.
+An unknown name is ignored with a warning. Relative directories are below the working directory.
+
+\`odradek --config server.properties --check\` prints each setting with its origin. It also loads keystores, JAAS logins and principal
+mapping rules and reads the owner of each directory, and exits with status 2 if any of them would prevent startup. An unformatted
+directory or a listener address of another machine is a warning.
 
 What is listed here is read and checked. A setting that does nothing in this version is marked **No effect**, and the start warns of it
 when it is set to something else than its default. One on which access or the safety of data hangs stops the start instead: an
-authorizer or a SASL mechanism that is not supported, tiered storage, and whatever names another node.`;
+authorizer or a SASL mechanism that is not supported, tiered storage, and whatever names another node.
+
+Odradek does not load Java classes. \`--check\` fails on a custom principal builder, topic or config policy, quota callback or SASL server
+callback handler, and startup fails on a custom principal builder if there is an authorizer. To run without such a class, list its setting in
+\`odradek.ignored.plugins\`.
+
+Dynamic configs, which are stored in the cluster metadata, override all of the above. A broker warns when one differs from its file.`;
 
 const DEVELOPMENT = `What a start without \`--config\` begins with: one node that is broker and controller, open to this machine only,
 with its data in \`./odradek-data\`, formatted when it is empty. Topics come
 into being when they are used, with one partition. A node that is its quorum alone needs no listener for controllers.
+A node whose settings name other controllers gets Kafka's defaults for the internal topics and the rebalance delay instead.
 With \`--config\` none of this applies: then \`process.roles\`, \`node.id\` and \`controller.listener.names\` must be set, and an empty
 data directory is only formatted with \`--format\`.`;
 
@@ -107,9 +117,17 @@ They lie over the file, as in Kafka's container images, and are named alike:
 | --- | --- |
 | \`KAFKA_LOG_DIRS\`, \`KAFKA_CFG_LOG_DIRS\` (Bitnami) | \`log.dirs\`: one underscore is a dot, two are an underscore, three a hyphen; the form without \`CFG\` goes first |
 | \`KAFKA_CLUSTER_ID\`, \`KAFKA_KRAFT_CLUSTER_ID\`, \`CLUSTER_ID\` | \`odradek.cluster.id\` of new directories; existing ones keep theirs |
+| \`KAFKA_SSL_KEYSTORE_FILENAME\`, \`KAFKA_SSL_TRUSTSTORE_FILENAME\` | \`ssl.keystore.location\`, \`ssl.truststore.location\`: a file in \`/etc/kafka/secrets\` |
+| \`KAFKA_SSL_KEY_CREDENTIALS\`, \`KAFKA_SSL_KEYSTORE_CREDENTIALS\`, \`KAFKA_SSL_TRUSTSTORE_CREDENTIALS\` | the three passwords, each from a file in \`/etc/kafka/secrets\` |
+| \`KAFKA_OPTS\` | only \`-Djava.security.auth.login.config\`, which names a [JAAS file](sasl.md#jaas-files) |
 
 A variable with another name has no effect; one warning lists them all, or names the setting that is spelled alike. Those of Kafka's scripts, its JVM, its
-images and Kubernetes are passed over in silence: ${[...IGNORED_VARIABLES].map((name) => `\`${name}\``).join(', ')}, ${IGNORED_VARIABLE_PREFIXES.map((name) => `\`${name}…\``).join(', ')}, \`KAFKA_…_SERVICE_…\`. Variables without the prefix, such as \`LOG_DIR\`, \`JMX_PORT\` or \`ALLOW_PLAINTEXT_LISTENER\`, are not looked at.`;
+images and Kubernetes are passed over in silence: ${[...IGNORED_VARIABLES]
+  .filter((name) => name !== 'KAFKA_OPTS')
+  .map((name) => `\`${name}\``)
+  .join(
+    ', ',
+  )}, ${IGNORED_VARIABLE_PREFIXES.map((name) => `\`${name}…\``).join(', ')}, \`KAFKA_…_SERVICE_…\`. Variables without the prefix, such as \`LOG_DIR\`, \`JMX_PORT\` or \`ALLOW_PLAINTEXT_LISTENER\`, are not looked at.`;
 
 const VARIABLES = `## Variables in values
 
@@ -128,7 +146,8 @@ ssl.key.password=\${dir:/run/secrets:key-password}
 \`\`\`
 
 Other classes stop the start. A variable without a value stays as it is written, with a warning. Complaints, warnings and
-\`--check\` show the variable in place of its value. Settings that are changed while the broker runs take no variables.`;
+\`--check\` show the variable in place of its value. Client properties (\`--command-config\`) take variables too. Among dynamic configs,
+the keystore and truststore locations, passwords and PEM texts of a listener do; the providers must be in the broker's static configuration.`;
 
 const BROKER_COLUMNS = `\`listener.name.{name}.{setting}\`, with the listener's name in small letters, sets one of the listener and
 security settings for one listener. *Update* says what can change without a restart: for one broker,

@@ -133,7 +133,7 @@ class Translator {
     const [, on = '', off = '', end] = this.#take(/^\?([a-zA-Z]*)(?:-([a-zA-Z]*))?([:)])/) ?? [];
     const unsupported = /[^ims]/.exec(on)?.[0];
     if (unsupported !== undefined) throw new Error(`the flag (?${unsupported}) is not supported`);
-    this.#flags = [...(outer + on)].filter((flag) => !off.includes(flag)).join('');
+    this.#flags = (outer + on).replace(/./g, (flag) => (off.includes(flag) ? '' : flag));
     if (end === ')') return '';
     const kind = end === ':' ? '?:' : this.#take(/^\?(?:<?[=!]|>)/)?.[0];
     const opening = kind ?? this.#capture();

@@ -22,6 +22,12 @@ test('single-node defaults do not apply to a cluster that is configured by envir
   const voters = { KAFKA_CONTROLLER_QUORUM_VOTERS: '1@127.0.0.1:9093,2@127.0.0.1:9094' };
   assert.deepEqual(await durabilityWith({ KAFKA_CONTROLLER_QUORUM_VOTERS: '1@127.0.0.1:9093' }), [1, 1, 1]);
   assert.deepEqual(await durabilityWith(voters), [3, 3, 2]);
-  assert.deepEqual(await durabilityWith({ ...voters, KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: '1' }), [1, 3, 2]);
-  assert.deepEqual(await durabilityWith({ KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: '127.0.0.1:9094' }), [3, 3, 2]);
+  assert.deepEqual(
+    await durabilityWith({ ...voters, KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: '1' }),
+    [1, 3, 2],
+  );
+  assert.deepEqual(
+    await durabilityWith({ KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: '127.0.0.1:9094' }),
+    [3, 3, 2],
+  );
 });

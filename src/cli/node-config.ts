@@ -2,6 +2,7 @@ import { BrokerError } from '../base/broker-error.ts';
 import { configureForHost } from '../config/advertised-host.ts';
 import { BrokerConfig } from '../config/broker-config.ts';
 import { withoutSingleNodeDefaults } from '../config/development.ts';
+import { jaasFileOf } from '../config/jaas-file.ts';
 import { isClusterMember } from '../config/quorum-rules.ts';
 import type { Settings } from '../config/settings.ts';
 import { type ConfigFlags, gatherSettings } from '../config/sources.ts';
@@ -23,12 +24,15 @@ export function readNodeSettings(path: string | undefined, flags: ConfigFlags): 
 
 /** What settings mean on this machine. @throws BrokerError `CONFIG_INVALID` */
 export async function configOf(settings: Settings): Promise<BrokerConfig> {
-  const make = (name: string) =>
-    new BrokerConfig(settings, { hostName: name, workingDirectory: workingDirectory() });
+  const providers = providerSources();
+  const host = { workingDirectory: workingDirectory(), providers, jaasFile: jaasFileOf(providers) };
+  const make = (name: string) => new BrokerConfig(settings, { ...host, hostName: name });
   return await configureForHost(make, { own: hostName(), canonical: canonicalHostName });
 }
 
-/** As `configOf`, but a member of a cluster gets no single-node defaults. @throws BrokerError `CONFIG_INVALID` */
+/**
+ * As `configOf`, but a member of a cluster gets no single-node defaults. @throws BrokerError `CONFIG_INVALID`
+ */
 export async function startupConfigOf(settings: Settings): Promise<BrokerConfig> {
   const config = await configOf(settings);
   const inCluster = withoutSingleNodeDefaults(settings);

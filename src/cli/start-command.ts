@@ -35,7 +35,7 @@ export function startCommand(): Command {
     )
     .option('--cluster-id <id>', 'cluster id for a new data directory, instead of a random one')
     .option('--format', 'with --config: format the data directories if they are empty')
-    .option('--check', 'read the settings, print them with where they were set, and end')
+    .option('--check', 'verify the settings, keystores and directories, print the settings, and exit')
     .option('--log-format <format>', 'human, json, or auto: human on a terminal (default: auto)')
     .option('--log-level <level>', 'debug, info, warn or error (default: info)')
     .addOption(new Option('--member').hideHelp())

@@ -1,5 +1,4 @@
 /** `odradek start`: the composition of configuration, ports and broker in this process. */
-import { printable } from '../base/printable.ts';
 import { Random } from '../base/random.ts';
 import { Broker, type BrokerOptions } from '../node/broker.ts';
 import { refuseLocalCluster } from '../node/local-cluster.ts';
@@ -15,7 +14,7 @@ import { exit, lineSink, nameProcess, onEndSignal, onUncaught, uptimeMs } from '
 import { tellReady } from '../io/node/service-manager.ts';
 import { EXIT_USAGE } from './exit-codes.ts';
 import { failureLines } from './failure.ts';
-import { configOf, readNodeSettings } from './node-config.ts';
+import { readNodeSettings, startupConfigOf } from './node-config.ts';
 import { GroupMember } from './nodes/group-member.ts';
 import { openListenerWarnings } from './open-listeners.ts';
 import { processLogger } from './process-logger.ts';
@@ -35,19 +34,15 @@ export async function start(flags: StartFlags): Promise<void> {
   try {
     const settings = readNodeSettings(flags.config, flags);
     secured = await secureIfAsked(flags, settings, '');
-    config = await configOf(secured?.settings ?? settings);
+    config = await startupConfigOf(secured?.settings ?? settings);
     secured?.check(config);
     warnings = await checkMembership(config, { isFormatted, hasSoleVoter, isOwnHost });
   } catch (error) {
     for (const line of failureLines(error)) err(line);
     exit(EXIT_USAGE);
   }
-  if (flags.check === true) {
-    const open = await openListenerWarnings(config);
-    for (const warning of [...config.warnings, ...warnings, ...open]) err(`odradek: ${warning}`);
-    for (const { name, text, origin } of config.given) out(`${name} = ${printable(text, 1000)} (${origin})`);
-    exit(0);
-  }
+  if (flags.check === true)
+    await (await import('./check.ts')).check(config, { warnings, createsCertificates: secured !== null });
   const ports = createPorts({
     prefer: config.get('odradek.io') === 'portable' ? 'portable' : 'addon',
   });

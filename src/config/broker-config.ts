@@ -4,11 +4,15 @@ import { parseConnectionLimits } from './connection-limits.ts';
 import type { ConfigReader, ReportProblem } from './config-reader.ts';
 import { type ConfigDefinition, defaultOf } from './definition.ts';
 import { isForFormat } from './environment.ts';
+import type { JaasFile } from './jaas-file.ts';
 import { deriveListeners, type NodeListeners } from './listener-config.ts';
+import { unknownListenerWarnings } from './mistakes.ts';
+import { missingPlugins } from './plugins.ts';
+import { type ProviderSources, resolveDynamicVariables } from './providers.ts';
 import { type ReadSettings, readSettings, suggests } from './read-settings.ts';
 import { checkRelations } from './relations.ts';
 import { parseServers, parseVoters, type QuorumServer, type QuorumVoter } from './quorum-voters.ts';
-import { complaint, configError, type Settings, withoutSecrets } from './settings.ts';
+import { complaint, configError, DEVELOPMENT_ORIGIN, type Settings, withoutSecrets } from './settings.ts';
 import { findUnsupported } from './support.ts';
 import { NO_VALUE, Password, type TypedValue } from './values.ts';
 
@@ -18,6 +22,10 @@ export interface HostInfo {
   readonly hostName: string;
   /** Absolute; relative directories are below it. */
   readonly workingDirectory: string;
+  /** What `config.providers` read for dynamic configs; without it their variables stay unresolved. */
+  readonly providers?: ProviderSources | undefined;
+  /** The file that `KAFKA_OPTS` names, for listeners without `sasl.jaas.config`. */
+  readonly jaasFile?: JaasFile | null;
 }
 
 const HOUR_MS = 3_600_000;
@@ -30,6 +38,11 @@ const MINUTE_MS = 60_000;
 export class BrokerConfig implements ConfigReader {
   /** Lines for the log: settings that have no effect. */
   readonly warnings: readonly string[];
+  /**
+   * One line for each Java class that enforces something in Kafka and is not loaded here; `--check` fails on
+   * them.
+   */
+  readonly pluginProblems: readonly string[];
   readonly listeners: NodeListeners;
   /** Absolute paths of the data directories, at least one, all different. */
   readonly logDirs: readonly string[];
@@ -92,15 +105,20 @@ export class BrokerConfig implements ConfigReader {
     const support = findUnsupported(this, this.listeners, this.quorumVoters);
 
     for (const [name, problem] of support) report(name, problem);
+    const plugins = missingPlugins(this, settings, this.get('odradek.ignored.plugins'));
+    problems.push(...plugins.filter(({ isFatal }) => isFatal).map(({ line }) => line));
+    this.pluginProblems = plugins.map(({ line }) => hide(line));
     if (problems.length > 0) throw configError(problems.map(hide));
-    this.warnings = read.warnings.map(hide);
+    this.warnings = [...read.warnings, ...unknownListenerWarnings(this, settings)].map(hide);
   }
 
-  /** This configuration with other settings over its own. @throws BrokerError as the constructor */
+  /** This configuration with dynamic configs over its own settings. @throws BrokerError as the constructor */
   with(overrides: Settings): BrokerConfig {
-    return overrides.size === 0
-      ? this
-      : new BrokerConfig(new Map([...this.#settings, ...overrides]), this.#hostInfo);
+    if (overrides.size === 0) return this;
+    const { providers } = this.#hostInfo;
+    const resolved =
+      providers === undefined ? overrides : resolveDynamicVariables(overrides, this.#settings, providers);
+    return new BrokerConfig(new Map([...this.#settings, ...resolved]), this.#hostInfo);
   }
 
   /** Names of all settings, known or not. */
@@ -141,6 +159,11 @@ export class BrokerConfig implements ConfigReader {
     return this.#values.has(name);
   }
 
+  /** True if the value comes from the development profile and not from the user. */
+  isFromProfile(name: BrokerConfigName): boolean {
+    return this.#settings.get(name)?.origin === DEVELOPMENT_ORIGIN;
+  }
+
   /** The value for one listener: what `listener.name.{listener}.{name}` sets goes before `name`. */
   getForListener<K extends BrokerConfigName>(listenerName: string, name: K): BrokerConfigValue<K> {
     const own = this.#values.get(`listener.name.${listenerName.toLowerCase()}.${name}`);
@@ -164,6 +187,11 @@ export class BrokerConfig implements ConfigReader {
       id: this.get('odradek.cluster.id'),
       isRequired: setting !== undefined && !isForFormat(setting),
     };
+  }
+
+  /** See `HostInfo`. */
+  get jaasFile(): JaasFile | null {
+    return this.#hostInfo.jaasFile ?? null;
   }
 
   /** `broker.rack`. */

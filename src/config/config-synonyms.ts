@@ -46,7 +46,7 @@ const LISTENER_CONFIG = /^listener\.name\.[^.]*\.(.*)$/s;
  * Names under which a broker config may be set, its own among them; a listener's config falls back to the
  * broker's.
  */
-function synonymsOf(name: string): readonly string[] {
+export function synonymsOf(name: string): readonly string[] {
   const units = UNITS.find((names) => names.includes(name));
   if (units !== undefined) return units;
   if (name === 'log.flush.interval.ms') return [name, 'log.flush.scheduler.interval.ms'];

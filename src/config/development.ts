@@ -57,5 +57,5 @@ export function developmentConfig(
 ): BrokerConfig {
   const written = settingsFrom(overrides, 'given');
   const given = providers === undefined ? written : resolveVariables(written, providers);
-  return new BrokerConfig(overlay(developmentSettings(given), given), hostInfo);
+  return new BrokerConfig(overlay(developmentSettings(given), given), { ...hostInfo, providers });
 }

@@ -19,7 +19,7 @@ function problem(
 ) {
   const configs = new DynamicBrokerConfigs(developmentConfig(atStart, SURROUNDINGS));
   const mapOf = (texts: Texts) => new Map(Object.entries(texts));
-  return configs.problem(scope, mapOf(proposed), mapOf(common), mapOf(own));
+  return configs.problem(scope, mapOf(proposed), { common: mapOf(common), own: mapOf(own) });
 }
 
 test('what stops a start cannot be set while the broker runs either', () => {
@@ -93,7 +93,7 @@ test('what is stored and not valid has no effect and does not stand in the way',
   assert.equal(configs.inForce(stored, NOTHING), config, 'it is resolved once');
   const more = new Map(stored).set('log.roll.ms', '5000');
   more.delete('log.cleaner.dedupe.buffer.size');
-  assert.equal(configs.problem('all-brokers', more, stored, NOTHING), null);
+  assert.equal(configs.problem('all-brokers', more, { common: stored, own: NOTHING }), null);
 });
 
 test('what is set for one broker goes before what is set for all, that before the start', () => {

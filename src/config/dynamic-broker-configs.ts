@@ -9,7 +9,7 @@ import type { BrokerConfig } from './broker-config.ts';
 import { type BrokerConfigName, brokerConfigByName } from './broker-configs.ts';
 import { readText, type ConfigDefinition } from './definition.ts';
 import { FIXED_WHILE_RUNNING } from './effects.ts';
-import type { Settings } from './settings.ts';
+import type { Setting, Settings } from './settings.ts';
 import { storeFileProblem } from './store-files.ts';
 
 /** Names and values that are set for one resource. */
@@ -20,6 +20,9 @@ export interface ConfigTexts extends Iterable<readonly [string, string]> {
 
 /** For whom a config is set: all brokers, or one. */
 export type ConfigScope = 'all-brokers' | 'one-broker';
+
+/** Returns why a running node cannot switch to a configuration, or null if it can. */
+export type ConfigValidator = (next: BrokerConfig) => string | null;
 
 /** Stores of keys and certificates change while a broker runs only for single listeners. */
 const LISTENER_STORES: ReadonlySet<string> = new Set([
@@ -71,7 +74,7 @@ const MAX_SHOWN_LENGTH = 200;
 
 const ORIGIN = 'set while the broker runs';
 
-/** The configuration of one broker as it changes while the broker runs. */
+/** The effective configuration of one broker. Every dynamic config is read from the result of `inForce`. */
 export class DynamicBrokerConfigs {
   /** What the broker was started with. */
   readonly atStart: BrokerConfig;
@@ -99,10 +102,16 @@ export class DynamicBrokerConfigs {
 
   /**
    * Why what is set in a scope cannot become `proposed`, for the client's eyes; null if it can.
-   * @param common what is set for all brokers
-   * @param own what is set for this broker
+   * @param stored what is set for all brokers, and for this one
+   * @param validate checks the result against what is running, such as TLS listeners
    */
-  problem(scope: ConfigScope, proposed: ConfigTexts, common: ConfigTexts, own: ConfigTexts): string | null {
+  problem(
+    scope: ConfigScope,
+    proposed: ConfigTexts,
+    stored: Readonly<Record<'common' | 'own', ConfigTexts>>,
+    validate: ConfigValidator = () => null,
+  ): string | null {
+    const { common, own } = stored;
     const before = scope === 'all-brokers' ? common : own;
     for (const [name, text] of proposed) {
       const problem = dynamicConfigProblem(scope, name, text);
@@ -113,7 +122,11 @@ export class DynamicBrokerConfigs {
     try {
       const next = this.atStart.with(settings);
       const current = this.inForce(common, own);
-      return changeProblem(current, next) ?? storeProblem({ atStart: this.atStart, current, next });
+      return (
+        changeProblem(current, next) ??
+        storeProblem({ atStart: this.atStart, current, next }) ??
+        validate(next)
+      );
     } catch (error) {
       if (error instanceof BrokerError) return `Invalid dynamic configuration: ${error.message}`;
       throw error;
@@ -179,15 +192,16 @@ function valueProblem(name: string, definition: ConfigDefinition, text: string):
  * effect, nor has what is not valid.
  */
 function overrides(common: ConfigTexts, own: ConfigTexts): Settings {
-  const settings = new Map<string, { readonly text: string; readonly origin: string }>();
+  const settings = new Map<string, Setting>();
   for (const [scope, texts] of [
     ['all-brokers', common],
     ['one-broker', own],
   ] as const) {
     for (const [name, text] of texts) {
       const definition = brokerConfigByName(LISTENER_CONFIG.exec(name)?.[1] ?? name);
-      if (definition === undefined || definition.updateMode === 'dynamic-only') continue;
-      if (dynamicConfigProblem(scope, name, text) === null) settings.set(name, { text, origin: ORIGIN });
+      if (definition === undefined || definition.updateMode === 'read-only') continue;
+      if (dynamicConfigProblem(scope, name, text) === null)
+        settings.set(name, { text, origin: ORIGIN, isDynamic: true });
     }
   }
   return settings;

@@ -209,4 +209,9 @@ export const FIXED_WHILE_RUNNING: ReadonlySet<string> = new Set<BrokerConfigName
   'listeners',
   'sasl.enabled.mechanisms',
   'sasl.jaas.config',
+  'sasl.login.refresh.buffer.seconds',
+  'sasl.login.refresh.min.period.seconds',
+  'sasl.login.refresh.window.factor',
+  'sasl.login.refresh.window.jitter',
+  'sasl.mechanism.inter.broker.protocol',
 ]);

@@ -1,4 +1,6 @@
-/** The variables with which Kafka's container images name keystores and the files that hold their passwords. */
+/**
+ * The variables with which Kafka's container images name keystores and the files that hold their passwords.
+ */
 import { posix } from 'node:path';
 import type { ProviderSources } from './providers.ts';
 import { configError, type Setting, type Settings } from './settings.ts';

@@ -41,8 +41,32 @@ interface Token {
 /** Reads one login. @throws JaasError */
 export function parseJaasLogin(text: string): JaasLogin {
   const tokens = tokensOf(text);
-  let at = 0;
-  const next = (): Token => tokens[at++] ?? { text: null, sign: '' };
+  const login = takeLogin(tokens);
+  if (tokens.length > 0) throw new JaasError('it has more than one login module');
+  return login;
+}
+
+/** Reads a JAAS file: sections such as `KafkaServer { ... };`, each with its logins. @throws JaasError */
+export function parseJaasFile(text: string): Map<string, JaasLogin[]> {
+  const tokens = tokensOf(text);
+  const sections = new Map<string, JaasLogin[]>();
+  while (tokens.length > 0) {
+    const name = tokens.shift()?.text ?? null;
+    if (name === null || tokens.shift()?.sign !== '{')
+      throw new JaasError('a section does not begin with NAME {');
+    if (sections.has(name)) throw new JaasError(`it has two sections named ${name}`);
+    const logins: JaasLogin[] = [];
+    while (tokens.length > 0 && tokens[0]?.sign !== '}') logins.push(takeLogin(tokens));
+    if (tokens.shift()?.sign !== '}' || tokens.shift()?.sign !== ';')
+      throw new JaasError(`the section ${name} does not end with };`);
+    sections.set(name, logins);
+  }
+  return sections;
+}
+
+/** Removes one login, up to its semicolon, from the front of the tokens. */
+function takeLogin(tokens: Token[]): JaasLogin {
+  const next = (): Token => tokens.shift() ?? { text: null, sign: '' };
   const module = next().text;
   if (module === null) throw new JaasError('it names no login module');
   const flag = next().text;
@@ -63,7 +87,6 @@ export function parseJaasLogin(text: string): JaasLogin {
       );
     options.set(name, value);
   }
-  if (at < tokens.length) throw new JaasError('it has more than one login module');
   return { module, options };
 }
 

@@ -99,3 +99,12 @@ test('a name that is nearly right is told with the right one, above all when tha
       /process\.roles must be set[^]*process\.role \(f, line 1\) is ignored; did you mean process\.roles\?/,
   });
 });
+
+test('a listener prefix that names no listener is reported', () => {
+  assert.deepEqual(read('listener.name.plaintext.max.connections=5').warnings, []);
+  for (const listener of ['PLAINTEXT', 'plain'])
+    assert.match(
+      read(`listener.name.${listener}.max.connections=5`).warnings.join(),
+      /has no effect: the prefix/,
+    );
+});

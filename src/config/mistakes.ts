@@ -3,6 +3,7 @@
  * for the rest.
  */
 import { brokerConfigs } from './broker-configs.ts';
+import type { ConfigReader } from './config-reader.ts';
 import type { ConfigDefinition } from './definition.ts';
 import { type Setting, type Settings, DEVELOPMENT_ORIGIN, shownText } from './settings.ts';
 
@@ -139,4 +140,27 @@ export function oddText(name: string, definition: ConfigDefinition, setting: Set
       : null;
   if (oddity === null) return null;
   return `${name} = "${shownText(setting)}" (${setting.origin}): ${oddity} part of the value, as in Kafka`;
+}
+
+/**
+ * One line for each `listener.name.*` setting that belongs to no listener, such as one with a misspelled
+ * name.
+ */
+export function unknownListenerWarnings(config: ConfigReader, settings: Settings): string[] {
+  const known = [...config.get('listeners'), ...config.get('controller.listener.names')].map((text) =>
+    text.replace(/:.*/, '').toLowerCase(),
+  );
+  // Files are often shared between roles, so a name in the protocol map is no mistake.
+  if (config.isSet('listener.security.protocol.map'))
+    for (const pair of config.get('listener.security.protocol.map').split(','))
+      known.push(pair.replace(/:.*/, '').trim().toLowerCase());
+  return [...settings]
+    .filter(
+      ([name]) =>
+        name.startsWith('listener.name.') && !known.some((each) => name.startsWith(`listener.name.${each}.`)),
+    )
+    .map(
+      ([name, { origin }]) =>
+        `${name} (${origin}) has no effect: the prefix must have a listener's name in lower case`,
+    );
 }

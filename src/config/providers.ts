@@ -4,8 +4,9 @@
  * rules are Kafka's; a variable without a value stays as it is written.
  */
 import { posix } from 'node:path';
+import { wholeMatchRegExp } from '../base/java-regex.ts';
 import { decodePropertiesFile, parseProperties } from './properties.ts';
-import { complaint, configError, type Setting, type Settings } from './settings.ts';
+import { complaint, configError, type Setting, type Settings, settingsFrom } from './settings.ts';
 
 /** What providers may look at. */
 export interface ProviderSources {
@@ -32,6 +33,9 @@ const LIST = 'config.providers';
 /** Kafka's pattern of a variable: provider, path (optional), key. */
 const VARIABLE = /\$\{([^}]*?):(?:([^}]*?):)?([^}]*?)\}/g;
 
+const LISTENER_STORE_SETTING =
+  /^listener\.name\.[^.]+\.ssl\.(key\.password|(key|trust)store\.(location|password|key|certificate\.chain|certificates))$/;
+
 /** By the names of Kafka's classes. */
 const CLASSES: Readonly<Record<string, MakeProvider>> = {
   'org.apache.kafka.common.config.provider.EnvVarConfigProvider': environmentProvider,
@@ -45,13 +49,7 @@ const CLASSES: Readonly<Record<string, MakeProvider>> = {
  * asked for.
  */
 export function resolveVariables(settings: Settings, sources: ProviderSources): Settings {
-  const listed = settings.get(LIST);
-  const names = (listed?.text ?? '').split(',').map((name) => name.trim());
-  const providers = new Map<string, Provider>();
-  for (const name of names.filter((text) => text !== '')) {
-    const provider = makeProvider(name, settings, sources);
-    if (provider !== null) providers.set(name, provider);
-  }
+  const providers = providersOf(settings, sources);
   if (providers.size === 0) return settings;
   return new Map(
     [...settings].map(([name, setting]) => [
@@ -61,12 +59,55 @@ export function resolveVariables(settings: Settings, sources: ProviderSources): 
   );
 }
 
+/** `resolveVariables` for the properties of a client. @throws BrokerError `CONFIG_INVALID` */
+export function resolveProperties(
+  properties: ReadonlyMap<string, string>,
+  sources: ProviderSources,
+): Map<string, string> {
+  const settings = resolveVariables(
+    settingsFrom(Object.fromEntries(properties), 'client properties'),
+    sources,
+  );
+  return new Map([...settings].map(([name, { text }]) => [name, text]));
+}
+
+/**
+ * Resolves the variables in dynamic configs with the providers of the static settings. Clients choose these
+ * variables, so only regular files are read, and only for settings whose values no response repeats.
+ * @throws BrokerError `CONFIG_INVALID` if a provider cannot read what a variable names
+ */
+export function resolveDynamicVariables(
+  dynamic: Settings,
+  fixed: Settings,
+  sources: ProviderSources,
+): Settings {
+  const readFile = (path: string): Buffer => {
+    if (sources.kindOf(path) !== 'file') throw new Error('not a regular file');
+    return sources.readFile(path);
+  };
+  const resolved = new Map(dynamic);
+  for (const [name, setting] of dynamic) {
+    if (!LISTENER_STORE_SETTING.test(name) || !setting.text.includes('${')) continue;
+    resolved.set(name, resolve(setting, providersOf(fixed, { ...sources, readFile })));
+  }
+  return resolved;
+}
+
 /** Variables that stand in a resolved setting because they have no value: `${env:HOST}`. */
 export function unresolvedVariables(settings: Settings, setting: Setting): string[] {
   const names = (settings.get(LIST)?.text ?? '').split(',').map((name) => name.trim());
   return [...setting.text.matchAll(VARIABLE)]
     .filter(([, provider = '']) => names.includes(provider))
     .map(([variable]) => variable);
+}
+
+function providersOf(settings: Settings, sources: ProviderSources): Map<string, Provider> {
+  const providers = new Map<string, Provider>();
+  for (const name of (settings.get(LIST)?.text ?? '').split(',').flatMap((text) => text.trim() || [])) {
+    const provider = makeProvider(name, settings, sources);
+    if (provider !== null) providers.set(name, provider);
+  }
+  return providers;
 }
 
 function makeProvider(name: string, settings: Settings, sources: ProviderSources): Provider | null {
@@ -110,7 +151,7 @@ function environmentProvider(...[parameters, sources, fail]: Parameters<MakeProv
   const pattern = parameters.get('allowlist.pattern');
   let allowed: RegExp | null = null;
   try {
-    if (pattern !== undefined) allowed = new RegExp(`^(?:${pattern})$`);
+    if (pattern !== undefined) allowed = wholeMatchRegExp(pattern);
   } catch {
     fail(`its allowlist.pattern "${pattern}" is no regular expression`);
   }

@@ -67,7 +67,9 @@ export interface QuorumHostInfo {
   readonly isOwnHost: (host: string) => Promise<boolean | null>;
 }
 
-/** True if the settings name other controllers and the node does not keep a single-node cluster of its own. */
+/**
+ * True if the settings name other controllers and the node does not keep a single-node cluster of its own.
+ */
 export async function isClusterMember(config: QuorumSettings, hostInfo: QuorumHostInfo): Promise<boolean> {
   return !hasOwnCluster(config, hostInfo) && (await otherControllers(config, hostInfo)) !== null;
 }
@@ -95,12 +97,16 @@ export async function checkMembership(config: QuorumSettings, hostInfo: QuorumHo
 }
 
 function hasOwnCluster(config: QuorumSettings, hostInfo: QuorumHostInfo): boolean {
-  return config.isController && config.quorumVoters.length === 0 && hostInfo.hasSoleVoter(config.metadataLogDir);
+  return (
+    config.isController && config.quorumVoters.length === 0 && hostInfo.hasSoleVoter(config.metadataLogDir)
+  );
 }
 
 /** As in Kafka's image, the cluster id suffices except for a controller of a dynamic quorum. */
 function canFormatAsMember(config: QuorumSettings): boolean {
-  return config.get('odradek.cluster.id') !== null && (!config.isController || config.quorumVoters.length > 0);
+  return (
+    config.get('odradek.cluster.id') !== null && (!config.isController || config.quorumVoters.length > 0)
+  );
 }
 
 /** The setting that names controllers besides this node, and what it says; null if there is none. */

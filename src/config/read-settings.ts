@@ -53,7 +53,7 @@ export function readSettings(settings: Settings): ReadSettings {
       else warnings.push(warning);
       continue;
     }
-    if (definition.updateMode === 'dynamic-only') {
+    if (definition.updateMode === 'dynamic-only' && setting.isDynamic !== true) {
       warnings.push(`${name} (${setting.origin}) is ignored: it can only be set while the broker runs`);
       continue;
     }

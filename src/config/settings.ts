@@ -9,6 +9,8 @@ export interface Setting {
   readonly origin: string;
   /** True if `origin` is a variable of the environment. */
   readonly isVariable?: boolean;
+  /** True for a dynamic config, which is stored in the cluster metadata. */
+  readonly isDynamic?: boolean;
   /** Where the same source set the name before, to another value. */
   readonly earlierOrigin?: string;
   /**

@@ -11,7 +11,7 @@ export type { TopicConfigName } from './tables/topic.ts';
 export type TopicConfigValue<K extends TopicConfigName> = ValueOf<(typeof topicConfigs)[K]>;
 
 /** What a topic itself sets: names and texts, as its metadata records have them. */
-export type TopicOverrides = ReadonlyMap<string, string>;
+export type TopicOverrides = Pick<ReadonlyMap<string, string>, 'get'>;
 
 /** The configs of one topic that its log and its leader go by, as plain data. */
 export interface ResolvedTopicConfig {

@@ -4,12 +4,19 @@ import {
   ConfigResourceType,
   type ConfigurationsImage,
 } from '../metadata/configurations-image.ts';
+import { configInForce } from '../metadata/config-in-force.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { clientMetricsProblem } from '../config/client-metrics-config.ts';
-import { dynamicConfigProblem } from '../config/dynamic-broker-configs.ts';
+import { DynamicBrokerConfigs, dynamicConfigProblem } from '../config/dynamic-broker-configs.ts';
 import { validateGroupConfigs } from '../config/group-config.ts';
 import { type TopicConfigDefinition, topicConfigs } from '../config/tables/topic.ts';
-import { isTopicConfig, topicConfigValue, validateTopicConfigs } from '../config/topic-config.ts';
+import {
+  isTopicConfig,
+  type TopicConfigName,
+  type TopicConfigValue,
+  topicConfigValue,
+  validateTopicConfigs,
+} from '../config/topic-config.ts';
 import { type ApiError, apiError } from './controller-request.ts';
 
 /** Where the value of a config comes from, formats §30. */
@@ -40,9 +47,11 @@ export const MIN_INSYNC_REPLICAS = 'min.insync.replicas';
  */
 export class ConfigRules {
   readonly #broker: BrokerConfig;
+  readonly #dynamic: DynamicBrokerConfigs;
 
   constructor(broker: BrokerConfig) {
     this.#broker = broker;
+    this.#dynamic = new DynamicBrokerConfigs(broker);
   }
 
   /** `num.partitions`. */
@@ -122,11 +131,13 @@ export class ConfigRules {
    */
   describeTopic(configs: ConfigurationsImage, own: ConfigEntries): DescribedConfig[] {
     const described: DescribedConfig[] = [];
+    const broker = configInForce(this.#dynamic, configs);
     for (const [name, definition] of Object.entries<TopicConfigDefinition>(topicConfigs)) {
-      if (definition.internal && !own.has(name)) continue;
+      if (!isTopicConfig(name) || (definition.internal && !own.has(name))) continue;
       described.push({
         name,
-        ...this.#effective(configs, own, name, definition),
+        value: topicConfigValue(broker, own, name).text,
+        configSource: this.#sourceOf(configs, own, name),
         readOnly: false,
         isSensitive: definition.type === 'PASSWORD',
       });
@@ -134,47 +145,31 @@ export class ConfigRules {
     return described.sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  /** The value of a topic config as a number. */
-  topicNumber(configs: ConfigurationsImage, topic: string, name: 'min.insync.replicas'): number {
-    return Number(this.#topicText(configs, topic, name));
-  }
-
-  /** The value of a topic config as a boolean. */
-  topicBoolean(configs: ConfigurationsImage, topic: string, name: 'unclean.leader.election.enable'): boolean {
-    return this.#topicText(configs, topic, name) === 'true';
-  }
-
-  #topicText(configs: ConfigurationsImage, topic: string, name: string): string | null {
+  /** The effective value of a config of a topic. */
+  topicValue<K extends TopicConfigName>(
+    configs: ConfigurationsImage,
+    topic: string,
+    name: K,
+  ): TopicConfigValue<K> {
     const own = configs.of(ConfigResourceType.TOPIC, topic);
-    return this.#effective(configs, own, name, topicConfigs[name as keyof typeof topicConfigs]).value;
+    return topicConfigValue(configInForce(this.#dynamic, configs), own, name).value as TopicConfigValue<K>;
   }
 
   /** The topic's own value, else this node's dynamic one, the cluster's, or the one in this node's file. */
-  #effective(
-    configs: ConfigurationsImage,
-    own: ConfigEntries,
-    name: string,
-    definition: TopicConfigDefinition,
-  ): { value: string | null; configSource: number } {
-    const topicValue = own.get(name);
-    if (topicValue !== undefined) return { value: topicValue, configSource: ConfigSource.TOPIC };
-    for (const [resource, configSource] of [
+  #sourceOf(configs: ConfigurationsImage, own: ConfigEntries, name: TopicConfigName): number {
+    if (own.has(name)) return ConfigSource.TOPIC;
+    const { serverDefaults }: TopicConfigDefinition = topicConfigs[name];
+    for (const [resource, source] of [
       [String(this.#broker.nodeId), ConfigSource.DYNAMIC_BROKER],
       ['', ConfigSource.DYNAMIC_DEFAULT_BROKER],
     ] as const) {
       const dynamic = configs.of(ConfigResourceType.BROKER, resource);
-      for (const serverDefault of definition.serverDefaults) {
-        const value = dynamic.get(serverDefault);
-        if (value !== undefined) return { value, configSource };
-      }
+      if (serverDefaults.some((serverDefault) => dynamic.has(serverDefault))) return source;
     }
-    const value = isTopicConfig(name) ? topicConfigValue(this.#broker, NO_OVERRIDES, name).text : null;
-    const isSet = definition.serverDefaults.some((serverDefault) => this.#broker.isSet(serverDefault));
-    return { value, configSource: isSet ? ConfigSource.STATIC_BROKER : ConfigSource.DEFAULT };
+    const isSet = serverDefaults.some((serverDefault) => this.#broker.isSet(serverDefault));
+    return isSet ? ConfigSource.STATIC_BROKER : ConfigSource.DEFAULT;
   }
 }
-
-const NO_OVERRIDES: ReadonlyMap<string, string> = new Map();
 
 function invalidConfig(problem: string | null): ApiError | null {
   return problem === null ? null : apiError(ErrorCode.INVALID_CONFIG, problem);

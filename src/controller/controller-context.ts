@@ -59,8 +59,8 @@ export function topicRules(context: ControllerContext, topic: string): Omit<Part
   return {
     metadataVersion: features.metadataVersion,
     elrEnabled: features.level(ELR_FEATURE) > 0,
-    minIsr: context.configRules.topicNumber(configs, topic, 'min.insync.replicas'),
-    election: context.configRules.topicBoolean(configs, topic, 'unclean.leader.election.enable')
+    minIsr: context.configRules.topicValue(configs, topic, 'min.insync.replicas'),
+    election: context.configRules.topicValue(configs, topic, 'unclean.leader.election.enable')
       ? 'unclean'
       : 'online',
   };

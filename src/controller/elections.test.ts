@@ -186,3 +186,17 @@ test('a replica whose directory is gone after a clean stop is not elected while 
     assert.match(harness.partition('a', 0), isLeader ? /^1 e2 isr=.1. / : /^2 e2 isr=.2. /);
   }
 });
+
+test('unclean.leader.election.enable is read as a boolean, in any case and with spaces', () => {
+  for (const [resourceType, resourceName] of [
+    [4, ''],
+    [2, 'a'],
+  ] as const) {
+    const harness = cluster();
+    const configs = [{ name: 'unclean.leader.election.enable', configOperation: 0, value: 'True ' }];
+    harness.ask(44, { resources: [{ resourceType, resourceName, configs }], validateOnly: false });
+    alterIsr(harness, [['a', 0]], [1]);
+    harness.beat(1, { wantFence: true });
+    assert.equal(harness.partition('a', 0), '2 e1 isr=[2] elr=[] last=[] recovering');
+  }
+});

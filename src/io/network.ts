@@ -51,6 +51,18 @@ export interface Peer {
   readonly port: number;
   /** Distinguished name in its certificate (RFC 2253); left out if it has shown none. */
   readonly subject?: string;
+  /** The handshake that this connection comes from, if the handler has `onHandshake`. */
+  readonly handshake?: Handshake;
+}
+
+/** An accepted TLS connection that is not open yet. */
+export interface Handshake {
+  /** The peer's address. */
+  readonly host: string;
+  /** Begins the handshake; `onOpen` follows if it succeeds. */
+  start(): void;
+  /** Closes the socket. */
+  abort(): void;
 }
 
 /**
@@ -77,6 +89,12 @@ export interface NetworkHandler {
    * `detail` has the system's error.
    */
   onAcceptFailed?(detail: string): void;
+  /**
+   * A TLS connection was accepted and waits for `start` or `abort`. Without this method it starts by itself.
+   */
+  onHandshake?(handshake: Handshake): void;
+  /** The socket of a handshake is closed, before or after `onOpen`; called once for each `onHandshake`. */
+  onHandshakeClosed?(handshake: Handshake): void;
 }
 
 /** Bounds of a listener or an outgoing connection. */

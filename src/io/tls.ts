@@ -51,18 +51,29 @@ export interface TlsClientSettings extends TlsSettings {
 /** What a side tells of its work: one line each, with details. */
 export type TlsReport = (level: 'info' | 'warn', message: string, details: Record<string, unknown>) => void;
 
-/** What a listener shows its peers and asks of them. */
-export interface TlsServer {
-  readonly side: 'server';
+/**
+ * Returns why a running side cannot switch to these settings, or null if it can.
+ * @param isBetweenNodes nodes use the same stores on both ends, so the old and new ones must trust each other
+ */
+export type TlsValidator<Settings> = (next: Settings, isBetweenNodes: boolean) => string | null;
+
+/** The source of one side's settings. */
+export interface TlsSide<Settings extends TlsSettings> {
   /** What holds now: the same object as long as nothing changes. */
-  settings(): TlsServerSettings;
+  settings(): Settings;
   readonly report: TlsReport;
+  /** Settings to try in order if the first `settings()` cannot be loaded. */
+  fallbacks?(): readonly Settings[];
+  /** Receives the validator for later changes once the stores are loaded. */
+  onLoaded?(validate: TlsValidator<Settings>): void;
+}
+
+/** What a listener shows its peers and asks of them. */
+export interface TlsServer extends TlsSide<TlsServerSettings> {
+  readonly side: 'server';
 }
 
 /** Whom an outgoing connection trusts, and what it shows. */
-export interface TlsClient {
+export interface TlsClient extends TlsSide<TlsClientSettings> {
   readonly side: 'client';
-  /** See `TlsServer.settings`. */
-  settings(): TlsClientSettings;
-  readonly report: TlsReport;
 }

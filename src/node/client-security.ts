@@ -1,6 +1,8 @@
 import { BrokerError } from '../base/broker-error.ts';
 import { type PeerSecurity, UNSECURED } from '../client/peer-security.ts';
+import { jaasFileOf } from '../config/jaas-file.ts';
 import { SECURITY_PROTOCOLS } from '../config/listeners.ts';
+import { type ProviderSources, resolveProperties } from '../config/providers.ts';
 import type { TlsClient, TlsReport } from '../io/tls.ts';
 import { clientLogin } from '../security/sasl/client-login.ts';
 import { isEncrypted } from '../security/tls/node-tls.ts';
@@ -11,9 +13,15 @@ const PROTOCOL = 'security.protocol';
 /**
  * How a client with these properties connects: `security.protocol`, `ssl.*` and `sasl.*` as Apache Kafka's
  * clients read them. @param report told of a certificate that others may refuse
+ * @param sources for `config.providers` and the JAAS file in `KAFKA_OPTS`; without them neither is used
  * @throws BrokerError that names the property and what is wrong
  */
-export function clientSecurity(properties: ReadonlyMap<string, string>, report: TlsReport): PeerSecurity {
+export function clientSecurity(
+  written: ReadonlyMap<string, string>,
+  report: TlsReport,
+  sources?: ProviderSources,
+): PeerSecurity {
+  const properties = sources === undefined ? written : resolveProperties(written, sources);
   const text = properties.get(PROTOCOL)?.trim() || 'PLAINTEXT';
   const protocol = SECURITY_PROTOCOLS.find((known) => known === text.toUpperCase());
   if (protocol === undefined)
@@ -21,7 +29,8 @@ export function clientSecurity(properties: ReadonlyMap<string, string>, report: 
   if (protocol === 'PLAINTEXT') return UNSECURED;
   return {
     tls: isEncrypted(protocol) ? clientTls(properties, report) : null,
-    login: protocol === 'SSL' ? null : clientLogin(properties),
+    login:
+      protocol === 'SSL' ? null : clientLogin(properties, sources === undefined ? null : jaasFileOf(sources)),
   };
 }
 

@@ -1,6 +1,6 @@
 import type { Logger } from '../base/logger.ts';
 import { CallbackTimer, type TimerWheel } from '../base/timer-wheel.ts';
-import type { Network } from '../io/network.ts';
+import type { Handshake, Network, NetworkHandler } from '../io/network.ts';
 import type { ConnectionQuotas } from './connection-quotas.ts';
 import type { Connection } from './connection.ts';
 
@@ -16,7 +16,7 @@ export interface ConnectionAdmissionOptions {
   readonly setAccepting: (listener: string, accepting: boolean) => void;
   /** The connection may be served. */
   readonly admit: (connection: Connection) => void;
-  /** Its address has too many. */
+  /** Closes a connection whose address has too many. */
   readonly refuse: (connection: Connection) => void;
   /** Ends connections that come too often from an address. */
   readonly network: Pick<Network, 'close'>;
@@ -25,11 +25,23 @@ export interface ConnectionAdmissionOptions {
 }
 
 /**
+ * A TLS connection before the end of its handshake. Quotas apply from accept, since handshakes are expensive.
+ */
+interface PendingHandshake {
+  readonly handshake: Handshake;
+  readonly listener: string;
+  readonly peerHost: string;
+  counted: boolean;
+}
+
+type Applicant = Connection | PendingHandshake;
+
+/**
  * The connections of one listener that have been accepted and may not be served yet; few, since it stops
  * accepting.
  */
 interface Line {
-  readonly waiting: Connection[];
+  readonly waiting: Applicant[];
   readonly timer: CallbackTimer;
   /**
    * When the first may go on as far as the rate of new connections is concerned; null before that was
@@ -44,21 +56,47 @@ export class ConnectionAdmission {
   readonly #options: ConnectionAdmissionOptions;
   readonly #lines = new Map<string, Line>();
   /** Connections that came too often, to be closed by their timer: so their clients wait. */
-  readonly #delayed = new Map<Connection, CallbackTimer>();
+  readonly #delayed = new Map<Applicant, CallbackTimer>();
+  readonly #handshakes = new Map<Handshake, PendingHandshake>();
 
   constructor(options: ConnectionAdmissionOptions) {
     this.#options = options;
   }
 
-  /** A connection has been accepted: it is admitted or refused, at once or later. */
-  arrived(connection: Connection): void {
+  /** The part of a listener's handler that admits TLS handshakes. */
+  handshakeHandler(listener: string): Pick<NetworkHandler, 'onHandshake' | 'onHandshakeClosed'> {
+    return {
+      onHandshake: (handshake) => {
+        const pending = { handshake, listener, peerHost: handshake.host, counted: false };
+        this.#handshakes.set(handshake, pending);
+        this.#enqueue(pending);
+      },
+      onHandshakeClosed: (handshake) => {
+        const pending = this.#handshakes.get(handshake);
+        this.#handshakes.delete(handshake);
+        if (pending !== undefined) this.left(pending);
+      },
+    };
+  }
+
+  /**
+   * A connection is open: it is admitted or refused, at once or later.
+   * @param handshake the admitted handshake whose slot it takes over
+   */
+  arrived(connection: Connection, handshake?: Handshake): void {
+    if (handshake === undefined || !this.#handshakes.delete(handshake)) return this.#enqueue(connection);
+    connection.counted = true;
+    return this.#options.admit(connection);
+  }
+
+  #enqueue(connection: Applicant): void {
     const line = this.#lineOf(connection.listener);
     line.waiting.push(connection);
     if (line.waiting.length === 1) this.#proceed(connection.listener, line);
   }
 
   /** A connection has ended, whether it had been admitted or not. */
-  left(connection: Connection): void {
+  left(connection: Applicant): void {
     const delayed = this.#delayed.get(connection);
     if (delayed !== undefined) this.#options.wheel.cancel(delayed);
     this.#delayed.delete(connection);
@@ -120,24 +158,38 @@ export class ConnectionAdmission {
         continue;
       }
       first.counted = true;
-      if (quotas.add(listener, first.peerHost)) this.#options.admit(first);
-      else this.#options.refuse(first);
+      if (!quotas.add(listener, first.peerHost)) this.#refuse(first);
+      else if ('handshake' in first) first.handshake.start();
+      else this.#options.admit(first);
     }
     this.#setAccepting(listener, line, true);
   }
 
-  #closeIn(delayMs: number, connection: Connection): void {
+  #refuse(connection: Applicant): void {
+    const { listener, peerHost } = connection;
+    this.#options.peerLogger.info('Refused a connection: its address has as many as it may have', {
+      address: peerHost,
+      allowed: this.#options.quotas.maxOf(peerHost),
+      listener,
+    });
+    if ('handshake' in connection) connection.handshake.abort();
+    else this.#options.refuse(connection);
+  }
+
+  #closeIn(delayMs: number, connection: Applicant): void {
     const { network, peerLogger, wheel, monotonicMs } = this.#options;
-    const { id, listener, peerHost } = connection;
+    const { listener, peerHost } = connection;
+    const close = (): void =>
+      'handshake' in connection ? connection.handshake.abort() : network.close(connection.id, 'now');
     peerLogger.info('Refused a connection: its address opens more a second than its quota allows', {
       address: peerHost,
       listener,
     });
     if (this.#delayed.size >= MAX_DELAYED) {
-      network.close(id, 'now');
+      close();
       return;
     }
-    const timer = new CallbackTimer(() => network.close(id, 'now'));
+    const timer = new CallbackTimer(close);
     this.#delayed.set(connection, timer);
     wheel.schedule(timer, monotonicMs() + delayMs);
   }

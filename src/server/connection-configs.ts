@@ -1,8 +1,8 @@
 import type { BrokerConfig } from '../config/broker-config.ts';
-import { parseConnectionLimits } from '../config/connection-limits.ts';
+import { DynamicBrokerConfigs } from '../config/dynamic-broker-configs.ts';
 import type { Network } from '../io/network.ts';
-import { ConfigurationsImage } from '../metadata/configurations-image.ts';
-import { LiveBrokerConfig } from '../metadata/live-broker-config.ts';
+import { configInForce } from '../metadata/config-in-force.ts';
+import type { ConfigurationsImage } from '../metadata/configurations-image.ts';
 import type { MetadataDelta } from '../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
@@ -23,12 +23,14 @@ export class ConnectionConfigs implements MetadataPublisher {
   /** Addresses of the hosts that were looked up; null where there is none. */
   readonly #addresses = new Map<string, string | null>();
   readonly #addressRates: AddressRates;
-  #live: LiveBrokerConfig;
+  readonly #configs: DynamicBrokerConfigs;
+  #live: BrokerConfig;
 
   constructor(options: ConnectionConfigsOptions) {
     this.#options = options;
     this.#addressRates = new AddressRates((host, done) => options.network.addressOf(host, done));
-    this.#live = new LiveBrokerConfig(options.config, ConfigurationsImage.EMPTY);
+    this.#configs = new DynamicBrokerConfigs(options.config);
+    this.#live = options.config;
   }
 
   /** See `MetadataPublisher`. */
@@ -42,8 +44,8 @@ export class ConnectionConfigs implements MetadataPublisher {
    * known.
    */
   follow(configs: ConfigurationsImage): void {
-    this.#live = new LiveBrokerConfig(this.#options.config, configs);
-    for (const host of this.#limitsByHost().keys()) {
+    this.#live = configInForce(this.#configs, configs);
+    for (const host of this.#live.maxConnectionsPerIp.keys()) {
       if (this.#addresses.has(host)) continue;
       this.#addresses.set(host, null);
       this.#options.network.addressOf(host, (address) => {
@@ -62,12 +64,12 @@ export class ConnectionConfigs implements MetadataPublisher {
     const listeners = new Map<string, ListenerQuota>();
     for (const { listenerName } of this.#options.config.listeners.broker) {
       listeners.set(listenerName, {
-        maxConnections: live.ofListener(listenerName, 'max.connections') ?? maxConnections,
-        maxRate: live.ofListener(listenerName, 'max.connection.creation.rate') ?? maxRate,
+        maxConnections: live.getForListener(listenerName, 'max.connections'),
+        maxRate: live.getForListener(listenerName, 'max.connection.creation.rate'),
       });
     }
     const maxOfAddress = new Map<string, number>();
-    for (const [host, limit] of this.#limitsByHost()) {
+    for (const [host, limit] of live.maxConnectionsPerIp) {
       const address = this.#addresses.get(host);
       if (typeof address === 'string') maxOfAddress.set(address, limit);
     }
@@ -79,9 +81,5 @@ export class ConnectionConfigs implements MetadataPublisher {
       maxOfAddress,
       addressRates: this.#addressRates,
     };
-  }
-
-  #limitsByHost(): Map<string, number> {
-    return parseConnectionLimits(this.#live.get('max.connections.per.ip.overrides'), () => {});
   }
 }

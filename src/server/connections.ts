@@ -113,7 +113,7 @@ export class Connections implements AnswerSink {
     this.#admission = new ConnectionAdmission({
       ...options,
       admit: (connection) => this.#admitted(connection),
-      refuse: (connection) => this.#refused(connection),
+      refuse: (connection) => this.#close(connection, 'now'),
     });
     this.#idle = new IdleConnections({
       ...options,
@@ -135,6 +135,7 @@ export class Connections implements AnswerSink {
   /** The handler to listen with. @param listener the listener's name. */
   handlerFor(listener: string): NetworkHandler {
     return {
+      ...this.#admission.handshakeHandler(listener),
       onOpen: (id, peer) => this.#opened(id, listener, peer),
       onFrames: (frames) => this.#onFrames(frames),
       onClose: (id, reason, detail) => this.#closed(id, reason, detail),
@@ -213,21 +214,12 @@ export class Connections implements AnswerSink {
     }
     connection.awaitsLogin = connection.sasl !== null;
     this.#idle.opened(connection);
-    this.#admission.arrived(connection);
+    this.#admission.arrived(connection, peer.handshake);
   }
 
   #admitted(connection: Connection): void {
     if (this.#serving) this.#setCredits(connection, creditsOf(connection));
     this.#closeExcess();
-  }
-
-  #refused(connection: Connection): void {
-    this.#options.peerLogger.info('Refused a connection: its address has as many as it may have', {
-      address: connection.peerHost,
-      allowed: this.#options.quotas.maxOf(connection.peerHost),
-      listener: connection.listener,
-    });
-    this.#close(connection, 'now');
   }
 
   /**

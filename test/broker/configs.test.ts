@@ -89,3 +89,24 @@ testInWorlds(
     assert.equal(retention?.value, '5');
   },
 );
+
+testInWorlds(
+  'a stored min.insync.replicas that overrides the file is reported',
+  async (world) => {
+    const warnings = () =>
+      world.lines
+        .filter(({ message }) => message.includes('overrides the static'))
+        .map(({ fields }) => fields);
+    await world.wait((await world.start({ 'min.insync.replicas': '1' })).close());
+    assert.deepEqual(warnings(), []);
+    await world.start({ 'min.insync.replicas': '2' });
+    assert.deepEqual(warnings(), [
+      {
+        setting: 'min.insync.replicas',
+        effective: '1',
+        remedy: 'odradek configs alter broker default -c min.insync.replicas=VALUE',
+      },
+    ]);
+  },
+  ['virtual'],
+);

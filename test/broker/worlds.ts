@@ -17,6 +17,7 @@ import type { BrokerConfig } from '../../src/config/broker-config.ts';
 import { developmentConfig } from '../../src/config/development.ts';
 import type { HttpHandler, HttpResponse, HttpServer } from '../../src/io/http.ts';
 import { createPorts } from '../../src/io/node/ports.ts';
+import { providerSources } from '../../src/io/node/provider-sources.ts';
 import { TestClient } from './test-client.ts';
 
 /** A line that a broker logged. */
@@ -251,6 +252,7 @@ export function realWorld(prefer: 'portable' | 'addon'): TestWorld {
       const config = developmentConfig(
         { listeners: 'PLAINTEXT://127.0.0.1:0', 'log.dir': join(directory, 'data'), ...settings },
         { hostName: 'localhost', workingDirectory: directory },
+        providerSources(),
       );
       const random = new Random(Date.now() | 0);
       const starting = Broker.start({ config, ports: { ...ports, random }, logger: collector(lines) });

@@ -46,8 +46,11 @@ async function check(
     env: { ...options.env },
     expectCodes: 'any',
   });
-  // All of these nodes are for private networks.
-  const stderr = result.stderr.replaceAll(/^odradek: \S+ lets everyone in .*\n/gm, '');
+  // All of these nodes are for private networks, and none is formatted yet.
+  const stderr = result.stderr.replaceAll(
+    /^odradek: \S+ (lets everyone in|is not formatted: run) .*\n/gm,
+    '',
+  );
   return { ...result, stderr, directory: directory.path };
 }
 
@@ -115,4 +118,34 @@ test('secrets that a provider reads are never printed', async (t) => {
   assert.equal(wrong.code, 2);
   assert.match(wrong.stderr, /num\.partitions = "\$\{env:RACK_OF_NODE\}"/);
   assert.ok(!`${stdout}${stderr}${wrong.stderr}`.includes(env.RACK_OF_NODE));
+});
+
+test('--check reports everything that would prevent startup', async (t) => {
+  const data = temporaryDirectory('other-node');
+  t.after(data.remove);
+  writeFileSync(
+    join(data.path, 'meta.properties'),
+    'version=1\nnode.id=7\ncluster.id=4L6g3nShT-eMCtK--X86sw\n',
+  );
+  const { code, stdout, stderr } = await check(t, null, {
+    env: {
+      KAFKA_LOG_DIRS: data.path,
+      KAFKA_LISTENERS: 'SSL://127.0.0.1:9092,SASL_PLAINTEXT://127.0.0.1:9094',
+      KAFKA_INTER_BROKER_LISTENER_NAME: 'SSL',
+      KAFKA_SSL_KEYSTORE_LOCATION: 'missing.p12',
+      KAFKA_SSL_PRINCIPAL_MAPPING_RULES: 'RULE:(/x/',
+      KAFKA_SASL_ENABLED_MECHANISMS: 'PLAIN',
+      KAFKA_OPTS: '-Djava.security.auth.login.config=missing.conf',
+      KAFKA_CREATE_TOPIC_POLICY_CLASS_NAME: 'com.example.Policy',
+    },
+  });
+  assert.deepEqual([code, stdout], [2, '']);
+  for (const problem of [
+    /belongs to node 7/,
+    /missing\.p12 cannot be read/,
+    /unclosed group/,
+    /JAAS file missing\.conf/,
+    /policy would not be enforced/,
+  ])
+    assert.match(stderr, problem);
 });

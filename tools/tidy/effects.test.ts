@@ -22,6 +22,7 @@ const NO_READERS = [
   'config/dynamic-broker-configs.ts',
   'config/effects.ts',
   'config/mistakes.ts',
+  'config/plugins.ts',
   'config/read-settings.ts',
   'config/relations.ts',
 ];

@@ -1,4 +1,5 @@
 import type { Logger } from '../../base/logger.ts';
+import { brokerConfigDefinition } from '../../config/config-synonyms.ts';
 import { FIXED_WHILE_RUNNING, whyIneffective } from '../../config/effects.ts';
 import { ConfigResourceType } from '../../metadata/configurations-image.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
@@ -33,9 +34,9 @@ export class IneffectiveConfigs implements MetadataPublisher {
   #look(name: string): void {
     if (this.#told.has(name)) return;
     const base = name.replace(LISTENER_PREFIX, '');
-    const why = FIXED_WHILE_RUNNING.has(base)
-      ? 'it is taken from the configuration of this node'
-      : whyIneffective('broker', base);
+    const isStatic =
+      FIXED_WHILE_RUNNING.has(base) || brokerConfigDefinition(name)?.updateMode === 'read-only';
+    const why = isStatic ? 'it is taken from the configuration of this node' : whyIneffective('broker', base);
     if (why === null) return;
     this.#told.add(name);
     this.#logger.warn(`${name} is set in the metadata and has no effect: ${why}`);

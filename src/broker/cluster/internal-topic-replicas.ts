@@ -8,6 +8,9 @@ import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 
+/** Kafka's default for both internal topics. */
+const CLUSTER_REPLICATION_FACTOR = 3;
+
 /**
  * Warns once of each internal topic that has fewer replicas than configured although there are brokers for
  * them: it was made when the cluster was smaller, and is lost with a node. The leader of its first partition
@@ -32,10 +35,20 @@ export class InternalTopicReplicas implements MetadataPublisher {
   #look(topic: string, setting: InternalReplicationFactor, image: MetadataImage): void {
     const first = image.topics.byName(topic)?.partition(0);
     if (first?.leader !== this.#config.nodeId || this.#told.has(topic)) return;
-    const configured = this.#config.get(setting);
+    // The only controller cannot tell at startup that brokers will join it.
+    const isSingleNodeDefault = this.#config.isFromProfile(setting) && this.#config.get(setting) === 1;
+    const configured = isSingleNodeDefault ? CLUSTER_REPLICATION_FACTOR : this.#config.get(setting);
     const replicas = first.replicas.length;
     if (replicas >= configured || replicas >= image.cluster.brokers.size) return;
     this.#told.add(topic);
+    if (isSingleNodeDefault) {
+      this.#logger.warn('An internal topic has the replication factor of a single node in a cluster', {
+        topic,
+        replicas,
+        remedy: `set ${setting}, restart this broker, and run odradek topics reassign --internal`,
+      });
+      return;
+    }
     this.#logger.warn('An internal topic has fewer replicas than configured', {
       topic,
       replicas,

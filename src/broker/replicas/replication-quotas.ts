@@ -1,5 +1,7 @@
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { BrokerConfigName } from '../../config/broker-configs.ts';
+import { DynamicBrokerConfigs } from '../../config/dynamic-broker-configs.ts';
+import { configInForce } from '../../metadata/config-in-force.ts';
 import {
   ConfigResourceType,
   type ConfigurationsImage,
@@ -19,9 +21,11 @@ export class ReplicationQuotas implements MetadataPublisher {
   /** For moves between the log directories of this broker; whatever moves counts. */
   readonly directories: ReplicationQuota;
   readonly #brokerId: number;
+  readonly #configs: DynamicBrokerConfigs;
 
   constructor(config: BrokerConfig) {
     this.#brokerId = config.nodeId;
+    this.#configs = new DynamicBrokerConfigs(config);
     const sampleCount = config.get('replication.quota.window.num');
     const sampleMs = config.get('replication.quota.window.size.seconds') * 1000;
     this.leader = new ReplicationQuota(sampleCount, sampleMs);
@@ -52,10 +56,9 @@ export class ReplicationQuotas implements MetadataPublisher {
 
   /** They count only where they are set while brokers run: for this one, or for all. */
   #limit(configs: ConfigurationsImage): void {
-    const own = configs.of(ConfigResourceType.BROKER, String(this.#brokerId));
-    const common = configs.of(ConfigResourceType.BROKER, '');
+    const config = configInForce(this.#configs, configs);
     const rateOf = (name: BrokerConfigName): number =>
-      Number(own.get(name) ?? common.get(name) ?? Number.POSITIVE_INFINITY);
+      config.isSet(name) ? Number(config.get(name)) : Number.POSITIVE_INFINITY;
     this.leader.limit(rateOf('leader.replication.throttled.rate'));
     this.follower.limit(rateOf('follower.replication.throttled.rate'));
     this.directories.limit(rateOf('replica.alter.log.dirs.io.max.bytes.per.second'));

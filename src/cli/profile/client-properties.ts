@@ -3,6 +3,7 @@ import { BrokerError } from '../../base/broker-error.ts';
 import type { PeerSecurity } from '../../client/peer-security.ts';
 import { decodePropertiesFile, parseProperties } from '../../config/properties.ts';
 import { lineSink, readSmallFile } from '../../io/node/process.ts';
+import { providerSources } from '../../io/node/provider-sources.ts';
 import type { TlsReport } from '../../io/tls.ts';
 import { clientSecurity } from '../../node/client-security.ts';
 import { UsageError } from '../command-options.ts';
@@ -37,7 +38,7 @@ export function securityOf(properties: ClientProperties, origin: string): PeerSe
   const report: TlsReport = (_level, message, details) =>
     lineSink('stderr')(`odradek: ${message} (${Object.values(details).join(', ')})`);
   try {
-    return clientSecurity(properties, report);
+    return clientSecurity(properties, report, providerSources());
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error;
     throw new UsageError(`${origin}: ${error.message}`);

@@ -1,5 +1,7 @@
 import { type PeerSecurity, UNSECURED } from '../../client/peer-security.ts';
+import { resolveProperties } from '../../config/providers.ts';
 import { environment } from '../../io/node/process.ts';
+import { providerSources } from '../../io/node/provider-sources.ts';
 import {
   type ConnectionFlags,
   DEFAULT_ADDRESS,
@@ -82,7 +84,7 @@ function readProfile(profiles: Profiles, name: string): NamedProperties {
 }
 
 function addressesOf({ properties, origin }: NamedProperties): Omit<Connection, 'security'> | null {
-  const text = properties.get(BOOTSTRAP_SERVERS) ?? '';
+  const text = resolveProperties(properties, providerSources()).get(BOOTSTRAP_SERVERS) ?? '';
   const bootstrap = parseAddresses(`${BOOTSTRAP_SERVERS} of ${origin}:`, [text]);
   return bootstrap.length === 0 ? null : { bootstrap, origin };
 }

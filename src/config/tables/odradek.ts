@@ -1,4 +1,4 @@
-import { boolean, int, string } from '../definition.ts';
+import { boolean, int, list, string } from '../definition.ts';
 import { between, nonEmptyString, oneOf, orExactly } from '../rules.ts';
 
 /** Configs that Kafka does not have; all begin with `odradek.`. */
@@ -25,6 +25,11 @@ export const odradekConfigs = {
     rule: nonEmptyString,
     importance: 'MEDIUM',
     doc: 'Cluster id that a format writes and that an existing directory must have; a random one, or that of the directory, when unset.',
+  }),
+  'odradek.ignored.plugins': list({
+    default: '',
+    importance: 'LOW',
+    doc: 'Settings that name a Java class, such as principal.builder.class, which this node may run without. Otherwise --check fails on them, and so does startup where ACLs depend on the class.',
   }),
   'odradek.io': string({
     default: 'addon',

@@ -1,4 +1,5 @@
 import { BrokerError } from '../../base/broker-error.ts';
+import { clientLoginOf, type JaasFile } from '../../config/jaas-file.ts';
 import { configError } from '../../config/settings.ts';
 import { ClientSettings } from './oauth/settings-reader.ts';
 import { CLIENT_MECHANISMS, type LoginFactory, loginFactory } from './jaas-login.ts';
@@ -8,14 +9,18 @@ import { CLIENT_MECHANISMS, type LoginFactory, loginFactory } from './jaas-login
  * clients read them; to be asked only where `security.protocol` has SASL. @throws BrokerError
  * `CONFIG_INVALID` that names the property and what is wrong, without any secret
  */
-export function clientLogin(properties: ReadonlyMap<string, string>): LoginFactory {
+export function clientLogin(
+  properties: ReadonlyMap<string, string>,
+  jaasFile: JaasFile | null = null,
+): LoginFactory {
   const mechanism = properties.get('sasl.mechanism')?.trim() ?? 'GSSAPI';
-  const jaas = properties.get('sasl.jaas.config');
   if (mechanism === 'GSSAPI')
     throw configError([
       `sasl.mechanism is GSSAPI, its default: this version has no Kerberos; allowed: ${CLIENT_MECHANISMS.join(', ')}`,
     ]);
-  if (jaas === undefined) throw configError([`sasl.jaas.config is not set, which ${mechanism} needs`]);
+  const jaas =
+    properties.get('sasl.jaas.config') ?? clientLoginOf(jaasFile?.section('KafkaClient') ?? [], mechanism);
+  if (jaas === null) throw configError([`sasl.jaas.config is not set, which ${mechanism} needs`]);
   try {
     return loginFactory(mechanism, jaas, new ClientSettings(properties));
   } catch (error) {

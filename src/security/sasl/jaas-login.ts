@@ -20,8 +20,12 @@ export const CLIENT_MECHANISMS: readonly string[] = [
  * The logins that a mechanism and a `sasl.jaas.config` stand for. @param settings further ones of the client
  * @throws Error whose message says what is wrong with them, without any secret
  */
-export function loginFactory(mechanism: string, jaas: string, settings: SettingsReader): LoginFactory {
-  const login = parseJaasLogin(jaas);
+export function loginFactory(
+  mechanism: string,
+  jaas: string | JaasLogin,
+  settings: SettingsReader,
+): LoginFactory {
+  const login = typeof jaas === 'string' ? parseJaasLogin(jaas) : jaas;
   if (!CLIENT_MECHANISMS.includes(mechanism))
     throw new Error(`this version does not log in by ${mechanism}; allowed: ${CLIENT_MECHANISMS.join(', ')}`);
   if (mechanism === 'OAUTHBEARER') return oauthLogins(settings, login.options);

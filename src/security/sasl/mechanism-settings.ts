@@ -1,6 +1,7 @@
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { BrokerConfigName, BrokerConfigValue } from '../../config/broker-configs.ts';
 import { type JaasLogin, parseJaasLogin } from '../../config/jaas.ts';
+import { clientLoginOf, loginOfMechanism } from '../../config/jaas-file.ts';
 import { configError } from '../../config/settings.ts';
 
 /**
@@ -12,9 +13,13 @@ export class MechanismSettings {
   readonly jaasName: string;
   readonly #config: BrokerConfig;
   readonly #scopes: readonly string[];
+  readonly #listenerName: string;
+  readonly #mechanism: string;
 
   constructor(config: BrokerConfig, listenerName: string, mechanism: string) {
     this.#config = config;
+    this.#listenerName = listenerName;
+    this.#mechanism = mechanism;
     this.#scopes = [`${listenerName}.${mechanism}`, listenerName];
     this.jaasName = `${prefixOf(this.#scopes[0] as string)}sasl.jaas.config`;
   }
@@ -31,10 +36,28 @@ export class MechanismSettings {
     return scope === undefined ? name : `${prefixOf(scope)}${name}`;
   }
 
-  /** The login as it is written; null where there is none. @throws BrokerError `CONFIG_INVALID` */
+  /**
+   * The login that the listener authenticates clients with; null without. @throws BrokerError
+   * `CONFIG_INVALID`
+   */
   jaas(): JaasLogin | null {
+    return this.#inline() ?? loginOfMechanism(this.#section(), this.#mechanism);
+  }
+
+  /** The login that this node uses as a client; null without. @throws BrokerError `CONFIG_INVALID` */
+  clientJaas(): JaasLogin | null {
+    return this.#inline() ?? clientLoginOf(this.#section(), this.#mechanism);
+  }
+
+  #inline(): JaasLogin | null {
     const text = this.#config.settingText(this.jaasName);
     return text === undefined ? null : this.checked(() => parseJaasLogin(text));
+  }
+
+  #section(): readonly JaasLogin[] {
+    return (
+      this.#config.jaasFile?.section(`${this.#listenerName.toLowerCase()}.KafkaServer`, 'KafkaServer') ?? []
+    );
   }
 
   /** What `read` makes of the login. @throws BrokerError `CONFIG_INVALID` that names the setting */
@@ -42,7 +65,9 @@ export class MechanismSettings {
     try {
       return read();
     } catch (error) {
-      throw configError([`${this.jaasName} is not valid: ${(error as Error).message}`]);
+      const isInline = this.#config.settingText(this.jaasName) !== undefined;
+      const source = isInline ? this.jaasName : (this.#config.jaasFile?.path ?? this.jaasName);
+      throw configError([`${source} is not valid: ${(error as Error).message}`]);
     }
   }
 

@@ -16,12 +16,12 @@ export function peerLogin(config: BrokerConfig, listenerName: string): LoginFact
   const mechanism = config.get(setting);
   const settings = new MechanismSettings(config, listenerName, mechanism);
   const name = settings.jaasName;
-  const jaas = config.settingText(name);
   if (mechanism === 'GSSAPI')
     throw configError([
       config.complaint(setting, `this version has no Kerberos; allowed: ${CLIENT_MECHANISMS.join(', ')}`),
     ]);
-  if (jaas === undefined)
+  const jaas = settings.clientJaas();
+  if (jaas === null)
     throw configError([`${name} must be set: nodes log in to one another as the user there`]);
   try {
     return loginFactory(mechanism, jaas, settings);

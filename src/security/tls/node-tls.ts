@@ -2,13 +2,20 @@
 import type { Logger } from '../../base/logger.ts';
 import { limitRepeats } from '../../base/repeat-limiter.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
-import type { BrokerConfigName, BrokerConfigValue } from '../../config/broker-configs.ts';
+import { DynamicBrokerConfigs } from '../../config/dynamic-broker-configs.ts';
 import type { SecurityProtocol } from '../../config/listeners.ts';
 import { mayTakeStoreFile, namesStoreFile } from '../../config/store-files.ts';
 import { Password } from '../../config/values.ts';
-import type { TlsClient, TlsClientSettings, TlsReport, TlsServer, TlsServerSettings } from '../../io/tls.ts';
+import type {
+  TlsClient,
+  TlsClientSettings,
+  TlsServer,
+  TlsServerSettings,
+  TlsSettings,
+  TlsSide,
+} from '../../io/tls.ts';
+import { configInForce } from '../../metadata/config-in-force.ts';
 import { ConfigurationsImage } from '../../metadata/configurations-image.ts';
-import { LiveBrokerConfig } from '../../metadata/live-broker-config.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
@@ -38,12 +45,15 @@ export function isEncrypted(protocol: SecurityProtocol): boolean {
  */
 export class NodeTls implements MetadataPublisher {
   readonly #config: BrokerConfig;
-  #live: LiveBrokerConfig;
+  readonly #dynamic: DynamicBrokerConfigs;
+  /** By side and listener name, for those that have loaded their stores. */
+  readonly #validators = new Map<string, (next: BrokerConfig) => string | null>();
+  #stored = ConfigurationsImage.EMPTY;
   #logger: Logger | null = null;
 
   constructor(config: BrokerConfig) {
     this.#config = config;
-    this.#live = new LiveBrokerConfig(config, ConfigurationsImage.EMPTY);
+    this.#dynamic = new DynamicBrokerConfigs(config);
   }
 
   /** From now on failed handshakes and renewed certificates are logged there. */
@@ -53,57 +63,89 @@ export class NodeTls implements MetadataPublisher {
 
   /** See `MetadataPublisher`. */
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
-    if (delta.configs !== null) this.#live = new LiveBrokerConfig(this.#config, image.configs);
+    if (delta.configs !== null) this.#stored = image.configs;
   }
 
   /** What the listener shows and asks. */
   server(listenerName: string, protocol: SecurityProtocol): TlsServer {
-    return {
-      side: 'server',
-      settings: this.#following((live) => serverSettings(live, this.#config, listenerName, protocol)),
-      report: this.#reportOf(listenerName),
-    };
+    const read = (live: BrokerConfig) => serverSettings(live, this.#config, listenerName, protocol);
+    return { side: 'server', ...this.#side('server', listenerName, read) };
   }
 
   /** Whom this node trusts when it connects to listeners of that name, and what it shows there. */
   client(listenerName: string): TlsClient {
+    const read = (live: BrokerConfig) => clientSettings(live, this.#config, listenerName);
+    return { side: 'client', ...this.#side('client', listenerName, read) };
+  }
+
+  /** Loads the stores that a proposed configuration changes; returns why they are unusable, or null. */
+  validate(next: BrokerConfig): string | null {
+    for (const validate of this.#validators.values()) {
+      const problem = validate(next);
+      if (problem !== null) return problem;
+    }
+    return null;
+  }
+
+  #side<Settings extends TlsSettings>(
+    side: 'server' | 'client',
+    listener: string,
+    read: (live: BrokerConfig) => Settings,
+  ): TlsSide<Settings> {
+    const settings = this.#following(read);
+    const { listeners, controllerListenerNames } = this.#config;
+    const isBetweenNodes = listener === listeners.interBrokerName || listener === controllerListenerNames[0];
     return {
-      side: 'client',
-      settings: this.#following((live) => clientSettings(live, this.#config, listenerName)),
-      report: this.#reportOf(listenerName),
+      settings,
+      report: (level, message, details) => this.#logger?.[level](message, { listener, ...details }),
+      // Only what can fail to load falls back: a stored ssl.client.auth=required stays.
+      fallbacks: () => {
+        const { keyStore, trustStore, protocols, cipherSuites } = read(this.#config);
+        return [{ keyStore }, { trustStore }, { keyStore, trustStore, protocols, cipherSuites }].map(
+          (fixed) => ({ ...settings(), ...fixed }),
+        );
+      },
+      onLoaded: (validate) => {
+        this.#validators.set(`${side} ${listener}`, (config) => {
+          const next = read(config);
+          const problem = isEqual(next, settings()) ? null : validate(next, isBetweenNodes);
+          return problem === null ? null : `Invalid TLS configuration for listener ${listener}: ${problem}`;
+        });
+      },
     };
   }
 
   /** Settings that are the same object until one of them changes. */
-  #following<Settings>(read: (live: LiveBrokerConfig) => Settings): () => Settings {
-    let from = this.#live;
+  #following<Settings extends TlsSettings>(read: (live: BrokerConfig) => Settings): () => Settings {
+    let from = configInForce(this.#dynamic, this.#stored);
     let settings = read(from);
     return () => {
-      if (from === this.#live) return settings;
-      from = this.#live;
+      const live = configInForce(this.#dynamic, this.#stored);
+      if (from === live) return settings;
+      from = live;
       const next = read(from);
-      if (JSON.stringify(next) !== JSON.stringify(settings)) settings = next;
+      if (!isEqual(next, settings)) settings = next;
       return settings;
     };
   }
+}
 
-  #reportOf(listener: string): TlsReport {
-    return (level, message, details) => this.#logger?.[level](message, { listener, ...details });
-  }
+function isEqual(a: TlsSettings, b: TlsSettings): boolean {
+  return JSON.stringify(a) === JSON.stringify(b);
 }
 
 function serverSettings(
-  live: LiveBrokerConfig,
+  live: BrokerConfig,
   config: BrokerConfig,
   listenerName: string,
   protocol: SecurityProtocol,
 ): TlsServerSettings {
-  const clientAuth = live.ofListener(listenerName, 'ssl.client.auth');
   // Clients that log in by SASL need no certificate unless the listener itself asks for one.
-  const inGeneral = protocol === 'SASL_SSL' ? 'none' : live.get('ssl.client.auth');
+  const isExempt = protocol === 'SASL_SSL' && !live.isSetForListener(listenerName, 'ssl.client.auth');
+  const clientAuth = isExempt ? 'none' : live.getForListener(listenerName, 'ssl.client.auth');
   return {
     ...tlsSettings(readerOf(live, config, listenerName)),
-    clientAuth: (clientAuth ?? inGeneral) as TlsServerSettings['clientAuth'],
+    clientAuth: clientAuth as TlsServerSettings['clientAuth'],
     mayChange: {
       subject: config.getForListener(listenerName, 'ssl.allow.dn.changes'),
       names: config.getForListener(listenerName, 'ssl.allow.san.changes'),
@@ -111,30 +153,23 @@ function serverSettings(
   };
 }
 
-function clientSettings(
-  live: LiveBrokerConfig,
-  config: BrokerConfig,
-  listenerName: string,
-): TlsClientSettings {
-  const name = 'ssl.endpoint.identification.algorithm';
+function clientSettings(live: BrokerConfig, config: BrokerConfig, listenerName: string): TlsClientSettings {
   return {
     ...tlsSettings(readerOf(live, config, listenerName)),
-    checksHostName: (live.ofListener(listenerName, name) ?? live.get(name)) !== '',
+    checksHostName: live.getForListener(listenerName, 'ssl.endpoint.identification.algorithm') !== '',
   };
 }
 
-function readerOf(live: LiveBrokerConfig, config: BrokerConfig, listenerName: string): TlsReader {
-  const value = <K extends BrokerConfigName>(name: K): BrokerConfigValue<K> =>
-    live.ofListener(listenerName, name) ?? live.get(name);
+function readerOf(live: BrokerConfig, config: BrokerConfig, listenerName: string): TlsReader {
   return {
     text(name) {
-      const found: string | Password | null = value(name);
+      const found: string | Password | null = live.getForListener(listenerName, name);
       if (found instanceof Password) return found.reveal();
       // A controller lets clients set what only this node can refuse.
       const isForeign =
         found !== null && namesStoreFile(name) && !mayTakeStoreFile(config, listenerName, found);
       return isForeign ? config.getForListener(listenerName, name) : found;
     },
-    list: (name) => value(name),
+    list: (name) => live.getForListener(listenerName, name),
   };
 }

@@ -23,6 +23,7 @@ import {
 } from '../../protocol/messages/incremental-alter-configs.ts';
 import { type ApiHandler, api } from '../dispatch.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../security/authorizer.ts';
+import { nodeTls } from '../../security/tls/node-tls.ts';
 import type { RequestContext } from '../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
 import { passOn } from './forwarded.ts';
@@ -138,7 +139,9 @@ class AlterationChecks {
     const proposed = applyOperations(resourceType, resourceName === '' ? common : own, operations);
     if ('errorCode' in proposed) return proposed;
     const scope = resourceName === '' ? 'all-brokers' : 'one-broker';
-    const problem = dynamic.problem(scope, proposed, common, own);
+    const problem = dynamic.problem(scope, proposed, { common, own }, (next) =>
+      nodeTls(dynamic.atStart).validate(next),
+    );
     return problem === null ? null : { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: problem };
   }
 }

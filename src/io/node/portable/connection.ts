@@ -1,5 +1,12 @@
 import type net from 'node:net';
-import type { CloseReason, ConnectionId, ConnectionLimits, NetworkHandler, SendPart } from '../../network.ts';
+import type {
+  CloseReason,
+  ConnectionId,
+  ConnectionLimits,
+  NetworkHandler,
+  Peer,
+  SendPart,
+} from '../../network.ts';
 import type { BudgetGate } from '../../receive-budget.ts';
 import { type ReceiveShared, ReceiveSide, type ReceiveSource } from '../../receive-side.ts';
 import { SendQueue } from '../../send-queue.ts';
@@ -68,7 +75,7 @@ export class PortableConnection implements ReceiveSource {
   /**
    * The connection stands. It is paused: there are no credits yet. @param subject of the peer's certificate
    */
-  opened(subject?: string): void {
+  opened(secured: Pick<Peer, 'subject' | 'handshake'> = {}): void {
     const socket = this.#socket;
     this.#established = true;
     socket.setNoDelay(true);
@@ -87,7 +94,7 @@ export class PortableConnection implements ReceiveSource {
     socket.on('end', () => this.#receive.ended());
     if (this.#queue.unsentBytes > 0) this.#pump();
     const peer = { host: plainAddress(socket.remoteAddress), port: socket.remotePort ?? 0 };
-    this.#handler.onOpen(this.id, subject === undefined ? peer : { ...peer, subject });
+    this.#handler.onOpen(this.id, { ...peer, ...secured });
   }
 
   /** See `Network.idleMs`. */
@@ -245,6 +252,6 @@ export class PortableConnection implements ReceiveSource {
 }
 
 /** An IPv4 peer of a socket that takes both kinds shows as `::ffff:10.0.0.1`. */
-function plainAddress(address: string | undefined): string {
+export function plainAddress(address: string | undefined): string {
   return (address ?? '').replace(/^::ffff:(?=\d+\.)/, '');
 }

@@ -15,11 +15,11 @@ import { BudgetGate } from '../../receive-budget.ts';
 import { releaseParts } from '../../send-queue.ts';
 import type { TlsClient, TlsServer } from '../../tls.ts';
 import { addressOf } from '../host-address.ts';
-import { TlsAcceptor } from '../tls/acceptor.ts';
 import { TlsConnector } from '../tls/connector.ts';
 import { ChunkPool } from './chunk-pool.ts';
 import { type ConnectionShared, PortableConnection } from './connection.ts';
 import { listenNow } from './server-handle.ts';
+import { TlsListener } from './tls-listener.ts';
 
 /** What used frames are overwritten with in tests. */
 const RECYCLED = 0xdb;
@@ -88,7 +88,7 @@ export class PortableNetwork implements Network {
     const acceptor =
       tls === null
         ? null
-        : new TlsAcceptor(tls, (socket, subject) => this.#add(socket, options).opened(subject));
+        : new TlsListener(tls, options.handler, (socket, peer) => this.#add(socket, options).opened(peer));
     const server = process
       .getBuiltinModule('node:net')
       // Without delay from the beginning: a handshake would wait for an acknowledgement of its first part.
@@ -126,7 +126,10 @@ export class PortableNetwork implements Network {
         ? process.getBuiltinModule('node:net').connect({ host, port, allowHalfOpen: true })
         : this.#connector.connect(tls, { host, port });
     const connection = this.#add(socket, options);
-    socket.once(tls === null ? 'connect' : 'secureConnect', () => connection.opened());
+    socket.once(tls === null ? 'connect' : 'secureConnect', () => {
+      // The connector's own certificate check may have rejected the server.
+      if (!socket.destroyed) connection.opened();
+    });
     return connection.id;
   }
 

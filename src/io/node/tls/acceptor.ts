@@ -75,7 +75,8 @@ export class TlsAcceptor {
     return this.#server.server;
   }
 
-  #make({ options, settings }: Loaded<TlsServerSettings>): Server {
+  #make(loaded: Loaded<TlsServerSettings>): Server {
+    const { options, settings, trust } = loaded;
     const { constants } = process.getBuiltinModule('node:crypto');
     const { clientAuth } = settings;
     const asks = clientAuth !== 'none';
@@ -83,11 +84,11 @@ export class TlsAcceptor {
       ...options,
       handshakeTimeout: this.#limits.timeoutMs,
       requestCert: asks,
-      rejectUnauthorized: clientAuth === 'required',
+      rejectUnauthorized: clientAuth === 'required' && trust?.needsRecheck !== true,
       // A resumed session would not look at the client's certificate again.
       secureOptions: constants.SSL_OP_NO_RENEGOTIATION | (asks ? constants.SSL_OP_NO_TICKET : 0),
     });
-    server.on('secureConnection', (socket) => this.#secured(socket));
+    server.on('secureConnection', (socket) => this.#secured(socket, loaded));
     server.on('tlsClientError', (error, socket) => {
       const peer = socket.remoteAddress === undefined ? this.#ended : peerOf(socket);
       this.#pending.delete(peer);
@@ -101,13 +102,16 @@ export class TlsAcceptor {
     return server;
   }
 
-  #secured(socket: TLSSocket): void {
+  #secured(socket: TLSSocket, { settings, trust }: Loaded<TlsServerSettings>): void {
     const peer = peerOf(socket);
     this.#pending.delete(peer);
     const certificate = socket.getPeerX509Certificate();
-    if (certificate === undefined) return this.#onSecure(socket, undefined);
+    if (certificate === undefined && settings.clientAuth !== 'required')
+      return this.#onSecure(socket, undefined);
     try {
-      if (!socket.authorized) throw Object.assign(new Error(), { code: String(socket.authorizationError) });
+      if (certificate === undefined) throw failure('ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE');
+      if (!socket.authorized && trust?.recheck(certificate, 'client') !== true)
+        throw failure(String(socket.authorizationError));
       this.#onSecure(socket, subjectOf(certificate.raw));
     } catch (error) {
       this.#report(peer, handshakeProblem(error as Error, 'client'));
@@ -123,8 +127,12 @@ export class TlsAcceptor {
 }
 
 /** Address and port: no other connection of the listener has them. */
-function peerOf({ remoteAddress = '', remotePort = 0 }: net.Socket): string {
+export function peerOf({ remoteAddress = '', remotePort = 0 }: net.Socket): string {
   return `${remoteAddress} ${remotePort}`;
+}
+
+function failure(code: string): Error {
+  return Object.assign(new Error(), { code });
 }
 
 function isEnd(error: Error): boolean {

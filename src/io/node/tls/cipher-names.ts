@@ -1,22 +1,31 @@
 import { BrokerError } from '../../../base/broker-error.ts';
+import type { TlsReport } from '../../tls.ts';
 
 /** Suites of TLS 1.3 have one name everywhere. */
 const NEW_SUITE = /^TLS_(AES|CHACHA20)_/;
 
+/** Java lists these among its suites, but they only signal a capability. */
+const SIGNALING_SUITE = /_SCSV$/;
+
 /**
- * Node's list for cipher suites by their names in Java (those of IANA) or OpenSSL; undefined for none.
- * @throws BrokerError `TLS_INVALID` for a name that OpenSSL does not have
+ * Node's list for cipher suites by their names in Java (those of IANA) or OpenSSL; undefined for none. Suites
+ * that OpenSSL does not have are reported and skipped.
+ * @throws BrokerError `TLS_INVALID` if no suite remains
  */
-export function cipherList(suites: readonly string[]): string | undefined {
+export function cipherList(suites: readonly string[], report: TlsReport): string | undefined {
   if (suites.length === 0) return undefined;
   const known = new Set(process.getBuiltinModule('node:tls').getCiphers());
-  return suites
-    .map((suite) => {
-      const name = openSslName(suite);
-      if (known.has(name.toLowerCase())) return name;
-      throw new BrokerError('TLS_INVALID', `ssl.cipher.suites has ${suite}, which this Node does not know`);
-    })
-    .join(':');
+  const isKnown = (suite: string): boolean => known.has(openSslName(suite).toLowerCase());
+  const usable = suites.filter(isKnown);
+  if (usable.length === 0)
+    throw new BrokerError(
+      'TLS_INVALID',
+      `ssl.cipher.suites has ${suites.join()}, which this Node does not know`,
+    );
+  const skipped = suites.filter((suite) => !isKnown(suite) && !SIGNALING_SUITE.test(suite));
+  if (skipped.length > 0)
+    report('warn', 'Ignoring unsupported cipher suites in ssl.cipher.suites', { suites: skipped.join() });
+  return usable.map(openSslName).join(':');
 }
 
 /** `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256` is `ECDHE-RSA-AES128-GCM-SHA256`. */

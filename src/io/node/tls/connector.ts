@@ -1,8 +1,9 @@
 import type net from 'node:net';
-import type { ConnectionOptions } from 'node:tls';
+import type { ConnectionOptions, TLSSocket } from 'node:tls';
 import type { TlsClient, TlsClientSettings } from '../../tls.ts';
 import { LiveContext } from './live-context.ts';
 import { handshakeProblem } from './problems.ts';
+import type { TrustAnchors } from './trust-anchors.ts';
 
 /** Opens connections to others with the keys and settings that hold at the time. */
 export class TlsConnector {
@@ -20,19 +21,34 @@ export class TlsConnector {
       const { Socket } = process.getBuiltinModule('node:net');
       return new Socket().destroy(error as Error);
     }
-    const { context: secureContext, settings } = context.current;
+    const { context: secureContext, settings, trust } = context.current;
     const options: ConnectionOptions & { readonly allowHalfOpen: boolean } = {
       ...address,
       secureContext,
       ...(process.getBuiltinModule('node:net').isIP(address.host) === 0 && { servername: address.host }),
-      rejectUnauthorized: true,
+      rejectUnauthorized: trust?.needsRecheck !== true,
       allowHalfOpen: true,
       ...(!settings.checksHostName && { checkServerIdentity: () => undefined }),
     };
     const socket = process.getBuiltinModule('node:tls').connect(options);
+    if (trust?.needsRecheck === true)
+      socket.prependOnceListener('secureConnect', () => {
+        const error = recheckServer(socket, trust, settings.checksHostName ? address.host : null);
+        if (error !== undefined) socket.destroy(error);
+      });
     socket.prependListener('error', (error: NodeJS.ErrnoException) => {
       error.message = handshakeProblem(error, 'server');
     });
     return socket;
   }
+}
+
+/** Why the server is rejected, if it is. @param host null skips host name verification */
+function recheckServer(socket: TLSSocket, trust: TrustAnchors, host: string | null): Error | undefined {
+  if (socket.authorized) return undefined;
+  const certificate = socket.getPeerX509Certificate();
+  if (certificate === undefined || !trust.recheck(certificate, 'server'))
+    return Object.assign(new Error(), { code: String(socket.authorizationError) });
+  if (host === null) return undefined;
+  return process.getBuiltinModule('node:tls').checkServerIdentity(host, certificate.toLegacyObject());
 }

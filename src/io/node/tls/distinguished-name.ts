@@ -52,6 +52,7 @@ function stringOf(bytes: Buffer, { tag, contentStart, end }: DerValue): string |
     case DerTag.PRINTABLE_STRING:
     case DerTag.IA5_STRING:
     case DerTag.T61_STRING:
+    case DerTag.GENERAL_STRING:
       return content.toString('latin1');
     case DerTag.BMP_STRING:
       return Buffer.from(content).swap16().toString('utf16le');
@@ -65,5 +66,5 @@ function escaped(text: string): string {
   return text
     .replace(/[,=+<>#;"\\]/g, '\\$&')
     .replaceAll('\0', '\\00')
-    .replace(/^ +| +$/g, (spaces) => spaces.replaceAll(' ', '\\ '));
+    .replace(/^[ \r]+|[ \r]+$/g, (spaces) => spaces.replace(/[ \r]/g, '\\$&'));
 }

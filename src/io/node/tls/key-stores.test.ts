@@ -133,3 +133,24 @@ test('a key whose password would be hashed for minutes is refused at once', () =
     ({ cause }: Error) => /hashed between 1 and/.test(String(cause)),
   );
 });
+
+test('inline PEM is read from continued lines, with or without spaces between them', () => {
+  const { key, certificate } = certificateFor('node');
+  for (const separator of [' ', '']) {
+    const joined = {
+      key: key.replaceAll('\n', separator),
+      certificate: certificate.replaceAll('\n', separator),
+    };
+    assert.equal(readIdentity(keyStoreOf(joined)).chain.length, 1);
+    assert.equal(readTrusted(keyStoreOf(joined)).length, 1);
+  }
+});
+
+test('a PKCS12 file with a key also trusts its trusted certificate entries', () => {
+  assert.deepEqual(
+    readTrusted(store('both.p12'))
+      .map(({ raw }) => subjectOf(raw))
+      .sort(),
+    ['CN=ca', 'CN=node'],
+  );
+});

@@ -7,6 +7,7 @@ import { JKS_MAGIC, readJavaKeyStore } from './java-key-store.ts';
 import { checkKeyIterations } from './password-encryption.ts';
 import { readPkcs12 } from './pkcs12.ts';
 import type { StoreEntries } from './store-entries.ts';
+import { isSignedBy } from './trust-anchors.ts';
 
 /** A private key with its certificate, and those that lead from there to an authority. */
 export interface Identity {
@@ -63,7 +64,7 @@ export function readTrusted(store: TlsStore): X509Certificate[] {
  */
 export function readRevocationLists({ path, certificates }: TlsStore): string[] {
   const text = path === null ? certificates : read('ssl.truststore.location', path).toString('latin1');
-  return text?.match(REVOCATION_LIST) ?? [];
+  return text?.match(REVOCATION_LIST)?.map(normalizePem) ?? [];
 }
 
 function read(name: string, path: string): Buffer {
@@ -93,7 +94,7 @@ function open(
     const isJks = bytes.length > 4 && bytes.readUInt32BE(0) === JKS_MAGIC;
     entries = isJks
       ? readJavaKeyStore(bytes, password, prefix === 'ssl.keystore' ? (keyPassword ?? password) : null)
-      : readPkcs12(bytes, password);
+      : readPkcs12(bytes, password, prefix === 'ssl.keystore' ? [keyPassword, password] : null);
   } catch (cause) {
     const text = `${path} (${prefix}.location) is no ${type} store that can be read; allowed: PEM, PKCS12, JKS`;
     throw new BrokerError('TLS_INVALID', `${text} (${(cause as Error).message})`, { cause });
@@ -106,8 +107,9 @@ function open(
 }
 
 function pemKey(text: string, origin: string, passphrase: string | null): KeyObject {
-  const [pem, kind = ''] = PRIVATE_KEY.exec(text) ?? [];
-  if (pem === undefined) throw invalid(`${origin} has no private key in PEM`);
+  const [block, kind = ''] = PRIVATE_KEY.exec(text) ?? [];
+  if (block === undefined) throw invalid(`${origin} has no private key in PEM`);
+  const pem = normalizePem(block);
   const isSealed = kind.includes('ENCRYPTED') || pem.includes('ENCRYPTED');
   if (isSealed && passphrase === null)
     throw invalid(`ssl.key.password is not set; the private key in ${origin} takes one`);
@@ -124,7 +126,14 @@ function pemKey(text: string, origin: string, passphrase: string | null): KeyObj
 }
 
 function pemCertificates(text: string): string[] {
-  return text.match(CERTIFICATE) ?? [];
+  return text.match(CERTIFICATE)?.map(normalizePem) ?? [];
+}
+
+/** OpenSSL needs line breaks, which continued lines in a properties file turn into spaces or nothing. */
+function normalizePem(block: string): string {
+  const [, label = '', body = ''] = /^-----BEGIN ([^-]*)-----([^-]*)/.exec(block) ?? [];
+  const lines = body.replace(/\s/g, '').replace(/.{1,64}/g, '$&\n');
+  return `-----BEGIN ${label}-----\n${lines}-----END ${label}-----\n`;
 }
 
 function certificateOf(bytes: Buffer | string, origin: string): X509Certificate {
@@ -147,9 +156,9 @@ function withChain(key: KeyObject, certificates: readonly (Buffer | string)[], o
   while (next >= 0) {
     const [certificate] = left.splice(next, 1) as [X509Certificate];
     chain.push(certificate);
-    next = certificate.checkIssued(certificate)
+    next = isSignedBy(certificate, certificate)
       ? -1
-      : left.findIndex((each) => certificate.checkIssued(each));
+      : left.findIndex((each) => isSignedBy(certificate, each));
   }
   return { key, chain };
 }

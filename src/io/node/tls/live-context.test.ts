@@ -90,3 +90,19 @@ test('whatever path is named while the node runs, the former certificate stays a
   }
   assert.equal(reported.length, paths.length);
 });
+
+test('cipher suites and protocols that only Java has are skipped, as long as one remains', () => {
+  const reported: Reported[] = [];
+  const cipherSuites = ['TLS_AES_256_GCM_SHA384', 'TLS_EMPTY_RENEGOTIATION_INFO_SCSV', 'TLS_NO_SUCH_SUITE'];
+  const { options } = new LiveContext(
+    tlsServer({ cipherSuites, protocols: ['SSLv2Hello', 'TLSv1.3'] }, reported),
+  ).current;
+  assert.deepEqual([options.ciphers, options.minVersion], ['TLS_AES_256_GCM_SHA384', 'TLSv1.3']);
+  assert.deepEqual(
+    reported.map(({ details }) => details),
+    [{ suites: 'TLS_NO_SUCH_SUITE' }],
+  );
+  assert.throws(() => new LiveContext(tlsServer({ cipherSuites: cipherSuites.slice(1) })), {
+    code: 'TLS_INVALID',
+  });
+});

@@ -2,9 +2,10 @@ import type { X509Certificate } from 'node:crypto';
 import { statSync } from 'node:fs';
 import type { SecureContext, SecureContextOptions, SecureVersion } from 'node:tls';
 import { BrokerError } from '../../../base/broker-error.ts';
-import type { TlsReport, TlsServerSettings, TlsSettings } from '../../tls.ts';
+import type { TlsReport, TlsServerSettings, TlsSettings, TlsSide } from '../../tls.ts';
 import { cipherList } from './cipher-names.ts';
 import { type Identity, readIdentity, readRevocationLists, readTrusted, subjectLine } from './key-stores.ts';
+import { TrustAnchors } from './trust-anchors.ts';
 
 /** Files are looked at this often at most, and only when somebody connects. */
 const LOOK_MS = 1000;
@@ -12,11 +13,12 @@ const LOOK_MS = 1000;
 /** From the oldest; a range of these is what OpenSSL takes. */
 const PROTOCOLS: readonly SecureVersion[] = ['TLSv1', 'TLSv1.1', 'TLSv1.2', 'TLSv1.3'];
 
-/** Where settings come from, and whom to tell of them: a `TlsServer` or `TlsClient`. */
-interface Side<Settings extends TlsSettings> {
-  settings(): Settings;
-  readonly report: TlsReport;
-}
+/** Names that only Java has, and the versions that they enable here. */
+const JAVA_PROTOCOLS: ReadonlyMap<string, readonly SecureVersion[]> = new Map([
+  ['TLS', ['TLSv1.2', 'TLSv1.3']],
+  ['SSLv2Hello', []],
+  ['SSLv3', []],
+]);
 
 /** What is made of settings and of the files that they name. */
 export interface Loaded<Settings extends TlsSettings> {
@@ -25,6 +27,8 @@ export interface Loaded<Settings extends TlsSettings> {
   /** Made of the options. */
   readonly context: SecureContext;
   readonly identity: Identity | null;
+  /** Null where Node's CAs are trusted. */
+  readonly trust: TrustAnchors | null;
 }
 
 /**
@@ -32,7 +36,7 @@ export interface Loaded<Settings extends TlsSettings> {
  * next connection. What cannot be used is reported, and the former ones stay.
  */
 export class LiveContext<Settings extends TlsSettings> {
-  readonly #side: Side<Settings>;
+  readonly #side: TlsSide<Settings>;
   #loaded: Loaded<Settings>;
   /** What was last looked at, whether it could be used or not. */
   #seen: Settings;
@@ -40,12 +44,13 @@ export class LiveContext<Settings extends TlsSettings> {
   #lookedMs: number;
 
   /** @throws BrokerError `TLS_INVALID` */
-  constructor(side: Side<Settings>) {
+  constructor(side: TlsSide<Settings>) {
     this.#side = side;
     this.#seen = side.settings();
     this.#stamp = stampOf(this.#seen);
     this.#lookedMs = Date.now();
-    this.#loaded = load(this.#seen);
+    this.#loaded = this.#loadFirst();
+    side.onLoaded?.((next, isBetweenNodes) => this.#validate(next, isBetweenNodes));
     this.#checkDates();
   }
 
@@ -60,11 +65,47 @@ export class LiveContext<Settings extends TlsSettings> {
     return this.#loaded;
   }
 
+  /** A stored dynamic config cannot be corrected while the node is down, so it must not prevent startup. */
+  #loadFirst(): Loaded<Settings> {
+    const first = this.#tryLoad(this.#seen);
+    if (!(first instanceof BrokerError)) return first;
+    for (const settings of this.#side.fallbacks?.() ?? []) {
+      const loaded = this.#tryLoad(settings);
+      if (loaded instanceof BrokerError) continue;
+      this.#side.report('warn', 'The dynamic TLS configuration cannot be loaded; using the static one', {
+        problem: first.message,
+      });
+      return loaded;
+    }
+    throw first;
+  }
+
+  #tryLoad(settings: Settings): Loaded<Settings> | BrokerError {
+    try {
+      return load(settings, this.#side.report);
+    } catch (error) {
+      if (error instanceof BrokerError) return error;
+      throw error;
+    }
+  }
+
+  #validate(settings: Settings, isBetweenNodes: boolean): string | null {
+    try {
+      const next = load(settings, () => undefined);
+      checkSuccessor(this.#loaded, next);
+      if (isBetweenNodes) checkMutualTrust(this.#loaded, next);
+      return null;
+    } catch (error) {
+      if (error instanceof BrokerError) return error.message;
+      throw error;
+    }
+  }
+
   #renew(settings: Settings, stamp: string): void {
     this.#seen = settings;
     this.#stamp = stamp;
     try {
-      const next = load(settings);
+      const next = load(settings, this.#side.report);
       checkSuccessor(this.#loaded, next);
       this.#loaded = next;
     } catch (error) {
@@ -104,7 +145,7 @@ export class LiveContext<Settings extends TlsSettings> {
 }
 
 /** @throws BrokerError `TLS_INVALID` */
-function load<Settings extends TlsSettings>(settings: Settings): Loaded<Settings> {
+function load<Settings extends TlsSettings>(settings: Settings, report: TlsReport): Loaded<Settings> {
   const { keyStore, trustStore, cipherSuites } = settings;
   const identity = keyStore === null ? null : readIdentity(keyStore);
   const options: SecureContextOptions = {
@@ -112,27 +153,27 @@ function load<Settings extends TlsSettings>(settings: Settings): Loaded<Settings
     // As in Java, whoever is in the store is trusted, also without the authority above.
     allowPartialTrustChain: true,
   };
-  const ciphers = cipherList(cipherSuites);
+  const ciphers = cipherList(cipherSuites, report);
   if (ciphers !== undefined) options.ciphers = ciphers;
   if (identity !== null) {
     options.key = identity.key.export({ type: 'pkcs8', format: 'pem' });
     options.cert = identity.chain.map(String).join('');
   }
-  if (trustStore !== null) {
-    options.ca = readTrusted(trustStore).map(String);
-    const lists = readRevocationLists(trustStore);
-    if (lists.length > 0) options.crl = lists;
-  }
+  const lists = trustStore === null ? [] : readRevocationLists(trustStore);
+  const trust = trustStore === null ? null : new TrustAnchors(readTrusted(trustStore), lists.length > 0);
+  if (trust !== null) options.ca = trust.toPem();
+  if (lists.length > 0) options.crl = lists;
   try {
     const context = process.getBuiltinModule('node:tls').createSecureContext(options);
-    return { settings, options, context, identity };
+    return { settings, options, context, identity, trust };
   } catch (cause) {
     const text = `Keys and certificates cannot be used: ${(cause as Error).message}`;
     throw new BrokerError('TLS_INVALID', text, { cause });
   }
 }
 
-function versions(names: readonly string[]): Pick<SecureContextOptions, 'minVersion' | 'maxVersion'> {
+function versions(listed: readonly string[]): Pick<SecureContextOptions, 'minVersion' | 'maxVersion'> {
+  const names = listed.flatMap((name) => JAVA_PROTOCOLS.get(name) ?? name);
   const allowed = PROTOCOLS.filter((protocol) => names.includes(protocol));
   const [minVersion] = allowed;
   const maxVersion = allowed.at(-1);
@@ -149,7 +190,8 @@ function checkSuccessor(before: Loaded<TlsSettings>, after: Loaded<TlsSettings>)
   const [old] = before.identity?.chain ?? [];
   const [next] = after.identity?.chain ?? [];
   const { mayChange } = after.settings as Partial<TlsServerSettings>;
-  if (old === undefined || next === undefined || mayChange === undefined) return;
+  if (old === undefined || mayChange === undefined) return;
+  if (next === undefined) throw new BrokerError('TLS_INVALID', 'A TLS listener needs a keystore');
   if (!mayChange.subject && old.subject !== next.subject) {
     const text = `The new certificate is for ${subjectLine(next)}, the former one for ${subjectLine(old)}`;
     throw new BrokerError('TLS_INVALID', `${text}; ssl.allow.dn.changes=true allows that`);
@@ -160,6 +202,23 @@ function checkSuccessor(before: Loaded<TlsSettings>, after: Loaded<TlsSettings>)
     const text = `The new certificate lacks ${lost.join(', ')}`;
     throw new BrokerError('TLS_INVALID', `${text}; ssl.allow.san.changes=true allows that`);
   }
+}
+
+/** The other nodes still have the old stores, so those and the new ones must accept each other. */
+function checkMutualTrust(before: Loaded<TlsSettings>, after: Loaded<TlsSettings>): void {
+  const accepts = ({ trust }: Loaded<TlsSettings>, { identity }: Loaded<TlsSettings>): boolean =>
+    trust === null || identity === null || trust.anchors(identity.chain);
+  if (!accepts(before, before)) return;
+  if (!accepts(before, after))
+    throw new BrokerError(
+      'TLS_INVALID',
+      'The truststore does not trust the new certificate; add its CA on all nodes first',
+    );
+  if (!accepts(after, before))
+    throw new BrokerError(
+      'TLS_INVALID',
+      'The new truststore does not trust the current certificate of this node',
+    );
 }
 
 function namesOf({ subjectAltName }: X509Certificate): Set<string> {

@@ -1,0 +1,75 @@
+import type { Logger } from '../../base/logger.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
+import { brokerConfigDefinition, synonymsOf } from '../../config/config-synonyms.ts';
+import { readText } from '../../config/definition.ts';
+import { topicConfigValue } from '../../config/topic-config.ts';
+import { ConfigResourceType } from '../../metadata/configurations-image.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../metadata/internal-topics.ts';
+import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
+import type { MetadataImage } from '../../metadata/metadata-image.ts';
+import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
+
+const TRANSACTION_MIN_ISR = 'transaction.state.log.min.isr';
+
+/**
+ * Warns once of each static setting that a different value in the metadata overrides. The controller stores
+ * `min.insync.replicas` by itself, so a later edit of the file would otherwise be ignored silently.
+ */
+export class OverriddenConfigs implements MetadataPublisher {
+  readonly #config: BrokerConfig;
+  readonly #logger: Logger;
+  readonly #warned = new Set<string>();
+
+  constructor(config: BrokerConfig, logger: Logger) {
+    this.#config = config;
+    this.#logger = logger;
+  }
+
+  /** See `MetadataPublisher`. */
+  onMetadata(delta: MetadataDelta, image: MetadataImage): void {
+    if (delta.configs !== null) this.#checkBrokerConfigs(image);
+    if (delta.configs !== null || delta.topics !== null) this.#checkTransactionLog(image);
+  }
+
+  #checkBrokerConfigs({ configs }: MetadataImage): void {
+    const id = String(this.#config.nodeId);
+    const own = configs.of(ConfigResourceType.BROKER, id);
+    for (const [name, text] of own) this.#checkBrokerConfig(name, text, id);
+    for (const [name, text] of configs.of(ConfigResourceType.BROKER, ''))
+      if (!own.has(name)) this.#checkBrokerConfig(name, text, 'default');
+  }
+
+  #checkBrokerConfig(name: string, stored: string, resource: string): void {
+    const definition = brokerConfigDefinition(name);
+    const setting = synonymsOf(name).find((synonym) => this.#config.settingText(synonym) !== undefined);
+    if (definition === undefined || setting === undefined) return;
+    // All passwords have the same text, so none is compared or logged.
+    const effective = readText(definition, stored).typed?.text;
+    const configured = readText(definition, this.#config.settingText(setting) ?? '').typed?.text;
+    if (effective === undefined || effective === configured) return;
+    this.#warn(setting, effective, `odradek configs alter broker ${resource} -c ${name}=VALUE`);
+  }
+
+  /** The topic keeps the minimum that it was created with. */
+  #checkTransactionLog({ topics, configs }: MetadataImage): void {
+    const configured = this.#config.get(TRANSACTION_MIN_ISR);
+    const first = topics.byName(TRANSACTION_STATE_TOPIC)?.partition(0);
+    if (first === undefined || first.replicas.length < configured) return;
+    const stored = configs.of(ConfigResourceType.TOPIC, TRANSACTION_STATE_TOPIC);
+    if (!stored.has('min.insync.replicas')) return;
+    const { value, text } = topicConfigValue(this.#config, stored, 'min.insync.replicas');
+    if (Number(value) >= configured) return;
+    const remedy = `odradek configs alter topic ${TRANSACTION_STATE_TOPIC} -c min.insync.replicas=${configured}`;
+    this.#warn(TRANSACTION_MIN_ISR, text, remedy);
+  }
+
+  #warn(setting: string, effective: string | null, remedy: string): void {
+    if (this.#warned.has(setting)) return;
+    this.#warned.add(setting);
+    this.#logger.warn('A value stored in the cluster metadata overrides the static configuration', {
+      setting,
+      effective,
+      remedy,
+    });
+  }
+}

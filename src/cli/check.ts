@@ -1,0 +1,63 @@
+/** `odradek start --check`: everything that startup verifies without binding a port or writing a file. */
+import { BrokerError } from '../base/broker-error.ts';
+import { printable } from '../base/printable.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import { formatEndpoint, isWildcard } from '../config/listeners.ts';
+import { isOwnHost } from '../io/node/host-info.ts';
+import { createPorts } from '../io/node/ports.ts';
+import { exit, lineSink } from '../io/node/process.ts';
+import { LiveContext } from '../io/node/tls/live-context.ts';
+import type { TlsSettings, TlsSide } from '../io/tls.ts';
+import { predictStartup } from '../node/startup-prediction.ts';
+import { EXIT_USAGE } from './exit-codes.ts';
+import { openListenerWarnings } from './open-listeners.ts';
+
+/**
+ * Prints the settings, or why the node cannot start, and ends the process.
+ * @param options `createsCertificates` is true for `--secure`, whose stores need not exist yet
+ */
+export async function check(
+  config: BrokerConfig,
+  options: { readonly warnings: readonly string[]; readonly createsCertificates: boolean },
+): Promise<never> {
+  const err = lineSink('stderr');
+  const warnings = new Set([
+    ...config.warnings,
+    ...options.warnings,
+    ...(await openListenerWarnings(config)),
+  ]);
+  const loadTls = (side: TlsSide<TlsSettings>, isServer: boolean): void => {
+    if (options.createsCertificates) return;
+    const { identity } = new LiveContext({
+      settings: () => side.settings(),
+      report: (_level, message, details) => warnings.add(`${message} (${Object.values(details).join(', ')})`),
+    }).current;
+    if (isServer && identity === null)
+      throw new BrokerError('TLS_INVALID', 'ssl.keystore.location is not set');
+  };
+  const { disk } = createPorts({ background: true });
+  const prediction = predictStartup(config, { disk, loadTls });
+  for (const line of [
+    ...warnings,
+    ...prediction.warnings,
+    ...(await addressWarnings(config)),
+    ...prediction.problems,
+  ])
+    err(`odradek: ${line}`);
+  if (prediction.problems.length > 0) exit(EXIT_USAGE);
+  const out = lineSink('stdout');
+  for (const { name, text, origin } of config.given) out(`${name} = ${printable(text, 1000)} (${origin})`);
+  return exit(0);
+}
+
+/** Only warnings, since a file is often checked on another machine than the one that it is for. */
+async function addressWarnings({ listeners }: BrokerConfig): Promise<string[]> {
+  const lines = await Promise.all(
+    [...listeners.broker, ...listeners.controller].map(async (endpoint) =>
+      isWildcard(endpoint.host) || (await isOwnHost(endpoint.host)) === true
+        ? []
+        : [`${formatEndpoint(endpoint)} is not an address of this machine, so startup would fail here`],
+    ),
+  );
+  return lines.flat();
+}

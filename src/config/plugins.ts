@@ -1,0 +1,55 @@
+/**
+ * Java classes that enforce something in Kafka. Odradek cannot load them, so ignoring one is the user's
+ * decision.
+ */
+import { brokerConfigByName } from './broker-configs.ts';
+import type { ConfigReader } from './config-reader.ts';
+import { complaint, type Settings } from './settings.ts';
+
+const OPT_OUT = 'odradek.ignored.plugins';
+const PRINCIPAL_BUILDER = 'principal.builder.class';
+const CALLBACK_HANDLER = 'sasl.server.callback.handler.class';
+
+/** What happens without the class, by setting. */
+const CONSEQUENCES: ReadonlyMap<string, string> = new Map([
+  [
+    PRINCIPAL_BUILDER,
+    'clients would get other principals, so ACLs (including DENY) and quotas may stop matching',
+  ],
+  ['create.topic.policy.class.name', 'the policy would not be enforced when topics are created'],
+  ['alter.config.policy.class.name', 'the policy would not be enforced when configs are altered'],
+  ['client.quota.callback.class', 'its quotas would not be enforced'],
+  [CALLBACK_HANDLER, 'only the JAAS configuration and SCRAM credentials would be checked'],
+]);
+
+/** A class that is configured and not loaded. */
+export interface MissingPlugin {
+  readonly line: string;
+  /** True if an authorizer depends on the class, which prevents startup. */
+  readonly isFatal: boolean;
+}
+
+/** The plugins that the settings name, also per listener, except for the `ignored` ones. */
+export function missingPlugins(
+  config: ConfigReader,
+  settings: Settings,
+  ignored: readonly string[],
+): MissingPlugin[] {
+  const missing: MissingPlugin[] = [];
+  for (const [plugin, consequence] of CONSEQUENCES) {
+    if (ignored.includes(plugin)) continue;
+    for (const [name, setting] of settings) {
+      if (name !== plugin && !(name.startsWith('listener.name.') && name.endsWith(`.${plugin}`))) continue;
+      if (isBuiltIn(plugin, setting.text.trim())) continue;
+      const problem = `Odradek does not load Java classes, and ${consequence}. Remove it, or accept that with ${OPT_OUT}=${plugin}`;
+      const isFatal = plugin === PRINCIPAL_BUILDER && config.get('authorizer.class.name') !== '';
+      missing.push({ line: complaint(name, setting, problem), isFatal });
+    }
+  }
+  return missing;
+}
+
+function isBuiltIn(plugin: string, className: string): boolean {
+  if (className === '' || className === brokerConfigByName(plugin)?.defaultText) return true;
+  return plugin === CALLBACK_HANDLER && className.startsWith('org.apache.kafka.common.security.');
+}

@@ -1,0 +1,134 @@
+import assert from 'node:assert/strict';
+import { generateKeyPairSync } from 'node:crypto';
+import { type TestContext, test } from 'node:test';
+import forge from 'node-forge';
+import { limits, Recorder } from '../../../../test/conformance/network.ts';
+import { revocationList } from '../../../../test/harness/revocation.ts';
+import { authority, keyStoreOf, tlsClient, tlsServer, trustStore } from '../../../../test/harness/tls.ts';
+import { eventually } from '../../../../test/harness/wait.ts';
+import type { TlsClientSettings, TlsServerSettings, TlsStore } from '../../tls.ts';
+import { createPorts } from '../ports.ts';
+import type { KeyPair } from './authority.ts';
+
+const HOST = '127.0.0.1';
+const DAY_MS = 86_400_000;
+const CA = [{ name: 'basicConstraints', cA: true }];
+const OF_HOST = [{ name: 'subjectAltName', altNames: [{ type: 7, ip: HOST }] }];
+
+function newKey(): string {
+  return generateKeyPairSync('rsa', { modulusLength: 2048 })
+    .privateKey.export({ type: 'pkcs8', format: 'pem' })
+    .toString();
+}
+
+/** Generating keys is slow, so all peers share one. */
+const PEER_KEY = newKey();
+
+/** A certificate without key identifiers; self-signed without an issuer. */
+function issue(
+  name: string,
+  issuer: KeyPair | null,
+  { key = PEER_KEY, extensions = OF_HOST as object[], days = 1 } = {},
+): KeyPair {
+  const { pki } = forge;
+  const certificate = pki.createCertificate();
+  const subject = [{ name: 'commonName', value: name }];
+  const { n, e } = pki.privateKeyFromPem(key);
+  certificate.publicKey = pki.setRsaPublicKey(n, e);
+  certificate.serialNumber = '01';
+  certificate.validity.notBefore = new Date(Date.now() - 2 * DAY_MS);
+  certificate.validity.notAfter = new Date(Date.now() + days * DAY_MS);
+  certificate.setSubject(subject);
+  certificate.setIssuer(
+    issuer === null ? subject : pki.certificateFromPem(issuer.certificate).subject.attributes,
+  );
+  certificate.setExtensions(extensions);
+  certificate.sign(pki.privateKeyFromPem(issuer?.key ?? key), forge.md.sha256.create());
+  return { key, certificate: pki.certificateToPem(certificate) };
+}
+
+const oldCa = issue('clients', null, { key: newKey(), extensions: CA });
+const newCa = issue('clients', null, { key: newKey(), extensions: CA });
+const node = issue('node', authority);
+
+function trusting(...pairs: readonly KeyPair[]): TlsStore {
+  return { ...trustStore, certificates: pairs.map(({ certificate }) => certificate).join('') };
+}
+
+/** Connects once; `opened` is true if the given side told its handler of the connection. */
+async function isAccepted(
+  t: TestContext,
+  by: 'server' | 'client',
+  settings: { readonly server: Partial<TlsServerSettings>; readonly client: Partial<TlsClientSettings> },
+): Promise<boolean> {
+  const { network } = createPorts();
+  t.after(() => new Promise<void>((done) => network.shutdown(done)));
+  const sides = { server: new Recorder(network), client: new Recorder(network) };
+  const tls = tlsServer({ keyStore: keyStoreOf(node), ...settings.server });
+  const { port } = network.listen({ host: HOST, port: 0, limits: limits(), handler: sides.server, tls });
+  network.connect({
+    host: HOST,
+    port,
+    limits: limits(),
+    handler: sides.client,
+    tls: tlsClient(settings.client),
+  });
+  await eventually('the handshake ends', () => sides[by].opened.size + sides.client.closed.size > 0, {
+    timeoutMs: 20_000,
+    intervalMs: 2,
+  });
+  return sides[by].opened.size > 0;
+}
+
+function acceptsClient(t: TestContext, store: TlsStore, client: KeyPair | null): Promise<boolean> {
+  return isAccepted(t, 'server', {
+    server: { clientAuth: 'required', trustStore: store },
+    client: { keyStore: client === null ? null : keyStoreOf(client) },
+  });
+}
+
+test('an issuing CA is trusted without its root, and its siblings are not', async (t) => {
+  const issuing = issue('issuing', authority, { key: oldCa.key, extensions: CA });
+  assert.equal(await acceptsClient(t, trusting(issuing), issue('anna', issuing)), true);
+  assert.equal(await acceptsClient(t, trusting(issuing), issue('ben', authority)), false);
+});
+
+test("a client's own certificate in the truststore admits that client only", async (t) => {
+  const [anna, expired] = [issue('anna', authority), issue('old', authority, { days: -1 })];
+  const store = trusting(anna, expired);
+  assert.equal(await acceptsClient(t, store, anna), true);
+  for (const other of [issue('ben', authority), issue('signed by anna', anna), expired, null])
+    assert.equal(await acceptsClient(t, store, other), false);
+});
+
+test('clients of two CAs with one name are accepted, and all other checks still apply', async (t) => {
+  const store = trusting(oldCa, newCa);
+  const untrustedCa = issue('clients', null, { extensions: CA });
+  assert.equal(await acceptsClient(t, store, issue('app', untrustedCa)), false);
+  for (const ca of [oldCa, newCa]) {
+    assert.equal(await acceptsClient(t, store, issue('app', ca)), true);
+    for (const invalid of [
+      { days: -1 },
+      { extensions: [{ name: 'extKeyUsage', serverAuth: true }] },
+      { extensions: [{ name: 'keyUsage', dataEncipherment: true }] },
+      { extensions: [{ id: '1.2.3.4', critical: true, value: '\x05\x00' }] },
+    ])
+      assert.equal(await acceptsClient(t, store, issue('app', ca, invalid)), false, JSON.stringify(invalid));
+    const revoked = issue('app', ca);
+    const certificates = `${store.certificates}${revocationList(oldCa, [revoked])}${revocationList(newCa, [revoked])}`;
+    assert.equal(await acceptsClient(t, { ...store, certificates }, revoked), false);
+  }
+});
+
+test('servers of two CAs with one name are accepted under their host name only', async (t) => {
+  const accepts = (server: KeyPair) =>
+    isAccepted(t, 'client', {
+      server: { keyStore: keyStoreOf(server) },
+      client: { trustStore: trusting(oldCa, newCa) },
+    });
+  assert.equal(await accepts(node), false);
+  for (const ca of [oldCa, newCa]) {
+    assert.equal(await accepts(issue('node', ca)), true);
+    assert.equal(await accepts(issue('elsewhere', ca, { extensions: [] })), false);
+  }
+});

@@ -1,0 +1,131 @@
+/**
+ * Java trusts every certificate in a truststore. OpenSSL, as Node's TLS server configures it, differs in
+ * three ways: a chain must end in a self-signed CA, a peer's own certificate is no anchor, and of several CAs
+ * with one name only the first is tried unless key identifiers tell them apart.
+ */
+import type { X509Certificate } from 'node:crypto';
+import { derAt, derChildren, objectId } from './der.ts';
+
+/** OpenSSL's auxiliary trust settings in DER: trusted for serverAuth and clientAuth. */
+const EXPLICIT_TRUST = Buffer.from('3016301406082b0601050507030106082b06010505070302', 'hex');
+
+const PURPOSES = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2' } as const;
+const KEY_USAGE = '2.5.29.15';
+const NAME_CONSTRAINTS = '2.5.29.30';
+/** Key usage, subject alternative name, basic constraints, extended key usage. */
+const UNDERSTOOD_EXTENSIONS: ReadonlySet<string> = new Set([
+  KEY_USAGE,
+  '2.5.29.17',
+  '2.5.29.19',
+  '2.5.29.37',
+]);
+/** RSA-PSS, RSA and ECDSA with SHA-2, Ed25519 and Ed448. */
+const STRONG_SIGNATURE = /^(1\.2\.840\.113549\.1\.1\.1[0-4]|1\.2\.840\.10045\.4\.3\.\d|1\.3\.101\.11[23])$/;
+const MIN_RSA_BITS = 2048;
+const DIGITAL_SIGNATURE_BIT = 0x80;
+const EXTENSIONS_TAG = 0xa3;
+
+/** The certificates of a truststore. */
+export class TrustAnchors {
+  readonly #certificates: readonly X509Certificate[];
+  /** Trusted certificates of peers. */
+  readonly #pinned: readonly X509Certificate[];
+  /** CAs that share their name with another one. */
+  readonly #ambiguous: readonly X509Certificate[];
+
+  /** @param hasRevocationLists only OpenSSL checks those, so its verdict is final then */
+  constructor(certificates: readonly X509Certificate[], hasRevocationLists: boolean) {
+    this.#certificates = certificates;
+    const candidates = hasRevocationLists ? [] : certificates;
+    const cas = candidates.filter(({ ca }) => ca);
+    this.#pinned = candidates.filter((each) => !each.ca && !isSignedBy(each, each));
+    this.#ambiguous = cas.filter((one) =>
+      cas.some((other) => other.subject === one.subject && !other.publicKey.equals(one.publicKey)),
+    );
+  }
+
+  /** True if OpenSSL may reject a valid peer, so that its rejections have to go through `recheck`. */
+  get needsRecheck(): boolean {
+    return this.#pinned.length > 0 || this.#ambiguous.length > 0;
+  }
+
+  /** The `ca` option of a context. An intermediate CA without its issuer is marked as the end of a chain. */
+  toPem(): string[] {
+    return this.#certificates.map((certificate) => {
+      if (!certificate.ca || this.#certificates.some((issuer) => isSignedBy(certificate, issuer)))
+        return certificate.toString();
+      const base64 = Buffer.concat([certificate.raw, EXPLICIT_TRUST]).toString('base64');
+      const lines = base64.replace(/.{1,64}/g, '$&\n');
+      return `-----BEGIN TRUSTED CERTIFICATE-----\n${lines}-----END TRUSTED CERTIFICATE-----\n`;
+    });
+  }
+
+  /** True if a certificate of one of this node's own chains is trusted or is signed by a trusted one. */
+  anchors(chain: readonly X509Certificate[]): boolean {
+    return chain.some((each) =>
+      this.#certificates.some((trusted) => trusted.raw.equals(each.raw) || isSignedBy(each, trusted)),
+    );
+  }
+
+  /**
+   * True if a certificate that OpenSSL rejected is valid after all: it is in the truststore itself, or is
+   * directly signed by one of the CAs that share a name. Whatever needs full path validation stays rejected.
+   */
+  recheck(peer: X509Certificate, role: keyof typeof PURPOSES): boolean {
+    const isPinned = this.#pinned.some(({ raw }) => raw.equals(peer.raw));
+    const isTrusted = isPinned || this.#ambiguous.some((ca) => isSignedBy(peer, ca) && isUsable(ca, role));
+    return isTrusted && isUsable(peer, role) && canAuthenticate(peer);
+  }
+}
+
+/** True if the names match, the issuer may sign certificates, and the signature is its own. */
+export function isSignedBy(certificate: X509Certificate, issuer: X509Certificate): boolean {
+  return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
+}
+
+/** Checks the validity period, the extended key usage and the key size, and that no constraint is skipped. */
+function isUsable(certificate: X509Certificate, role: keyof typeof PURPOSES): boolean {
+  const nowMs = Date.now();
+  if (!(Date.parse(certificate.validFrom) <= nowMs && nowMs <= Date.parse(certificate.validTo))) return false;
+  // Node's `keyUsage` is the extended key usage, and is missing without that extension.
+  const purposes: readonly string[] | undefined = certificate.keyUsage;
+  if (purposes !== undefined && !purposes.includes(PURPOSES[role])) return false;
+  if ((certificate.publicKey.asymmetricKeyDetails?.modulusLength ?? MIN_RSA_BITS) < MIN_RSA_BITS)
+    return false;
+  return extensionsOf(certificate).every(
+    ({ id, isCritical }) => id !== NAME_CONSTRAINTS && (!isCritical || UNDERSTOOD_EXTENSIONS.has(id)),
+  );
+}
+
+/** Checks the signature algorithm, and that the key may sign a handshake. */
+function canAuthenticate(certificate: X509Certificate): boolean {
+  const { raw } = certificate;
+  const [, algorithm] = derChildren(raw, derAt(raw, 0));
+  if (algorithm === undefined || !STRONG_SIGNATURE.test(objectId(raw, derAt(raw, algorithm.contentStart))))
+    return false;
+  const usage = extensionsOf(certificate).find(({ id }) => id === KEY_USAGE)?.value;
+  // A bit string: tag, length, count of unused bits, then the bits.
+  return usage === undefined || ((usage[3] ?? 0) & DIGITAL_SIGNATURE_BIT) !== 0;
+}
+
+interface Extension {
+  readonly id: string;
+  readonly isCritical: boolean;
+  readonly value: Buffer;
+}
+
+function extensionsOf({ raw }: X509Certificate): Extension[] {
+  const body = derAt(raw, derAt(raw, 0).contentStart);
+  const wrapper = derChildren(raw, body).find(({ tag }) => tag === EXTENSIONS_TAG);
+  if (wrapper === undefined) return [];
+  return derChildren(raw, derAt(raw, wrapper.contentStart)).map((extension) => {
+    // The identifier, the critical flag unless it is false, and the value.
+    const fields = derChildren(raw, extension);
+    const { contentStart, end } = fields.at(-1) ?? extension;
+    return {
+      id: objectId(raw, derAt(raw, extension.contentStart)),
+      isCritical: fields.length > 2,
+      value: raw.subarray(contentStart, end),
+    };
+  });
+}

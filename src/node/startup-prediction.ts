@@ -1,0 +1,81 @@
+/** Builds the parts of a node that read settings or files at startup, without starting any of them. */
+import { BrokerError } from '../base/broker-error.ts';
+import { authorizerConfig } from '../config/authorizers.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import { type Disk, DiskError } from '../io/disk.ts';
+import type { TlsSettings, TlsSide } from '../io/tls.ts';
+import { checkOwner, holdsLogs, lacksMeta, readMeta } from '../log/directory-owner.ts';
+import type { MetaProperties } from '../log/meta-properties.ts';
+import { MetadataImage } from '../metadata/metadata-image.ts';
+import { peerSecurity } from '../security/peer-security.ts';
+import { listenerSasl } from '../security/sasl/listener-sasl.ts';
+import { listenerTls } from '../security/tls/listener-tls.ts';
+import { principalOf } from '../security/tls/principals.ts';
+
+/** What a prediction needs from the machine. */
+export interface PredictionPorts {
+  readonly disk: Disk;
+  /** Loads the stores of one side. @throws BrokerError */
+  readonly loadTls: (side: TlsSide<TlsSettings>, isServer: boolean) => void;
+}
+
+/** Lines for the operator. */
+export interface StartupPrediction {
+  /** The node would not start, or would not enforce what its settings ask for. */
+  readonly problems: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+/** Reports every problem, where startup stops at the first. */
+export function predictStartup(config: BrokerConfig, { disk, loadTls }: PredictionPorts): StartupPrediction {
+  const problems = new Set(config.pluginProblems);
+  const warnings: string[] = [];
+  const attempt = (step: () => unknown): void => {
+    try {
+      step();
+    } catch (error) {
+      if (!(error instanceof BrokerError || error instanceof DiskError)) throw error;
+      for (const line of error.message.split('\n')) problems.add(line);
+    }
+  };
+  attempt(() => authorizerConfig(config));
+  const { broker, controller, interBrokerName } = config.listeners;
+  for (const endpoint of [...broker, ...controller]) {
+    const tls = listenerTls(config, endpoint);
+    if (tls !== null) attempt(() => loadTls(tls, true));
+    if (endpoint.securityProtocol === 'SSL') attempt(() => principalOf(config, endpoint.listenerName));
+    attempt(() => listenerSasl(config, endpoint, () => MetadataImage.EMPTY));
+  }
+  for (const listenerName of [interBrokerName, config.controllerListenerNames[0]]) {
+    attempt(() => {
+      const { tls } = peerSecurity(config, listenerName ?? '');
+      if (tls !== null) loadTls(tls, false);
+    });
+  }
+  attempt(() => warnings.push(...checkDirectories(config, disk)));
+  return { problems: [...problems], warnings };
+}
+
+/**
+ * An unformatted directory is a warning, because a configuration is usually checked before the format.
+ * @throws BrokerError for another node's directory; DiskError for an unreadable metadata directory
+ */
+function checkDirectories(config: BrokerConfig, disk: Disk): string[] {
+  const { clusterId, logDirs, metadataLogDir, nodeId } = config;
+  const metas = new Map<string, MetaProperties | null>();
+  const warnings: string[] = [];
+  for (const path of new Set([...logDirs, metadataLogDir])) {
+    try {
+      const meta = readMeta(disk, path);
+      if (meta === null && disk.exists(path) && holdsLogs(disk, path)) throw lacksMeta(path);
+      if (meta === null && !config.get('odradek.auto.format'))
+        warnings.push(`${path} is not formatted: run odradek format before the first startup`);
+      metas.set(path, meta);
+    } catch (error) {
+      if (!(error instanceof DiskError) || path === metadataLogDir) throw error;
+      warnings.push(`${path} would be offline: ${error.message}`);
+    }
+  }
+  checkOwner(metas, { nodeId, clusterId: clusterId.isRequired ? clusterId.id : null });
+  return warnings;
+}

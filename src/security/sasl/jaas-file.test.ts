@@ -1,0 +1,56 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { developmentConfig } from '../../config/development.ts';
+import { jaasFileOf } from '../../config/jaas-file.ts';
+import type { ProviderSources } from '../../config/providers.ts';
+import { MechanismSettings } from './mechanism-settings.ts';
+
+const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
+const FILE = `
+// Shared by all listeners.
+KafkaServer {
+  org.apache.kafka.common.security.scram.ScramLoginModule required username="node" password="\${node.secret}";
+  ${PLAIN}
+    user_anna="a";
+};
+external.KafkaServer { ${PLAIN} user_ben="b"; };
+`;
+
+function settingsOf(
+  listener: string,
+  content: Buffer,
+  settings: Record<string, string> = {},
+): MechanismSettings {
+  const sources: ProviderSources = {
+    environment: { KAFKA_OPTS: '-Xmx1g -Djava.security.auth.login.config=/etc/jaas.conf -Dnode.secret=s3' },
+    readFile: (path) => (path === '/etc/jaas.conf' ? content : assert.fail(path)),
+    kindOf: () => 'file',
+  };
+  const host = { hostName: 'h', workingDirectory: '/', jaasFile: jaasFileOf(sources) };
+  return new MechanismSettings(developmentConfig(settings, host), listener, 'PLAIN');
+}
+
+const usersOf = (settings: MechanismSettings): string[] => [...(settings.jaas()?.options.keys() ?? [])];
+
+test("the setting goes before the listener's section, and that before KafkaServer", () => {
+  const inline = { 'listener.name.external.plain.sasl.jaas.config': `${PLAIN} user_cleo="c";` };
+  assert.deepEqual(usersOf(settingsOf('INTERNAL', Buffer.from(FILE))), ['user_anna']);
+  assert.deepEqual(usersOf(settingsOf('EXTERNAL', Buffer.from(FILE))), ['user_ben']);
+  assert.deepEqual(usersOf(settingsOf('EXTERNAL', Buffer.from('never read'), inline)), ['user_cleo']);
+});
+
+test('a node authenticates as the first user in its section, however the file was saved', () => {
+  const windows = `\uFEFF${FILE.replaceAll('\n', '\r\n')}`;
+  for (const content of [Buffer.from(FILE), Buffer.from(windows), Buffer.from(windows, 'utf16le')])
+    assert.deepEqual(
+      [...(settingsOf('INTERNAL', content).clientJaas()?.options.values() ?? [])],
+      ['node', 's3'],
+    );
+});
+
+test('a malformed file is named without its passwords', () => {
+  assert.throws(() => settingsOf('INTERNAL', Buffer.from(`KafkaServer { ${PLAIN} user_a="secret";`)).jaas(), {
+    message:
+      'Cannot use the JAAS file /etc/jaas.conf (KAFKA_OPTS): the section KafkaServer does not end with };',
+  });
+});

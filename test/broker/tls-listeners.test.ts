@@ -1,0 +1,143 @@
+// TLS listeners of a running broker: dynamic keystores and connection quotas.
+import assert from 'node:assert/strict';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import { rmSync, writeFileSync } from 'node:fs';
+import net from 'node:net';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import tls from 'node:tls';
+import { ErrorCode } from '../../src/base/errors.ts';
+import { type KeyPair, makeAuthority, makeCertificate } from '../../src/io/node/tls/authority.ts';
+import type { Broker } from '../../src/node/broker.ts';
+import { temporaryDirectory } from '../harness/temporary.ts';
+import { authority, certificateFor } from '../harness/tls.ts';
+import { eventually } from '../harness/wait.ts';
+import { IncrementalAlterConfigs } from './apis.ts';
+import { realWorld } from './worlds.ts';
+
+const HOST = '127.0.0.1';
+const SOON = { timeoutMs: 30_000, intervalMs: 10 };
+const [first, second] = [certificateFor('node'), certificateFor('node')];
+
+/** A broker with the listeners PLAINTEXT and SSL, and a directory for its keystores. */
+async function open(t: TestContext, more: Readonly<Record<string, string>> = {}) {
+  const directory = temporaryDirectory('tls-listeners');
+  const world = realWorld('addon');
+  t.after(() => world.end().finally(directory.remove));
+  const write = (name: string, content: string): string => {
+    writeFileSync(join(directory.path, name), content);
+    return join(directory.path, name);
+  };
+  const settings = {
+    listeners: `PLAINTEXT://${HOST}:0,SSL://${HOST}:0`,
+    'ssl.keystore.location': write('first.pem', first.key + first.certificate),
+    'ssl.truststore.location': write('ca.pem', authority.certificate),
+    'config.providers': 'file',
+    'config.providers.file.class': 'org.apache.kafka.common.config.provider.FileConfigProvider',
+    ...more,
+  };
+  const broker = await world.start(settings);
+  const client = await world.connect(broker, 'PLAINTEXT');
+  const alter = async (changes: Readonly<Record<string, string>>) => {
+    const configs = Object.entries(changes).map(([name, value]) => ({
+      name: `listener.name.ssl.${name}`,
+      configOperation: 0,
+      value,
+    }));
+    const resources = [{ resourceType: 4, resourceName: '1', configs }];
+    const { responses } = await client.call(IncrementalAlterConfigs, 1, { resources, validateOnly: false });
+    return responses[0] ?? assert.fail();
+  };
+  return { world, settings, broker, write, alter };
+}
+
+function portOf({ addresses }: Broker): number {
+  return addresses.find(({ listenerName }) => listenerName === 'SSL')?.port ?? 0;
+}
+
+async function secureSocket(broker: Broker): Promise<tls.TLSSocket> {
+  const socket = tls.connect({ host: HOST, port: portOf(broker), ca: authority.certificate });
+  await once(socket, 'secureConnect');
+  return socket.on('error', () => undefined).resume();
+}
+
+async function presents(broker: Broker, { certificate }: KeyPair): Promise<boolean> {
+  const socket = await secureSocket(broker);
+  const serialNumber = socket.getPeerX509Certificate()?.serialNumber;
+  socket.destroy();
+  return serialNumber === new X509Certificate(certificate).serialNumber;
+}
+
+test('a keystore that cannot be used is rejected before it is stored', async (t) => {
+  const { broker, write, alter } = await open(t, { 'inter.broker.listener.name': 'SSL' });
+  const renamed = certificateFor('other');
+  const untrusted = makeCertificate(
+    { name: 'node', hosts: ['localhost', HOST], days: 1 },
+    makeAuthority('other', 1),
+  );
+  for (const [name, path, reason] of [
+    ['ssl.keystore.location', `${write('some', '')}.missing`, /no such file/],
+    ['ssl.keystore.location', write('mismatch.pem', first.key + second.certificate), /does not fit/],
+    [
+      'ssl.keystore.location',
+      write('renamed.pem', renamed.key + renamed.certificate),
+      /ssl\.allow\.dn\.changes/,
+    ],
+    [
+      'ssl.keystore.location',
+      write('untrusted.pem', untrusted.key + untrusted.certificate),
+      /does not trust the new/,
+    ],
+    ['ssl.truststore.location', write('other-ca.pem', untrusted.certificate), /does not trust the current/],
+    ['ssl.keystore.password', '${file:/dev/null:x}', /not a regular file/],
+  ] as const) {
+    const { errorCode, errorMessage } = await alter({ [name]: path });
+    assert.equal(errorCode, ErrorCode.INVALID_REQUEST, path);
+    assert.match(errorMessage ?? '', reason);
+  }
+  assert.ok(await presents(broker, first));
+});
+
+test('a dynamic password comes from a config provider, and a keystore that is gone does not prevent startup', async (t) => {
+  const { world, settings, broker, write, alter } = await open(t);
+  const key = createPrivateKey(second.key).export({
+    type: 'pkcs8',
+    format: 'pem',
+    cipher: 'aes-128-cbc',
+    passphrase: 'secret',
+  });
+  const path = write('second.pem', key.toString() + second.certificate);
+  const password = `\${file:${write('secrets', 'password=secret')}:password}`;
+  assert.equal((await alter({ 'ssl.keystore.location': path, 'ssl.key.password': password })).errorCode, 0);
+  await eventually('the new certificate is presented', () => presents(broker, second), SOON);
+  await broker.close();
+  const restarted = await world.start(settings);
+  assert.ok(await presents(restarted, second));
+  await restarted.close();
+  rmSync(path);
+  assert.ok(await presents(await world.start(settings), first));
+  assert.ok(
+    world.lines.some(({ message }) => message.includes('dynamic TLS configuration cannot be loaded')),
+  );
+});
+
+test('connection limits count a TLS connection once, from accept to close', async (t) => {
+  // One of the three is the plaintext client.
+  const { broker } = await open(t, { 'max.connections.per.ip': '3' });
+  const secure = await secureSocket(broker);
+  const silent = net.connect(portOf(broker), HOST).resume();
+  await once(silent, 'connect');
+  await assert.rejects(secureSocket(broker), { code: /ECONNRESET|EPIPE/ });
+  assert.deepEqual([secure.destroyed, silent.destroyed], [false, false]);
+  const connects = () =>
+    secureSocket(broker).then(
+      (socket) => (t.after(() => socket.destroy()), true),
+      () => false,
+    );
+  silent.destroy();
+  await eventually('the slot of the unfinished handshake is free', connects, SOON);
+  secure.destroy();
+  await eventually('the slot of the open connection is free', connects, SOON);
+  assert.equal(await connects(), false);
+});
