@@ -246,6 +246,8 @@ suite('batches of the broker itself', () => {
 });
 
 suite('batches of a leader', () => {
+  const FETCHED = { origin: 'replica', leaderEpoch: 4 } as const;
+
   /** The bytes of a leader's log. */
   function leaderBytes(harness: LogHarness): Buffer {
     const leader = harness.log('leader');
@@ -262,14 +264,14 @@ suite('batches of a leader', () => {
     const bytes = leaderBytes(harness);
     const replica = harness.log('replica');
     const part = bytes.subarray(0, Math.floor(bytes.length / 2));
-    const first = harness.produce(replica, part, { origin: 'replica' });
+    const first = harness.produce(replica, part, FETCHED);
     assert.equal(first.endOffset, 4);
-    const rest = harness.produce(replica, bytes.subarray(replica.sizeBytes), { origin: 'replica' });
+    const rest = harness.produce(replica, bytes.subarray(replica.sizeBytes), FETCHED);
     assert.equal(rest.endOffset, 10);
     assert.deepEqual(readAll(replica), readAll(harness.log('leader')));
     for (let offset = 0; offset < 10; offset++)
       assert.equal(replica.epochOfOffset(offset), Math.floor(offset / 2));
-    const nothing = harness.produce(replica, bytes.subarray(0, 30), { origin: 'replica' });
+    const nothing = harness.produce(replica, bytes.subarray(0, 30), FETCHED);
     assert.equal(nothing.endOffset, 10);
   });
 
@@ -277,15 +279,12 @@ suite('batches of a leader', () => {
     const harness = new LogHarness().open();
     const bytes = leaderBytes(harness);
     const replica = harness.log('replica');
-    harness.produce(replica, bytes, { origin: 'replica' });
-    assert.equal(
-      errorName(harness.append(replica, bytes, { origin: 'replica' }).errorCode),
-      'OFFSET_OUT_OF_RANGE',
-    );
+    harness.produce(replica, bytes, FETCHED);
+    assert.equal(errorName(harness.append(replica, bytes, FETCHED).errorCode), 'OFFSET_OUT_OF_RANGE');
     const fresh = harness.log('fresh');
     const wrong = Buffer.from(bytes);
     wrong[bytes.length - 1] = (wrong[bytes.length - 1] as number) ^ 1;
-    assert.equal(errorName(harness.append(fresh, wrong, { origin: 'replica' }).errorCode), 'CORRUPT_MESSAGE');
+    assert.equal(errorName(harness.append(fresh, wrong, FETCHED).errorCode), 'CORRUPT_MESSAGE');
     assert.equal(fresh.logEndOffset, 0);
   });
 
@@ -294,7 +293,7 @@ suite('batches of a leader', () => {
     const replica = harness.log('replica');
     for (let i = 1; i < 30; i++) {
       const batch = harness.batch(2, { baseOffset: i * 100, partitionLeaderEpoch: 3 });
-      assert.equal(harness.produce(replica, batch, { origin: 'replica' }).endOffset, i * 100 + 2);
+      assert.equal(harness.produce(replica, batch, FETCHED).endOffset, i * 100 + 2);
     }
     assert.ok(replica.segmentCount > 1);
     assert.equal(readAll(replica, 150)[0]?.offset, 200);

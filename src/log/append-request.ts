@@ -23,7 +23,10 @@ export interface AppendRequest {
   readonly buffer: Buffer;
   readonly start: number;
   readonly end: number;
-  /** Leader epoch written into the batches; ignored for `replica`. */
+  /**
+   * Leader epoch written into the batches. For `replica` the epoch of the fetch: batches are appended up to
+   * the first with a higher one; -1 for no limit.
+   */
   readonly leaderEpoch: number;
   readonly origin: AppendOrigin;
   /** Version of the Produce request (zstd needs 7); ignored for other origins. */

@@ -60,8 +60,8 @@ export class LeaderEpochCache {
     previousEndOffset: number,
     checkpointed: LeaderEpochCache,
   ): void {
-    if (epoch <= this.latestEpoch) return;
-    if (checkpointed.epochOf(baseOffset) === epoch) {
+    if (epoch === this.latestEpoch) return;
+    if (epoch > this.latestEpoch && checkpointed.epochOf(baseOffset) === epoch) {
       const first = checkpointed.#floorOfOffset(previousEndOffset - 1) + 1;
       const last = checkpointed.#floorOfOffset(baseOffset);
       for (const entry of checkpointed.#entries.slice(first, last + 1))

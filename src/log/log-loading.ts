@@ -2,7 +2,13 @@ import type { Logger } from '../base/logger.ts';
 import type { Uuid } from '../base/uuid.ts';
 import type { DirectoryEntry } from '../io/disk.ts';
 import type { BatchScanner } from './batch-scanner.ts';
-import { LOG_SUFFIX, OFFSET_INDEX_SUFFIX, offsetFileName, TIME_INDEX_SUFFIX } from './file-names.ts';
+import {
+  LOG_SUFFIX,
+  METADATA_TOPIC,
+  OFFSET_INDEX_SUFFIX,
+  offsetFileName,
+  TIME_INDEX_SUFFIX,
+} from './file-names.ts';
 import type { LaneEntry } from './lane-entry.ts';
 import type { LeaderEpochCache } from './leader-epoch-cache.ts';
 import type { LogConfig } from './log-config.ts';
@@ -10,6 +16,7 @@ import type { LogDirectory } from './log-directory.ts';
 import type { CheckpointedOffsets } from './log-offsets.ts';
 import type { LogPlace } from './log-place.ts';
 import type { LogResources } from './log-resources.ts';
+import { isCompacted } from './offset-gaps.ts';
 import { OffsetIndex } from './offset-index.ts';
 import type { ProducerState } from './producer-state.ts';
 import { Segment } from './segment.ts';
@@ -93,9 +100,17 @@ export interface Found {
   readonly logEndOffset: number;
 }
 
-/** True if a cleaner may have been in the log. */
-export function mayHaveGaps({ request }: Loading): boolean {
-  return request.config.cleanupPolicy.includes('compact') || request.checkpointed.cleaned > 0;
+/** A last batch that follows a gap is trusted if it ends at or below this offset. */
+export function trustedEndOffset({ request }: Loading): number {
+  const { config, checkpointed } = request;
+  if (isCompacted({ config, offsets: checkpointed })) return Number.POSITIVE_INFINITY;
+  return Math.max(checkpointed.recoveryPoint, checkpointed.highWatermark);
+}
+
+/** See `RecoveryContext.staleFromOffset`. */
+function staleFromOffset({ request }: Loading): number {
+  if (request.topic === METADATA_TOPIC) return 0;
+  return request.keepsBehindGaps === 'all' ? Number.POSITIVE_INFINITY : request.checkpointed.recoveryPoint;
 }
 
 /** How segment `i` is gone through, where the last batch before it ends at `previousEndOffset`. */
@@ -103,7 +118,9 @@ export function contextOf(loading: Loading, i: number, previousEndOffset: number
   return {
     previousEndOffset,
     nextSegmentOffset: loading.bases[i + 1] ?? -1,
-    mayHaveGaps: mayHaveGaps(loading),
+    trustedEndOffset: trustedEndOffset(loading),
+    staleFromOffset: staleFromOffset(loading),
+    hasOrderedEpochs: loading.request.topic === METADATA_TOPIC,
     compute: loading.resources.environment.compute,
     scanner: loading.scanner,
     indexIntervalBytes: loading.request.config.indexIntervalBytes,

@@ -12,6 +12,11 @@ export interface ReadOptions {
   readonly upperBoundOffset: number;
   /** True to get one whole batch even if it is larger than `maxBytes`. */
   readonly minOneBatch: boolean;
+  /**
+   * True to skip an empty batch at the end of a segment. Only for consumers: replicas need the producer
+   * sequence in its header.
+   */
+  readonly skipsEmptyEnd?: boolean;
   /** True to be told rather than to wait when the device would have to be asked; see `LogRead.cold`. */
   readonly withoutWaiting?: boolean;
 }

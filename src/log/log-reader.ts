@@ -4,13 +4,14 @@ import { BATCH_HEADER_BYTES, CURRENT_MAGIC } from '../records/batch.ts';
 import type { BatchPlaces } from './batch-places.ts';
 import type { BatchScanner } from './batch-scanner.ts';
 import type { LogRead, ReadOptions } from './log-read.ts';
+import { type CompactionFacts, hasCorruptOffsets, isCompacted, mayEndEarly } from './offset-gaps.ts';
 import { findOffset } from './offset-lookup.ts';
 import type { Segment } from './segment.ts';
 import type { SegmentList } from './segment-list.ts';
 import type { TailPositions } from './tail-positions.ts';
 
 /** What reading needs of a log. */
-export interface ReadableLog {
+export interface ReadableLog extends CompactionFacts {
   readonly segments: SegmentList;
   readonly tail: TailPositions;
   readonly scanner: BatchScanner;
@@ -19,7 +20,7 @@ export interface ReadableLog {
   readonly logEndOffset: number;
   /** An index of the segment is wrong: it is rebuilt beside the reads, which do without what it says. */
   indexSuspect(segment: Segment): void;
-  /** The segment has nothing at `offset`, though the log goes on. */
+  /** The segment has nothing at `offset`, and compaction does not explain it. */
   recordsMissing(segment: Segment, offset: number): void;
 }
 
@@ -52,11 +53,11 @@ export function readLog(log: ReadableLog, fetchOffset: number, options: ReadOpti
     const segment = segments.at(i) as Segment;
     if (segment.baseOffset >= upperBound) return EMPTY;
     if (!findBatch(log, segment, fetchOffset)) {
-      if (i < segments.count - 1) log.recordsMissing(segment, fetchOffset);
+      checkSegmentEnd(log, segment, segments.at(i + 1), fetchOffset);
       continue;
     }
     if (place.baseOffset >= upperBound) return EMPTY;
-    if (isBareEnd(segment) && goesOn(segments, i + 1, upperBound)) continue;
+    if (options.skipsEmptyEnd === true && isBareEnd(segment) && goesOn(segments, i + 1, upperBound)) continue;
     const first = { ...place };
     const endPosition = endPositionBelow(log, i, upperBound);
     const lengthBytes = chooseLength(log, segment, first, endPosition, options);
@@ -67,6 +68,27 @@ export function readLog(log: ReadableLog, fetchOffset: number, options: ReadOpti
     return { errorCode: ErrorCode.NONE, range, lengthBytes, cold: null };
   }
   return EMPTY;
+}
+
+/** Reports a segment that has no batch at or above `offset` although it should. */
+function checkSegmentEnd(
+  log: ReadableLog,
+  segment: Segment,
+  next: Segment | undefined,
+  offset: number,
+): void {
+  if (next === undefined || offset >= next.baseOffset || isCompacted(log)) return;
+  const { scanner } = log;
+  if (hasCorruptOffsets(segment, scanner, offset, next.baseOffset) || !mayEndEarly(segment, next, scanner))
+    log.recordsMissing(segment, offset);
+}
+
+/** Reports a gap at `offset` inside a segment if a corrupt header causes it. */
+function checkGap(log: ReadableLog, segment: Segment, offset: number): void {
+  if (isCompacted(log)) return;
+  const { segments, scanner } = log;
+  const endOffset = segments.at(segments.floor(segment.baseOffset) + 1)?.baseOffset ?? log.logEndOffset;
+  if (hasCorruptOffsets(segment, scanner, offset, endOffset)) log.recordsMissing(segment, offset);
 }
 
 /**
@@ -113,12 +135,12 @@ function findBatch(log: ReadableLog, segment: Segment, offset: number): boolean 
   if (!isFound) return false;
   const isApart =
     scanner.magic === CURRENT_MAGIC && scanner.baseOffset > Math.max(offset, segment.baseOffset);
-  if (isApart) log.recordsMissing(segment, offset);
   place.position = scanner.position;
   place.sizeBytes = scanner.sizeBytes;
   place.baseOffset = scanner.baseOffset;
   // Only what was asked for: of a damaged log another offset may lead elsewhere.
   if (scanner.baseOffset === offset) places.note(segment, offset, scanner.position, scanner.sizeBytes);
+  if (isApart) checkGap(log, segment, offset);
   return true;
 }
 

@@ -1,6 +1,8 @@
 import { assert } from '../base/assert.ts';
 import { DiskError } from '../io/disk.ts';
-import type { BatchView } from '../records/batch.ts';
+import { type BatchView, CURRENT_MAGIC } from '../records/batch.ts';
+import { highHalf, lowHalf } from '../records/int64.ts';
+import { legacyEntryAt } from '../records/legacy.ts';
 import { markerOf } from '../records/transaction-marker.ts';
 import type { ProduceRules } from '../records/validate.ts';
 import type { LaneHost } from './append-lane.ts';
@@ -121,6 +123,7 @@ export class LogWriter implements LaneHost {
   };
 
   publishBatch(segment: Segment, batch: BatchView, reserved: boolean): void {
+    if (batch.magic !== CURRENT_MAGIC) return this.#publishLegacy(segment, batch);
     const { offsets, config, tail, epochs } = this.#core;
     const { baseOffset, endOffset, sizeBytes } = batch;
     assert(baseOffset >= offsets.end, 'a batch is published at or above the log end');
@@ -141,6 +144,17 @@ export class LogWriter implements LaneHost {
       epochs.assign(batch.partitionLeaderEpoch, baseOffset);
     if (batch.hasProducerId) this.#publishProducer(segment, batch, reserved);
     offsets.end = endOffset;
+  }
+
+  /** A replicated entry of magic 0 or 1: it has no base offset, leader epoch or producer. */
+  #publishLegacy(segment: Segment, { buffer, start }: BatchView): void {
+    const { offsets, config, tail } = this.#core;
+    const { lastOffset, sizeBytes, maxTimestampMs } = legacyEntryAt(buffer, start);
+    const position = segment.sizeBytes;
+    const times = { maxTimestampHigh: highHalf(maxTimestampMs), maxTimestampLow: lowHalf(maxTimestampMs) };
+    segment.add({ lastOffset, position, sizeBytes, ...times }, config.indexIntervalBytes);
+    tail.push(offsets.end, lastOffset + 1, position);
+    offsets.end = lastOffset + 1;
   }
 
   #publishProducer(segment: Segment, batch: BatchView, reserved: boolean): void {

@@ -166,13 +166,14 @@ suite('after a crash', () => {
     assert.equal(harness.produce(harness.log(), idempotent, epoch).duplicate, true);
   });
 
-  test('a batch of an older epoch behind a newer one is left over from before a cut, and ends the log', () => {
+  test('after a power loss a batch of an older epoch behind a newer one is left over from before a cut, and ends the log', () => {
     const harness = new LogHarness().open();
     const log = harness.log();
     for (let i = 0; i < 3; i++) harness.produce(log, harness.batch(2), { leaderEpoch: 3 });
     const at = log.sizeBytes;
     harness.produce(log, harness.batch(2), { leaderEpoch: 3 });
-    harness.crash('process');
+    harness.flush(log);
+    harness.crash('power');
     const bytes = harness.disk.readFile(fileOf(0, '.log'));
     bytes.writeInt32BE(2, at + 12);
     put(harness, fileOf(0, '.log'), bytes);

@@ -14,9 +14,14 @@ export interface SegmentEnd {
 /**
  * Finds the end of a segment from its last index entry on. That is where the log goes on, so that nothing
  * there may be doubtful: neither the entries, nor the offsets of the batches, which no crc covers.
- * @param mayHaveGaps whether a cleaner may have been in the log @throws DiskError
+ * @param trustedEndOffset a batch that follows a gap must end at or below it
+ * @throws DiskError
  */
-export function findSegmentEnd(segment: Segment, scanner: BatchScanner, mayHaveGaps: boolean): SegmentEnd {
+export function findSegmentEnd(
+  segment: Segment,
+  scanner: BatchScanner,
+  trustedEndOffset: number,
+): SegmentEnd {
   const { baseOffset, offsetIndex, timeIndex } = segment;
   segment.rescanTail(scanner);
   const last = offsetIndex.count - 1;
@@ -30,7 +35,9 @@ export function findSegmentEnd(segment: Segment, scanner: BatchScanner, mayHaveG
     const isBehind = scanner.baseOffset < endOffset || scanner.lastOffset < scanner.baseOffset;
     const isFar = scanner.lastOffset - baseOffset > MAX_RELATIVE;
     const isApart = scanner.baseOffset > endOffset && scanner.magic === CURRENT_MAGIC;
-    const isNext = isFirst ? scanner.lastOffset <= offsetIndex.offsetAt(last) : !isApart || mayHaveGaps;
+    const isNext = isFirst
+      ? scanner.lastOffset <= offsetIndex.offsetAt(last)
+      : !isApart || scanner.lastOffset < trustedEndOffset;
     if (isBehind || isFar || !isNext) return { endOffset, torn: true };
     endOffset = scanner.lastOffset + 1;
   }

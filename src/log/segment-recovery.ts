@@ -27,8 +27,15 @@ export interface RecoveryContext {
   readonly durableOffset: number;
   /** Where the next segment begins, -1 without one. */
   readonly nextSegmentOffset: number;
-  /** A cleaner may have left the last batch without the one before it. */
-  readonly mayHaveGaps: boolean;
+  /** A last batch that follows a gap is trusted if it ends at or below this offset. */
+  readonly trustedEndOffset: number;
+  /**
+   * From this offset on a power loss may have undone a truncation, and a lower leader epoch marks a batch
+   * from before it. Elsewhere a lower epoch is legal: the earlier batches were imported from another topic.
+   */
+  readonly staleFromOffset: number;
+  /** True for the metadata log, whose epochs never decrease. */
+  readonly hasOrderedEpochs: boolean;
 }
 
 /** What was found. */
@@ -61,12 +68,12 @@ export function* recoverSegment(segment: Segment, context: RecoveryContext): Ste
   let damagedOffset = -1;
   let lastEpoch = epochs.epochOf(segment.baseOffset - 1);
   scanner.over(segment.file, 0, fileBytes);
-  while (scanner.next() && isGood(segment, context, endOffset, lastEpoch)) {
+  while (scanner.next() && isGood(segment, context, { endOffset, lastEpoch, hasGaps })) {
     segment.add(scanner, context.indexIntervalBytes);
     epochs.recover(scanner.leaderEpoch, scanner.baseOffset, previousEndOffset, checkpointedEpochs);
     if (producers !== null && !takeProducer(segment, producers, context)) damagedOffset = scanner.baseOffset;
     if (scanner.baseOffset > endOffset) hasGaps = true;
-    lastEpoch = Math.max(lastEpoch, scanner.leaderEpoch);
+    if (scanner.leaderEpoch !== NO_EPOCH) lastEpoch = scanner.leaderEpoch;
     endOffset = scanner.lastOffset + 1;
     previousEndOffset = endOffset;
     yield;
@@ -89,19 +96,22 @@ function takeProducer(
   return true;
 }
 
-/**
- * True if the batch under the scanner can follow. Offsets and epochs never go back: what does is left over
- * from before a cut.
- */
-function isGood(segment: Segment, context: RecoveryContext, endOffset: number, lastEpoch: number): boolean {
+/** True if the batch under the scanner can follow those before it. */
+function isGood(
+  segment: Segment,
+  context: RecoveryContext,
+  { endOffset, lastEpoch, hasGaps }: { endOffset: number; lastEpoch: number; hasGaps: boolean },
+): boolean {
   const { scanner } = context;
   const { baseOffset, lastOffset, leaderEpoch } = scanner;
   if (baseOffset < endOffset || lastOffset < baseOffset) return false;
   if (lastOffset - segment.baseOffset > MAX_RELATIVE) return false;
-  if (baseOffset > endOffset && !isGapRight(context)) return false;
-  if (leaderEpoch < lastEpoch && leaderEpoch !== NO_EPOCH) return false;
-  // No crc covers the epoch: one that is too high is behind what follows.
-  const nextEpoch = leaderEpoch > lastEpoch ? (scanner.following()?.leaderEpoch ?? NO_EPOCH) : NO_EPOCH;
+  if (baseOffset > endOffset && !isGapRight(context, hasGaps)) return false;
+  const isLower = leaderEpoch < lastEpoch && leaderEpoch !== NO_EPOCH;
+  if (isLower && baseOffset >= context.staleFromOffset) return false;
+  // No CRC covers the epoch: one that is too high exceeds that of the next batch.
+  const isChecked = context.hasOrderedEpochs && leaderEpoch > lastEpoch;
+  const nextEpoch = isChecked ? (scanner.following()?.leaderEpoch ?? NO_EPOCH) : NO_EPOCH;
   if (nextEpoch !== NO_EPOCH && nextEpoch < leaderEpoch) return false;
   return lastOffset < context.durableOffset || scanner.isValid(context.compute);
 }
@@ -111,9 +121,12 @@ function isGood(segment: Segment, context: RecoveryContext, endOffset: number, l
  * one that is too high leaves a gap, and reaches into what follows. Of older formats only the last offset is
  * known.
  */
-function isGapRight({ scanner, nextSegmentOffset, mayHaveGaps }: RecoveryContext): boolean {
+function isGapRight(
+  { scanner, nextSegmentOffset, trustedEndOffset }: RecoveryContext,
+  hasGaps: boolean,
+): boolean {
   if (scanner.magic !== CURRENT_MAGIC) return true;
   const { lastOffset } = scanner;
   const following = scanner.following()?.baseOffset ?? nextSegmentOffset;
-  return following < 0 ? mayHaveGaps : lastOffset < following;
+  return following < 0 ? hasGaps || lastOffset < trustedEndOffset : lastOffset < following;
 }

@@ -76,6 +76,8 @@ export class Segment {
   #isPreallocated = false;
   /** True once an index was found to name a batch that is not there. */
   isSuspect = false;
+  /** True once a gap between its last batch and the next segment is known to come from compaction. */
+  mayEndEarly = false;
   #timesUnchecked = false;
   #timesCheck: TimesCheck | null = null;
   /** Bytes since the batch that was indexed last. */

@@ -4,10 +4,11 @@ import {
   contextOf,
   filesOf,
   type Loading,
-  mayHaveGaps,
   openUnindexed,
   replaceIndexes,
+  trustedEndOffset,
 } from './log-loading.ts';
+import { isCompacted } from './offset-gaps.ts';
 import { OffsetIndex } from './offset-index.ts';
 import { findSegmentEnd, type SegmentEnd } from './segment-end.ts';
 import { recoverSegment } from './segment-recovery.ts';
@@ -28,8 +29,9 @@ export function tellOfHole(
   nextOffset: number,
 ): void {
   const { request, logger } = loading;
+  const { config, checkpointed } = request;
   const end = segment.sizeBytes === 0 ? segment.baseOffset : endOffset;
-  if (end === null || end >= nextOffset || request.config.cleanupPolicy.includes('compact')) return;
+  if (end === null || end >= nextOffset || isCompacted({ config, offsets: checkpointed })) return;
   logger.error('Records are missing before the next segment', { segment: segment.file.path, offset: end });
 }
 
@@ -93,7 +95,7 @@ export function* openWhole(
 ): Steps<WholeSegment> {
   const baseOffset = loading.bases[i] as number;
   if (opened !== null && !loading.epochsLost)
-    return { segment: opened, ...findSegmentEnd(opened, loading.scanner, mayHaveGaps(loading)) };
+    return { segment: opened, ...findSegmentEnd(opened, loading.scanner, trustedEndOffset(loading)) };
   opened?.close();
   const segment = openUnindexed(loading, baseOffset, trustedTransactions(loading, baseOffset));
   const { endOffset, tornBytes } = yield* recoverSegment(segment, {

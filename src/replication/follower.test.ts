@@ -5,6 +5,7 @@ import { SSD_LATENCY } from '../../sim/virtual/disk.ts';
 import { ErrorCode, errorName } from '../base/errors.ts';
 import { LogHarness, readAll } from '../log/log-harness.test.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
+import { BATCH_HEADER_BYTES, BATCH_OVERHEAD_BYTES, BatchField, computeBatchCrc } from '../records/batch.ts';
 import type { FetchedRecords } from './fetched-records.ts';
 import { Follower } from './follower.ts';
 import { Partition } from './partition.ts';
@@ -258,4 +259,26 @@ test('a follower serves consumers up to its own high watermark, and wakes them w
   take({ divergingEpoch: { epoch: 0, endOffset: 2 } });
   assert.equal(read(2), 0);
   assert.equal(read(3), 'OFFSET_NOT_AVAILABLE');
+});
+
+test('an empty batch at the end of a segment is replicated, and skipped for consumers', () => {
+  const pair = new Pair();
+  const { harness, leaderLog, followerLog } = pair;
+  pair.write('leader', 0, 70_000);
+  const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0 };
+  const header = harness.batch(1, { ...producer, baseOffset: 1 }).subarray(0, BATCH_HEADER_BYTES);
+  header.writeInt32BE(BATCH_HEADER_BYTES - BATCH_OVERHEAD_BYTES, BatchField.batchLength);
+  header.writeInt32BE(0, BatchField.recordCount);
+  header.writeUInt32BE(computeBatchCrc(harness.compute, header, 0, header.length), BatchField.crc);
+  harness.produce(leaderLog, header, { origin: 'replica' });
+  pair.write('leader', 0, 30_000);
+  const leader = pair.lead();
+  pair.follow(leader);
+  assert.equal(followerLog.sizeBytes, leaderLog.sizeBytes);
+  const next = harness.append(followerLog, harness.batch(1, producer), { leaderEpoch: LEADER_EPOCH });
+  assert.deepEqual([next.duplicate, next.baseOffset], [true, 1]);
+  const found = {} as PartitionRead;
+  leader.read(1, { ...FETCH, isolation: 'high-watermark', maxBytes: 700, lastFetchedEpoch: -1 }, found);
+  assert.equal(found.lengthBytes, 30_000);
+  found.range?.release();
 });

@@ -426,6 +426,7 @@ export class Partition {
       maxBytes: Math.max(1, options.maxBytes),
       upperBoundOffset: Math.min(this.upperBound(options.isolation), this.#withheldFrom),
       minOneBatch: options.minOneBatch,
+      skipsEmptyEnd: options.isolation !== 'log-end',
       withoutWaiting: options.withoutWaiting === true,
     });
     if (read.errorCode !== ErrorCode.NONE) {

@@ -45,7 +45,7 @@ class MovedFollower {
     this.partition = new Partition(init);
     this.partition.attach(log);
     const replicas = [2, 1];
-    this.partition.assign({ leaderId: 2, leaderEpoch: 1, partitionEpoch: 0, replicas, isr: replicas });
+    this.partition.assign({ leaderId: 2, leaderEpoch: 1000, partitionEpoch: 0, replicas, isr: replicas });
     this.moves = new ReplicaMoves({
       logs: manager,
       clock: clock.forHost(),

@@ -9,9 +9,16 @@ import { CleaningAborted, UncleanableLog } from '../cleaner/cleaning-error.ts';
 import { swapSegments } from '../cleaner/segment-swap.ts';
 import type { LogCore } from '../log-core.ts';
 import { newScanner } from '../log-resources.ts';
+import { mayEndEarly } from '../offset-gaps.ts';
 import type { Segment } from '../segment.ts';
 import type { SegmentDeleter } from '../segment-deleter.ts';
-import { findSoundAfter, isSoundBatch, type OffsetBounds, type SoundPlace } from './sound-batches.ts';
+import {
+  findSoundAfter,
+  fitsAfterGap,
+  isSoundBatch,
+  type OffsetBounds,
+  type SoundPlace,
+} from './sound-batches.ts';
 
 /** Bytes that are read at once. */
 const CHUNK_BYTES = 256 * 1024;
@@ -192,6 +199,7 @@ export class LogRepair {
   ): Steps<boolean> {
     const reader = this.#reader;
     let { nextOffset } = bounds;
+    let endPosition = position;
     try {
       reader.over(segment.file, position, segment.sizeBytes);
       while (yield* reader.fill()) {
@@ -199,7 +207,11 @@ export class LogRepair {
           const view = this.#view.at(reader.buffer, reader.start);
           const { endOffset } = bounds;
           if (!isSoundBatch(this.#core, view, reader.sizeBytes, { nextOffset, endOffset })) return false;
+          const followsGap = view.magic === CURRENT_MAGIC && view.baseOffset > nextOffset;
           nextOffset = endOf(view);
+          endPosition += reader.sizeBytes;
+          if (followsGap && !fitsAfterGap(this.#core, segment, { endPosition, endOffset: nextOffset }))
+            return false;
           take(reader.sizeBytes);
         }
         yield* written();
@@ -339,6 +351,11 @@ export class LogRepair {
     // Also before an error: the records are the caller's again then.
     yield* rewrite.into.write();
     if (isCorrupt && rewrite.nextOffset === before) throw new CorruptLeader(before);
+    if (isComplete && rewrite.nextOffset < until && rewrite.resume.position === rewrite.source.sizeBytes) {
+      // The leader has the same gap at the end of the segment.
+      rewrite.source.mayEndEarly = true;
+      rewrite.into.segment.mayEndEarly = true;
+    }
     if (isComplete) this.#goOn(rewrite, rewrite.nextOffset);
     else this.wantedOffset = Math.max(rewrite.nextOffset, this.wantedOffset);
     return yield* this.#advance();
@@ -376,7 +393,7 @@ class CorruptLeader extends Error {
   }
 }
 
-/** A segment with batches of an old format, which no leader sends. */
+/** A segment with batches of an old format. */
 class OldFormat extends Error {
   constructor(path: string) {
     super(`${path} has batches of an old format and cannot be repaired`);
@@ -385,7 +402,10 @@ class OldFormat extends Error {
 
 /** True if the offsets of a sound segment may end before the next one begins. */
 function mayLackItsEnd(core: LogCore, segment: Segment): boolean {
-  return core.config.cleanupPolicy.includes('compact') || core.offsets.cleaned > segment.baseOffset;
+  const { config, offsets, segments, scanner } = core;
+  if (config.cleanupPolicy.includes('compact') || offsets.cleaned > segment.baseOffset) return true;
+  const next = segments.at(segments.floor(segment.baseOffset) + 1);
+  return next !== undefined && mayEndEarly(segment, next, scanner);
 }
 
 /** Offset after a batch of any format. */

@@ -2,6 +2,8 @@ import { BATCH_HEADER_BYTES, type BatchView, CURRENT_MAGIC, isCrcValid, NONE } f
 import { isLegacyCrcValid } from '../../records/legacy.ts';
 import type { LogCore } from '../log-core.ts';
 import { newScanner } from '../log-resources.ts';
+import { isCompacted } from '../offset-gaps.ts';
+import { LOOKUP_READ_BYTES } from '../offset-lookup.ts';
 import type { Segment } from '../segment.ts';
 
 /** The offsets that a batch may have where it stands. */
@@ -36,7 +38,6 @@ export function isSoundBatch(
   if (sizeBytes < BATCH_HEADER_BYTES || !isCrcValid(compute, buffer, start, sizeBytes)) return false;
   const { baseOffset, endOffset, partitionLeaderEpoch } = view;
   if (baseOffset < bounds.nextOffset || endOffset <= baseOffset || endOffset > bounds.endOffset) return false;
-  if (baseOffset > bounds.nextOffset && !mayHaveGaps(core)) return false;
   return isEpochRight(core, baseOffset, partitionLeaderEpoch);
 }
 
@@ -46,9 +47,19 @@ function isEpochRight({ epochs }: LogCore, baseOffset: number, leaderEpoch: numb
   return epoch < 0 || leaderEpoch === NONE || epoch === leaderEpoch;
 }
 
-/** True if a cleaner may have been in the log. */
-export function mayHaveGaps(core: LogCore): boolean {
-  return core.config.cleanupPolicy.includes('compact') || core.offsets.cleaned > 0;
+/**
+ * True if a batch that follows a gap fits before what comes next.
+ * A corrupt base offset would make it overlap. @throws DiskError
+ */
+export function fitsAfterGap(
+  core: LogCore,
+  segment: Segment,
+  batch: { readonly endPosition: number; readonly endOffset: number },
+): boolean {
+  if (isCompacted(core) || batch.endPosition === segment.sizeBytes) return true;
+  const scanner = core.scanner.over(segment.file, batch.endPosition, segment.sizeBytes, LOOKUP_READ_BYTES);
+  if (!scanner.next() || scanner.baseOffset < batch.endOffset) return false;
+  return scanner.isValid(core.resources.environment.compute);
 }
 
 /**

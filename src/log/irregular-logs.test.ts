@@ -1,0 +1,206 @@
+// Legal logs that a leader's own appends never produce: imported, formerly compacted, or in an old format.
+import assert from 'node:assert/strict';
+import { suite, test } from 'node:test';
+import { crc32 } from 'node:zlib';
+import { errorName } from '../base/errors.ts';
+import { assignOffsetAndEpoch } from '../records/batch.ts';
+import type { AppendOutcome } from './append-request.ts';
+import { LogHarness, readAll } from './log-harness.test.ts';
+import type { PartitionLog } from './partition-log.ts';
+
+const DIRECTORY = '/data/t-0';
+
+function batchAt(harness: LogHarness, offset: number, epoch = 0): Buffer {
+  const batch = harness.batch(1);
+  assignOffsetAndEpoch(batch, 0, offset, epoch);
+  return batch;
+}
+
+function replicate(harness: LogHarness, batches: Buffer[], leaderEpoch = 0): AppendOutcome {
+  return harness.append(harness.log(), Buffer.concat(batches), { origin: 'replica', leaderEpoch });
+}
+
+function offsetsOf(log: PartitionLog): number[] {
+  return readAll(log, 0, log.logEndOffset, 1).map(({ offset }) => offset);
+}
+
+/** Collects the offsets at which reads report corruption. */
+function watchCorruption(harness: LogHarness): number[] {
+  const offsets: number[] = [];
+  assert.ok(harness.manager !== null);
+  harness.manager.onDamage(({ offset }) => offsets.push(offset));
+  return offsets;
+}
+
+/** Starts on segments that another broker wrote, given by their base offsets and those of their batches. */
+function openSegments(segments: Record<number, number[]>): LogHarness {
+  const harness = new LogHarness().open();
+  harness.log();
+  harness.close();
+  for (const [base, offsets] of Object.entries(segments)) {
+    const bytes = Buffer.concat(offsets.map((offset) => batchAt(harness, offset)));
+    harness.disk.replaceFile(`${DIRECTORY}/${base.padStart(20, '0')}.log`, bytes, assert.ifError);
+  }
+  return harness.open();
+}
+
+/** Repairs the log from a leader that has the same batches. @returns the number of fetches */
+function repair(harness: LogHarness, leader: ReadonlyMap<number, Buffer>): number {
+  const repairing = harness.log().damage.repairFrom(0, new Map());
+  let fetches = -1;
+  for (; !repairing.isWhole; fetches++) {
+    assert.ok(fetches < 10, 'the repair ends');
+    let isDone = false;
+    const done = (): void => void (isDone = true);
+    const batches = [...leader].filter(([offset]) => offset >= repairing.wantedOffset);
+    if (fetches < 0) repairing.advance(done);
+    else repairing.take(Buffer.concat(batches.map(([, batch]) => batch)), done);
+    assert.ok(harness.clock.runUntilTrue(() => isDone));
+  }
+  repairing.discard();
+  return fetches;
+}
+
+suite('an imported log whose leader epochs decrease', () => {
+  function imported(): LogHarness {
+    const harness = new LogHarness().open();
+    const log = harness.log();
+    for (const leaderEpoch of [0, 6]) harness.produce(log, harness.batch(1), { leaderEpoch });
+    log.assignEpoch(2, log.logEndOffset);
+    for (let i = 0; i < 3; i++) harness.produce(log, harness.batch(1), { leaderEpoch: 2 });
+    return harness;
+  }
+
+  test('keeps its records and epochs after a kill', () => {
+    const harness = imported();
+    const records = readAll(harness.log());
+    const ends = [0, 1, 2].map((epoch) => harness.log().endOffsetForEpoch(epoch));
+    harness.crash('process');
+    const log = harness.open().log();
+    assert.deepEqual(readAll(log), records);
+    assert.equal(log.latestEpoch, 2);
+    assert.deepEqual(
+      [0, 1, 2].map((epoch) => log.endOffsetForEpoch(epoch)),
+      ends,
+    );
+  });
+
+  test('keeps its records after a later power loss', () => {
+    const harness = imported();
+    harness.close();
+    harness.produce(harness.open().log(), harness.batch(1), { leaderEpoch: 3 });
+    harness.flush(harness.log());
+    harness.crash('power');
+    assert.equal(harness.open().log().logEndOffset, 6);
+  });
+});
+
+suite('offset gaps with cleanup.policy=delete', () => {
+  const OFFSETS = [2, 3, 7, 9, 15];
+
+  function gapped(): LogHarness {
+    const harness = new LogHarness().open();
+    replicate(
+      harness,
+      OFFSETS.map((offset) => batchAt(harness, offset)),
+    );
+    return harness;
+  }
+
+  test('survive a restart, and reads do not report them as corruption', () => {
+    for (const stop of ['clean', 'kill']) {
+      const harness = gapped();
+      if (stop === 'clean') harness.close();
+      else harness.crash('process');
+      const reported = watchCorruption(harness.open());
+      assert.deepEqual(offsetsOf(harness.log()), OFFSETS, stop);
+      assert.deepEqual(reported, [], stop);
+    }
+  });
+
+  test('need no repair', () => {
+    assert.equal(repair(gapped(), new Map()), 0);
+  });
+
+  test('between the segments of a replica that Apache Kafka copied are not corruption', () => {
+    const harness = openSegments({ 0: [0, 3], 8: [8, 10], 12: [12, 13] });
+    const reported = watchCorruption(harness);
+    assert.deepEqual(offsetsOf(harness.log()), [0, 3, 8, 10, 12, 13]);
+    assert.deepEqual(reported, []);
+    assert.equal(repair(harness, new Map()), 0);
+  });
+
+  test('between dense segments are reported once, until the leader confirms them', () => {
+    const harness = openSegments({ 0: [0, 1], 8: [8, 9] });
+    const reported = watchCorruption(harness);
+    offsetsOf(harness.log());
+    assert.equal(repair(harness, new Map([[8, batchAt(harness, 8)]])), 1);
+    assert.deepEqual(offsetsOf(harness.log()), [0, 1, 8, 9]);
+    assert.deepEqual(reported, [2]);
+  });
+
+  test('are corruption if a base offset is out of order', () => {
+    for (const wrongOffset of [0, 3, 500]) {
+      const harness = openSegments({ 0: [0, 1, 2, 3, 4] });
+      const reported = watchCorruption(harness);
+      const log = harness.log();
+      const position = harness.disk.readFile(`${DIRECTORY}/${'0'.repeat(20)}.log`).readInt32BE(8) + 12;
+      const header = Buffer.alloc(8);
+      header.writeBigInt64BE(BigInt(wrongOffset));
+      log.segments[0]?.file.write(position, header);
+      log.read(1, { maxBytes: 1, upperBoundOffset: log.logEndOffset, minOneBatch: true });
+      assert.deepEqual(reported, [1], `base offset ${wrongOffset}`);
+    }
+  });
+});
+
+suite('a follower', () => {
+  test('skips batches from the first one with a higher epoch than it fetched in', () => {
+    const harness = new LogHarness().open();
+    const batches = [3, 4, 5, 4].map((epoch, offset) => batchAt(harness, offset, epoch));
+    assert.equal(errorName(replicate(harness, batches, 4).errorCode), 'NONE');
+    assert.deepEqual([harness.log().logEndOffset, harness.log().latestEpoch], [2, 4]);
+    assert.equal(errorName(replicate(harness, batches.slice(2), 4).errorCode), 'INVALID_RECORD');
+    assert.equal(harness.log().logEndOffset, 2);
+  });
+
+  test('copies messages of magic 0 and 1 unchanged', () => {
+    const harness = new LogHarness().open();
+    // The third stands for a compressed wrapper, whose offset is that of its last inner message.
+    const entries = [legacyMessage(0, 0), legacyMessage(1, 1), legacyMessage(1, 5)];
+    assert.equal(replicate(harness, entries).endOffset, 6);
+    entries.push(batchAt(harness, 6));
+    assert.equal(replicate(harness, entries.slice(3)).endOffset, 7);
+    const bytesFrom = (offset: number): Buffer => {
+      const { range } = harness.log().read(offset, { maxBytes: 999, upperBoundOffset: 7, minOneBatch: true });
+      assert.ok(range !== null);
+      const bytes = Buffer.alloc(range.lengthBytes);
+      range.read(bytes, 0, 0, bytes.length);
+      range.release();
+      return bytes;
+    };
+    for (let run = 0; run < 2; run++) {
+      assert.deepEqual(bytesFrom(0), Buffer.concat(entries));
+      assert.deepEqual(bytesFrom(3), Buffer.concat(entries.slice(2)));
+      harness.crash('process');
+      harness.open();
+    }
+  });
+
+  test('rejects a legacy message with a wrong CRC', () => {
+    const harness = new LogHarness().open();
+    const message = legacyMessage(1, 0);
+    message[20] = 1;
+    assert.equal(errorName(replicate(harness, [message]).errorCode), 'CORRUPT_MESSAGE');
+  });
+});
+
+/** A message with an empty key and value. */
+function legacyMessage(magic: 0 | 1, offset: number): Buffer {
+  const message = Buffer.alloc(magic === 0 ? 26 : 34);
+  message.writeBigInt64BE(BigInt(offset));
+  message.writeInt32BE(message.length - 12, 8);
+  message.writeInt8(magic, 16);
+  message.writeUInt32BE(crc32(message.subarray(16)), 12);
+  return message;
+}
