@@ -132,7 +132,8 @@ function failDisk(target: FaultTarget, matches: (path: string) => boolean): Node
   const lift = node.machine.disk.faults.add({ operation, matches });
   const end = (): void => {
     lift();
-    restart(target);
+    // Data logs stay offline until a restart. A node whose metadata log went offline has to exit by itself.
+    if (matches === isData) restart(target);
   };
   return { end };
 }

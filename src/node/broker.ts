@@ -200,6 +200,8 @@ export class Broker {
     }
     this.#parts.apis?.sessions.checkInvariants();
     this.#parts.apis?.groups.checkInvariants();
+    this.#parts.apis?.transactions.checkInvariants();
+    this.#parts.member?.checkInvariants();
   }
 
   async #start(): Promise<void> {

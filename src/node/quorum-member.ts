@@ -120,6 +120,11 @@ export class QuorumMember {
     return this.#listeners?.addresses ?? [];
   }
 
+  /** Asserts the invariants of Raft and of the controller; for the simulator. */
+  checkInvariants(): void {
+    this.#replica?.checkInvariants();
+  }
+
   /** For the metrics; null before it takes part. */
   gauges(): QuorumGauges | null {
     const replica = this.#replica;

@@ -113,6 +113,11 @@ export class MetadataObserver implements MetadataSource {
     this.#snapshots.writeLast(done);
   }
 
+  /** Asserts what must hold between two events. */
+  checkInvariants(): void {
+    if (!this.#isOver) this.#node?.machine.checkInvariants();
+  }
+
   /** Leaves the quorum and closes the log; what is written is flushed. */
   close(done: () => void): void {
     assert(!this.#isClosed, 'an observer is closed once');
