@@ -11,7 +11,7 @@ export type ErrorCause = 'storage' | 'corruption' | 'lost-writes';
 
 /** What an error line must mention for a fault to explain it. */
 const EXPLAINED: Readonly<Record<ErrorCause, RegExp>> = {
-  storage: /\b(EIO|ENOSPC|EDQUOT|ENOENT|KAFKA_STORAGE_ERROR)\b|offline|log director/i,
+  storage: /\b(EIO|ENOSPC|EDQUOT|ENOENT|disk)\b|offline|log director|cannot be written/i,
   corruption: /damaged|corrupt/i,
   'lost-writes': /records are missing|missing records/i,
 };
