@@ -1,5 +1,4 @@
 import { ErrorCode } from '../../../base/errors.ts';
-import type { Uuid } from '../../../base/uuid.ts';
 import type { FetchRequest } from '../../../protocol/messages/fetch.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
 import type { FollowerPosition } from '../../../replication/fetched-records.ts';
@@ -71,10 +70,21 @@ export class FollowerSession {
     const forgotten = [...this.#unwanted];
     this.#unwanted.clear();
     for (const follower of forgotten) this.#told.delete(follower);
-    if (this.#epoch === 0) for (const follower of this.#told.keys()) this.#wanted.add(follower);
+    if (this.#epoch === 0) this.#wantAll();
     const ids = { sessionId: this.#id, sessionEpoch: this.#epoch };
     const forgottenTopicsData = this.#epoch === 0 ? [] : this.#without(forgotten);
     return { ...ids, topics: this.#named(), forgottenTopicsData };
+  }
+
+  /**
+   * A full request names every partition. The leader fills its response in that order, so partitions that
+   * just received records go last.
+   */
+  #wantAll(): void {
+    const moved = [...this.#wanted];
+    this.#wanted.clear();
+    for (const follower of moved) this.#told.delete(follower);
+    for (const follower of [...this.#told.keys(), ...moved]) this.#wanted.add(follower);
   }
 
   /** Takes out what is fetched no more; a partition of a new leader epoch stays. */
@@ -87,12 +97,13 @@ export class FollowerSession {
   }
 
   #named(): Topic[] {
-    const topics = new Map<Uuid, Topic & { readonly partitions: Partitions }>();
+    const topics: (Topic & { readonly partitions: Partitions })[] = [];
     for (const follower of this.#wanted) {
       const { topic, topicId, position } = follower;
       this.#told.set(follower, position);
-      const named = topics.get(topicId) ?? { topic, topicId, partitions: [] };
-      topics.set(topicId, named);
+      // Only consecutive partitions share a topic entry, which preserves the order.
+      let named = topics.at(-1);
+      if (named?.topicId !== topicId) topics.push((named = { topic, topicId, partitions: [] }));
       named.partitions.push({
         partition: follower.partition,
         currentLeaderEpoch: follower.leaderEpoch,
@@ -101,7 +112,7 @@ export class FollowerSession {
       });
     }
     this.#wanted.clear();
-    return [...topics.values()];
+    return topics;
   }
 
   /** The request was answered. @returns true if the answer's partitions count */

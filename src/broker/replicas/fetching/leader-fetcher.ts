@@ -24,6 +24,11 @@ import { HeldFollowers } from './held-followers.ts';
 const WRITE_MS = 10;
 /** After the first failure in a row; it doubles up to `replica.fetch.backoff.ms`. */
 const FIRST_BACKOFF_MS = 20;
+/**
+ * Longest wait for a response during a handover. The connection may have been dropped silently while it was
+ * idle, and the fetcher that takes over is waiting.
+ */
+const HAND_OVER_MS = 100;
 const EARLIEST = -2;
 const LATEST = -1;
 /** Answers that come while a change of leader gets around: the metadata soon says more. */
@@ -115,6 +120,9 @@ export class LeaderFetcher {
   readonly #held: HeldFollowers;
   /** Runs while nothing is fetched because all partitions are held back. */
   #heldTimer: TimerHandle | null = null;
+  /** Where the last fetch was sent. */
+  #fetchAddress: PeerAddress | null = null;
+  #handOverTimer: TimerHandle | null = null;
   #handOver: ((followers: readonly Follower[]) => void) | null = null;
 
   constructor(options: LeaderFetcherOptions) {
@@ -177,17 +185,28 @@ export class LeaderFetcher {
   }
 
   /**
-   * Copies nothing more: `done` with the partitions once the request under way is answered, but without those
-   * whose logs are being written. At once, or later.
+   * Copies nothing more: `done` with the partitions once the request in flight is answered or abandoned, but
+   * without those whose logs are being written. At once, or later.
    */
   handOver(done: (followers: readonly Follower[]) => void): void {
     this.#handOver = done;
     if (this.#state === 'idle' || this.#state === 'scheduled' || this.#state === 'resting') this.#giveUp();
+    else if (this.#state === 'fetching') this.#abandonLater();
+  }
+
+  #abandonLater(): void {
+    const { clock, links } = this.#options;
+    this.#handOverTimer ??= clock.schedule(clock.monotonicMs() + HAND_OVER_MS, () => {
+      this.#handOverTimer = null;
+      if (this.#state === 'fetching' && this.#fetchAddress !== null) links.disconnect(this.#fetchAddress);
+    });
   }
 
   #giveUp(): void {
     const done = this.#handOver;
     this.#handOver = null;
+    if (this.#handOverTimer !== null) this.#options.clock.cancel(this.#handOverTimer);
+    this.#handOverTimer = null;
     const followers = [...this.#copies.values()].flatMap((copy) => (copy.isWriting ? [] : copy.follower));
     for (const follower of followers) this.remove(follower);
     done?.(followers);
@@ -199,6 +218,7 @@ export class LeaderFetcher {
     this.#state = 'closed';
     if (this.#timer !== null) clock.cancel(this.#timer);
     if (this.#heldTimer !== null) clock.cancel(this.#heldTimer);
+    if (this.#handOverTimer !== null) clock.cancel(this.#handOverTimer);
     for (const { timer } of this.#copies.values()) if (timer !== null) clock.cancel(timer);
     this.#copies.clear();
     links.close();
@@ -232,6 +252,7 @@ export class LeaderFetcher {
     if (this.#session.isEmpty) return this.#idle(heldMs);
     if (address === null || brokerEpoch < 0) return this.#rest();
     this.#state = 'fetching';
+    this.#fetchAddress = address;
     return links.send(
       address,
       FETCH,
@@ -283,6 +304,7 @@ export class LeaderFetcher {
     this.#state = 'resting';
     const delayMs = backoffMs(this.#failures++, limits.backoffMs);
     this.#timer = clock.schedule(clock.monotonicMs() + delayMs, () => this.#fetch());
+    if (this.#handOver !== null) this.#giveUp();
   }
 
   #answered(response: FetchResponse): void {

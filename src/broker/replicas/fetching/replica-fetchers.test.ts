@@ -1,0 +1,85 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { clientWorld, MODEL_PORT } from '../../../../test/harness/client-world.ts';
+import { ErrorCode } from '../../../base/errors.ts';
+import { nullLogger } from '../../../base/logger.ts';
+import { UNSECURED } from '../../../client/peer-security.ts';
+import { LogHarness } from '../../../log/log-harness.test.ts';
+import type { FetchRequest } from '../../../protocol/messages/fetch.ts';
+import { Follower } from '../../../replication/follower.ts';
+import { ReplicationQuota } from '../../../replication/replication-quota.ts';
+import { Counters } from '../../../server/counters.ts';
+import { FollowerSession } from './follower-session.ts';
+import { ReplicaFetchers } from './replica-fetchers.ts';
+
+const LIMITS = {
+  maxWaitMs: 500,
+  minBytes: 1,
+  maxBytes: 1 << 20,
+  maxPartitionBytes: 1 << 20,
+  backoffMs: 1000,
+  timeoutMs: 30_000,
+};
+
+function followerOf(harness: LogHarness, topic: string, topicId: string, partition: number): Follower {
+  assert.ok(harness.manager !== null);
+  const log = harness.manager.create(topic, partition, topicId);
+  return new Follower(log, { leaderId: 1, leaderEpoch: 3, beganInSync: true });
+}
+
+test('a silent connection for new partitions does not stall the main fetcher', () => {
+  const { clock, network, broker } = clientWorld();
+  broker.createTopic('t', 2);
+  const harness = new LogHarness().open();
+  const follower = (partition: number): Follower =>
+    followerOf(harness, 't', broker.topics.get('t')?.id ?? '', partition);
+  const fetchers = new ReplicaFetchers({
+    brokerId: 2,
+    brokerEpoch: () => 12,
+    addressOf: () => ({ host: 'model', port: MODEL_PORT }),
+    fetchersPerLeader: 1,
+    limits: LIMITS,
+    quota: new ReplicationQuota(11, 1000),
+    network,
+    security: UNSECURED,
+    counters: new Counters(),
+    clock,
+    logger: nullLogger,
+  });
+  let mainFetches = 0;
+  let isJoined = false;
+  broker.meddle = ({ apiKey, body }) => {
+    if (apiKey !== 1) return null;
+    const { maxWaitMs, topics } = body as FetchRequest;
+    if (maxWaitMs < LIMITS.maxWaitMs) return 'silence';
+    if (++mainFetches === 1) fetchers.follow(follower(1));
+    isJoined ||= topics.some(({ partitions }) => partitions.some(({ partition }) => partition === 1));
+    return null;
+  };
+  const startMs = clock.monotonicMs();
+  fetchers.follow(follower(0));
+  assert.ok(clock.runUntilTrue(() => isJoined));
+  assert.ok(clock.monotonicMs() - startMs < 1000, `stalled for ${clock.monotonicMs() - startMs} ms`);
+  fetchers.close();
+});
+
+test('without a fetch session, each partition with records gets to be first in turn', () => {
+  const harness = new LogHarness().open();
+  const idOf = (topic: string): string => Buffer.alloc(16, topic).toString('base64url');
+  const followers = ['a', 'a', 'b', 'a', 'b'].map((topic, i) => followerOf(harness, topic, idOf(topic), i));
+  const session = new FollowerSession(1 << 20);
+  for (const follower of followers) session.want(follower);
+  const served: number[] = [];
+  for (let i = 0; i < 8; i++) {
+    const named = session.next().topics.flatMap(({ partitions }) => partitions);
+    assert.equal(named.length, followers.length);
+    // Partition 0 is idle, and one partition fills a response.
+    const index = named.find(({ partition }) => partition !== 0)?.partition ?? -1;
+    const follower = followers[index] as Follower;
+    session.answered(ErrorCode.NONE, 0);
+    harness.produce(harness.log(follower.topic, index), harness.batch(1));
+    session.want(follower);
+    served.push(index);
+  }
+  assert.deepEqual(served, [1, 2, 3, 4, 1, 2, 3, 4]);
+});
