@@ -46,6 +46,8 @@ export interface ConnectionOptions {
   readonly software: { readonly name: string; readonly version: string };
   /** Deadline for the connection to be ready, and of requests that name none. */
   readonly requestTimeoutMs: number;
+  /** Deadline for the network to establish the connection; none if omitted. */
+  readonly setupTimeoutMs?: number | undefined;
   /** Largest answer that is taken. */
   readonly maxResponseBytes: number;
   /** Bound on bytes received, shared by a client's connections. */
@@ -92,6 +94,7 @@ export class Connection {
   readonly #options: ConnectionOptions;
   readonly #onClosed: (error: ClientError) => void;
   readonly #id: ConnectionId;
+  readonly #setupDeadlineMs: number;
   #state: 'connecting' | 'negotiating' | 'logging in' | 'ready' | 'closed' = 'connecting';
   #versions = new ApiVersionTable([]);
   /** Not yet sent. */
@@ -124,6 +127,9 @@ export class Connection {
       handler,
       tls: options.security?.tls ?? null,
     });
+    this.#setupDeadlineMs =
+      options.clock.monotonicMs() + (options.setupTimeoutMs ?? Number.POSITIVE_INFINITY);
+    this.#arm(this.#setupDeadlineMs);
   }
 
   /** `host:port`. */
@@ -386,7 +392,11 @@ export class Connection {
     this.#timer = null;
     this.#timerDeadlineMs = Number.POSITIVE_INFINITY;
     const nowMs = this.#options.clock.monotonicMs();
-    let nextMs = Number.POSITIVE_INFINITY;
+    let nextMs = this.#state === 'connecting' ? this.#setupDeadlineMs : Number.POSITIVE_INFINITY;
+    if (nextMs <= nowMs) {
+      this.close(new ClientError('CONNECT_FAILED', `no connection to ${this.address}: setup timed out`));
+      return;
+    }
     for (const exchange of [...this.#pending, ...this.#waiting]) {
       if (exchange.deadlineMs <= nowMs) {
         const text = `${this.address} did not answer ${exchange.call.name} in time`;

@@ -10,6 +10,7 @@ import type { PeerSecurity } from './peer-security.ts';
 const MAX_BYTES_IN_FLIGHT = 64 << 20;
 /** A snapshot or metadata log is fetched in pieces of 8 MB, of which one batch may be larger. */
 const MAX_RESPONSE_BYTES = 32 << 20;
+const MAX_DOUBLINGS = 32;
 
 /** Where another node listens. */
 export interface PeerAddress {
@@ -43,6 +44,8 @@ export class PeerLinks {
   readonly #maxResponseBytes: number;
   readonly #budget: ReceiveBudget;
   readonly #connections = new Map<string, Connection>();
+  /** Consecutive failures to connect, by address. */
+  readonly #connectFailures = new Map<string, number>();
   #closed = false;
 
   constructor(options: PeerLinksOptions) {
@@ -95,6 +98,14 @@ export class PeerLinks {
       connection.close(new ClientError('CONNECTION_CLOSED', 'this node stops'));
   }
 
+  #setupTimeoutMs(address: string): number | undefined {
+    const { setupTimeout } = this.#options.security;
+    if (setupTimeout === undefined) return undefined;
+    const { initialMs, maxMs } = setupTimeout;
+    const failures = Math.min(this.#connectFailures.get(address) ?? 0, MAX_DOUBLINGS);
+    return Math.min(initialMs * 2 ** failures, maxMs);
+  }
+
   #connectionTo({ host, port }: PeerAddress): Connection {
     const address = `${host}:${port}`;
     const known = this.#connections.get(address);
@@ -107,8 +118,12 @@ export class PeerLinks {
         software: { name: 'odradek', version: CLIENT_VERSION },
         maxResponseBytes: this.#maxResponseBytes,
         budget: this.#budget,
+        setupTimeoutMs: this.#setupTimeoutMs(address),
       },
-      () => {
+      ({ code }) => {
+        const failures = this.#connectFailures.get(address) ?? 0;
+        if (code === 'CONNECT_FAILED') this.#connectFailures.set(address, failures + 1);
+        else this.#connectFailures.delete(address);
         if (this.#connections.get(address) === connection) this.#connections.delete(address);
       },
     );

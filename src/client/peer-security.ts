@@ -20,11 +20,16 @@ export interface SaslLogin {
   next(challenge: Buffer, done: LoginStep): void;
 }
 
-/** How connections to a node are secured. */
+/** How connections to a node are established and secured. */
 export interface PeerSecurity {
   readonly tls: TlsClient | null;
   /** A new login for each connection; null without SASL. */
   readonly login: (() => SaslLogin) | null;
+  /**
+   * `socket.connection.setup.timeout.ms` and its maximum. The timeout doubles with each consecutive failure
+   * to connect to an address. If omitted, only the deadlines of requests apply.
+   */
+  readonly setupTimeout?: { readonly initialMs: number; readonly maxMs: number };
 }
 
 /** Without TLS and SASL. */

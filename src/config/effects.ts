@@ -76,8 +76,6 @@ const BROKERS: readonly Ineffective<BrokerConfigName>[] = [
       'internal.metadata.max.fetch.size.in.bytes',
       'replica.socket.receive.buffer.bytes',
       'server.max.startup.time.ms',
-      'socket.connection.setup.timeout.max.ms',
-      'socket.connection.setup.timeout.ms',
       'unstable.api.versions.enable',
       'unstable.feature.versions.enable',
     ],

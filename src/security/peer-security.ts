@@ -7,8 +7,13 @@ import { isEncrypted, nodeTls } from './tls/node-tls.ts';
 /** How this node connects to listeners of that name on others. */
 export function peerSecurity(config: BrokerConfig, listenerName: string): PeerSecurity {
   const protocol = protocolOf(config, listenerName);
-  if (protocol === 'PLAINTEXT') return UNSECURED;
+  const setupTimeout = {
+    initialMs: config.get('socket.connection.setup.timeout.ms'),
+    maxMs: config.get('socket.connection.setup.timeout.max.ms'),
+  };
+  if (protocol === 'PLAINTEXT') return { ...UNSECURED, setupTimeout };
   return {
+    setupTimeout,
     tls: isEncrypted(protocol) ? nodeTls(config).client(listenerName) : null,
     login: protocol === 'SSL' ? null : peerLogin(config, listenerName),
   };

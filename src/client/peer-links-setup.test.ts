@@ -1,0 +1,33 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualClock } from '../../sim/virtual/clock.ts';
+import { VirtualInternet } from '../../sim/virtual/network.ts';
+import { Random } from '../base/random.ts';
+import { METADATA } from './apis.ts';
+import { ClientError } from './client-error.ts';
+import { PeerLinks } from './peer-links.ts';
+import { UNSECURED } from './peer-security.ts';
+
+test('connecting to a silent peer fails at the setup timeout, which doubles up to its maximum', () => {
+  const clock = new VirtualClock();
+  const internet = new VirtualInternet({ clock, random: new Random(1) });
+  const network = internet.host('a');
+  internet.host('b');
+  internet.block('a', 'b');
+  const security = { ...UNSECURED, setupTimeout: { initialMs: 1000, maxMs: 3000 } };
+  const links = new PeerLinks({ network, clock, clientId: 'test', requestTimeoutMs: 30_000, security });
+  const attempts: [string, number][] = [];
+  for (let i = 1; i <= 3; i++) {
+    const startMs = clock.monotonicMs();
+    links.send({ host: 'b', port: 9092 }, METADATA, { topics: [] }, {}, (outcome) => {
+      assert.ok(outcome instanceof ClientError);
+      attempts.push([outcome.code, Math.round((clock.monotonicMs() - startMs) / 1000)]);
+    });
+    assert.ok(clock.runUntilTrue(() => attempts.length === i));
+  }
+  assert.deepEqual(attempts, [
+    ['CONNECT_FAILED', 1],
+    ['CONNECT_FAILED', 2],
+    ['CONNECT_FAILED', 3],
+  ]);
+});
