@@ -119,8 +119,8 @@ export class ReplicatedCluster {
   }
 
   /** A reader that has seen nothing yet reads every topic as a whole, or only what is committed of it. */
-  async audit(auditor: ClientHost, isCommitted = false): Promise<void> {
-    for (const topic of this.#plan.topics) {
+  async audit(auditor: ClientHost, isCommitted = false, topics = this.#plan.topics): Promise<void> {
+    for (const topic of topics) {
       const found = Array.from({ length: topic.partitions }, (): ReadRecord[] => []);
       const plan = {
         topic: topic.name,

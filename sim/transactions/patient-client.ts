@@ -3,8 +3,10 @@ import type { Call } from '../../src/client/call.ts';
 import { ClientError } from '../../src/client/client-error.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 import { partitionFor } from '../../src/coordinator/runtime/partition-for.ts';
+import { Violation } from '../checkers/checker.ts';
 import { FIND_COORDINATOR } from '../groups/calls.ts';
 import type { ClientHost } from '../replication/client-host.ts';
+import { ERRORS_FIT_THE_API, fitsApi } from './client-errors.ts';
 
 const RETRY_MS = 30;
 /** How long one thing is asked for again, by default. */
@@ -96,6 +98,11 @@ export class PatientClient {
         const response = await this.#send(node, question);
         const code = response === null ? null : (codeOf(response) as ErrorCode);
         if (response !== null && code === ErrorCode.NONE) return response;
+        if (code !== null && !fitsApi(call.name, code))
+          throw new Violation(
+            ERRORS_FIT_THE_API,
+            `${this.#host.name} got ${errorName(code)} for ${call.name}`,
+          );
         if (code !== null && !PASSING.has(code)) throw new Refusal(call.name, code, isFirst);
         if (code !== ErrorCode.CONCURRENT_TRANSACTIONS) this.#forget(question.of);
         isFirst = false;

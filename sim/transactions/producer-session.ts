@@ -2,11 +2,14 @@ import { ErrorCode } from '../../src/base/errors.ts';
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from '../../src/metadata/internal-topics.ts';
 import { INIT_PRODUCER_ID, PRODUCE } from '../../src/client/apis.ts';
 import type { ProducerIdentity } from '../../src/coordinator/transaction/transaction-shard.ts';
+import type { ProduceRequest, ProduceResponse } from '../../src/protocol/messages/produce.ts';
+import type { InputOf } from '../../src/protocol/schema.ts';
 import { buildBatch } from '../../src/records/builder.ts';
+import { Violation } from '../checkers/checker.ts';
 import { recordKey, type RecordIdentity } from '../events.ts';
 import { OFFSET_FETCH } from '../groups/calls.ts';
 import { InlineCompute } from '../virtual/compute.ts';
-import type { PatientClient } from './patient-client.ts';
+import type { PatientClient, Question } from './patient-client.ts';
 import {
   ADD_OFFSETS_TO_TXN,
   ADD_PARTITIONS_TO_TXN,
@@ -21,6 +24,17 @@ export interface Place {
   readonly partition: number;
 }
 
+/** True for the same partition. */
+export function isSamePlace(one: Place, other: Place): boolean {
+  return one.topic === other.topic && one.partition === other.partition;
+}
+
+/** Records for one partition. */
+export interface Batch {
+  readonly place: Place;
+  readonly records: readonly RecordIdentity[];
+}
+
 /** The offset of a group in one partition. */
 export interface GroupPlace extends Place {
   readonly group: string;
@@ -32,6 +46,8 @@ export interface ProducerPlan {
   readonly transactionalId: string;
   /** Whether it adds partitions itself, and keeps its epoch from one transaction to the next. */
   readonly isFirstProtocol: boolean;
+  /** Highest Produce version of the first protocol. */
+  readonly oldProduceVersion: number;
   /** For so long it sends a batch again. */
   readonly deliveryTimeoutMs: number;
 }
@@ -40,13 +56,14 @@ const NOBODY: ProducerIdentity = { producerId: -1, producerEpoch: -1 };
 const COMPUTE = new InlineCompute();
 const PRODUCE_TIMEOUT_MS = 3_000;
 /** Highest versions by which clients add partitions themselves, and by which brokers do (KIP-890). */
-const FIRST_PROTOCOL = { produce: 11, addOffsets: 4, commitOffsets: 4, end: 4 } as const;
+const FIRST_PROTOCOL = { addOffsets: 4, commitOffsets: 4, end: 4 } as const;
 const SECOND_PROTOCOL = { produce: 12, addOffsets: 4, commitOffsets: 5, end: 5 } as const;
 const LAST_ADDITION_BY_CLIENTS = 3;
 const INIT_VERSION = 5;
 const FETCH_WITH_STABLE = 7;
 const MARKERS_WITH_VERSION = 2;
 const VERSION_WITH_NEW_EPOCHS = 2;
+const MAX_EPOCH = 0x7fff;
 
 /** A transaction as its markers tell of it. */
 interface EndedTransaction {
@@ -62,6 +79,7 @@ export class ProducerSession {
   readonly #transactionalId: string;
   readonly #isFirstProtocol: boolean;
   readonly #deliveryTimeoutMs: number;
+  readonly #oldProduceVersion: number;
   /** Next sequence, by partition. */
   readonly #sequences = new Map<string, number>();
   /** Partitions of the open transaction. */
@@ -76,6 +94,7 @@ export class ProducerSession {
     this.#transactionalId = plan.transactionalId;
     this.#isFirstProtocol = plan.isFirstProtocol;
     this.#deliveryTimeoutMs = plan.deliveryTimeoutMs;
+    this.#oldProduceVersion = plan.oldProduceVersion;
   }
 
   /** Gets an id and an epoch, and fences all others. @param expected itself, if it goes on */
@@ -101,9 +120,7 @@ export class ProducerSession {
 
   /** Writes records of one partition as one batch. @returns the offset of the first, -1 of a duplicate */
   async produce({ topic, partition }: Place, records: readonly RecordIdentity[], timestampMs: number) {
-    if (this.#isFirstProtocol && !this.#added.has(`${topic}-${partition}`))
-      await this.#add({ topic, partition });
-    this.#places.push({ topic, partition });
+    await this.#join({ topic, partition });
     return await this.#write({ topic, partition }, records, timestampMs);
   }
 
@@ -154,12 +171,46 @@ export class ProducerSession {
       });
   }
 
-  async #write({ topic, partition }: Place, records: readonly RecordIdentity[], timestampMs: number) {
-    const name = `${topic}-${partition}`;
-    const baseSequence = this.#sequences.get(name) ?? 0;
-    this.#sequences.set(name, baseSequence + records.length);
-    const batch = buildBatch(
-      {
+  /**
+   * Prepares a Produce request of the open transaction that is sent later, once, through another client: a
+   * request that is still in flight on a second connection when the transaction is aborted.
+   * @param batches the request goes to the leader of the first
+   */
+  async prepareStraggler(
+    batches: readonly Batch[],
+    timestampMs: number,
+  ): Promise<(through: PatientClient) => Promise<unknown>> {
+    for (const { place } of batches) await this.#join(place);
+    const question = { ...this.#produceRequest(batches, timestampMs), patienceMs: 0 };
+    return (through) => through.ask(question);
+  }
+
+  /** Partitions that the open transaction has written to. */
+  get places(): readonly Place[] {
+    return this.#places.filter(({ topic }) => topic !== GROUP_METADATA_TOPIC);
+  }
+
+  async #join(place: Place): Promise<void> {
+    if (this.#isFirstProtocol && !this.#added.has(`${place.topic}-${place.partition}`))
+      await this.#add(place);
+    if (!this.#places.some((known) => isSamePlace(known, place))) this.#places.push(place);
+  }
+
+  async #write(place: Place, records: readonly RecordIdentity[], timestampMs: number): Promise<number> {
+    const answer = await this.#client.ask(this.#produceRequest([{ place, records }], timestampMs));
+    return answer.responses[0]?.partitionResponses[0]?.baseOffset ?? -1;
+  }
+
+  /** Takes the next sequences. */
+  #produceRequest(
+    batches: readonly Batch[],
+    timestampMs: number,
+  ): Question<InputOf<typeof ProduceRequest>, ProduceResponse> {
+    const topicData = batches.map(({ place: { topic, partition }, records }) => {
+      const name = `${topic}-${partition}`;
+      const baseSequence = this.#sequences.get(name) ?? 0;
+      this.#sequences.set(name, baseSequence + records.length);
+      const input = {
         records: records.map((record) => ({
           key: Buffer.from(recordKey(record)),
           value: Buffer.alloc(20),
@@ -168,24 +219,18 @@ export class ProducerSession {
         ...this.#identity,
         baseSequence,
         transactional: true,
-      },
-      COMPUTE,
-    );
-    const answer = await this.#client.ask({
-      of: { kind: 'leader', topic, partition },
+      };
+      return { name: topic, partitionData: [{ index: partition, records: buildBatch(input, COMPUTE) }] };
+    });
+    return {
+      of: { kind: 'leader', ...(batches[0] as Batch).place },
       call: PRODUCE,
-      request: {
-        transactionalId: this.#transactionalId,
-        acks: -1,
-        timeoutMs: PRODUCE_TIMEOUT_MS,
-        topicData: [{ name: topic, partitionData: [{ index: partition, records: batch }] }],
-      },
+      request: { transactionalId: this.#transactionalId, acks: -1, timeoutMs: PRODUCE_TIMEOUT_MS, topicData },
       maxVersion: this.#versions.produce,
       patienceMs: this.#deliveryTimeoutMs,
       codeOf: ({ responses }) =>
         responses[0]?.partitionResponses[0]?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR,
-    });
-    return answer.responses[0]?.partitionResponses[0]?.baseOffset ?? -1;
+    };
   }
 
   async #add({ topic, partition }: Place): Promise<void> {
@@ -252,6 +297,11 @@ export class ProducerSession {
   }
 
   #become({ producerId, producerEpoch }: ProducerIdentity): void {
+    if (producerEpoch === MAX_EPOCH)
+      throw new Violation(
+        'a producer can always be fenced',
+        `${this.#transactionalId} got epoch ${MAX_EPOCH}`,
+      );
     this.#identity = { producerId, producerEpoch };
     this.#sequences.clear();
     this.#added.clear();
@@ -263,7 +313,7 @@ export class ProducerSession {
   }
 
   get #versions() {
-    return this.#isFirstProtocol ? FIRST_PROTOCOL : SECOND_PROTOCOL;
+    return this.#isFirstProtocol ? { ...FIRST_PROTOCOL, produce: this.#oldProduceVersion } : SECOND_PROTOCOL;
   }
 }
 

@@ -2,8 +2,10 @@ import type { ClientHost } from '../replication/client-host.ts';
 import { Reader } from '../replication/reader.ts';
 import { ReplicatedCluster } from '../replication/replicated-cluster.ts';
 import type { World } from '../world.ts';
+import { ageProducers } from './old-producers.ts';
 import { PatientClient, Refusal } from './patient-client.ts';
-import { committedOffset, type GroupPlace } from './producer-session.ts';
+import { committedOffset, type GroupPlace, type Place } from './producer-session.ts';
+import { TopicCreator } from './topic-creator.ts';
 import type { TransactionScenario } from './transaction-scenario.ts';
 import { Transactor } from './transactor.ts';
 
@@ -18,6 +20,7 @@ export class TransactionRun {
   readonly #cluster: ReplicatedCluster;
   readonly #transactors: readonly Transactor[];
   readonly #readers: readonly Reader[];
+  readonly #creator: TopicCreator;
   readonly #admin: ClientHost;
   readonly #auditor: ClientHost;
   #transactions = 0;
@@ -33,8 +36,16 @@ export class TransactionRun {
     this.#cluster = cluster;
     this.#admin = cluster.host('admin');
     this.#auditor = cluster.host('auditor');
+    this.#creator = new TopicCreator(scenario.newTopics, scenario.replicationFactor, cluster.host('creator'));
+    const context = {
+      nextId: (): number => ++this.#transactions,
+      newestPlace: (): Place | null => {
+        const topic = this.#creator.created.at(-1);
+        return topic === undefined ? null : { topic: topic.name, partition: 0 };
+      },
+    };
     this.#transactors = scenario.transactors.map(
-      (plan, i) => new Transactor(plan, cluster.host(transactors[i] as string), () => ++this.#transactions),
+      (plan, i) => new Transactor(plan, cluster.host(transactors[i] as string), context),
     );
     this.#readers = scenario.readers.map((plan, i) => new Reader(plan, cluster.host(readers[i] as string)));
   }
@@ -45,19 +56,32 @@ export class TransactionRun {
     const { machines } = this.#cluster;
     await machines.start();
     await this.#cluster.createTopics(this.#admin);
-    for (const client of [...this.#transactors, ...this.#readers]) client.start();
+    await this.#ageProducers();
+    for (const client of [...this.#transactors, ...this.#readers, this.#creator]) client.start();
     machines.planFaults();
     const end = clock.eventsRun + events;
     await machines.drive(() => clock.eventsRun >= end, Number.POSITIVE_INFINITY);
     if (this.#world.failure === null) await this.#heal();
-    if (this.#world.failure === null) await this.#cluster.audit(this.#auditor, true);
+    const topics = [...this.#scenario.topics, ...this.#creator.created];
+    if (this.#world.failure === null) await this.#cluster.audit(this.#auditor, true, topics);
     if (this.#world.failure === null) await this.#auditOffsets();
+  }
+
+  async #ageProducers(): Promise<void> {
+    const { initialEpochs, statePartitions } = this.#scenario;
+    let isDone = false;
+    ageProducers(this.#admin, initialEpochs, statePartitions).then(
+      () => (isDone = true),
+      (error: Error) => this.#world.fail(error),
+    );
+    await this.#cluster.machines.expect(() => (isDone ? null : 'the initial epochs are not written'));
   }
 
   // The end.
 
   async #heal(): Promise<void> {
     const { machines } = this.#cluster;
+    this.#creator.stop();
     await machines.heal();
     const before = this.#committed();
     await machines.expect(() => {

@@ -11,6 +11,7 @@ import {
   REPLICATION_FACTOR,
 } from '../replication/replication-scenario.ts';
 import type { Place } from './producer-session.ts';
+import type { NewTopicsPlan } from './topic-creator.ts';
 import type { TransactorPlan } from './transactor.ts';
 
 /** Name of the scenario in which clients write in transactions. */
@@ -20,6 +21,9 @@ const INPUT = 'in';
 const OUTPUT = 'out';
 const STATE_TOPICS = ['__consumer_offsets', '__transaction_state'] as const;
 const VERSION_WITH_SECOND_PROTOCOL = 2;
+const MOST_NEW_TOPICS = 12;
+/** The last epoch that a producer is given. */
+const LAST_EPOCH = 0x7ffe;
 
 /** Everything about a run that is decided before it starts. Nothing acknowledged may be lost in it. */
 export interface TransactionScenario extends ReplicatedClusterPlan {
@@ -27,6 +31,11 @@ export interface TransactionScenario extends ReplicatedClusterPlan {
   readonly promised: ReadonlyMap<string, number>;
   readonly transactors: readonly TransactorPlan[];
   readonly readers: readonly ReaderPlan[];
+  readonly newTopics: NewTopicsPlan;
+  /** Partitions of `__transaction_state`. */
+  readonly statePartitions: number;
+  /** Transactional ids that start close to the last epoch. */
+  readonly initialEpochs: ReadonlyMap<string, number>;
 }
 
 /**
@@ -47,6 +56,14 @@ export function drawTransactionScenario(brokers: number | undefined, random: Ran
     hasUncleanElections: false,
   }));
   const plan = { replicationFactor, offsetsMinInsyncReplicas: minInsyncReplicas, faults };
+  const newTopics = Array.from({ length: random.pick([0, MOST_NEW_TOPICS, MOST_NEW_TOPICS]) }, (_, i) => ({
+    name: `new-${i}`,
+    partitions: 1,
+    minInsyncReplicas,
+    hasUncleanElections: false,
+  }));
+  const statePartitions = random.pick([1, 3]);
+  const transactors = drawTransactors(topics, version, random);
   const scenario: TransactionScenario = {
     replicationFactor,
     losses,
@@ -56,15 +73,23 @@ export function drawTransactionScenario(brokers: number | undefined, random: Ran
     faults,
     settings: {
       ...drawSettings(plan, random),
-      'transaction.state.log.num.partitions': random.pick(['1', '3']),
+      'transaction.state.log.num.partitions': String(statePartitions),
       'transaction.state.log.replication.factor': String(replicationFactor),
       'transaction.state.log.min.isr': String(minInsyncReplicas),
       'transaction.abort.timed.out.transaction.cleanup.interval.ms': random.pick(['100', '1000']),
     },
     topics,
-    promised: new Map([INPUT, OUTPUT, ...STATE_TOPICS].map((name) => [name, minInsyncReplicas])),
+    promised: new Map(
+      [INPUT, OUTPUT, ...STATE_TOPICS, ...newTopics.map(({ name }) => name)].map((name) => [
+        name,
+        minInsyncReplicas,
+      ]),
+    ),
     requestTimeoutMs: random.pick([1_000, 3_000]),
-    transactors: drawTransactors(topics, version, random),
+    transactors,
+    newTopics: { topics: newTopics, everyMs: random.pick([100, 300]) },
+    statePartitions,
+    initialEpochs: drawInitialEpochs(transactors, random),
     readers: topics.map(({ name, partitions }) => ({
       topic: name,
       partitions,
@@ -78,6 +103,13 @@ export function drawTransactionScenario(brokers: number | undefined, random: Ran
   return drawRacks(scenario, random);
 }
 
+function drawInitialEpochs(transactors: readonly TransactorPlan[], random: Random): Map<string, number> {
+  if (!random.chance(0.3)) return new Map();
+  return new Map(
+    transactors.map(({ transactionalId }) => [transactionalId, LAST_EPOCH - random.between(1, 4)]),
+  );
+}
+
 /** Some write to all partitions, others make something of one topic in the other; some have rivals. */
 function drawTransactors(
   topics: readonly ReplicatedTopicPlan[],
@@ -88,24 +120,34 @@ function drawTransactors(
     Array.from({ length: partitions }, (_, partition): Place => ({ topic: name, partition })),
   );
   const plans: TransactorPlan[] = [];
-  const add = (transactionalId: string, of: Pick<TransactorPlan, 'outputs' | 'input'>): void => {
+  const add = (
+    transactionalId: string,
+    of: Pick<TransactorPlan, 'outputs' | 'input' | 'fetchesInput'>,
+  ): void => {
     const rivals = random.pick([1, 1, 2]);
     for (let i = 0; i < rivals; i++)
       plans.push({
         id: plans.length,
         transactionalId,
         isFirstProtocol: version < VERSION_WITH_SECOND_PROTOCOL || random.chance(0.3),
+        oldProduceVersion: random.pick([7, 9, 11]),
         deliveryTimeoutMs: random.pick([500, 6_000]),
         timeoutMs: random.pick([500, 2_000, 6_000]),
         ...of,
         pauseMs: random.pick([1, 10, 50]),
         burst: random.pick([1, 5]),
         abortShare: random.pick([0.1, 0.4]),
+        stragglerShare: random.pick([0, 0.5, 1]),
+        newTopicShare: random.pick([0.3, 1]),
         vanishShare: random.pick([0.02, 0.1, 0.2]),
       });
   };
-  for (let i = random.between(1, 2); i > 0; i--) add(`writer-${i}`, { outputs: places, input: null });
+  // All groups share one partition of `__consumer_offsets`.
+  for (let i = random.between(1, 4); i > 0; i--) {
+    const input = random.chance(0.6) ? { group: `writer-${i}`, topic: OUTPUT, partition: 0 } : null;
+    add(`writer-${i}`, { outputs: places, input, fetchesInput: false });
+  }
   const outputs = places.filter(({ topic }) => topic === OUTPUT);
-  add('loop', { outputs, input: { group: 'loop', topic: INPUT, partition: 0 } });
+  add('loop', { outputs, input: { group: 'loop', topic: INPUT, partition: 0 }, fetchesInput: true });
   return plans;
 }

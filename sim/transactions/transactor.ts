@@ -5,8 +5,10 @@ import { parseRecordKey, type RecordIdentity, recordKey } from '../events.ts';
 import type { ClientHost } from '../replication/client-host.ts';
 import { PatientClient, Refusal } from './patient-client.ts';
 import {
+  type Batch,
   committedOffset,
   type GroupPlace,
+  isSamePlace,
   type Place,
   type ProducerPlan,
   ProducerSession,
@@ -21,15 +23,29 @@ export interface TransactorPlan extends ProducerPlan {
   readonly outputs: readonly Place[];
   /** What it reads and commits with what it writes for it; null for one that only writes. */
   readonly input: GroupPlace | null;
+  /** False if it only advances the offset of `input` by one per transaction, without fetching. */
+  readonly fetchesInput: boolean;
+  /** Share of transactions that also write to the newest topic. */
+  readonly newTopicShare: number;
   readonly pauseMs: number;
   /** Most records of a batch. */
   readonly burst: number;
   readonly abortShare: number;
+  /** Share of aborts during which more batches of the transaction are in flight on a second connection. */
+  readonly stragglerShare: number;
   /**
    * Share of transactions in the middle of which it is gone, with requests under way: until the transaction
    * is timed out, or somebody starts it again at once.
    */
   readonly vanishShare: number;
+}
+
+/** What the transactors of a run share. */
+export interface TransactorContext {
+  /** Gives numbers of transactions. */
+  readonly nextId: () => number;
+  /** A partition of the topic that was created last during the run; null before the first. */
+  readonly newestPlace: () => Place | null;
 }
 
 interface Written {
@@ -49,9 +65,15 @@ const MOST_BATCHES = 4;
 const LATE_SHARE = 0.1;
 /** The next transaction is open by then, or soon will be. */
 const LATE_MS = 50;
+/** As `max.in.flight.requests.per.connection`. */
+const MOST_STRAGGLERS = 5;
+/** Mean times between two stragglers: together they span the time in which an abort is carried out. */
+const STRAGGLER_GAPS_MS = [1, 2, 5] as const;
 
 /** The application is gone with an open transaction. */
 class Vanished extends Error {}
+/** The producer needs a new epoch before its next transaction. */
+class EpochSpoiled extends Error {}
 
 /**
  * An application that writes in transactions, each to several partitions; it may write what it makes of what
@@ -61,8 +83,10 @@ export class Transactor {
   readonly plan: TransactorPlan;
   readonly #host: ClientHost;
   readonly #client: PatientClient;
+  /** Has connections of its own. */
+  readonly #secondClient: PatientClient;
   readonly #consumer: Consumer;
-  readonly #nextId: () => number;
+  readonly #context: TransactorContext;
   /** Next number of a record, by partition. */
   readonly #numbers = new Map<string, number>();
   /** How it names itself when it begins anew without having been fenced. */
@@ -76,11 +100,11 @@ export class Transactor {
   /** Transactions that are known to be committed. */
   committed = 0;
 
-  /** @param nextId gives numbers of transactions */
-  constructor(plan: TransactorPlan, host: ClientHost, nextId: () => number) {
+  constructor(plan: TransactorPlan, host: ClientHost, context: TransactorContext) {
     this.plan = plan;
     this.#host = host;
-    this.#nextId = nextId;
+    this.#context = context;
+    this.#secondClient = new PatientClient(host);
     this.#client = new PatientClient(host);
     this.#consumer = new Consumer(host.ports, {
       ...host.options,
@@ -109,6 +133,7 @@ export class Transactor {
   stop(): void {
     this.#isStopped = true;
     this.#client.close();
+    this.#secondClient.close();
     this.#consumer.close();
   }
 
@@ -118,6 +143,7 @@ export class Transactor {
       try {
         await this.#runSession();
       } catch (error) {
+        if (error instanceof EpochSpoiled) continue;
         const isKnown = error instanceof Refusal || error instanceof Vanished || error instanceof ClientError;
         if (!isKnown) throw error;
         world.note(`${this.name} begins anew: ${error.message}`);
@@ -156,6 +182,7 @@ export class Transactor {
   async #read(input: GroupPlace): Promise<Consumed> {
     const { topic, partition, group } = input;
     const from = await committedOffset(this.#client, input);
+    if (!this.plan.fetchesInput) return { group, from, to: from + 1 };
     this.#consumer.assign([{ topic, partition, offset: from }]);
     const chunks = await this.#consumer.fetch(POLL_MS);
     for (const { records } of chunks)
@@ -174,7 +201,7 @@ export class Transactor {
     const { abortShare, vanishShare, input } = this.plan;
     const writing = this.#write(session);
     if (random.chance(vanishShare)) {
-      writing.catch((error: Error) => this.#host.world.note(`${this.name} was gone: ${error.message}`));
+      writing.catch((error: Error) => this.#ignoreRefusal('was gone', error));
       throw new Vanished('it was gone in the middle of a transaction');
     }
     let written: Written[];
@@ -190,8 +217,52 @@ export class Transactor {
       if (this.plan.isFirstProtocol) throw error;
       return;
     }
-    if (random.chance(abortShare)) await session.end(false);
-    else await this.#commit(session, written, consumed);
+    if (!random.chance(abortShare)) await this.#commit(session, written, consumed);
+    else if (random.chance(this.plan.stragglerShare)) await this.#abortWithStragglers(session);
+    else await session.end(false);
+  }
+
+  /** Aborts without waiting for its last batches. Each lands before the marker or is rejected. */
+  async #abortWithStragglers(session: ProducerSession): Promise<void> {
+    const { random, world } = this.#host;
+    const place = random.pick(session.places);
+    const sends = [];
+    for (let i = random.between(1, MOST_STRAGGLERS); i > 0; i--) {
+      const other = random.pick(this.plan.outputs);
+      const places = isSamePlace(place, other) || random.chance(0.5) ? [place] : [place, other];
+      const batches = places.map((one) => this.#nextBatch(one, 1));
+      sends.push(await session.prepareStraggler(batches, world.clock.wallMs()));
+    }
+    const gapMs = random.pick(STRAGGLER_GAPS_MS);
+    let sent = Promise.resolve();
+    for (const send of sends)
+      sent = sent
+        .then(() => this.#client.pause(gapMs))
+        .then(
+          () =>
+            void send(this.#secondClient).catch((error: Error) => this.#ignoreRefusal('straggles', error)),
+        );
+    await Promise.all([session.end(false), sent]);
+    if (!this.plan.isFirstProtocol) return;
+    // Only a new epoch keeps the stragglers out of the next transaction.
+    this.#former = session.identity;
+    throw new EpochSpoiled('it aborted with requests in flight');
+  }
+
+  #ignoreRefusal(what: string, error: Error): void {
+    const { world } = this.#host;
+    if (error instanceof Refusal) world.note(`${this.name} ${what}: ${error.message}`);
+    else world.fail(error);
+  }
+
+  #nextBatch(place: Place, count: number): Batch {
+    const name = `${place.topic}-${place.partition}`;
+    const first = this.#numbers.get(name) ?? 0;
+    this.#numbers.set(name, first + count);
+    return {
+      place,
+      records: Array.from({ length: count }, (_, i) => ({ producer: this.plan.id, number: first + i })),
+    };
   }
 
   /**
@@ -200,22 +271,15 @@ export class Transactor {
    */
   async #comeLate(session: ProducerSession): Promise<void> {
     const { world, random } = this.#host;
-    const unlessRefused = (error: Error): void => {
-      if (!(error instanceof Refusal)) throw error;
-      world.note(`${this.name} comes late: ${error.message}`);
-    };
+    const unlessRefused = (error: Error): void => this.#ignoreRefusal('comes late', error);
     if (!this.plan.isFirstProtocol) {
       const repeated = this.#client.pause(LATE_MS).then(() => session.repeatMarkers());
-      repeated.catch(unlessRefused).catch((error: Error) => world.fail(error));
+      repeated.catch(unlessRefused);
       return;
     }
     const places = this.plan.outputs.filter((place) => !session.hasJustWritten(place));
     if (places.length === 0) return;
-    const place = random.pick(places);
-    const name = `${place.topic}-${place.partition}`;
-    const number = this.#numbers.get(name) ?? 0;
-    this.#numbers.set(name, number + 1);
-    const records = [{ producer: this.plan.id, number }];
+    const { place, records } = this.#nextBatch(random.pick(places), 1);
     await session.produceLate(place, records, world.clock.wallMs()).catch(unlessRefused);
   }
 
@@ -226,16 +290,12 @@ export class Transactor {
     const places = new Set(
       Array.from({ length: random.between(1, MOST_BATCHES) }, () => random.pick(outputs)),
     );
+    const newest = this.#context.newestPlace();
+    if (newest !== null && random.chance(this.plan.newTopicShare)) places.add(newest);
     const outcomes = await Promise.allSettled(
       [...places].map(async (place): Promise<Written[]> => {
         const partition = `${place.topic}-${place.partition}`;
-        const number = this.#numbers.get(partition) ?? 0;
-        const count = random.between(1, burst);
-        this.#numbers.set(partition, number + count);
-        const records = Array.from({ length: count }, (_, i) => ({
-          producer: this.plan.id,
-          number: number + i,
-        }));
+        const { records } = this.#nextBatch(place, random.between(1, burst));
         const offset = await session.produce(place, records, world.clock.wallMs());
         return records.map((record, i) => ({ partition, record, offset: offset < 0 ? -1 : offset + i }));
       }),
@@ -252,7 +312,7 @@ export class Transactor {
     consumed: Consumed | null,
   ): Promise<void> {
     const { world } = this.#host;
-    const id = this.#nextId();
+    const id = this.#context.nextId();
     const records = written.map(({ partition, record }) => ({ partition, key: recordKey(record) }));
     world.emit({ kind: 'commit-asked', transaction: { id, records, consumed } });
     try {

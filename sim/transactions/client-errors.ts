@@ -1,0 +1,37 @@
+import { ErrorCode } from '../../src/base/errors.ts';
+
+/** Name of the invariant. */
+export const ERRORS_FIT_THE_API = 'a client gets only errors that its API defines';
+
+const COORDINATOR = [
+  ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+  ErrorCode.COORDINATOR_NOT_AVAILABLE,
+  ErrorCode.NOT_COORDINATOR,
+];
+const TRANSACTION = [
+  ...COORDINATOR,
+  ErrorCode.CONCURRENT_TRANSACTIONS,
+  ErrorCode.INVALID_PRODUCER_ID_MAPPING,
+  ErrorCode.INVALID_TXN_STATE,
+];
+
+/** What the Java client handles. Anything else fails the application. */
+const DEFINED: Readonly<Record<string, readonly number[]>> = {
+  InitProducerId: [...TRANSACTION, ErrorCode.PRODUCER_FENCED],
+  AddPartitionsToTxn: [...TRANSACTION, ErrorCode.PRODUCER_FENCED, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION],
+  AddOffsetsToTxn: [...TRANSACTION, ErrorCode.PRODUCER_FENCED],
+  EndTxn: [...TRANSACTION, ErrorCode.PRODUCER_FENCED],
+  TxnOffsetCommit: [
+    ...TRANSACTION,
+    ErrorCode.INVALID_PRODUCER_EPOCH,
+    ErrorCode.TRANSACTION_ABORTABLE,
+    ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ],
+  OffsetCommit: [...COORDINATOR, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION],
+  OffsetFetch: [...COORDINATOR, ErrorCode.UNSTABLE_OFFSET_COMMIT, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION],
+};
+
+/** False if a coordinator's response has an error of another layer, or of another client's request. */
+export function fitsApi(api: string, errorCode: number): boolean {
+  return errorCode === ErrorCode.NONE || (DEFINED[api]?.includes(errorCode) ?? true);
+}

@@ -1,0 +1,91 @@
+/** Gives transactional ids a history of some 32,000 epochs, which no run has the time to produce. */
+import { ErrorCode } from '../../src/base/errors.ts';
+import { INIT_PRODUCER_ID, PRODUCE } from '../../src/client/apis.ts';
+import { encodeCoordinatorRecord } from '../../src/coordinator/runtime/coordinator-record.ts';
+import { partitionFor } from '../../src/coordinator/runtime/partition-for.ts';
+import { NO_PARTITIONS, NONE, TransactionState } from '../../src/coordinator/transaction/transaction.ts';
+import { transactionRecord } from '../../src/coordinator/transaction/transaction-records.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../src/metadata/internal-topics.ts';
+import { buildBatch } from '../../src/records/builder.ts';
+import type { ClientHost } from '../replication/client-host.ts';
+import { InlineCompute } from '../virtual/compute.ts';
+import { PatientClient } from './patient-client.ts';
+
+/** The client id that may write to internal topics. */
+const ADMIN_CLIENT_ID = '__admin_client';
+/** Far above the ids that the controller allocates in a run. */
+const FIRST_PRODUCER_ID = 1_000_000_000;
+const TIMEOUT_MS = 30_000;
+const PRODUCE_VERSION = 12;
+const INIT_VERSION = 5;
+
+/**
+ * Appends a state record for each id to `__transaction_state`, before the producers start.
+ * @param epochs by transactional id
+ */
+export async function ageProducers(
+  host: ClientHost,
+  epochs: ReadonlyMap<string, number>,
+  statePartitions: number,
+): Promise<void> {
+  const client = new PatientClient({ ...host, options: { ...host.options, clientId: ADMIN_CLIENT_ID } });
+  let producerId = FIRST_PRODUCER_ID;
+  for (const [transactionalId, producerEpoch] of epochs) {
+    const partition = partitionFor(transactionalId, statePartitions);
+    let neighbor = 0;
+    while (partitionFor(`neighbor-${neighbor}`, statePartitions) !== partition) neighbor++;
+    // The first call creates the topic. In the second the coordinator notices the foreign record and reloads.
+    await initialize(client, `neighbor-${neighbor}`);
+    const records = stateBatch(transactionalId, producerId++, producerEpoch, host.world.clock.wallMs());
+    await client.ask({
+      of: { kind: 'leader', topic: TRANSACTION_STATE_TOPIC, partition },
+      call: PRODUCE,
+      request: {
+        transactionalId: null,
+        acks: -1,
+        timeoutMs: TIMEOUT_MS,
+        topicData: [{ name: TRANSACTION_STATE_TOPIC, partitionData: [{ index: partition, records }] }],
+      },
+      maxVersion: PRODUCE_VERSION,
+      patienceMs: TIMEOUT_MS,
+      codeOf: ({ responses }) =>
+        responses[0]?.partitionResponses[0]?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR,
+    });
+    await initialize(client, `neighbor-${neighbor}`);
+  }
+  client.close();
+}
+
+async function initialize(client: PatientClient, transactionalId: string): Promise<void> {
+  await client.ask({
+    of: { kind: 'transaction', key: transactionalId },
+    call: INIT_PRODUCER_ID,
+    request: { transactionalId, transactionTimeoutMs: TIMEOUT_MS, producerId: NONE, producerEpoch: NONE },
+    maxVersion: INIT_VERSION,
+    patienceMs: TIMEOUT_MS,
+    codeOf: ({ errorCode }) => errorCode,
+  });
+}
+
+function stateBatch(
+  transactionalId: string,
+  producerId: number,
+  producerEpoch: number,
+  wallMs: number,
+): Buffer {
+  const state = {
+    producerId,
+    previousProducerId: NONE,
+    nextProducerId: NONE,
+    producerEpoch,
+    lastProducerEpoch: NONE,
+    timeoutMs: TIMEOUT_MS,
+    state: TransactionState.EMPTY,
+    partitions: NO_PARTITIONS,
+    startMs: NONE,
+    updatedMs: wallMs,
+    version: 0,
+  };
+  const record = encodeCoordinatorRecord(transactionRecord(transactionalId, state, 0));
+  return buildBatch({ records: [{ ...record, timestampMs: wallMs }] }, new InlineCompute());
+}
