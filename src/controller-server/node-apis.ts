@@ -49,6 +49,9 @@ export interface NodeApisServices extends ForwardServices {
 
 /** The handlers of these APIs. */
 export function nodeApis(services: NodeApisServices): ApiHandler[] {
+  // A broker replaces its connection when a heartbeat times out. The end of the old connection, which
+  // may be noticed later, says nothing about the broker.
+  const heartbeatConnections = new Map<string, number>();
   return APIS.map(([apiKey, request, response]) => {
     return api({
       apiKey,
@@ -67,7 +70,14 @@ export function nodeApis(services: NodeApisServices): ApiHandler[] {
         const asked = body as ControllerApis[typeof apiKey]['request'];
         if (apiKey === BROKER_HEARTBEAT) {
           const { brokerId, brokerEpoch } = body as ControllerApis[63]['request'];
-          context.connection.onEnded = () => services.brokerLost(brokerId, brokerEpoch);
+          const { connection } = context;
+          const incarnation = `${brokerId}:${brokerEpoch}`;
+          heartbeatConnections.set(incarnation, connection.id);
+          connection.onEnded = () => {
+            if (heartbeatConnections.get(incarnation) !== connection.id) return;
+            heartbeatConnections.delete(incarnation);
+            services.brokerLost(brokerId, brokerEpoch);
+          };
         }
         return forward(services, apiKey, context, asked, (errorCode, answer) => {
           if (context.cancelled) return;

@@ -372,6 +372,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
         this.#lead = { epoch, epochStartOffset, firstEndOffset: Infinity };
       },
       onStopLeading: () => this.#abdicate('resigned', ErrorCode.NOT_CONTROLLER),
+      onLeaderChange: () => this.#options.onLeaderChange?.(),
       onOwnBatch: (buffer, position) => this.#ownBatch(buffer, position),
       onProgress: () => this.#scheduleWork(),
       onCannotWrite: (why) => this.#cannotWrite(why),

@@ -3,7 +3,7 @@ import type { Logger } from '../base/logger.ts';
 import type { TimerWheel } from '../base/timer-wheel.ts';
 import { randomUuid, ZERO_UUID } from '../base/uuid.ts';
 import { ControllerLink } from '../broker/cluster/controller-link.ts';
-import { LeaderRequests, type LeaderPlace } from '../broker/cluster/leader-requests.ts';
+import type { LeaderPlace } from '../broker/cluster/leader-requests.ts';
 import type { MetadataCache } from '../broker/cluster/metadata-cache.ts';
 import { QuorumLink } from '../broker/cluster/quorum-link.ts';
 import { PeerLinks } from '../client/peer-links.ts';
@@ -22,6 +22,7 @@ import { peerSecurity } from '../security/peer-security.ts';
 import type { Counters } from '../server/counters.ts';
 import type { BoundListener } from '../server/request-server.ts';
 import type { BrokerPorts } from './broker-ports.ts';
+import { ControllerConnections } from './controller-connections.ts';
 import { ControllerListeners } from './controller-listeners.ts';
 import { START_ABANDONED } from './given-up.ts';
 import { ClusterCounts } from './metrics/cluster-counts.ts';
@@ -52,8 +53,7 @@ export class QuorumMember {
   readonly #options: QuorumMemberOptions;
   readonly #listeners: ControllerListeners | null;
   readonly #raftLinks: PeerLinks;
-  readonly #controllerLinks: PeerLinks;
-  readonly #requests: LeaderRequests;
+  readonly #connections: ControllerConnections;
   readonly #transport: NetworkTransport | null;
   readonly #counts = new ClusterCounts();
   /** The copy of the metadata log in this process: on a node with the role, the controller's. */
@@ -67,12 +67,12 @@ export class QuorumMember {
     const { clock, network } = ports;
     this.#options = options;
     this.#raftLinks = this.#links('raft', config.get('controller.quorum.request.timeout.ms'));
-    this.#controllerLinks = this.#links('controller', config.get('request.timeout.ms'));
-    this.#requests = new LeaderRequests({
-      leader: () => this.#leader(),
-      links: this.#controllerLinks,
+    this.#connections = new ControllerConnections({
+      config,
       clock,
-      timeoutMs: config.get('request.timeout.ms'),
+      logger: options.logger,
+      leader: () => this.#leader(),
+      links: (purpose, requestTimeoutMs) => this.#links(purpose, requestTimeoutMs),
     });
     const hasListener = config.listeners.controller.length > 0;
     this.#transport =
@@ -112,7 +112,7 @@ export class QuorumMember {
   /** The quorum as clients ask it. */
   get quorum(): QuorumChannel {
     const { quorum } = this.#replica as QuorumController | MetadataObserver;
-    return this.#transport === null ? quorum : new QuorumLink(this.#requests, quorum);
+    return this.#transport === null ? quorum : new QuorumLink(this.#connections.forwarding, quorum);
   }
 
   /** Where its controller listens; empty without a controller listener. */
@@ -165,6 +165,7 @@ export class QuorumMember {
       config,
       directory,
       onFailed: this.#failure.resolve,
+      onLeaderChange: () => this.#connections.followLeader(),
       ...(this.#listeners === null ? {} : { endpoints: this.#listeners.endpoints }),
       ...(membership === null ? {} : { quorum: membership }),
     };
@@ -200,7 +201,7 @@ export class QuorumMember {
    * `done` when they are gone.
    */
   drain(done: () => void): void {
-    this.#requests.close();
+    this.#connections.close();
     const drain = (): void => (this.#listeners === null ? done() : this.#listeners.drain(done));
     if (this.#replica instanceof QuorumController) this.#replica.handOver(drain);
     else drain();
@@ -208,7 +209,7 @@ export class QuorumMember {
 
   /** Ends everything but the log at once. */
   abort(): void {
-    this.#requests.close();
+    this.#connections.close();
     this.#listeners?.abort();
   }
 
@@ -223,7 +224,7 @@ export class QuorumMember {
     const replica = this.#replica;
     const end = (): void => {
       this.#raftLinks.close();
-      this.#controllerLinks.close();
+      this.#connections.close();
       done();
     };
     this.#replica = null;
@@ -240,7 +241,7 @@ export class QuorumMember {
       this.#transport === null && controller !== null
         ? controller
         : new ControllerLink({
-            requests: this.#requests,
+            lanes: this.#connections,
             local: controller,
             clock,
             whenPublished: config.isBroker ? (endOffset, act) => view.whenPublished(endOffset, act) : null,

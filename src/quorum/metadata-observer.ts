@@ -151,6 +151,7 @@ export class MetadataObserver implements MetadataSource {
     return {
       onLead: never,
       onStopLeading: never,
+      onLeaderChange: () => this.#options.onLeaderChange?.(),
       onOwnBatch: never,
       onProgress: () => this.#schedule(),
       onCannotWrite: (why) => this.#cannotWrite(why),

@@ -45,6 +45,8 @@ export interface RaftClientListener {
   onLead(epoch: number, epochStartOffset: number): void;
   /** It does no more: what is not committed may be lost. */
   onStopLeading(): void;
+  /** The leader or the epoch has changed. */
+  onLeaderChange(): void;
   /** A batch of its own is about to be written; control batches too. */
   onOwnBatch(buffer: Buffer, position: BatchPosition): void;
   /** High watermark, written end or role may have changed. */
@@ -312,6 +314,7 @@ export class RaftClient {
       case 'stop-leading':
         return this.#listener.onStopLeading();
       case 'leader':
+        return this.#environment.clock.defer(() => this.#listener.onLeaderChange());
       case 'high-watermark':
         // `onProgress` follows.
         return undefined;

@@ -33,6 +33,8 @@ export interface QuorumOptions {
   readonly quorum?: QuorumMembership;
   /** Called when this node can no longer apply metadata; the owner must stop it. May be called again. */
   readonly onFailed?: (error: BrokerError) => void;
+  /** Called in a later turn when the leader or the epoch of the quorum has changed. */
+  readonly onLeaderChange?: () => void;
 }
 
 /** The quorum that a node is a part of. */

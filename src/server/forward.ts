@@ -4,6 +4,9 @@ import type { ControllerApiKey, ControllerApis } from '../metadata/channel/contr
 import type { ControllerAnswer, ControllerChannel } from '../metadata/channel/controller-channel.ts';
 import type { RequestContext } from './request-context.ts';
 
+/** A shorter `timeoutMs` would fail requests that a healthy controller is about to complete. */
+const MIN_TIMEOUT_MS = 1000;
+
 /** What forwarding needs. */
 export interface ForwardServices {
   readonly channel: ControllerChannel;
@@ -12,8 +15,8 @@ export interface ForwardServices {
 
 /**
  * Passes a request on to the active controller on behalf of a client. `done` is called once: with the
- * controller's answer, or with REQUEST_TIMED_OUT when the context's deadline passes first (the controller may
- * still do it).
+ * controller's answer, or with REQUEST_TIMED_OUT when the request's own timeout or the context's deadline
+ * passes first (the controller may still do it).
  */
 export function forward<K extends ControllerApiKey>(
   services: ForwardServices,
@@ -35,8 +38,15 @@ export function forward<K extends ControllerApiKey>(
     }
   };
   const timer = new CallbackTimer(() => answer(ErrorCode.REQUEST_TIMED_OUT, null));
-  services.wheel.schedule(timer, context.deadlineMs);
+  const deadlineMs = deadlineOf(context, request);
+  services.wheel.schedule(timer, deadlineMs);
   const { principal, peerHost: clientHost, isTokenAuthenticated = false } = context.connection;
-  const client = { principal, clientHost, isTokenAuthenticated };
+  const client = { principal, clientHost, isTokenAuthenticated, deadlineMs };
   services.channel.forward(apiKey, apiVersion, request, client, answer);
+}
+
+/** Clients that do not set a timeout send 0 or -1. */
+function deadlineOf({ receivedMs, deadlineMs }: RequestContext, request: object): number {
+  const timeoutMs = 'timeoutMs' in request && typeof request.timeoutMs === 'number' ? request.timeoutMs : 0;
+  return timeoutMs > 0 ? Math.min(deadlineMs, receivedMs + Math.max(timeoutMs, MIN_TIMEOUT_MS)) : deadlineMs;
 }

@@ -267,9 +267,9 @@ export class Lifecycle implements MetadataPublisher {
       const code = response?.errorCode ?? errorCode;
       if (code !== ErrorCode.NONE || response === null) {
         if (code !== this.#refusal)
-          this.#options.logger.warn('A heartbeat was refused', { error: errorName(code) });
+          this.#options.logger.warn('Heartbeat to the controller failed', { error: errorName(code) });
         this.#refusal = code;
-        this.#again(RETRY_MS);
+        this.#again(code === ErrorCode.REQUEST_TIMED_OUT ? 0 : RETRY_MS);
         return;
       }
       this.#refusal = ErrorCode.NONE;
@@ -293,7 +293,8 @@ export class Lifecycle implements MetadataPublisher {
       return;
     }
     this.#state = 'active';
-    this.#again(heartbeatIntervalMs);
+    // Counted from the request, so that slow responses do not stretch the interval.
+    this.#options.wheel.schedule(this.#timer, this.#heardMs + heartbeatIntervalMs);
     this.#becameActive(null);
   }
 

@@ -108,17 +108,27 @@ const CALLS: Readonly<Record<ControllerApiKey, Call<never, unknown>>> = {
 const DESCRIBE_QUORUM = callOf(DescribeQuorumRequest, DescribeQuorumResponse);
 const METADATA_LOG = { topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }] };
 
-/** Sent anew by whoever wants them, with what then holds. */
-const NEVER_REPEATED: ReadonlySet<ControllerApiKey> = new Set([
+/** Never resent as they are: the broker sends a new one with its current state. */
+const SESSION_APIS: ReadonlySet<ControllerApiKey> = new Set([
   ControllerApi.BROKER_REGISTRATION,
   ControllerApi.BROKER_HEARTBEAT,
 ]);
 /** Longest wait for what an answer speaks of to be in this node's metadata. */
 const CATCH_UP_MS = 5_000;
 
+/** The separate connections to the controller. */
+export interface ControllerLanes {
+  /** Registration and heartbeats of the broker. */
+  readonly heartbeats: LeaderRequests;
+  /** AlterPartition and the other requests that a node makes for itself. */
+  readonly own: LeaderRequests;
+  /** Requests on behalf of clients. */
+  readonly forwarding: LeaderRequests;
+}
+
 /** What the way to the controller needs. */
 export interface ControllerLinkOptions {
-  readonly requests: LeaderRequests;
+  readonly lanes: ControllerLanes;
   /** The controller of this process; null on a broker alone. */
   readonly local: ControllerChannel | null;
   readonly clock: Clock;
@@ -142,7 +152,9 @@ export class ControllerLink extends RequestChannel {
     { apiKey, apiVersion, body, context }: ControllerCall<K>,
     done: ControllerAnswer<K>,
   ): void {
-    const { requests, local } = this.#options;
+    const { lanes, local } = this.#options;
+    const isSession = SESSION_APIS.has(apiKey);
+    const requests = isSession ? lanes.heartbeats : context === null ? lanes.own : lanes.forwarding;
     type Response = ControllerApis[K]['response'];
     const call = CALLS[apiKey] as unknown as Call<ControllerApis[K]['request'], Response>;
     requests.send<ControllerApis[K]['request'], Response>(
@@ -154,12 +166,13 @@ export class ControllerLink extends RequestChannel {
           assert(local !== null, 'a node without a controller does not lead');
           local.forward(apiKey, apiVersion, body, context ?? { principal: '', clientHost: '' }, answer);
         },
-        isRepeated: !NEVER_REPEATED.has(apiKey),
+        isRepeated: !isSession,
+ deadlineMs: context?.deadlineMs,
       },
       (errorCode, response, from) => {
         const isFollowedUp = context !== null || apiKey === ControllerApi.CREATE_TOPICS;
         if (!isFollowedUp || response === null) done(errorCode, response);
-        else this.#catchUp(from, () => done(errorCode, response));
+        else this.#catchUp(requests, from, () => done(errorCode, response));
       },
     );
   }
@@ -169,8 +182,8 @@ export class ControllerLink extends RequestChannel {
    * this node knows of it. The answer does not say where in the log that is, but the end of what is committed
    * lies behind it.
    */
-  #catchUp(from: LeaderPlace, done: () => void): void {
-    const { requests, clock, whenPublished } = this.#options;
+  #catchUp(requests: LeaderRequests, from: LeaderPlace, done: () => void): void {
+    const { clock, whenPublished } = this.#options;
     if (whenPublished === null || from === null || from === 'local') return done();
     let isDone = false;
     const finish = (): void => {

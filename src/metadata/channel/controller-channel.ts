@@ -10,13 +10,16 @@ export interface ForwardContext {
   readonly clientHost: string;
   /** True if the client logged in with a delegation token, for which it gets no others. */
   readonly isTokenAuthenticated?: boolean;
+  /** When the client stops waiting, monotonic; the request is not retried after that. */
+  readonly deadlineMs?: number;
 }
 
 /**
  * What became of a request. `errorCode` other than `NONE` says that it got no answer, and `response` is null:
  * `NOT_CONTROLLER` (41) when the controller is not there or lost its leadership before the records were
  * committed (ask again later; whether it was done is unknown), `KAFKA_STORAGE_ERROR` (56) when the metadata
- * log is offline, `UNKNOWN_SERVER_ERROR` (-1) for a failure within the controller.
+ * log is offline, `REQUEST_TIMED_OUT` (7) at its deadline, `UNKNOWN_SERVER_ERROR` (-1) for a failure within
+ * the controller.
  */
 export type ControllerAnswer<K extends ControllerApiKey> = (
   errorCode: ErrorCode,

@@ -1,0 +1,73 @@
+// Requests to a controller that goes silent, or that is busy.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ErrorCode } from '../../src/base/errors.ts';
+import { CreateTopics } from '../broker/apis.ts';
+import { produce, topicCreation, type VirtualNode, VirtualNodes } from './virtual-nodes.ts';
+
+const COMBINED = { brokers: [1, 2, 3], controllers: [1, 2, 3] };
+const DEDICATED = { brokers: [1, 2, 3], controllers: [7, 8, 9] };
+
+/** Starts recording; the function returns the brokers of `ids` that `observer` has seen fenced since. */
+function watchFencing(observer: VirtualNode, ids: readonly number[]): () => number[] {
+  const from = observer.images.length;
+  return () => ids.filter((id) => observer.images.slice(from).some(({ cluster }) => !cluster.isUnfenced(id)));
+}
+
+async function activeAndOthers(cluster: VirtualNodes): Promise<[VirtualNode, VirtualNode, VirtualNode]> {
+  const active = await cluster.activeController();
+  const [first, second] = cluster.nodes.filter((node) => node !== active);
+  assert.ok(first && second);
+  return [active, first, second];
+}
+
+for (const [name, topology] of Object.entries({ combined: COMBINED, dedicated: DEDICATED })) {
+  test(`no healthy broker is fenced when the active controller freezes (${name})`, async () => {
+    const cluster = await VirtualNodes.start(topology);
+    const [active, first, second] = await activeAndOthers(cluster);
+    const fenced = watchFencing(first, [first.id, second.id]);
+    active.freeze();
+    await cluster.pass(20_000);
+    assert.deepEqual(fenced(), []);
+  });
+
+  test(`a forwarded request follows the leader of the quorum (${name})`, async () => {
+    const cluster = await VirtualNodes.start(topology);
+    const [active, first] = await activeAndOthers(cluster);
+    active.freeze();
+    assert.ok((await cluster.timed(cluster.createTopic('t', [first.id]))) < 5000);
+  });
+}
+
+test('writes resume within 7 s when the leader of a partition is the frozen active controller', async () => {
+  const cluster = await VirtualNodes.start(COMBINED);
+  const [active, first, second] = await activeAndOthers(cluster);
+  await cluster.createTopic('t', [active.id, first.id, second.id]);
+  const client = await cluster.connect(first.id);
+  active.freeze();
+  await cluster.until(() => first.image.topics.byName('t')?.partition(0)?.leader === first.id, 7000);
+  assert.ok((await cluster.timed(produce(client, 't'))) < 500);
+});
+
+test('heartbeats do not wait behind forwarded requests', async () => {
+  const settings = { 'broker.heartbeat.interval.ms': '100', 'broker.session.timeout.ms': '450' };
+  const cluster = await VirtualNodes.start({ brokers: [1], controllers: [9], settings });
+  const fenced = watchFencing(cluster.node(9), [1]);
+  const clients = [];
+  for (let i = 0; i < 200; i++) clients.push(await cluster.connect(1));
+  const creations = clients.map((client, i) => client.call(CreateTopics, 7, topicCreation(`t${i}`, [1])));
+  assert.ok((await cluster.timed(Promise.all(creations))) > 450, 'the queue outlasts a session');
+  assert.deepEqual(fenced(), []);
+});
+
+test('a forwarded request ends at its own timeout and is not retried afterwards', async () => {
+  const cluster = await VirtualNodes.start({ brokers: [1], controllers: [9] });
+  const client = await cluster.connect(1);
+  cluster.node(9).kill();
+  const creation = client.call(CreateTopics, 7, topicCreation('t', [1], 3000));
+  assert.ok((await cluster.timed(creation)) < 3100);
+  assert.equal((await creation).topics[0]?.errorCode, ErrorCode.REQUEST_TIMED_OUT);
+  await cluster.wait(cluster.node(9).start());
+  await cluster.pass(3000);
+  assert.equal(cluster.node(9).image.topics.byName('t'), undefined);
+});
