@@ -84,5 +84,6 @@ export class NetworkTransport implements RaftTransport {
 
 function errorCodeOf({ reason }: ClientError): ErrorCode {
   if (reason === 'VERSION_UNSUPPORTED') return ErrorCode.UNSUPPORTED_VERSION;
+  if (reason === 'REQUEST_TIMEOUT') return ErrorCode.REQUEST_TIMED_OUT;
   return reason === 'CONNECT_FAILED' ? ErrorCode.BROKER_NOT_AVAILABLE : ErrorCode.NETWORK_EXCEPTION;
 }

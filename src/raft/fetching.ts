@@ -5,7 +5,7 @@ import type { Quorum } from './quorum.ts';
 import type { Destination, FetchedBatch, RaftApis } from './raft-api.ts';
 import type { SentRequest } from './requests.ts';
 import type { FollowerState } from './role-states.ts';
-import { readyBootstrap, send } from './sending.ts';
+import { readyBootstraps, send } from './sending.ts';
 import { sendFetchSnapshot } from './snapshot-fetching.ts';
 import { FETCH_MAX_WAIT_MS, MAX_FETCH_BYTES } from './timeouts.ts';
 
@@ -13,9 +13,9 @@ type FetchedPartition = RaftApis[1]['response']['responses'][number]['partitions
 
 /** Asks any bootstrap server for the next records: its answer tells who leads. */
 export function fetchFromBootstrap(quorum: Quorum): void {
-  const server = readyBootstrap(quorum);
-  if (server !== null && mayFetch(quorum))
-    send(quorum, server, { apiKey: 1, body: fetchRequest(quorum), minVersion: 15 });
+  for (const server of readyBootstraps(quorum)) {
+    if (mayFetch(quorum)) send(quorum, server, { apiKey: 1, body: fetchRequest(quorum), minVersion: 15 });
+  }
 }
 
 /** Asks the leader for the next records, or for the next piece of the snapshot that is on its way. */

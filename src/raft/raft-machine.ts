@@ -55,7 +55,7 @@ const MAX_ROLES_PER_EVENT = 8;
  *     tick(nowMs)                         time has passed
  *     request(request, nowMs)             a request arrived; answered by an `answer` with its requestId, now or later, once
  *     response(id, body, batches, nowMs)  the answer to the `send` with this correlationId; `batches` are the whole batches of a Fetch answer
- *     failed(id, errorCode, nowMs)        that `send` got none: BROKER_NOT_AVAILABLE when nobody listens there, UNSUPPORTED_VERSION when the peer does not speak `minVersion`
+ *     failed(id, errorCode, nowMs)        that `send` got none: BROKER_NOT_AVAILABLE when nobody listens there, REQUEST_TIMED_OUT when it is silent, UNSUPPORTED_VERSION when the peer does not speak `minVersion`
  *     append(count, nowMs)                the controller appends `count` records; only while leading
  *     flushed(ticket, nowMs)              the `flush` of this ticket is durable
  *     electionPersisted(ticket, nowMs)    the `persist-election` of this ticket is durable
@@ -246,6 +246,7 @@ export class RaftMachine {
     this.#on(nowMs, () => {
       const sent = this.#quorum.requests.take(correlationId);
       if (sent === null) return;
+      this.#quorum.requests.setSilent(sent.destination, false);
       if (body.errorCode === ErrorCode.INCONSISTENT_CLUSTER_ID) this.#warnOfCluster(sent);
       const reading = this.#read(sent, body, batches);
       // A bootstrap server that does not help is not asked again at once: while nobody leads, none does.
@@ -259,6 +260,7 @@ export class RaftMachine {
       const quorum = this.#quorum;
       const sent = quorum.requests.take(correlationId);
       if (sent === null) return;
+      quorum.requests.setSilent(sent.destination, errorCode === ErrorCode.REQUEST_TIMED_OUT);
       if (sent.apiKey === 18) readVersionsAnswer(quorum, correlationId, null);
       if (errorCode === ErrorCode.UNSUPPORTED_VERSION) {
         // A voter older than KIP-996 is in the quorum: elections go without pre-votes, as it knows them.

@@ -21,6 +21,8 @@ export interface SentRequest {
 export class Requests {
   readonly #inFlight = new Map<string, SentRequest>();
   readonly #backoffUntilMs = new Map<string, number>();
+  /** Addresses whose last request timed out. Unlike the rest, this outlives a role. */
+  readonly #silent = new Set<string>();
   readonly #retryBackoffMs: number;
 
   constructor(retryBackoffMs: number) {
@@ -42,9 +44,22 @@ export class Requests {
     return request !== undefined && request.deadlineMs <= nowMs;
   }
 
-  /** True if anything is under way to any destination. */
+  /** True if a response is expected from any destination that is not silent. */
   hasAnyInFlight(nowMs: number): boolean {
-    return [...this.#inFlight.keys()].some((key) => this.#isBusy(key, nowMs));
+    return [...this.#inFlight].some(
+      ([key, { destination }]) => this.#isBusy(key, nowMs) && !this.isSilent(destination),
+    );
+  }
+
+  /** True if the last request to this address timed out. It is still tried, but nothing waits for it. */
+  isSilent(destination: Destination): boolean {
+    return this.#silent.has(addressOf(destination));
+  }
+
+  /** Records whether a request ended with a timeout. */
+  setSilent(destination: Destination, isSilent: boolean): void {
+    if (isSilent) this.#silent.add(addressOf(destination));
+    else this.#silent.delete(addressOf(destination));
   }
 
   /** True if an answer to it is still wanted. */
@@ -99,6 +114,10 @@ export class Requests {
     const request = this.#inFlight.get(key);
     return request !== undefined && request.deadlineMs > nowMs;
   }
+}
+
+function addressOf({ host, port }: Destination): string {
+  return `${host}:${port}`;
 }
 
 function keyOf(destination: Destination): string {

@@ -74,12 +74,16 @@ function bootstrapDestinations(quorum: Quorum): readonly Destination[] {
     .map(({ host, port }, id) => ({ kind: 'bootstrap', id, host, port }));
 }
 
-/** A bootstrap server that may be asked now, drawn by lot; null when there is none or one is being asked. */
-export function readyBootstrap(quorum: Quorum): Destination | null {
+/**
+ * The bootstrap servers to fetch from now: a random responsive one unless another is being asked, and the
+ * silent ones, whose timeouts must not delay the others.
+ */
+export function readyBootstraps(quorum: Quorum): Destination[] {
   const { requests, nowMs, options } = quorum;
   const all = bootstrapDestinations(quorum);
-  const isAsking = all.some((one) => !requests.isReady(one, nowMs) && !requests.isBackingOff(one, nowMs));
-  if (isAsking) return null;
-  const ready = all.filter((one) => requests.isReady(one, nowMs));
-  return ready.length === 0 ? null : options.random.pick(ready);
+  const silent = all.filter((one) => requests.isSilent(one) && requests.isReady(one, nowMs));
+  const responsive = all.filter((one) => !requests.isSilent(one));
+  const ready = responsive.filter((one) => requests.isReady(one, nowMs));
+  const isAsking = responsive.some((one) => !ready.includes(one) && !requests.isBackingOff(one, nowMs));
+  return isAsking || ready.length === 0 ? silent : [options.random.pick(ready), ...silent];
 }

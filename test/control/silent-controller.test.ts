@@ -71,3 +71,13 @@ test('a forwarded request ends at its own timeout and is not retried afterwards'
   await cluster.pass(3000);
   assert.equal(cluster.node(9).image.topics.byName('t'), undefined);
 });
+
+test('brokers find the successor of a frozen quorum leader as soon as it is elected', async () => {
+  const cluster = await VirtualNodes.start({ brokers: [1, 2, 3, 4, 5, 6], controllers: [7, 8, 9] });
+  const active = await cluster.activeController();
+  const epoch = active.image.provenance.epoch;
+  const follows = ({ image }: VirtualNode): boolean => image.provenance.epoch > epoch;
+  active.freeze();
+  await cluster.until(() => cluster.nodes.some(follows));
+  await cluster.until(() => cluster.nodes.every((node) => node === active || follows(node)), 300);
+});

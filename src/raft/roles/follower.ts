@@ -57,5 +57,9 @@ function fetchNext(quorum: Quorum, role: FollowerState): void {
     requests.failed(leader, nowMs);
   }
   if (requests.isBackingOff(leader, nowMs)) return fetchFromBootstrap(quorum);
+  if (requests.isSilent(leader)) {
+    fetchFromLeader(quorum, role, leader);
+    return fetchFromBootstrap(quorum);
+  }
   if (!requests.hasAnyInFlight(nowMs)) fetchFromLeader(quorum, role, leader);
 }
