@@ -82,8 +82,8 @@ test('a broker is active once it is registered and unfenced', () => {
   controller.answerHeartbeat();
   assert.deepEqual(results(), [null]);
   assert.equal(lifecycle.state, 'active');
-  clock.advance(1999);
-  assert.equal(controller.heartbeats.length, 0);
+  clock.advance(1899);
+  assert.equal(controller.heartbeats.length, 0, 'the interval counts from the request, sent at 100 ms');
   clock.advance(2);
   assert.equal(controller.heartbeats.length, 1);
 });

@@ -167,7 +167,7 @@ export class ControllerLink extends RequestChannel {
           local.forward(apiKey, apiVersion, body, context ?? { principal: '', clientHost: '' }, answer);
         },
         isRepeated: !isSession,
- deadlineMs: context?.deadlineMs,
+        deadlineMs: context?.deadlineMs,
       },
       (errorCode, response, from) => {
         const isFollowedUp = context !== null || apiKey === ControllerApi.CREATE_TOPICS;
