@@ -91,6 +91,11 @@ export interface FileRange {
    * or a short file.
    */
   read(target: Buffer, targetStart: number, offset: number, lengthBytes: number): void;
+  /**
+   * Like `read`, but throws `ColdRead` instead of waiting for the device. Omitted by disks whose reads never
+   * block. @throws DiskError, ColdRead
+   */
+  readWithoutWaiting?(target: Buffer, targetStart: number, offset: number, lengthBytes: number): void;
 }
 
 /**

@@ -1,4 +1,4 @@
-import type { FileRange } from './disk.ts';
+import { ColdRead, type FileRange } from './disk.ts';
 import type { SendPart } from './network.ts';
 
 /**
@@ -7,6 +7,9 @@ import type { SendPart } from './network.ts';
  */
 export class SendQueue {
   readonly #revoked: (range: FileRange) => void;
+  readonly #loaded: (() => void) | null;
+  /** Whether a thread is loading the next bytes from disk, or has just done so. */
+  #load: 'none' | 'loading' | 'loaded' = 'none';
   #parts: SendPart[] = [];
   #head = 0;
   /** Bytes of the first part that were taken. */
@@ -14,8 +17,12 @@ export class SendQueue {
   #unsentBytes = 0;
   #closed = false;
 
-  /** @param revoked told when a range in the queue is revoked */
-  constructor(revoked: (range: FileRange) => void) {
+  /**
+   * @param revoked told when a range in the queue is revoked
+   * @param loaded called when `take` can continue after a page cache miss; without it, `take` blocks
+   */
+  constructor(revoked: (range: FileRange) => void, loaded: (() => void) | null = null) {
+    this.#loaded = loaded;
     this.#revoked = revoked;
   }
 
@@ -44,12 +51,12 @@ export class SendQueue {
 
   /**
    * Takes the next bytes, at most `maxBytes`: a view of a part that is a buffer, or bytes of a range read
-   * into what `scratch` gives for a length. Null when nothing waits. @throws DiskError when a range cannot be
-   * read
+   * into what `scratch` gives for a length. Null when nothing waits, or while a thread loads the bytes.
+   * @throws DiskError when a range cannot be read
    */
   take(maxBytes: number, scratch: (lengthBytes: number) => Buffer): Buffer | null {
     const part = this.#parts[this.#head];
-    if (part === undefined) return null;
+    if (part === undefined || this.#load === 'loading') return null;
     const partBytes = isBytes(part) ? part.length : part.lengthBytes;
     const count = Math.min(maxBytes, partBytes - this.#taken);
     let bytes: Buffer;
@@ -57,12 +64,43 @@ export class SendQueue {
       bytes = part.subarray(this.#taken, this.#taken + count);
     } else {
       bytes = scratch(count).subarray(0, count);
-      part.read(bytes, 0, this.#taken, count);
+      if (!this.#read(part, bytes)) return null;
     }
     this.#taken += count;
     this.#unsentBytes -= count;
     if (this.#taken === partBytes) this.#dropHead(part);
     return bytes;
+  }
+
+  /** False if the bytes are not in the page cache; `#loaded` is called later. */
+  #read(range: FileRange, target: Buffer): boolean {
+    // A second miss blocks, so that memory pressure cannot stall the connection.
+    if (this.#loaded === null || this.#load === 'loaded' || range.readWithoutWaiting === undefined) {
+      this.#load = 'none';
+      range.read(target, 0, this.#taken, target.length);
+      return true;
+    }
+    try {
+      range.readWithoutWaiting(target, 0, this.#taken, target.length);
+      return true;
+    } catch (error) {
+      if (!(error instanceof ColdRead)) throw error;
+      return this.#startLoading(error) && this.#read(range, target);
+    }
+  }
+
+  /** True if loading completed inline. */
+  #startLoading(miss: ColdRead): boolean {
+    let isInline = true;
+    let isDone = false;
+    this.#load = 'loading';
+    miss.warm(() => {
+      isDone = true;
+      this.#load = 'loaded';
+      if (!isInline && !this.#closed) this.#loaded?.();
+    });
+    isInline = false;
+    return isDone;
   }
 
   /** Drops everything, now and from now on: the connection is gone. */

@@ -14,6 +14,9 @@ import { type DescriptorRange, type FileOperations, PRIORITY_LANE } from './file
 import type { OpenPaths, PathNode } from './open-paths.ts';
 import { systemCode } from './system-code.ts';
 
+/** Bytes of a lease that are loaded into the page cache at once after a miss. */
+const WARM_WINDOW_BYTES = 1 << 20;
+
 /** What the files of one `NodeDisk` share. */
 export interface NodeFileOwner {
   readonly operations: FileOperations;
@@ -28,6 +31,8 @@ export interface NodeFileOwner {
   remove(path: string): void;
   /** True while reads may not wait for the device. */
   readonly waitless: boolean;
+  /** See `Disk.withoutWaiting`. */
+  withoutWaiting<T>(work: () => T): T;
   /** The handle is closed and nothing is in flight on it. */
   forget(file: NodeFile): void;
 }
@@ -43,6 +48,12 @@ class NodeRange extends Lease implements DescriptorRange {
 
   get lane(): number {
     return (this.file as NodeFile).lane;
+  }
+
+  readWithoutWaiting(target: Buffer, targetStart: number, offset: number, lengthBytes: number): void {
+    const windowBytes = Math.min(Math.max(lengthBytes, WARM_WINDOW_BYTES), this.lengthBytes - offset);
+    const read = (): void => this.read(target, targetStart, offset, lengthBytes);
+    (this.file as NodeFile).readWindow(read, this.position + offset, windowBytes);
   }
 }
 
@@ -209,6 +220,16 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
 
   readLeased(position: number, target: Buffer, targetStart: number, lengthBytes: number): number {
     return this.#read(position, target, targetStart, lengthBytes);
+  }
+
+  /** Runs `read` without waiting. On a miss, the `ColdRead` loads the whole window. */
+  readWindow(read: () => void, position: number, lengthBytes: number): void {
+    try {
+      this.#owner.withoutWaiting(read);
+    } catch (error) {
+      if (!(error instanceof ColdRead)) throw error;
+      throw new ColdRead(this.path, (done) => this.#warm(position, lengthBytes, done));
+    }
   }
 
   leaseEnded(lease: NodeRange): void {

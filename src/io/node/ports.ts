@@ -10,6 +10,7 @@ import { loadAddon } from './addon/loader.ts';
 import { AddonNetwork } from './addon/network.ts';
 import { NodeClock } from './clock.ts';
 import { entropy } from './entropy.ts';
+import { HostResolver } from './host-resolver.ts';
 import { NodeHttpServer } from './http-server.ts';
 import { NodeDisk } from './node-disk.ts';
 import { PortableCompute } from './portable/compute.ts';
@@ -68,6 +69,7 @@ export function createPorts(options: PortsOptions = {}): Ports {
     };
   }
   const { binding } = addon;
+  const resolver = new HostResolver();
   return {
     clock,
     http,
@@ -76,8 +78,9 @@ export function createPorts(options: PortsOptions = {}): Ports {
     network: new AddonNetwork({
       binding,
       scribble: debugPoison,
+      resolver,
       background,
-      secured: (firstId) => new PortableNetwork({ clock, debugPoison, background, firstId }),
+      secured: (firstId) => new PortableNetwork({ clock, debugPoison, background, firstId, resolver }),
     }),
     compute: new AddonCompute(binding),
     implementation: 'addon',

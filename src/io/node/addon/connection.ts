@@ -52,6 +52,8 @@ export class Connection {
   closesAfterQueue = false;
   /** Tries the next address of an outgoing connection, after the one under way has failed so. */
   nextAttempt: ((problem: string) => void) | null = null;
+  /** Stops the timer of the connection attempt in flight and records how it went. */
+  endAttempt: ((isConnected: boolean) => void) | null = null;
   /** Called when a range is revoked; made with the first range. */
   revoked: (() => void) | null = null;
   /** What was asked of a connection before it was established. */

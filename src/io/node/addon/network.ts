@@ -7,10 +7,12 @@ import type {
   Listener,
   Network,
   NetworkHandler,
+  Peer,
   SendPart,
 } from '../../network.ts';
 import type { TlsClient, TlsServer } from '../../tls.ts';
 import { addressOf } from '../host-address.ts';
+import { ADDRESS_ATTEMPT_MS, HostResolver } from '../host-resolver.ts';
 import type { NativeHandle, NetworkBinding } from './binding.ts';
 import { Budgets } from './budgets.ts';
 import { releaseParts } from '../../send-queue.ts';
@@ -48,6 +50,7 @@ export interface AddonNetworkOptions {
   readonly binding: NetworkBinding;
   /** Overwrite what frames lay in after each call of `onFrames`: tests find views that were kept too long. */
   readonly scribble?: boolean;
+  readonly resolver?: HostResolver;
   /** See `PortsOptions.background`. */
   readonly background?: boolean;
   /**
@@ -69,6 +72,7 @@ export interface AddonNetworkOptions {
 export class AddonNetwork implements Network {
   readonly #binding: NetworkBinding;
   readonly #scribble: boolean;
+  readonly #resolver: HostResolver;
   readonly #memory: SharedMemory = createSharedMemory();
   readonly #handle: NativeHandle;
   readonly #sender: Sender;
@@ -89,6 +93,7 @@ export class AddonNetwork implements Network {
   constructor(options: AddonNetworkOptions) {
     this.#binding = options.binding;
     this.#scribble = options.scribble ?? false;
+    this.#resolver = options.resolver ?? new HostResolver();
     this.#makeSecured = options.secured;
     this.#budgets = new Budgets(this.#memory, (cell) => this.#binding.networkAddBudget(this.#handle, cell));
     this.#window = new FrameWindow(this.#memory, this.#slots, this.#copies);
@@ -150,13 +155,13 @@ export class AddonNetwork implements Network {
     this.#connections.set(connection.id, connection);
     this.#budgets.acquire(limits.budget);
     if (process.getBuiltinModule('node:net').isIP(host) !== 0) {
-      this.#attempt(connection, [host], port);
+      this.#attempt(connection, { host, port }, [host]);
       return connection.id;
     }
-    process.getBuiltinModule('node:dns').lookup(host, { all: true }, (error, found) => {
+    this.#resolver.resolve(host, (error, found) => {
       if (connection.state === 'closed') return;
-      const addresses = found?.map((one) => one.address) ?? [];
-      this.#attempt(connection, addresses, port, error?.code ?? 'ENOTFOUND');
+      const addresses = found.map((one) => one.address);
+      this.#attempt(connection, { host, port }, addresses, error?.code ?? 'ENOTFOUND');
     });
     return connection.id;
   }
@@ -375,6 +380,7 @@ export class AddonNetwork implements Network {
 
   #established(connection: Connection): void {
     if (connection.state !== 'opening') return;
+    connection.endAttempt?.(true);
     const before = connection.early;
     connection.early = null;
     connection.state = 'open';
@@ -401,7 +407,7 @@ export class AddonNetwork implements Network {
   }
 
   /** Tries the addresses of an outgoing connection one after the other. */
-  #attempt(connection: Connection, addresses: readonly string[], port: number, problem = ''): void {
+  #attempt(connection: Connection, peer: Peer, addresses: readonly string[], problem = ''): void {
     const [address, ...others] = addresses;
     if (address === undefined) {
       connection.state = 'closed';
@@ -412,18 +418,30 @@ export class AddonNetwork implements Network {
     const error = this.#binding.networkConnect(
       this.#handle,
       address,
-      port,
+      peer.port,
       limits.maxFrameBytes,
       limits.sendBufferBytes ?? 0,
       limits.receiveBufferBytes ?? 0,
       this.#budgets.indexOf(limits.budget),
     );
     if (error < 0) {
-      this.#attempt(connection, others, port, errorName(error));
+      this.#attempt(connection, peer, others, errorName(error));
       return;
     }
     this.#place(connection, this.#memory.results[0] as number, this.#memory.results[1] as number);
-    connection.nextAttempt = (code) => this.#attempt(connection, others, port, code);
+    connection.nextAttempt = (code) => this.#attempt(connection, peer, others, code);
+    if (address !== peer.host) this.#watchAttempt(connection, peer.host, address, others.length > 0);
+  }
+
+  /** An address that drops packets must not keep the host's other addresses from being tried. */
+  #watchAttempt(connection: Connection, host: string, address: string, hasOthers: boolean): void {
+    const abandon = (): void => this.#sender.close(connection, CloseHow.NOW);
+    const timer = hasOthers ? setTimeout(abandon, ADDRESS_ATTEMPT_MS).unref() : undefined;
+    connection.endAttempt = (isConnected) => {
+      connection.endAttempt = null;
+      clearTimeout(timer);
+      if (!isConnected) this.#resolver.demote(host, address);
+    };
   }
 
   /** The native side has closed the connection in this slot. */
@@ -432,6 +450,7 @@ export class AddonNetwork implements Network {
     const why = CLOSE_REASONS[reason] as CloseReason;
     this.#slots[slot] = undefined;
     connection.slot = -1;
+    connection.endAttempt?.(false);
     if (connection.state === 'opening' && connection.nextAttempt !== null) {
       connection.nextAttempt(errorName(error));
       return;
@@ -449,6 +468,7 @@ export class AddonNetwork implements Network {
 
   /** The network is shut: nothing of the connection is used any more. */
   #forget(connection: Connection): void {
+    connection.endAttempt?.(false);
     connection.state = 'closed';
     connection.drop();
     this.#connections.delete(connection.id);

@@ -65,8 +65,11 @@ export class PortableConnection implements ReceiveSource {
       shared,
       gate: shared.gateOf(options.limits),
     });
-    this.#queue = new SendQueue((range) =>
-      this.cut('range', `${range.path} was truncated or its lease is too old`),
+    this.#queue = new SendQueue(
+      (range) => this.cut('range', `${range.path} was truncated or its lease is too old`),
+      () => {
+        if (this.#writesInSocket === 0) this.#pump();
+      },
     );
     socket.on('error', (error) => this.#noteEnd(this.#established ? 'reset' : 'connect', error.message));
     socket.on('close', () => this.#gone());

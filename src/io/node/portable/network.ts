@@ -15,6 +15,7 @@ import { BudgetGate } from '../../receive-budget.ts';
 import { releaseParts } from '../../send-queue.ts';
 import type { TlsClient, TlsServer } from '../../tls.ts';
 import { addressOf } from '../host-address.ts';
+import { HostResolver } from '../host-resolver.ts';
 import { TlsConnector } from '../tls/connector.ts';
 import { ChunkPool } from './chunk-pool.ts';
 import { type ConnectionShared, PortableConnection } from './connection.ts';
@@ -37,6 +38,7 @@ export interface PortableNetworkOptions {
   readonly debugPoison?: boolean;
   /** See `PortsOptions.background`. */
   readonly background?: boolean;
+  readonly resolver?: HostResolver;
   /** The id of the first connection, where another network beside this one has lower ones. */
   readonly firstId?: ConnectionId;
 }
@@ -54,12 +56,14 @@ export class PortableNetwork implements Network {
   readonly #background: boolean;
   readonly #memory: FrameMemory;
   readonly #poisons: boolean;
+  readonly #resolver: HostResolver;
   readonly #connector = new TlsConnector();
   #nextId: ConnectionId;
   #whenEmpty: (() => void) | null = null;
 
   constructor(options: PortableNetworkOptions) {
     this.#background = options.background === true;
+    this.#resolver = options.resolver ?? new HostResolver();
     this.#nextId = options.firstId ?? 1;
     const batch = new FrameBatch();
     this.#memory = new FrameMemory(options.clock);
@@ -121,10 +125,12 @@ export class PortableNetwork implements Network {
     tls?: TlsClient | null;
   }): ConnectionId {
     const { host, port, tls = null } = options;
+    const target = { host, port, ...this.#resolver.socketOptions };
     const socket =
       tls === null
-        ? process.getBuiltinModule('node:net').connect({ host, port, allowHalfOpen: true })
-        : this.#connector.connect(tls, { host, port });
+        ? process.getBuiltinModule('node:net').connect({ ...target, allowHalfOpen: true })
+        : this.#connector.connect(tls, target);
+    this.#resolver.watch(host, socket);
     const connection = this.#add(socket, options);
     socket.once(tls === null ? 'connect' : 'secureConnect', () => {
       // The connector's own certificate check may have rejected the server.

@@ -1,0 +1,85 @@
+import assert from 'node:assert/strict';
+import net from 'node:net';
+import { suite, type TestContext, test } from 'node:test';
+import { overTls, tlsClient, tlsServer } from '../../../test/harness/tls.ts';
+import type { Network } from '../network.ts';
+import { addonOrSkip, limits, Recorder, until } from './addon/network-fixture.ts';
+import { AddonNetwork } from './addon/network.ts';
+import { NodeClock } from './clock.ts';
+import { HostResolver, type Resolved } from './host-resolver.ts';
+import { PortableNetwork } from './portable/network.ts';
+
+const { binding, skip } = addonOrSkip();
+const SILENT = '127.0.0.2';
+const HEALTHY = '127.0.0.1';
+
+const NETWORKS: Record<string, (resolver: HostResolver) => Network> = {
+  addon: (resolver) => new AddonNetwork({ binding: binding ?? assert.fail(), resolver }),
+  portable: (resolver) => new PortableNetwork({ clock: new NodeClock(), resolver }),
+  TLS: (resolver) =>
+    overTls(new PortableNetwork({ clock: new NodeClock(), resolver }), tlsServer(), tlsClient()),
+};
+
+function open(t: TestContext, name: string, resolver: HostResolver): Network {
+  const network = NETWORKS[name]?.(resolver) ?? assert.fail();
+  t.after(() => new Promise<void>((done) => network.shutdown(done)));
+  return network;
+}
+
+/** Listens with a full accept queue, so that the kernel drops further SYNs. */
+async function listenSilently(t: TestContext, port: number): Promise<void> {
+  const network = open(t, 'addon', new HostResolver());
+  network
+    .listen({ host: SILENT, port, backlog: 1, limits: limits(), handler: new Recorder() })
+    .setAccepting(false);
+  for (let i = 0; i < 2; i++) {
+    const socket = net.connect({ host: SILENT, port }).on('error', () => {});
+    t.after(() => socket.destroy());
+    await new Promise((done) => socket.once('connect', done));
+  }
+}
+
+suite('connecting by name', { skip, concurrency: true }, () => {
+  for (const name of Object.keys(NETWORKS)) {
+    test(`${name}: a silent address is given up, and tried last from then on`, async (t) => {
+      const found = [SILENT, HEALTHY].map((address) => ({ address, family: 4 }));
+      const resolver = new HostResolver((_host, done) => setImmediate(done, null, found));
+      const network = open(t, name, resolver);
+      const { port } = network.listen({ host: HEALTHY, port: 0, limits: limits(), handler: new Recorder() });
+      await listenSilently(t, port);
+      const handler = new Recorder();
+      network.connect({ host: 'localhost', port, limits: limits(), handler });
+      await until(() => handler.opened.length > 0, 'the connection');
+      assert.deepEqual([handler.peers, handler.closed], [[`${HEALTHY}:${port}`], []]);
+      const order = await new Promise((done) => resolver.resolve('localhost', (_, all) => done(all)));
+      assert.deepEqual(order, found.toReversed());
+    });
+
+    test(`${name}: connections share the lookup in flight and its failure`, async (t) => {
+      const lookups: Resolved[] = [];
+      const network = open(t, name, new HostResolver((_host, done) => lookups.push(done)));
+      const handler = new Recorder();
+      for (let i = 0; i < 5; i++) network.connect({ host: 'localhost', port: 1, limits: limits(), handler });
+      assert.equal(lookups.length, 1);
+      lookups[0]?.(Object.assign(new Error('timed out'), { code: 'EAI_AGAIN' }), []);
+      await until(() => handler.closed.length === 5, 'the failures');
+      assert.ok(handler.closed.every(({ reason }) => reason === 'connect'));
+    });
+  }
+});
+
+test('names that failed are looked up one at a time, and other names immediately', () => {
+  const inFlight = new Map<string, Resolved>();
+  const resolver = new HostResolver((host, done) => inFlight.set(host, done));
+  const fail = (host: string): void => {
+    const done = inFlight.get(host);
+    inFlight.delete(host);
+    done?.(new Error('timed out'), []);
+  };
+  for (const host of ['a', 'b']) resolver.resolve(host, () => {});
+  for (const host of ['a', 'b']) fail(host);
+  for (const host of ['a', 'b', 'healthy']) resolver.resolve(host, () => {});
+  assert.deepEqual([...inFlight.keys()], ['a', 'healthy']);
+  fail('a');
+  assert.deepEqual([...inFlight.keys()], ['healthy', 'b']);
+});

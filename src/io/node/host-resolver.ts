@@ -1,0 +1,97 @@
+import type { LookupAddress } from 'node:dns';
+import type { LookupFunction, Socket } from 'node:net';
+import { KeyedQueue } from '../keyed-queue.ts';
+
+/** Time for a connection attempt before the host's next address is tried. Covers one lost SYN. */
+export const ADDRESS_ATTEMPT_MS = 1500;
+/** Most names whose failures are remembered. */
+const MAX_REMEMBERED_NAMES = 4096;
+
+/** Receives the addresses of a name, in the order in which to try them. */
+export type Resolved = (error: NodeJS.ErrnoException | null, addresses: LookupAddress[]) => void;
+
+/** Looks a name up with the system's resolver. */
+export type Lookup = (host: string, done: Resolved) => void;
+
+/** Options of `net.connect` and `tls.connect` that try each address of a host in turn. */
+export interface LookupOptions {
+  readonly lookup: LookupFunction;
+  readonly autoSelectFamily: true;
+  readonly autoSelectFamilyAttemptTimeout: number;
+}
+
+function systemLookup(host: string, done: Resolved): void {
+  process.getBuiltinModule('node:dns').lookup(host, { all: true }, done);
+}
+
+/**
+ * Resolves the names of peers. A lookup cannot be cancelled and blocks one of the two threads that libuv
+ * allows for DNS, so each name has at most one in flight, and names that failed last time share one thread.
+ */
+export class HostResolver {
+  /** For Node's own sockets; see also `watch`. */
+  readonly socketOptions: LookupOptions = {
+    lookup: (host, _options, done) => this.resolve(host, done),
+    autoSelectFamily: true,
+    autoSelectFamilyAttemptTimeout: ADDRESS_ATTEMPT_MS,
+  };
+  readonly #lookup: Lookup;
+  readonly #waiting = new Map<string, Resolved[]>();
+  readonly #failedNames = new Set<string>();
+  readonly #retries = new KeyedQueue();
+  /** By name, the addresses that did not accept a connection, most recent last. */
+  readonly #unreachable = new Map<string, string[]>();
+
+  constructor(lookup: Lookup = systemLookup) {
+    this.#lookup = lookup;
+  }
+
+  /** Calls `done` in a later event loop iteration. */
+  resolve(host: string, done: Resolved): void {
+    const waiting = this.#waiting.get(host);
+    if (waiting !== undefined) return void waiting.push(done);
+    this.#waiting.set(host, [done]);
+    if (this.#failedNames.has(host)) return this.#retries.run('', (ended) => this.#start(host, ended));
+    return this.#start(host, () => {});
+  }
+
+  /** A connection attempt failed or was abandoned: later ones try the other addresses first. */
+  demote(host: string, address: string): void {
+    const others = this.#unreachable.get(host)?.filter((other) => other !== address) ?? [];
+    if (this.#unreachable.size >= MAX_REMEMBERED_NAMES) this.#unreachable.clear();
+    this.#unreachable.set(host, [...others, address]);
+  }
+
+  /** Demotes the addresses that a connecting socket tries without success. */
+  watch(host: string, socket: Socket): void {
+    let attempted = host;
+    const endAttempt = (next: string): void => {
+      if (attempted !== host) this.demote(host, attempted);
+      attempted = next;
+    };
+    socket.on('connectionAttempt', endAttempt);
+    socket.once('connect', () => (attempted = host));
+    socket.once('close', () => endAttempt(host));
+  }
+
+  #start(host: string, ended: () => void): void {
+    this.#lookup(host, (error, found) => {
+      if (this.#failedNames.size >= MAX_REMEMBERED_NAMES) this.#failedNames.clear();
+      if (error === null) this.#failedNames.delete(host);
+      else this.#failedNames.add(host);
+      const waiting = this.#waiting.get(host) ?? [];
+      this.#waiting.delete(host);
+      ended();
+      const addresses = error === null ? this.#ordered(host, found) : [];
+      for (const done of waiting) done(error, [...addresses]);
+    });
+  }
+
+  #ordered(host: string, found: readonly LookupAddress[]): LookupAddress[] {
+    const isCurrent = (one: string): boolean => found.some(({ address }) => address === one);
+    const unreachable = this.#unreachable.get(host)?.filter(isCurrent);
+    if (unreachable === undefined) return [...found];
+    this.#unreachable.set(host, unreachable);
+    return found.toSorted((a, b) => unreachable.indexOf(a.address) - unreachable.indexOf(b.address));
+  }
+}

@@ -1,0 +1,63 @@
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { overTls, tlsClient, tlsServer } from '../../../../test/harness/tls.ts';
+import { framed, limits, pattern, Recorder, until } from '../addon/network-fixture.ts';
+import { NodeClock } from '../clock.ts';
+import { NodeDisk } from '../node-disk.ts';
+import { PortableFileOperations } from '../portable/file-operations.ts';
+import { PortableNetwork } from '../portable/network.ts';
+
+type ReadArguments = Parameters<PortableFileOperations['read']>;
+
+/** A file of which only the prefix that `warm` has loaded is in the page cache. */
+class ColdOperations extends PortableFileOperations {
+  cachedBytes = 0;
+  blockingReads = 0;
+
+  override read(...args: ReadArguments): number {
+    if (args[4] + args[3] > this.cachedBytes) this.blockingReads++;
+    return super.read(...args);
+  }
+
+  override readCached(...args: ReadArguments): number {
+    return args[4] + args[3] > this.cachedBytes ? -1 : super.read(...args);
+  }
+
+  override warm(_fd: number, position: number, lengthBytes: number, _lane: number, done: () => void): void {
+    setImmediate(() => {
+      this.cachedBytes = position + lengthBytes;
+      done();
+    });
+  }
+}
+
+test('a range outside the page cache is sent over TLS without a blocking read', async (t) => {
+  const root = fs.mkdtempSync(join(tmpdir(), 'odradek-cold-'));
+  const content = pattern(3_000_000, 1);
+  fs.writeFileSync(`${root}/log`, content);
+  const clock = new NodeClock();
+  const operations = new ColdOperations();
+  const disk = new NodeDisk({ clock, operations });
+  const network = overTls(new PortableNetwork({ clock }), tlsServer(), tlsClient());
+  t.after(async () => {
+    await new Promise<void>((done) => network.shutdown(done));
+    await new Promise<void>((done) => disk.close(done));
+    fs.rmSync(root, { recursive: true });
+  });
+  const server = new Recorder();
+  server.whenOpen = (connection) => {
+    const range = disk.open(`${root}/log`, 'read').lease(0, content.length);
+    network.send(connection, [framed(content).subarray(0, 4), range, framed('next')]);
+    network.close(connection, 'drain');
+  };
+  const { port } = network.listen({ host: '127.0.0.1', port: 0, limits: limits(), handler: server });
+  const client = new Recorder();
+  client.whenOpen = (connection) => network.setCredits(connection, 2);
+  network.connect({ host: '127.0.0.1', port, limits: limits(), handler: client });
+  await until(() => client.frames.length === 2, 'both frames');
+  assert.ok(client.frames[0]?.bytes.equals(content));
+  assert.equal(operations.blockingReads, 0);
+});
