@@ -23,7 +23,7 @@ export function findAborted(core: LogCore, reading: Reading): AbortedTransaction
   } catch (error) {
     if (error instanceof ColdRead) return error;
     if (!(error instanceof DiskError)) throw error;
-    core.failures.error('Reading the aborted transactions failed', { offset: fetchOffset, error });
+    core.readFailed(fetchOffset, error);
     return null;
   }
 }

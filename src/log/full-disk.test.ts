@@ -90,3 +90,13 @@ test('a producer that never resends the failed batch learns that its sequence is
   assert.equal(send(1), 'KAFKA_STORAGE_ERROR');
   assert.equal(Array.from({ length: 20 }, () => send(2)).at(-1), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
 });
+
+test('an fsync that fails for lack of space takes the directory offline', () => {
+  const harness = new LogHarness().open();
+  const log = harness.log();
+  harness.produce(log, harness.batch(1));
+  harness.disk.faults.add({ operation: 'flush', pathPrefix: '/data/t-0/0', code: 'ENOSPC', times: 1 });
+  log.flush(() => undefined);
+  harness.clock.runFor(100);
+  assert.ok(log.directory.offline);
+});

@@ -91,6 +91,8 @@ export class LogCore implements IndexOwner {
   lacksRecords: boolean;
   /** Segments in which damaged batches were replaced. */
   repairs = 0;
+  /** Segments that had a read error; null before the first. */
+  unreadable: WeakSet<Segment> | null = null;
 
   constructor(resources: LogResources, parts: LogParts) {
     this.resources = resources;
@@ -183,6 +185,18 @@ export class LogCore implements IndexOwner {
     this.#holed.add(segment);
     this.logger.error('Records are missing in a segment', { segment: segment.file.path, offset });
     this.damaged(offset, 'records are missing');
+  }
+
+  /** A read at `offset` failed. Unless resources ran out, that is corruption, which a replica can repair. */
+  readFailed(offset: number, error: DiskError): void {
+    if (this.offline) return;
+    this.failures.error('Reading the log failed', { offset, error });
+    if (isShortage(error)) return this.reportFailure(error);
+    const { segments } = this;
+    (this.unreadable ??= new WeakSet()).add(segments.at(Math.max(segments.floor(offset), 0)) as Segment);
+    // The whole partition directory may be gone.
+    this.#checkedEndOffset = -1;
+    return this.damaged(offset, `read error ${error.code}`);
   }
 
   /** A damaged batch was met at `offset`, or behind it in the same segment. */

@@ -22,6 +22,7 @@ export interface ReadableLog extends CompactionFacts {
   indexSuspect(segment: Segment): void;
   /** The segment has nothing at `offset`, and compaction does not explain it. */
   recordsMissing(segment: Segment, offset: number): void;
+  readFailed(offset: number, error: DiskError): void;
 }
 
 const EMPTY: LogRead = { errorCode: ErrorCode.NONE, range: null, lengthBytes: 0, cold: null };
@@ -77,8 +78,14 @@ function checkSegmentEnd(
   next: Segment | undefined,
   offset: number,
 ): void {
-  if (next === undefined || offset >= next.baseOffset || isCompacted(log)) return;
   const { scanner } = log;
+  if (next === undefined) {
+    // The last batch of the active segment ends at the log end offset.
+    if (segment.sizeBytes > 0 && (scanner.stopped === 'malformed' || !isCompacted(log)))
+      log.recordsMissing(segment, offset);
+    return;
+  }
+  if (offset >= next.baseOffset || isCompacted(log)) return;
   if (hasCorruptOffsets(segment, scanner, offset, next.baseOffset) || !mayEndEarly(segment, next, scanner))
     log.recordsMissing(segment, offset);
 }

@@ -10,6 +10,7 @@ import { IndexMemory, MAX_INDEX_BYTES } from './index-memory.ts';
 import type { LogEnvironment } from './log-environment.ts';
 import type { LogFailureListener } from './log-failure.ts';
 import type { ProducerExpiration } from './producer-state.ts';
+import { VerificationQueue } from './repair/verification-queue.ts';
 
 /** What logs share: the ports, and buffers and timers of which one serves all. */
 export interface LogResources {
@@ -26,6 +27,7 @@ export interface LogResources {
   readonly producerExpiration: ProducerExpiration;
   /** Is told of damaged batches that readers meet. */
   readonly damage: { listener: DamageListener | null };
+  readonly verifications: VerificationQueue;
   /** Notified when a log cannot be written or goes offline. */
   readonly logFailure: { listener: LogFailureListener | null };
 }
@@ -65,6 +67,7 @@ export function newResources(
     }),
     producerExpiration: { afterMs: producerIdExpirationMs },
     damage: { listener: null },
+    verifications: new VerificationQueue(environment.clock),
     logFailure: { listener: null },
   };
 }

@@ -4,6 +4,7 @@ import { type ColdRead, type DiskCallback, DiskError, type FileRange } from '../
 import { findAborted } from './aborted-transactions.ts';
 import { AppendLane } from './append-lane.ts';
 import type { AppendCallback, AppendRequest } from './append-request.ts';
+import { checkedRead } from './checked-read.ts';
 import { CleaningPass, type CleaningTools } from './cleaner/cleaning-pass.ts';
 import { type CleaningRange, cleaningRange } from './cleaner/cleaning-range.ts';
 import type { LogConfig } from './log-config.ts';
@@ -12,7 +13,6 @@ import type { LogDirectory } from './log-directory.ts';
 import { LogFlushing } from './log-flushing.ts';
 import type { LogOffsets } from './log-offsets.ts';
 import type { EpochEnd, LogRead, ReadOptions } from './log-read.ts';
-import { guardRead, readLog, STORAGE_ERROR } from './log-reader.ts';
 import type { LogResources } from './log-resources.ts';
 import { LogStartDeletion } from './log-start-deletion.ts';
 import { LogTruncation } from './log-truncation.ts';
@@ -283,14 +283,7 @@ export class PartitionLog {
 
   /** One range of bytes at `fetchOffset`; see `LogRead`. Leases are the caller's to release. */
   read(fetchOffset: number, options: ReadOptions): LogRead {
-    const core = this.#core;
-    if (core.offline) return STORAGE_ERROR;
-    const { disk } = core.resources.environment;
-    const read = (): LogRead => readLog(core, fetchOffset, options);
-    return guardRead(
-      () => (options.withoutWaiting === true ? disk.withoutWaiting(read) : read()),
-      (error) => core.failures.error('Reading the log failed', { offset: fetchOffset, error }),
-    );
+    return checkedRead(this.#core, fetchOffset, options);
   }
 
   /**

@@ -12,6 +12,7 @@ import {
 import { OffsetIndex } from './offset-index.ts';
 import { isTimeEntryRight, LOOKUP_READ_BYTES } from './offset-lookup.ts';
 import { exchangeEnd, SegmentIndexes } from './segment-indexes.ts';
+import { asFatalFlushError } from './shortage.ts';
 import { TimeIndex } from './time-index.ts';
 import { type AbortedTransaction, TransactionIndex } from './transaction-index.ts';
 
@@ -352,7 +353,7 @@ export class Segment {
     };
     if (this.#fileFlushed === changes) return flushIndexes();
     return this.file.flush((error) => {
-      if (error !== null) return done(error);
+      if (error !== null) return done(asFatalFlushError(error));
       this.#fileFlushed = Math.max(this.#fileFlushed, changes);
       return flushIndexes();
     });

@@ -20,6 +20,15 @@ export function isShortage(error: DiskError): boolean {
   return NO_ROOM.has(error.code) || lacksDescriptors(error);
 }
 
+/**
+ * An fsync that fails for lack of space (thin provisioning, NFS) may have dropped the written pages, so
+ * unlike a failed write it must not be retried.
+ */
+export function asFatalFlushError(error: DiskError): DiskError {
+  if (!NO_ROOM.has(error.code)) return error;
+  return new DiskError('EIO', error.path, 'flush', { cause: error, detail: error.code });
+}
+
 /** True if this process or this machine cannot open more files, which says nothing of any one directory. */
 export function lacksDescriptors(error: DiskError): boolean {
   return NO_DESCRIPTORS.has(error.code);

@@ -125,7 +125,13 @@ function* search(lookup: Lookup, timestampMs: number, offset: number): Steps<Ans
   const { disk, compute } = lookup.environment;
   let from = offset;
   for (;;) {
-    const piece = yield* whenWarm(disk, () => searchPiece(lookup, timestampMs, from));
+    let piece: Piece;
+    try {
+      piece = yield* whenWarm(disk, () => searchPiece(lookup, timestampMs, from));
+    } catch (error) {
+      if (error instanceof DiskError) lookup.log()?.readFailed(from, error);
+      throw error;
+    }
     if (piece.kind === 'answer') return piece.answer;
     if (piece.kind === 'batch') {
       const block = yield* opened(piece.batch, compute);

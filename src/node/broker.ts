@@ -300,6 +300,8 @@ export class Broker {
     const options = {
       directories,
       configOf: (topic: string) => this.#settings.of(topic, this.#view.image).log,
+      topicIdOf: (topic: string) => this.topicId(topic),
+      isTiered: (topic: string) => this.#settings.of(topic, this.#view.image).isTiered,
       leavesSleeping: true,
       ...logManagerConfigs(this.#configs, this.#view.image.configs),
       producerIdExpirationCheckIntervalMs: config.get('producer.id.expiration.check.interval.ms'),

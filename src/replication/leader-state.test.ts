@@ -194,12 +194,8 @@ test('a follower that asks for the same records again and again is noticed, the 
   const state = leader({ isr: [1, 2], localEndOffset: 10 });
   const stuckAt: number[] = [];
   for (let fetch = 0; fetch <= 40; fetch++) {
-    fetched(state, 2, 5);
-    if (state.isStuck(2)) stuckAt.push(fetch);
+    if (state.recordsSent(2, 5)) stuckAt.push(fetch);
   }
   assert.deepEqual(stuckAt, [4, 8, 16, 32]);
-  for (let fetch = 0; fetch < 10; fetch++) {
-    fetched(state, 2, 10);
-    assert.equal(state.isStuck(2), false, 'it has everything');
-  }
+  for (let offset = 6; offset < 16; offset++) assert.equal(state.recordsSent(2, offset), false);
 });

@@ -75,7 +75,8 @@ interface FollowerState {
   /** Its last fetch, and the leader's log end then. */
   fetchedMs: number;
   leaderEndOffset: number;
-  /** Fetches in a row for records that it could have had with the one before. */
+  /** Fetch offset of the last response that had records, and how often that response was repeated. */
+  sentOffset: number;
   repeats: number;
   /** True if the controller removed it from the ISR and it has not caught up since. */
   mustCatchUp: boolean;
@@ -241,8 +242,6 @@ export class LeaderState {
     // A new process of the broker has yet to show that it keeps up.
     if (follower.brokerEpoch !== said.brokerEpoch && follower.brokerEpoch !== -1)
       follower.caughtUpMs = Number.NEGATIVE_INFINITY;
-    const isRepeated = said.fetchOffset === follower.endOffset && said.fetchOffset < follower.leaderEndOffset;
-    follower.repeats = isRepeated ? follower.repeats + 1 : 0;
     if (said.fetchOffset >= logEndOffset) follower.caughtUpMs = nowMs;
     else if (said.fetchOffset >= follower.leaderEndOffset)
       follower.caughtUpMs = Math.max(follower.caughtUpMs, follower.fetchedMs);
@@ -256,11 +255,15 @@ export class LeaderState {
   }
 
   /**
-   * True if the follower has asked for the same records so often that they may be damaged here. It is true
-   * after the fourth time and whenever the count has doubled: most often the follower is only slow.
+   * A response with the records at `fetchOffset` goes to the follower. Returns true if it has had them so
+   * often that they may be corrupt here: at the fourth repeat, and whenever the count has doubled.
    */
-  isStuck(replicaId: number): boolean {
-    const repeats = this.#followers.get(replicaId)?.repeats ?? 0;
+  recordsSent(replicaId: number, fetchOffset: number): boolean {
+    const follower = this.#followers.get(replicaId);
+    if (follower === undefined) return false;
+    const repeats = fetchOffset === follower.sentOffset ? follower.repeats + 1 : 0;
+    follower.repeats = repeats;
+    follower.sentOffset = fetchOffset;
     return repeats >= SUSPICIOUS_REPEATS && Number.isInteger(Math.log2(repeats / SUSPICIOUS_REPEATS));
   }
 
@@ -358,6 +361,7 @@ export class LeaderState {
           caughtUpMs,
           fetchedMs: Number.NEGATIVE_INFINITY,
           leaderEndOffset: Number.POSITIVE_INFINITY,
+          sentOffset: -1,
           repeats: 0,
           mustCatchUp: false,
         },

@@ -292,6 +292,11 @@ export class Partition {
     (this.#abandonedReads ??= new AbandonedReads()).left(offset);
   }
 
+  /** A follower is sent `lengthBytes` of records. They are verified if it keeps fetching them. */
+  sentToFollower(replicaId: number, offset: number, lengthBytes: number): void {
+    if (this.#leader?.recordsSent(replicaId, offset)) this.#log?.damage.examine(offset, lengthBytes);
+  }
+
   /** The topic's `min.insync.replicas` changed. */
   updateMinInsyncReplicas(minInsyncReplicas: number): void {
     this.#minInsyncReplicas = minInsyncReplicas;
@@ -409,11 +414,9 @@ export class Partition {
       this.#checkDivergence(log, fetchOffset, options.lastFetchedEpoch, into)
     )
       return;
-    if (follower !== null && fetchOffset >= log.logStartOffset && fetchOffset <= log.logEndOffset) {
+    if (follower !== null && fetchOffset >= log.logStartOffset && fetchOffset <= log.logEndOffset)
       this.#followerFetched(log, follower);
-      if (this.#leader?.isStuck(follower.replicaId)) log.damage.examine(fetchOffset, options.maxBytes);
-    } else if (this.#abandonedReads?.isTakenUp(fetchOffset))
-      log.damage.examine(fetchOffset, options.maxBytes);
+    else if (this.#abandonedReads?.isTakenUp(fetchOffset)) log.damage.examine(fetchOffset, options.maxBytes);
     if (options.maxBytes <= 0 && !options.minOneBatch) {
       if (fetchOffset < log.logStartOffset || fetchOffset > log.logEndOffset) {
         failRead(into, ErrorCode.OFFSET_OUT_OF_RANGE);

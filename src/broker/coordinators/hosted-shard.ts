@@ -38,6 +38,8 @@ export interface ShardHostOptions<C extends Coordinator> {
 const KEEP_ATTRIBUTES = null;
 /** Backoff before a shard is reloaded after an internal error. */
 const RELOAD_BACKOFF_MS = 1_000;
+/** Backoff before a load that failed with a read error is repeated. */
+const READ_RETRY_BACKOFF_MS = 3_000;
 
 /**
  * One shard and the partition under it, for one leader epoch: loads it, appends its batches, tells it the
@@ -145,9 +147,13 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
     };
     return runSteps(clock, loadShard(load, progress), (error, endOffset) => {
       if (this.shard.state === 'closed') return done();
+      if (error instanceof BrokerError && error.code === 'COORDINATOR_LOG_UNREADABLE') {
+        logger.warn('Cannot read a coordinator partition; retrying', { topic, partition, error });
+        this.close();
+        if (!log.offline) clock.schedule(clock.monotonicMs() + READ_RETRY_BACKOFF_MS, this.#onLost);
+        return done();
+      }
       if (error !== null || endOffset === undefined) {
-        if (error instanceof BrokerError && error.code === 'COORDINATOR_LOG_DAMAGED')
-          log.damage.report(log.logStartOffset, error.message);
         logger.error(
           'A coordinator cannot be loaded; its clients are refused until another broker leads, or this one is started anew',
           {

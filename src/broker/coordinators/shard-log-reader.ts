@@ -45,7 +45,10 @@ export class ShardLogReader {
     if (this.offset >= log.logEndOffset) return false;
     const view = this.#view;
     const isFirst = !this.#hasWhole();
-    if (isFirst) this.#read(Math.max(this.offset, log.logStartOffset));
+    if (isFirst && !this.#read(Math.max(this.offset, log.logStartOffset))) {
+      this.offset = log.logEndOffset;
+      return false;
+    }
     this.position = this.#following;
     if (!this.#hasWhole() || view.sizeBytes < BATCH_HEADER_BYTES) throw this.#damaged('is no whole batch');
     const { baseOffset, endOffset, sizeBytes } = view;
@@ -66,8 +69,11 @@ export class ShardLogReader {
     );
   }
 
-  /** Brings whole batches from the one that holds `offset` on, and perhaps a part of one more. */
-  #read(offset: number): void {
+  /**
+   * Brings whole batches from the one that holds `offset` on, and perhaps a part of one more. False if
+   * compaction has removed everything up to the log end offset.
+   */
+  #read(offset: number): boolean {
     const log = this.#log;
     const { errorCode, range, lengthBytes } = log.read(offset, {
       maxBytes: this.#readBytes,
@@ -75,8 +81,8 @@ export class ShardLogReader {
       minOneBatch: true,
     });
     const what = `${log.path} cannot be read at offset ${offset}`;
-    if (errorCode !== ErrorCode.NONE || range === null)
-      throw new BrokerError('COORDINATOR_LOG_UNREADABLE', what);
+    if (errorCode !== ErrorCode.NONE) throw new BrokerError('COORDINATOR_LOG_UNREADABLE', what);
+    if (range === null) return this.#checkEnd(offset);
     try {
       this.#checkNothingSkipped(range.path, range.position);
       this.buffer = Buffer.allocUnsafe(lengthBytes);
@@ -84,12 +90,28 @@ export class ShardLogReader {
       this.file = range.path;
       this.#start = range.position;
       this.#following = 0;
+      return true;
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
+      log.damage.readFailed(offset, error);
       throw new BrokerError('COORDINATOR_LOG_UNREADABLE', `${what}: ${error.message}`, { cause: error });
     } finally {
       range.release();
     }
+  }
+
+  /**
+   * Nothing is left from `offset` on. That is legal if the active segment is empty and the one before it was
+   * read to its end: older versions of Apache Kafka remove a tombstone that is the last record of a log.
+   */
+  #checkEnd(offset: number): false {
+    const { segments } = this.#log;
+    const sizeBytes = (segment: Segment): number =>
+      segment === this.#segment ? segment.sizeBytes - this.#start - this.#following : segment.sizeBytes;
+    const from = this.#segment === null ? 0 : Math.max(segments.indexOf(this.#segment), 0);
+    const unread = segments.slice(from).find((segment) => sizeBytes(segment) > 0);
+    if (unread === undefined) return false;
+    throw this.#corrupt(unread.file.path, `there is no batch at offset ${offset}`);
   }
 
   /** A lookup passes over what is no batch. Segments that a cleaner has replaced meanwhile say nothing. */
@@ -102,13 +124,22 @@ export class ShardLogReader {
     // The bare header at the end of a cleaned segment is passed over rightly.
     const isSkipped =
       before === this.#segment ? position > endPosition : endPosition + BATCH_HEADER_BYTES < before.sizeBytes;
-    if (isSkipped)
-      throw damagedLog(before.file.path, new Error(`what stands at byte ${endPosition} is no batch`));
+    if (isSkipped) throw this.#corrupt(before.file.path, `what stands at byte ${endPosition} is no batch`);
   }
 
   #damaged(what: string): BrokerError {
     const position = this.#start + this.position;
-    return damagedLog(this.file, new Error(`what stands at byte ${position} ${what}`));
+    return this.#corrupt(this.file, `what stands at byte ${position} ${what}`);
+  }
+
+  /**
+   * Reports bytes that differ from what was written, so that another replica takes over. A valid batch that
+   * cannot be replayed is not reported: every replica has the same one.
+   */
+  #corrupt(file: string, what: string): BrokerError {
+    const error = damagedLog(file, new Error(what));
+    this.#log.damage.report(this.#log.logStartOffset, error.message);
+    return error;
   }
 }
 

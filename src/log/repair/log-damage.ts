@@ -1,11 +1,7 @@
 import { type DiskCallback, DiskError } from '../../io/disk.ts';
-import { BATCH_HEADER_BYTES, BatchView, CURRENT_MAGIC, isCrcValid } from '../../records/batch.ts';
 import type { LogCore } from '../log-core.ts';
-import { readLog } from '../log-reader.ts';
+import { verifyBatches } from './batch-verification.ts';
 import { type GivenUp, LogRepair, type RepairTools } from './log-repair.ts';
-
-/** Most bytes that are examined at once: it takes a few milliseconds. */
-const MAX_EXAMINED_BYTES = 8 * 1024 * 1024;
 
 /** Holds the offset from which on a log is damaged, in its directory. */
 const DAMAGE_FILE = 'damage-checkpoint';
@@ -73,52 +69,18 @@ export class LogDamage {
     this.#core.damaged(offset, what);
   }
 
+  /** A read of leased bytes at `offset` failed. */
+  readFailed(offset: number, error: DiskError): void {
+    this.#core.readFailed(offset, error);
+  }
+
   /**
-   * Checks what a read of so many bytes at `offset` gives, and reports the first damaged batch: for readers
-   * that ask for the same again and again. The bytes are in memory if they have just been sent.
+   * Verifies in the background what a read of `maxBytes` at `offset` returns, and reports the first corrupt
+   * batch. For readers that keep fetching the same records.
    */
   examine(offset: number, maxBytes: number): void {
     const core = this.#core;
-    if (core.offline || offset < core.offsets.start || offset >= core.offsets.end) return;
-    try {
-      const bytes = this.#read(offset, Math.min(Math.max(maxBytes, 1), MAX_EXAMINED_BYTES));
-      const damagedOffset = bytes === null ? offset : this.#findDamaged(bytes, offset);
-      if (damagedOffset !== null) this.report(damagedOffset, 'readers get a batch with a wrong checksum');
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
-      core.failures.warn('Reading the log failed', { offset, error });
-    }
-  }
-
-  #read(offset: number, maxBytes: number): Buffer | null {
-    const core = this.#core;
-    const upperBoundOffset = core.offsets.end;
-    const { range } = readLog(core, offset, { maxBytes, upperBoundOffset, minOneBatch: true });
-    if (range === null) return null;
-    try {
-      const bytes = Buffer.allocUnsafe(range.lengthBytes);
-      range.read(bytes, 0, 0, bytes.length);
-      return bytes;
-    } finally {
-      range.release();
-    }
-  }
-
-  /** Where the first damaged batch begins; null if all are sound. The last one may be cut short. */
-  #findDamaged(bytes: Buffer, offset: number): number | null {
-    const { compute } = this.#core.resources.environment;
-    const view = new BatchView();
-    let nextOffset = offset;
-    for (let at = 0; at + BATCH_HEADER_BYTES <= bytes.length; ) {
-      const { sizeBytes, magic, endOffset } = view.at(bytes, at);
-      if (magic !== CURRENT_MAGIC) return magic === 0 || magic === 1 ? null : nextOffset;
-      if (sizeBytes < BATCH_HEADER_BYTES) return nextOffset;
-      if (at + sizeBytes > bytes.length) return at === 0 ? nextOffset : null;
-      if (!isCrcValid(compute, bytes, at, sizeBytes)) return nextOffset;
-      nextOffset = endOffset;
-      at += sizeBytes;
-    }
-    return null;
+    core.resources.verifications.add(verifyBatches(core, offset, maxBytes));
   }
 
   /** Begins to replace what is damaged from `offset` on. */

@@ -209,6 +209,7 @@ test('a batch that is examined is told of if its checksum is wrong', () => {
   const found: FoundDamage[] = [];
   pair.harness.manager?.onDamage((damage) => found.push(damage));
   for (let offset = 0; offset <= 10; offset++) pair.follower.damage.examine(offset, 5_000);
+  pair.harness.clock.runFor(10);
   assert.deepEqual(found, []);
   pair.damage(6_500);
   const reads = [
@@ -218,6 +219,10 @@ test('a batch that is examined is told of if its checksum is wrong', () => {
     [6, 1],
   ] as const;
   for (const [offset, maxBytes] of reads) pair.follower.damage.examine(offset, maxBytes);
+  const { disk, clock } = pair.harness;
+  disk.evict();
+  clock.runFor(10);
+  assert.equal(disk.readsWaitedFor, 0, 'the event loop never waits for the disk');
   assert.deepEqual(
     found.map(({ offset }) => offset),
     [6, 6],

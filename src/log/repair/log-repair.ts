@@ -12,6 +12,7 @@ import { newScanner } from '../log-resources.ts';
 import { mayEndEarly } from '../offset-gaps.ts';
 import type { Segment } from '../segment.ts';
 import type { SegmentDeleter } from '../segment-deleter.ts';
+import { isShortage } from '../shortage.ts';
 import {
   findSoundAfter,
   fitsAfterGap,
@@ -202,7 +203,7 @@ export class LogRepair {
     let endPosition = position;
     try {
       reader.over(segment.file, position, segment.sizeBytes);
-      while (yield* reader.fill()) {
+      while (yield* fill(reader)) {
         while (reader.next()) {
           const view = this.#view.at(reader.buffer, reader.start);
           const { endOffset } = bounds;
@@ -383,6 +384,16 @@ export class LogRepair {
     if (cuts !== this.#cuts) throw new CleaningAborted('the log was cut');
     if (source !== undefined && !segments.all().includes(source))
       throw new CleaningAborted('the segment was deleted');
+  }
+}
+
+/** `ChunkReader.fill`, for which unreadable bytes are corrupt. @throws UncleanableLog, DiskError */
+function* fill(reader: ChunkReader): Steps<boolean> {
+  try {
+    return yield* reader.fill();
+  } catch (error) {
+    if (!(error instanceof DiskError) || isShortage(error)) throw error;
+    throw new UncleanableLog(error.message, { cause: error });
   }
 }
 

@@ -1,10 +1,12 @@
+import { DiskError } from '../../io/disk.ts';
 import { BATCH_HEADER_BYTES, type BatchView, CURRENT_MAGIC, isCrcValid, NONE } from '../../records/batch.ts';
 import { isLegacyCrcValid } from '../../records/legacy.ts';
 import type { LogCore } from '../log-core.ts';
-import { newScanner } from '../log-resources.ts';
+import { CHUNK_BYTES, newScanner } from '../log-resources.ts';
 import { isCompacted } from '../offset-gaps.ts';
 import { LOOKUP_READ_BYTES } from '../offset-lookup.ts';
 import type { Segment } from '../segment.ts';
+import { isShortage } from '../shortage.ts';
 
 /** The offsets that a batch may have where it stands. */
 export interface OffsetBounds {
@@ -64,7 +66,8 @@ export function fitsAfterGap(
 
 /**
  * Finds the next sound batch behind a damaged one at `position`: after as many bytes as its length says, else
- * where the offset index has entries. @throws DiskError
+ * where the offset index has entries. Unreadable bytes are skipped in growing strides, because each failed
+ * read may be slow. @throws DiskError
  */
 export function findSoundAfter(
   core: LogCore,
@@ -83,14 +86,25 @@ export function findSoundAfter(
       ? { position: place, offset: baseOffset }
       : null;
   };
-  scanner.over(segment.file, position, segment.sizeBytes);
-  const following = scanner.next() ? scanner.endPosition : position;
-  const next = following > position ? soundAt(following) : null;
+  let readErrors = 0;
+  let readableFrom = position + 1;
+  const attempt = (place: number, find: () => SoundPlace | null): SoundPlace | null => {
+    try {
+      return find();
+    } catch (error) {
+      if (!(error instanceof DiskError) || isShortage(error)) throw error;
+      readableFrom = place + CHUNK_BYTES * 2 ** readErrors++;
+      return null;
+    }
+  };
+  const next = attempt(position, () =>
+    scanner.over(segment.file, position, segment.sizeBytes).next() ? soundAt(scanner.endPosition) : null,
+  );
   if (next !== null) return next;
   const { offsetIndex } = segment;
   for (let i = 0; i < offsetIndex.count; i++) {
     const place = offsetIndex.positionAt(i);
-    const found = place > position ? soundAt(place) : null;
+    const found = place >= readableFrom ? attempt(place, () => soundAt(place)) : null;
     if (found !== null) return found;
   }
   return { position: segment.sizeBytes, offset: bounds.endOffset };

@@ -445,10 +445,13 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
   /** Errors, and what throttled replicas get: that uses up the quota, also those in sync. */
   #count(partitions: readonly FetchPartition[]): void {
     const { clock, counters, replicationQuota } = this.#services;
-    for (const { topic, partition, errorCode, lengthBytes } of partitions) {
+    for (const { topic, partition, errorCode, lengthBytes, target, fetchOffset } of partitions) {
       if (errorCode !== ErrorCode.NONE) counters.api(this.#context.apiKey).errors++;
-      else if (this.#isReplica && lengthBytes > 0 && replicationQuota.covers(topic, partition))
-        replicationQuota.record(lengthBytes, clock.monotonicMs());
+      else if (this.#isReplica && lengthBytes > 0) {
+        target?.sentToFollower(this.#replicaId, fetchOffset, lengthBytes);
+        if (replicationQuota.covers(topic, partition))
+          replicationQuota.record(lengthBytes, clock.monotonicMs());
+      }
     }
   }
 

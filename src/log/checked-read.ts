@@ -1,0 +1,56 @@
+import { DiskError, type FileRange } from '../io/disk.ts';
+import type { LogCore } from './log-core.ts';
+import type { LogRead, ReadOptions } from './log-read.ts';
+import { guardRead, readLog, STORAGE_ERROR } from './log-reader.ts';
+import { CHUNK_BYTES } from './log-resources.ts';
+import type { Segment } from './segment.ts';
+
+/** See `PartitionLog.read`. A disk error is reported to the log and returned as KAFKA_STORAGE_ERROR. */
+export function checkedRead(core: LogCore, offset: number, options: ReadOptions): LogRead {
+  if (core.offline) return STORAGE_ERROR;
+  const { disk } = core.resources.environment;
+  const { segments, unreadable } = core;
+  const isSuspect = unreadable?.has(segments.at(Math.max(segments.floor(offset), 0)) as Segment) === true;
+  const read = (): LogRead =>
+    isSuspect ? readProbed(core, offset, options) : readLog(core, offset, options);
+  return guardRead(
+    () => (options.withoutWaiting === true ? disk.withoutWaiting(read) : read()),
+    (error) => core.readFailed(offset, error),
+  );
+}
+
+/**
+ * A read error during `sendfile` closes the connection and stalls every partition on it. In a segment that
+ * has had one, the bytes are therefore read first, so that only this partition fails.
+ * @throws DiskError, ColdRead
+ */
+function readProbed(core: LogCore, offset: number, options: ReadOptions): LogRead {
+  try {
+    return probed(
+      core,
+      readLog(core, offset, { ...options, maxBytes: Math.min(options.maxBytes, CHUNK_BYTES) }),
+    );
+  } catch (error) {
+    if (!(error instanceof DiskError) || !options.minOneBatch) throw error;
+    // The first batch may lie before the unreadable bytes.
+    return probed(core, readLog(core, offset, { ...options, maxBytes: 1 }));
+  }
+}
+
+function probed(core: LogCore, read: LogRead): LogRead {
+  const { range } = read;
+  const segment = core.segments.all().find(({ file }) => file.path === range?.path);
+  if (range === null || segment === undefined) return read;
+  try {
+    readAll(segment, range);
+    return read;
+  } catch (error) {
+    range.release();
+    throw error;
+  }
+}
+
+function readAll({ file }: Segment, { position, lengthBytes }: FileRange): void {
+  if (file.read(position, Buffer.allocUnsafe(lengthBytes), 0, lengthBytes) < lengthBytes)
+    throw new DiskError('ESHORT', file.path, 'read');
+}

@@ -1,0 +1,88 @@
+import type { Steps } from '../../base/steps.ts';
+import { DiskError, type FileRange } from '../../io/disk.ts';
+import { whenWarm } from '../../io/disk-steps.ts';
+import { CURRENT_MAGIC, isCrcValid } from '../../records/batch.ts';
+import { isLegacyCrcValid } from '../../records/legacy.ts';
+import { ChunkReader } from '../cleaner/chunk-reader.ts';
+import { CleaningAborted, UncleanableLog } from '../cleaner/cleaning-error.ts';
+import type { LogCore } from '../log-core.ts';
+import { readLog } from '../log-reader.ts';
+import type { Segment } from '../segment.ts';
+
+/** Checksummed between two points at which the event loop may run. */
+const CHUNK_BYTES = 256 * 1024;
+const MAX_VERIFIED_BYTES = 8 * 1024 * 1024;
+
+interface Verification {
+  readonly core: LogCore;
+  /** The next offset to verify. */
+  offset: number;
+  readonly maxBytes: number;
+}
+
+/**
+ * Verifies what a read of `maxBytes` at `offset` returns, which `sendfile` sends without looking at it, and
+ * reports corruption to the log. The disk's threads read what is not in the page cache.
+ */
+export function* verifyBatches(core: LogCore, offset: number, maxBytes: number): Steps<void> {
+  const verification = { core, offset, maxBytes: Math.min(Math.max(maxBytes, 1), MAX_VERIFIED_BYTES) };
+  try {
+    if (yield* verify(verification)) return;
+  } catch (error) {
+    if (error instanceof CleaningAborted) return;
+    if (error instanceof DiskError) return core.readFailed(verification.offset, error);
+    if (!(error instanceof UncleanableLog)) throw error;
+  }
+  core.damaged(verification.offset, 'readers get a batch with a wrong checksum');
+}
+
+/** @returns false at a corrupt batch @throws DiskError, UncleanableLog, CleaningAborted */
+function* verify(verification: Verification): Steps<boolean> {
+  const { core, maxBytes } = verification;
+  const { disk, compute } = core.resources.environment;
+  const range = yield* whenWarm(disk, () => locate(core, verification.offset, maxBytes));
+  const segment = core.segments.all().find(({ file }) => file.path === range?.path);
+  if (range === null || segment === undefined) return true;
+  const { cuts } = core;
+  const reader = new ChunkReader(disk, Math.min(range.lengthBytes, CHUNK_BYTES), () =>
+    check(core, segment, cuts),
+  );
+  reader.over(segment.file, range.position, segment.sizeBytes);
+  let verifiedBytes = 0;
+  while (verifiedBytes < range.lengthBytes && (yield* reader.fill())) {
+    while (verifiedBytes < range.lengthBytes && reader.next()) {
+      const { buffer, start, sizeBytes, magic, view } = reader;
+      if (magic === CURRENT_MAGIC) {
+        // The checksum does not cover the offsets.
+        const isInOrder = verifiedBytes === 0 || view.baseOffset >= verification.offset;
+        if (!isInOrder || !isCrcValid(compute, buffer, start, sizeBytes)) return false;
+        if (view.endOffset > core.offsets.end) return false;
+        verification.offset = view.endOffset;
+      } else if (!isLegacyCrcValid(buffer, start)) return false;
+      verifiedBytes += sizeBytes;
+    }
+    yield;
+  }
+  return true;
+}
+
+/** Where a read at `offset` finds its bytes, null if nowhere. @throws DiskError, ColdRead */
+function locate(
+  core: LogCore,
+  offset: number,
+  maxBytes: number,
+): Pick<FileRange, 'path' | 'position' | 'lengthBytes'> | null {
+  if (core.offline) return null;
+  const { range } = readLog(core, offset, {
+    maxBytes,
+    upperBoundOffset: core.offsets.end,
+    minOneBatch: true,
+  });
+  range?.release();
+  return range;
+}
+
+function check(core: LogCore, segment: Segment, cuts: number): void {
+  if (core.offline || core.cuts !== cuts || !core.segments.all().includes(segment))
+    throw new CleaningAborted('the segment was truncated, replaced or deleted');
+}

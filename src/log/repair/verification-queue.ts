@@ -1,0 +1,30 @@
+import { runSteps, type Steps, type TurnClock } from '../../base/steps.ts';
+
+/** Further verifications are dropped. A reader that really is stuck causes another one. */
+const MAX_QUEUED = 1024;
+
+/** Runs a broker's verifications one at a time, and never inside the request that asked for one. */
+export class VerificationQueue {
+  readonly #clock: TurnClock;
+  /** The first one is running. */
+  readonly #queue: Steps<void>[] = [];
+
+  constructor(clock: TurnClock) {
+    this.#clock = clock;
+  }
+
+  /** Queues `steps`, which must handle their own operating errors. */
+  add(steps: Steps<void>): void {
+    if (this.#queue.length < MAX_QUEUED && this.#queue.push(steps) === 1) this.#runFirst();
+  }
+
+  #runFirst(): void {
+    this.#clock.defer(() =>
+      runSteps(this.#clock, this.#queue[0] as Steps<void>, (error) => {
+        this.#queue.shift();
+        if (this.#queue.length > 0) this.#runFirst();
+        if (error !== null) throw error;
+      }),
+    );
+  }
+}

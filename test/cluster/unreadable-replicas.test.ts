@@ -1,0 +1,161 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ErrorCode } from '../../src/base/errors.ts';
+import { FIND_COORDINATOR, OFFSET_FETCH } from '../../src/client/group-apis.ts';
+import { LOST_DIRECTORY } from '../../src/metadata/directory-id.ts';
+import { LOG_DIR, VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
+
+const FIRST_SEGMENT = `${'0'.repeat(20)}.log`;
+
+test('a follower that catches up on many partitions does not make the leader read them', async () => {
+  const cluster = await VirtualBrokers.start({ 'replica.fetch.response.max.bytes': '2000' });
+  const partitions = Array.from({ length: 20 }, (_, index) => index);
+  await cluster.createTopic(
+    't',
+    partitions.map(() => [1, 2]),
+  );
+  await cluster.stopNode(2);
+  const producer = cluster.producer();
+  const value = 'v'.repeat(1500);
+  await cluster.wait(
+    Promise.all(partitions.map((partition) => producer.send({ topic: 't', partition, value }))),
+  );
+  const logs = partitions.map(
+    (index) => cluster.broker(1).partition('t', index)?.log ?? assert.fail('no log'),
+  );
+  let readBytes = 0;
+  for (const { path } of logs) {
+    const file = cluster.disk(1).tree.find(`${path}/${FIRST_SEGMENT}`);
+    assert.ok(file?.kind === 'file');
+    const read = file.content.read.bind(file.content);
+    file.content.read = (position, target, start, lengthBytes) => {
+      readBytes += lengthBytes;
+      return read(position, target, start, lengthBytes);
+    };
+  }
+  await cluster.startNode(2);
+  await cluster.until('in sync', () =>
+    partitions.every((index) => cluster.partition('t', index).isr.length === 2),
+  );
+  const sizeBytes = logs.reduce((sum, log) => sum + log.sizeBytes, 0);
+  assert.equal(readBytes, sizeBytes, 'each byte is read once, to be sent');
+  assert.equal(cluster.broker(1).counters.damagedReplicas, 0);
+});
+
+test('a leader with an unreadable segment steps aside and is repaired from another replica', async () => {
+  const cluster = await VirtualBrokers.start();
+  await cluster.createTopic('t', [[1, 2, 3]]);
+  await cluster.stopNode(3);
+  const producer = cluster.producer();
+  for (let i = 0; i < 3; i++) await cluster.wait(producer.send({ topic: 't', value: 'value' }));
+  const log = cluster.broker(1).partition('t', 0)?.log ?? assert.fail('no log');
+  const lift = cluster.disk(1).faults.add({ operation: 'read', pathPrefix: `${log.path}/${FIRST_SEGMENT}` });
+  await cluster.startNode(3);
+  await cluster.until('the segment is replaced', () => log.damage.repairs === 1, 10_000);
+  lift();
+  assert.equal(cluster.partition('t').leader, 2);
+  await cluster.until('all are back', () => {
+    const { isr, directories } = cluster.partition('t');
+    return isr.length === 3 && !directories.includes(LOST_DIRECTORY);
+  });
+  const [repaired, original] = [1, 2].map((id) =>
+    cluster.disk(id).readFile(`${LOG_DIR}/t-0/${FIRST_SEGMENT}`),
+  );
+  assert.deepEqual(repaired, original);
+});
+
+test('an unreadable segment that cannot be repaired does not stall the other partitions', async () => {
+  const cluster = await VirtualBrokers.start();
+  await cluster.createTopic('t', [
+    [1, 2],
+    [1, 2],
+  ]);
+  await cluster.stopNode(2);
+  const producer = cluster.producer();
+  for (const partition of [0, 1])
+    await cluster.wait(producer.send({ topic: 't', partition, value: 'value' }));
+  const lift = cluster
+    .disk(1)
+    .faults.add({ operation: 'read', pathPrefix: `${LOG_DIR}/t-0/${FIRST_SEGMENT}` });
+  await cluster.startNode(2);
+  await cluster.until(
+    'the readable partition is in sync',
+    () => cluster.partition('t', 1).isr.length === 2,
+    10_000,
+  );
+  assert.equal(cluster.broker(1).counters.damagedReplicas, 1);
+  lift();
+  await cluster.until(
+    'the other is in sync',
+    () => cluster.broker(2).partition('t', 0)?.log?.logEndOffset === 1,
+  );
+});
+
+/** A cluster with one `__consumer_offsets` partition. */
+async function withGroupCoordinator(replicas: number) {
+  const cluster = await VirtualBrokers.start({
+    'offsets.topic.num.partitions': '1',
+    'offsets.topic.replication.factor': String(replicas),
+  });
+  await cluster.wait(cluster.admin.request(FIND_COORDINATOR, () => ({ coordinatorKeys: ['g'] })));
+  await cluster.until(
+    'the topic exists',
+    () => cluster.image.topics.byName('__consumer_offsets') !== undefined,
+  );
+  await cluster.pass(500);
+  const leader = (): number => cluster.partition('__consumer_offsets').leader;
+  const fetchOffsets = async (): Promise<number | undefined> => {
+    await cluster.wait(cluster.admin.describeTopics(['__consumer_offsets']));
+    const request = cluster.admin.request(
+      OFFSET_FETCH,
+      () => ({ groups: [{ groupId: 'g', topics: null }] }),
+      leader(),
+    );
+    return (await cluster.wait(request)).groups[0]?.errorCode;
+  };
+  /** Appends a record behind the coordinator's back; it is read at the next load. */
+  const append = async (key: Buffer): Promise<void> => {
+    const producer = cluster.producer({ clientId: '__admin_client', idempotent: false });
+    await cluster.wait(producer.send({ topic: '__consumer_offsets', partition: 0, key, value: null }));
+    producer.close();
+  };
+  return { cluster, leader, fetchOffsets, append };
+}
+
+test('a coordinator whose load fails with a read error loads when its log can be read again', async () => {
+  const { cluster, leader, fetchOffsets, append } = await withGroupCoordinator(1);
+  const tombstoneOfGroupX = Buffer.from([0, 2, 0, 1, 0x78]);
+  await append(tombstoneOfGroupX);
+  const id = leader();
+  await cluster.stopNode(id);
+  const segment = `${LOG_DIR}/__consumer_offsets-0/${FIRST_SEGMENT}`;
+  // Loading the log reads through the file; only the coordinator reads through a lease.
+  const disk = cluster.disk(id);
+  const open = disk.open.bind(disk);
+  disk.open = (path, mode) => {
+    const file = open(path, mode);
+    if (path !== segment) return file;
+    const lease = file.lease.bind(file);
+    file.lease = (position, lengthBytes) => {
+      file.lease = lease;
+      disk.faults.add({ operation: 'read', pathPrefix: segment, times: 1 });
+      return lease(position, lengthBytes);
+    };
+    return file;
+  };
+  await cluster.startNode(id);
+  await cluster.pass(5000);
+  assert.equal(cluster.broker(id).counters.damagedReplicas, 1);
+  assert.equal(await fetchOffsets(), ErrorCode.NONE);
+});
+
+test('a valid batch that no coordinator can decode is not treated as disk corruption', async () => {
+  const { cluster, leader, append } = await withGroupCoordinator(3);
+  const truncatedKey = Buffer.from([0, 2, 0, 9]);
+  await append(truncatedKey);
+  await cluster.stopNode(leader());
+  const { leaderEpoch } = cluster.partition('__consumer_offsets');
+  await cluster.pass(5000);
+  assert.ok(cluster.lines.some((line) => line.includes('A coordinator cannot be loaded')));
+  assert.equal(cluster.partition('__consumer_offsets').leaderEpoch, leaderEpoch);
+});
