@@ -1,9 +1,11 @@
-import { mkdirSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { Admin } from '../../src/client/admin.ts';
-import { NodeCluster, type Voters } from '../harness/cluster/node-cluster.ts';
+import { describeQuorum } from '../../src/client/quorum-admin.ts';
+import { NodeCluster, type PlannedNode, type Voters } from '../harness/cluster/node-cluster.ts';
 import { type NodeProgram, kafkaProgram, ODRADEK_NODE, smallFlags } from '../harness/cluster/node-program.ts';
+import { addSaslListeners } from '../harness/cluster/sasl-listeners.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
 import { realPorts } from '../harness/own-client.ts';
 import { eventually, PATIENCE } from '../harness/wait.ts';
@@ -15,6 +17,9 @@ import { LOG_DIRECTORY } from './sandbox.ts';
 const KAFKA_HEAP_MEGABYTES = 400;
 /** Of one question about topics. */
 const ADMIN_TIMEOUT_MS = 10_000;
+const STOP_TIMEOUT_MS = 5_000;
+/** The leader may append a few records while the quorum is described. */
+const MAX_QUORUM_LAG = 2;
 
 /** Dead nodes are noticed within seconds, and logs have several segments. */
 const SETTINGS = {
@@ -29,7 +34,14 @@ const SETTINGS = {
 
 /** The cluster that a run is about. */
 export interface ArenaPlan {
+  /** Brokers; they are the controllers too unless there are dedicated ones. */
   readonly nodes: number;
+  /** Dedicated controllers, whose ids come last. */
+  readonly controllers?: number;
+  /** Nodes authenticate to each other, and brokers have a second listener with SASL and ACLs. */
+  readonly sasl?: boolean;
+  /** Isolated nodes know each other by name instead of by address. */
+  readonly usesHostNames?: boolean;
   readonly target: 'odradek' | 'kafka';
   /** What runs the nodes at first; that of the target where it is not given. */
   readonly program?: NodeProgram;
@@ -51,6 +63,8 @@ export class Arena {
   readonly plan: ArenaPlan;
   readonly cluster: NodeCluster;
   readonly network: NodeNetwork | null;
+  /** Addresses of the SASL listeners; empty without them. */
+  saslBootstrap: readonly string[] = [];
   readonly #disks: ReadonlyMap<number, NodeDisk>;
   readonly #ports = realPorts();
   readonly #end: () => Promise<void>;
@@ -71,12 +85,14 @@ export class Arena {
 
   /** Starts all nodes and waits until they are one cluster. */
   static async start(plan: ArenaPlan): Promise<Arena> {
-    const { spares = [], voters = 'configured' } = plan;
-    const ids = Array.from({ length: plan.nodes + spares.length }, (_, i) => i + 1);
-    const network = plan.isolated ? NodeNetwork.create(ids) : null;
+    const { spares = [], voters = 'configured', controllers = 0 } = plan;
+    const brokerCount = plan.nodes + spares.length;
+    const ids = Array.from({ length: brokerCount + controllers }, (_, i) => i + 1);
+    const network = plan.isolated ? NodeNetwork.create(ids, plan.directory) : null;
     const disks = new Map<number, NodeDisk>();
     if (plan.isolated)
-      for (const id of ids) disks.set(id, NodeDisk.create(join(plan.directory, String(id), 'disk')));
+      for (const id of ids.slice(0, brokerCount))
+        disks.set(id, NodeDisk.create(join(plan.directory, String(id), 'disk')));
     const program = plan.program ?? (await programOf(plan.target));
     mkdirSync(join(plan.directory, LOG_DIRECTORY), { recursive: true });
     const ends: (() => Promise<void>)[] = [];
@@ -86,25 +102,16 @@ export class Arena {
         voters,
         directory: plan.directory,
         settings: { ...SETTINGS, ...replicationSettings(plan), ...plan.settings },
-        nodes: ids.map((id) => ({
-          id,
-          roles: 'broker,controller',
-          program: placed(spares[id - plan.nodes - 1] ?? program, network, id),
-          ...(network === null ? {} : { host: network.hostOf(id) }),
-          logFile: join(plan.directory, LOG_DIRECTORY, `node-${id}.log`),
-          settings: {
-            'log.dirs': dataDirectory(plan, id),
-            'metadata.log.dir': join(plan.directory, String(id), 'metadata'),
-          },
-        })),
+        nodes: ids.map((id) => plannedNode(plan, id, spares[id - plan.nodes - 1] ?? program, network)),
       },
     );
     const arena = new Arena(plan, cluster, network, disks, async () => {
       for (const end of ends) await end();
     });
     try {
+      if (plan.sasl) arena.saslBootstrap = await addSaslListeners(cluster);
       await cluster.format();
-      await cluster.start(ids.slice(0, plan.nodes));
+      await cluster.start(ids.filter((id) => id <= plan.nodes || id > brokerCount));
       await eventually(
         'all brokers are registered',
         async () => (await arena.ask((admin) => admin.describeCluster())).brokers.length === plan.nodes,
@@ -121,6 +128,21 @@ export class Arena {
     return this.cluster.nodes.map(({ id }) => id);
   }
 
+  get brokerIds(): readonly number[] {
+    return this.cluster.nodes.filter(({ place }) => place.port !== null).map(({ id }) => id);
+  }
+
+  get controllerIds(): readonly number[] {
+    return this.cluster.nodes.filter(({ place }) => place.controllerPort !== null).map(({ id }) => id);
+  }
+
+  /** The plaintext listener of a broker. */
+  listenerOf(id: number): { readonly host: string; readonly port: number } {
+    const { host, port } = this.cluster.node(id).place;
+    if (port === null) throw new Error(`node ${id} is not a broker`);
+    return { host: this.network?.addressOf(id) ?? host, port };
+  }
+
   /** The disk of a node, null where it has none of its own. */
   diskOf(id: number): NodeDisk | null {
     return this.#disks.get(id) ?? null;
@@ -129,6 +151,20 @@ export class Arena {
   /** Where a node keeps its partitions; its part of the metadata log is elsewhere. */
   dataDirectoryOf(id: number): string {
     return dataDirectory(this.plan, id);
+  }
+
+  metadataDirectoryOf(id: number): string {
+    return metadataDirectory(this.plan, id);
+  }
+
+  /** The output of all runs of a node. */
+  logFileOf(id: number): string {
+    return logFile(this.plan, id);
+  }
+
+  /** True if a broker has a directory for a partition such as `orders-0`. */
+  hasReplica(id: number, partition: string): boolean {
+    return existsSync(join(this.dataDirectoryOf(id), partition));
   }
 
   /** A program for a node, as it is started there. */
@@ -189,6 +225,26 @@ export class Arena {
     });
   }
 
+  /** Waits until every node, also a dedicated controller, has just fetched the end of the metadata log. */
+  async untilQuorumIsInSync(timeoutMs: number): Promise<void> {
+    const sinceMs = Date.now();
+    const isInSync = async (): Promise<boolean> => {
+      const { replicas } = await this.ask(describeQuorum);
+      const current = replicas.filter(
+        ({ role, lag, lastFetchMs }) =>
+          role === 'leader' || (lag <= MAX_QUORUM_LAG && (lastFetchMs ?? 0) >= sinceMs),
+      );
+      return this.ids.every((id) => current.some(({ nodeId }) => nodeId === id));
+    };
+    await eventually('all nodes follow the metadata log', isInSync, { timeoutMs, intervalMs: 250 });
+  }
+
+  /** Shuts the brokers down. One that waits for a quorum that is already gone is killed. */
+  async stop(): Promise<void> {
+    const brokers = this.brokerIds.map((id) => this.cluster.node(id).process);
+    await Promise.all(brokers.map((broker) => broker.stop(STOP_TIMEOUT_MS).catch(() => undefined)));
+  }
+
   /** Ends all nodes. */
   async close(): Promise<void> {
     await this.#end();
@@ -198,6 +254,32 @@ export class Arena {
 
 function dataDirectory({ directory }: ArenaPlan, id: number): string {
   return join(directory, String(id), 'disk', 'data');
+}
+
+function metadataDirectory({ directory }: ArenaPlan, id: number): string {
+  return join(directory, String(id), 'metadata');
+}
+
+function logFile({ directory }: ArenaPlan, id: number): string {
+  return join(directory, LOG_DIRECTORY, `node-${id}.log`);
+}
+
+function plannedNode(
+  plan: ArenaPlan,
+  id: number,
+  program: NodeProgram,
+  network: NodeNetwork | null,
+): PlannedNode {
+  const { nodes, spares = [], controllers = 0, usesHostNames = false } = plan;
+  const dedicatedRole = id > nodes + spares.length ? 'controller' : 'broker';
+  return {
+    id,
+    roles: controllers === 0 ? 'broker,controller' : dedicatedRole,
+    program: placed(program, network, id),
+    ...(network === null ? {} : { host: usesHostNames ? network.hostNameOf(id) : network.addressOf(id) }),
+    logFile: logFile(plan, id),
+    settings: { 'log.dirs': dataDirectory(plan, id), 'metadata.log.dir': metadataDirectory(plan, id) },
+  };
 }
 
 async function programOf(target: ArenaPlan['target']): Promise<NodeProgram> {

@@ -1,4 +1,5 @@
 import { recordKey } from '../../sim/events.ts';
+import { type ScramCredentials, scramProperties } from '../harness/cluster/sasl-listeners.ts';
 import { findTool } from '../harness/environment.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
 import { MIXED, MOSTLY_SMALL, type SizeMix } from '../harness/sized-records.ts';
@@ -26,29 +27,42 @@ export interface ForeignClient {
   readonly args: (bootstrap: string, topic: string) => readonly string[];
 }
 
+/** The SASL listeners that clients use in place of the plaintext ones. */
+export interface SaslAccess {
+  readonly bootstrap: string;
+  /** Valid for PLAIN too, which librdkafka uses. */
+  readonly credentials: ScramCredentials;
+}
+
 /** The foreign clients of this machine. @throws Error when one is missing */
-export async function foreignClients(): Promise<ForeignClient[]> {
+export async function foreignClients(sasl: SaslAccess | null = null): Promise<ForeignClient[]> {
   const kcat = findTool('kcat');
   if (kcat === null) throw new Error('kcat is not installed');
   const tools = await KafkaTools.provide();
-  return [librdkafka(kcat), java(tools)];
+  return [librdkafka(kcat, sasl), java(tools, sasl)];
 }
 
-function librdkafka(kcat: string): ForeignClient {
+function librdkafka(kcat: string, sasl: SaslAccess | null): ForeignClient {
   const properties = ['enable.idempotence=true', `message.timeout.ms=${NEVER_MS}`, 'socket.timeout.ms=10000'];
+  if (sasl !== null) {
+    const { username, password } = sasl.credentials;
+    properties.push('security.protocol=SASL_PLAINTEXT', 'sasl.mechanism=PLAIN');
+    properties.push(`sasl.username=${username}`, `sasl.password=${password}`);
+  }
   return {
     name: 'librdkafka',
     mix: MOSTLY_SMALL,
     command: kcat,
     sendsAtOnce: false,
+    // Without -E it exits when no broker is reachable.
     args: (bootstrap, topic) =>
-      ['-b', bootstrap, '-P', '-t', topic, '-p', '0', '-K', SEPARATOR].concat(
+      ['-E', '-b', sasl?.bootstrap ?? bootstrap, '-P', '-t', topic, '-p', '0', '-K', SEPARATOR].concat(
         properties.flatMap((property) => ['-X', property]),
       ),
   };
 }
 
-function java(tools: KafkaTools): ForeignClient {
+function java(tools: KafkaTools, sasl: SaslAccess | null): ForeignClient {
   const properties = {
     'batch.size': 1_000_000,
     'linger.ms': 20,
@@ -56,6 +70,7 @@ function java(tools: KafkaTools): ForeignClient {
     'request.timeout.ms': 5_000,
     'delivery.timeout.ms': NEVER_MS,
     'max.block.ms': NEVER_MS,
+    ...(sasl === null ? {} : scramProperties(sasl.credentials)),
   };
   return {
     name: 'java',
@@ -65,7 +80,7 @@ function java(tools: KafkaTools): ForeignClient {
     args: (bootstrap, topic) =>
       tools.javaArguments('org.apache.kafka.tools.ConsoleProducer', [
         '--bootstrap-server',
-        bootstrap,
+        sasl?.bootstrap ?? bootstrap,
         '--topic',
         topic,
         '--reader-property',
@@ -89,8 +104,6 @@ export class ForeignProducer {
   #current: LineProducer | null = null;
   #isDraining = false;
   #isClosed = false;
-  /** Programs that ended before their records were acknowledged, as kcat does when no broker is there. */
-  gaveUpCount = 0;
 
   constructor(client: ForeignClient, bootstrap: string, topic: string, history: History) {
     this.#client = client;
@@ -126,7 +139,7 @@ export class ForeignProducer {
   }
 
   async #runOne(): Promise<void> {
-    const { command, args, mix, name, sendsAtOnce } = this.#client;
+    const { command, args, mix, sendsAtOnce } = this.#client;
     const number = this.#history.addProducer(true);
     const keyOf = (record: number) => `${recordKey({ producer: number, number: record })}${SEPARATOR}`;
     const lines = new LineProducer(command, args(this.#bootstrap, this.#topic), mix, { keyOf });
@@ -153,10 +166,7 @@ export class ForeignProducer {
       else this.#history.emit({ kind: 'abandoned', partition, record });
     }
     if (failure === null) return;
-    this.gaveUpCount++;
-    // The Java client waits for brokers as long as it is told to.
-    if (name === 'java')
-      this.#history.report('no record fails for good', (failure as Error).message.slice(0, SHOWN_OUTPUT));
+    this.#history.report('no record fails for good', (failure as Error).message.slice(0, SHOWN_OUTPUT));
     await sleep(FEED.everyMs);
   }
 }

@@ -24,6 +24,7 @@ export class History {
   /** Acknowledged without an offset, by partition. */
   readonly #placeless = new Map<PartitionName, Set<string>>();
   readonly #violations: Violation[] = [];
+  readonly #included: History[] = [];
   /** Producers of which readers have seen something. */
   readonly #seenProducers = new Set<number>();
   #sequence = 0;
@@ -47,7 +48,12 @@ export class History {
 
   /** What was found wrong, in the order in which it was seen. */
   get violations(): readonly Violation[] {
-    return this.#violations;
+    return [...this.#violations, ...this.#included.flatMap(({ violations }) => violations)];
+  }
+
+  /** Counts the violations of another history, which has its own checkers, among these. */
+  include(other: History): void {
+    this.#included.push(other);
   }
 
   get acknowledgedCount(): number {

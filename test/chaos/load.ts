@@ -113,11 +113,6 @@ export class Load {
     return new Load(arena, history, partitions, { clients, random, pace });
   }
 
-  /** Programs of foreign clients that ended before their records were acknowledged. */
-  get gaveUpCount(): number {
-    return this.#foreign.reduce((sum, { gaveUpCount }) => sum + gaveUpCount, 0);
-  }
-
   /** Writes nothing new, has everything under way acknowledged, and reads all of it again. */
   async finish(): Promise<void> {
     const { history } = this.#world;

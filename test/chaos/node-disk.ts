@@ -10,6 +10,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { system } from './system.ts';
 
 /** Takes up nothing on the machine until it is written to. */
 const SIZE_BYTES = 32 * 1024 ** 3;
@@ -30,13 +31,8 @@ export class NodeDisk {
     mkdirSync(path, { recursive: true });
     writeFileSync(image, '');
     truncateSync(image, SIZE_BYTES);
-    for (const [command = '', ...args] of [
-      ['mkfs.ext4', '-q', '-m', '0', image],
-      ['mount', '-o', 'loop', image, path],
-    ]) {
-      const { status, stderr, error } = spawnSync(command, args, { encoding: 'utf8' });
-      if (status !== 0) throw new Error(`${command}: ${error?.message ?? stderr.trim()}`);
-    }
+    system('mkfs.ext4', ['-q', '-m', '0', image]);
+    system('mount', ['-o', 'loop', image, path]);
     rmSync(join(path, 'lost+found'), { recursive: true });
     return new NodeDisk(path);
   }
@@ -59,6 +55,11 @@ export class NodeDisk {
   /** Gives all room back. */
   free(): void {
     for (const name of ['large', 'small']) rmSync(this.#ballast(name), { force: true });
+  }
+
+  /** Not needed in a mount namespace that ends with the run. */
+  unmount(): void {
+    system('umount', ['--lazy', this.path]);
   }
 
   #ballast(name: string): string {

@@ -1,90 +1,161 @@
-import { spawnSync } from 'node:child_process';
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { join } from 'node:path';
+import { system } from './system.ts';
 
 /** Where `ip netns` keeps the names of namespaces. */
 const NAMES = '/run/netns';
 const BRIDGE = 'hub';
-/** No interface has it: frames to this address arrive nowhere, as on a broken line. */
+const SUBNET = '10.77.0';
+const CLIENTS = `${SUBNET}.254`;
+/** The only name server of the nodes. Queries to it are lost, so a lookup fails after two timeouts of 5 s. */
+const SILENT_RESOLVER = `${SUBNET}.253`;
+/** No interface has this hardware address. */
 const NOWHERE = '02:00:00:00:00:ff';
+/** Listeners get their ports below the ephemeral range. */
+const LISTENER_PORTS = '1-32767';
+const FETCH_API_KEY = 1;
+const MOUNT_HOSTS = 'mount --bind "$0" /etc/hosts && exec "$@"';
+
+/** Packets that a node's firewall drops silently, as nftables expressions. */
+export interface DropRules {
+  readonly input?: readonly string[];
+  readonly output?: readonly string[];
+}
 
 /**
- * A network namespace for each node, all connected by a bridge on which the clients are. Only the way between
- * two nodes can be cut; clients reach every node at any time.
+ * A network namespace, a firewall and a hosts file for each node. A bridge connects the nodes with each other
+ * and with the clients.
  */
 export class NodeNetwork {
   readonly #ids: readonly number[];
+  readonly #directory: string;
+  readonly #unresolvable = new Set<number>();
 
-  private constructor(ids: readonly number[]) {
+  private constructor(ids: readonly number[], directory: string) {
     this.#ids = ids;
+    this.#directory = directory;
   }
 
   /** Sets it up in the network and mount namespace of this process, which must be its own. */
-  static create(ids: readonly number[]): NodeNetwork {
-    const network = new NodeNetwork(ids);
+  static create(ids: readonly number[], directory: string): NodeNetwork {
+    const network = new NodeNetwork(ids, directory);
     mkdirSync(NAMES, { recursive: true });
-    system('mount', '-t', 'tmpfs', 'tmpfs', NAMES);
+    system('mount', ['-t', 'tmpfs', 'tmpfs', NAMES]);
     ip('link set lo up');
     ip(`link add ${BRIDGE} type bridge`);
-    ip(`addr add 10.77.0.254/24 dev ${BRIDGE}`);
+    ip(`addr add ${CLIENTS}/24 dev ${BRIDGE}`);
     ip(`link set ${BRIDGE} up`);
     for (const id of ids) {
       ip(`netns add node${id}`);
-      ip(`link add port${id} type veth peer name eth0 address ${hardwareAddress(id)} netns node${id}`);
+      ip(`link add port${id} type veth peer name eth0 netns node${id}`);
       ip(`link set port${id} master ${BRIDGE} up`);
       ip(`-n node${id} link set lo up`);
-      ip(`-n node${id} addr add ${network.hostOf(id)}/24 dev eth0`);
+      ip(`-n node${id} addr add ${network.addressOf(id)}/24 dev eth0`);
       ip(`-n node${id} link set eth0 up`);
+      ip(`-n node${id} neigh add ${SILENT_RESOLVER} lladdr ${NOWHERE} nud permanent dev eth0`);
     }
-    for (const id of ids) for (const other of ids) if (id !== other) network.#direct(id, other, true);
+    for (const id of [null, ...ids]) network.#writeHosts(id, 'w');
+    const resolver = join(directory, 'resolv.conf');
+    writeFileSync(resolver, `nameserver ${SILENT_RESOLVER}\noptions timeout:5 attempts:2\n`);
+    system('mount', ['--bind', resolver, '/etc/resolv.conf']);
+    system('mount', ['--bind', network.#hostsFile(null), '/etc/hosts']);
     return network;
   }
 
-  /** Address of a node. */
-  hostOf(id: number): string {
-    return `10.77.0.${id}`;
+  addressOf(id: number): string {
+    return `${SUBNET}.${id}`;
+  }
+
+  hostNameOf(id: number): string {
+    return `node${id}.chaos.test`;
   }
 
   /** The command line that runs a command on a node; the process is that of the command. */
   on(id: number, command: string, args: readonly string[]): { command: string; args: readonly string[] } {
-    return { command: 'nsenter', args: [`--net=${NAMES}/node${id}`, command, ...args] };
+    const withHosts = ['unshare', '--mount', 'sh', '-c', MOUNT_HOSTS, this.#hostsFile(id)];
+    return { command: 'nsenter', args: [`--net=${NAMES}/node${id}`, ...withHosts, command, ...args] };
   }
 
-  /** Cuts the way between a node and others, in both directions, without either being told. */
-  cut(id: number, others: readonly number[]): void {
-    this.#connect(id, others, false);
+  /** Makes the other nodes' lookups of a node's name time out, or succeed again. */
+  setResolvable(id: number, isResolvable: boolean): void {
+    if (isResolvable) this.#unresolvable.delete(id);
+    else this.#unresolvable.add(id);
+    // The file keeps its length and is not truncated, so a concurrent lookup still finds the other names.
+    for (const reader of this.#ids) this.#writeHosts(reader, 'r+');
   }
 
-  /** Has the way between a node and all others work again. */
-  mend(id: number): void {
-    this.#connect(
-      id,
-      this.#ids.filter((other) => other !== id),
-      true,
-    );
+  /** Installs a node's firewall. @returns a function that removes it */
+  drop(id: number, { input = [], output = [] }: DropRules): () => void {
+    const chain = (hook: string, rules: readonly string[]): string =>
+      `chain ${hook} { type filter hook ${hook} priority 0; ${rules.map((rule) => `${rule} drop; `).join('')}}`;
+    this.#run(id, 'nft', `table ip fault { ${chain('input', input)}; ${chain('output', output)}; }`);
+    return () => void this.#run(id, 'nft', 'delete table ip fault');
   }
 
-  #connect(id: number, others: readonly number[], works: boolean): void {
-    for (const other of others) {
-      this.#direct(id, other, works);
-      this.#direct(other, id, works);
-    }
+  /** All traffic with some other nodes. */
+  trafficWith(ids: readonly number[]): DropRules {
+    const peers = this.#setOf(ids);
+    return { input: [`ip saddr ${peers}`], output: [`ip daddr ${peers}`] };
   }
 
-  #direct(from: number, to: number, works: boolean): void {
-    const address = works ? hardwareAddress(to) : NOWHERE;
-    ip(`-n node${from} neigh replace ${this.hostOf(to)} lladdr ${address} nud permanent dev eth0`);
+  /** All traffic, including that of clients. */
+  allTraffic(): DropRules {
+    return { input: ['iifname eth0'], output: ['oifname eth0'] };
   }
-}
 
-function hardwareAddress(id: number): string {
-  return `02:00:00:00:00:${id.toString(16).padStart(2, '0')}`;
+  /** The connections that a node opens to other nodes, or that they open to it. */
+  connections(id: number, direction: 'outbound' | 'inbound'): DropRules {
+    const peers = this.#setOf(this.#ids.filter((other) => other !== id));
+    const [received, sent] = direction === 'outbound' ? ['sport', 'dport'] : ['dport', 'sport'];
+    return {
+      input: [`ip saddr ${peers} tcp ${received} ${LISTENER_PORTS}`],
+      output: [`ip daddr ${peers} tcp ${sent} ${LISTENER_PORTS}`],
+    };
+  }
+
+  /** Fetch requests to controller listeners. Heartbeats use the same ports and get through. */
+  metadataFetches(controllerPorts: readonly number[]): DropRules {
+    // The API key follows the four bytes of the frame's length.
+    return { output: [`tcp dport { ${controllerPorts.join(', ')} } @ih,32,16 ${FETCH_API_KEY}`] };
+  }
+
+  /** The connections that a node has opened to other nodes and has not used for `idleMs`. */
+  idleConnections(id: number, idleMs: number): DropRules {
+    const listing = this.#run(id, 'ss', '-tniHO', 'state', 'established', 'sport', 'gt', ':32767');
+    const ports = listing.split('\n').flatMap((line) => {
+      const port = /:(\d+)\s/.exec(line)?.[1];
+      return port !== undefined && Number(/lastsnd:(\d+)/.exec(line)?.[1] ?? 0) >= idleMs ? [port] : [];
+    });
+    return {
+      input: ports.map((port) => `iifname eth0 tcp dport ${port}`),
+      output: ports.map((port) => `oifname eth0 tcp sport ${port}`),
+    };
+  }
+
+  #setOf(ids: readonly number[]): string {
+    return `{ ${ids.map((id) => this.addressOf(id)).join(', ')} }`;
+  }
+
+  #run(id: number, ...command: readonly string[]): string {
+    return system('nsenter', [`--net=${NAMES}/node${id}`, ...command]);
+  }
+
+  /** @param reader null for the clients */
+  #hostsFile(reader: number | null): string {
+    return join(this.#directory, `hosts-${reader ?? 'clients'}`);
+  }
+
+  #writeHosts(reader: number | null, flag: 'w' | 'r+'): void {
+    const nodes = this.#ids.map((id) => {
+      const isHidden = id !== reader && this.#unresolvable.has(id);
+      return `${isHidden ? '#' : ' '}${this.addressOf(id)} ${this.hostNameOf(id)}\n`;
+    });
+    const text = `127.0.0.1 localhost ${hostname()}\n${CLIENTS} clients.chaos.test\n${nodes.join('')}`;
+    writeFileSync(this.#hostsFile(reader), text, { flag });
+  }
 }
 
 function ip(words: string): void {
-  system('ip', ...words.split(' '));
-}
-
-function system(command: string, ...args: readonly string[]): void {
-  const { status, stderr, error } = spawnSync(command, args, { encoding: 'utf8' });
-  if (status !== 0) throw new Error(`${command} ${args.join(' ')}: ${error?.message ?? stderr.trim()}`);
+  system('ip', words.split(' '));
 }

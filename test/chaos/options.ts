@@ -1,12 +1,18 @@
 import { randomInt } from 'node:crypto';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
-import { FAULTS, type Fault } from './faults.ts';
+import { FAULTS } from './faults/all-faults.ts';
+import type { Fault } from './faults/fault.ts';
+import { DEFAULT_TIMEOUTS, SHORT_TIMEOUTS, type Timeouts } from './timeouts.ts';
 
 /** What the user wants. */
 export interface Options {
   readonly minutes: number;
   readonly nodes: number;
+  /** Dedicated controllers in addition to `nodes`. */
+  readonly controllers: number;
+  readonly sasl: boolean;
+  readonly timeouts: Timeouts;
   readonly seed: number;
   readonly replicationFactor: number;
   readonly target: 'odradek' | 'kafka';
@@ -23,11 +29,14 @@ export function fail(message: string): never {
 
 /** Reads the command line. Ends the process where that makes no sense. */
 export function readOptions(): Options {
-  const names = FAULTS.map(({ kind }) => kind as string);
+  const names = FAULTS.map(({ kind }) => kind);
   const { values } = parseArgs({
     options: {
       minutes: { type: 'string', default: '5' },
       nodes: { type: 'string', default: '3' },
+      controllers: { type: 'string', default: '0' },
+      sasl: { type: 'boolean', default: false },
+      'default-timeouts': { type: 'boolean', default: false },
       seed: { type: 'string', default: String(randomInt(2 ** 31)) },
       replicas: { type: 'string', default: '3' },
       target: { type: 'string', default: 'odradek' },
@@ -47,6 +56,9 @@ export function readOptions(): Options {
   return {
     minutes,
     nodes,
+    controllers: wholeNumber('controllers', values.controllers, 0, 5),
+    sasl: values.sasl,
+    timeouts: values['default-timeouts'] ? DEFAULT_TIMEOUTS : SHORT_TIMEOUTS,
     seed: wholeNumber('seed', values.seed, 0, 2 ** 31),
     replicationFactor: wholeNumber('replicas', values.replicas, 1, nodes),
     target,

@@ -34,7 +34,8 @@ export class TransactionLoad {
   readonly history: History;
   readonly #ports: ClientPorts;
   readonly #bootstrap: readonly string[];
-  readonly #transactors: readonly Transactor[];
+  readonly #transactors: Transactor[] = [];
+  readonly #random: Random;
   readonly #reading: Promise<void>;
   #isStopped = false;
 
@@ -52,13 +53,24 @@ export class TransactionLoad {
     ]);
     this.#ports = ports;
     this.#bootstrap = bootstrap;
-    const { name: topic, partitions } = TRANSACTIONS;
-    const place = { ports, bootstrap, topic, partitions, history: this.history };
-    this.#transactors = Array.from(
-      { length: count },
-      (_, i) => new Transactor(place, `shop-${i}`, random.fork()),
-    );
+    this.#random = random;
+    for (let i = 0; i < count; i++) this.addTransactor(`shop-${i}`);
     this.#reading = this.#follow();
+  }
+
+  /** Starts another producer, whose transactions are audited with the others. */
+  addTransactor(transactionalId: string): Transactor {
+    const { name: topic, partitions } = TRANSACTIONS;
+    const place = {
+      ports: this.#ports,
+      bootstrap: this.#bootstrap,
+      topic,
+      partitions,
+      history: this.history,
+    };
+    const transactor = new Transactor(place, transactionalId, this.#random.fork());
+    this.#transactors.push(transactor);
+    return transactor;
   }
 
   get committedCount(): number {

@@ -4,9 +4,12 @@ import { clientLogin } from '../../../src/security/sasl/client-login.ts';
 import { freePort } from '../temporary.ts';
 import type { NodeCluster } from './node-cluster.ts';
 
+/** A PLAIN user without ACLs, for librdkafka before 2.6.1, whose SCRAM exchange brokers reject. */
+export const PLAIN_USER = { username: 'app', password: 'app-secret' } as const;
+
 const PLAIN_MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 const SCRAM_MODULE = 'org.apache.kafka.common.security.scram.ScramLoginModule required';
-const NODE_JAAS = `${PLAIN_MODULE} username="node" password="node-secret" user_node="node-secret";`;
+const NODE_JAAS = `${PLAIN_MODULE} username="node" password="node-secret" user_node="node-secret"`;
 
 const SETTINGS = {
   'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,SASL:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
@@ -14,10 +17,10 @@ const SETTINGS = {
   'sasl.mechanism.controller.protocol': 'PLAIN',
   'sasl.enabled.mechanisms': 'PLAIN',
   'listener.name.sasl.sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-256,SCRAM-SHA-512',
-  'listener.name.sasl.plain.sasl.jaas.config': NODE_JAAS,
+  'listener.name.sasl.plain.sasl.jaas.config': `${NODE_JAAS} user_${PLAIN_USER.username}="${PLAIN_USER.password}";`,
   'listener.name.sasl.scram-sha-256.sasl.jaas.config': `${SCRAM_MODULE};`,
   'listener.name.sasl.scram-sha-512.sasl.jaas.config': `${SCRAM_MODULE};`,
-  'listener.name.controller.plain.sasl.jaas.config': NODE_JAAS,
+  'listener.name.controller.plain.sasl.jaas.config': `${NODE_JAAS};`,
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'super.users': 'User:node;User:ANONYMOUS',
 };

@@ -1,0 +1,37 @@
+/** What a cluster owes its clients while a majority of its controllers is healthy. */
+import type { Fault } from '../faults/fault.ts';
+import { outageBoundMs, type Timeouts } from '../timeouts.ts';
+import type { Outage } from './write-probes.ts';
+
+/** The injected faults by node id. */
+export type Victims = ReadonlyMap<number, Pick<Fault, 'recovery' | 'keepsSession'>>;
+
+/** The longest outage that a partition may have; infinite if it need not recover before the repair. */
+export function allowedOutageMs(replicas: readonly number[], victims: Victims, timeouts: Timeouts): number {
+  const [fault, ...others] = replicas.flatMap((id) => victims.get(id) ?? []);
+  if (fault === undefined) return outageBoundMs(timeouts, 'uninterrupted');
+  if (fault.recovery === null || others.length > 0 || replicas.length === 1) return Number.POSITIVE_INFINITY;
+  return outageBoundMs(timeouts, fault.recovery);
+}
+
+/** The violated invariants with their details. */
+export function availabilityViolations(
+  { outages, fenced }: { readonly outages: readonly Outage[]; readonly fenced: ReadonlySet<number> },
+  victims: Victims,
+  timeouts: Timeouts,
+): [invariant: string, detail: string][] {
+  const found: [string, string][] = [];
+  for (const id of fenced)
+    if (!victims.has(id) || victims.get(id)?.keepsSession)
+      found.push(['no healthy broker is fenced', `broker ${id} was fenced`]);
+  for (const { name, replicas, longestMs } of outages) {
+    const allowedMs = allowedOutageMs(replicas, victims, timeouts);
+    if (longestMs <= allowedMs) continue;
+    const invariant = replicas.some((id) => victims.has(id))
+      ? 'a partition recovers from a faulty replica in time'
+      : 'a partition with healthy replicas stays writable';
+    const outage = `accepted no write for ${Math.round(longestMs)} ms; at most ${allowedMs} ms are allowed`;
+    found.push([invariant, `${name} on brokers ${replicas.join(', ')} ${outage}`]);
+  }
+  return found;
+}

@@ -1,0 +1,23 @@
+import { join } from 'node:path';
+import { decodeRecord } from '../../../src/metadata/metadata-record.ts';
+import { readRecords } from '../../../src/records/reader.ts';
+import { batchesIn } from '../replica-logs.ts';
+
+const FENCED = 1;
+
+/**
+ * The brokers that a node's metadata log has fenced since a wall-clock time. Polling would miss a broker that
+ * is unfenced by its next heartbeat.
+ */
+export function fencedSince(metadataDirectory: string, sinceMs: number): Set<number> {
+  const fenced = new Set<number>();
+  for (const { view, isWhole } of batchesIn(join(metadataDirectory, '__cluster_metadata-0'))) {
+    if (!isWhole || view.isControl || view.maxTimestamp < sinceMs) continue;
+    for (const { value, offset } of readRecords(view.buffer, view.start)) {
+      const record = decodeRecord(value as Buffer, offset);
+      if (record.type === 'BrokerRegistrationChangeRecord' && record.value.fenced === FENCED)
+        fenced.add(record.value.brokerId);
+    }
+  }
+  return fenced;
+}

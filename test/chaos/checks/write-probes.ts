@@ -1,0 +1,170 @@
+/**
+ * Measures how long partitions do not accept acks=all writes. The probes ask every broker for the leader and
+ * have a connection per partition, so that no client timeout or retry policy is part of the result.
+ */
+import { FastCompute } from '../../../sim/virtual/compute.ts';
+import type { Network } from '../../../src/io/network.ts';
+import { buildBatch } from '../../../src/records/builder.ts';
+import { Metadata, Produce } from '../../broker/apis.ts';
+import { TestClient } from '../../broker/test-client.ts';
+import { realPorts } from '../../harness/own-client.ts';
+import type { Arena } from '../arena.ts';
+
+const TICK_MS = 200;
+/** A request without a response is repeated on a new connection after this time. */
+const REQUEST_TIMEOUT_MS = 1_000;
+const compute = new FastCompute();
+
+/** The longest time for which a partition has not accepted a write. */
+export interface Outage {
+  readonly name: string;
+  readonly replicas: readonly number[];
+  readonly longestMs: number;
+  /** Since the last accepted write. */
+  readonly currentMs: number;
+}
+
+interface ProbedPartition extends Outage {
+  readonly topic: string;
+  readonly index: number;
+  readonly connections: Map<number, ProbeConnection>;
+  leader: number;
+  leaderEpoch: number;
+  longestMs: number;
+  currentMs: number;
+}
+
+/** One request at a time to one broker. Failures are ignored: only accepted writes count. */
+class ProbeConnection {
+  readonly #open: () => TestClient;
+  #client: TestClient | null = null;
+  #sentMs: number | null = null;
+
+  constructor(network: Network, address: { readonly host: string; readonly port: number }) {
+    this.#open = () => new TestClient(network, address);
+  }
+
+  send(request: (client: TestClient) => Promise<void>): void {
+    if (this.#sentMs !== null && performance.now() - this.#sentMs < REQUEST_TIMEOUT_MS) return;
+    if (this.#sentMs !== null || this.#client?.closed !== null) this.close();
+    const client = (this.#client ??= this.#open());
+    this.#sentMs = performance.now();
+    void client
+      .open()
+      .then(() => (client.closed === null ? request(client) : undefined))
+      .catch(() => undefined)
+      .finally(() => {
+        if (this.#client === client) this.#sentMs = null;
+      });
+  }
+
+  close(): void {
+    if (this.#client?.closed === null) this.#client.close();
+    this.#client = null;
+  }
+}
+
+/** Every broker leads one fully replicated partition, and one that it shares with only the next broker. */
+export class WriteProbes {
+  readonly #ports = realPorts();
+  readonly #partitions: readonly ProbedPartition[];
+  readonly #metadata: ReadonlyMap<number, ProbeConnection>;
+  readonly #timer: NodeJS.Timeout;
+  #tickedMs = performance.now();
+
+  private constructor(arena: Arena, topics: ReadonlyMap<string, readonly (readonly number[])[]>) {
+    const connect = (ids: readonly number[]): Map<number, ProbeConnection> =>
+      new Map(ids.map((id) => [id, new ProbeConnection(this.#ports.ports.network, arena.listenerOf(id))]));
+    this.#metadata = connect(arena.brokerIds);
+    this.#partitions = [...topics].flatMap(([topic, assignments]) =>
+      assignments.map((replicas, index) => {
+        const state = { leader: -1, leaderEpoch: -1, longestMs: 0, currentMs: 0 };
+        return {
+          topic,
+          index,
+          name: `${topic}-${index}`,
+          replicas,
+          connections: connect(replicas),
+          ...state,
+        };
+      }),
+    );
+    this.#timer = setInterval(() => this.#tick([...topics.keys()]), TICK_MS);
+  }
+
+  /** Creates the topics and starts writing. */
+  static async start(arena: Arena): Promise<WriteProbes> {
+    const { brokerIds, plan } = arena;
+    const ring = (size: number): number[][] =>
+      brokerIds.map((_, first) => [...brokerIds, ...brokerIds].slice(first, first + size));
+    const topics = new Map([['probes', ring(plan.replicationFactor)]]);
+    if (plan.replicationFactor > 2) topics.set('probes-of-two', ring(2));
+    await arena.createTopics(
+      [...topics].map(([name, assignments]) => ({
+        name,
+        assignments: assignments.map((ids, partitionIndex) => ({ partitionIndex, brokerIds: ids })),
+        configs: { 'min.insync.replicas': String(Math.max(1, (assignments[0]?.length ?? 0) - 1)) },
+      })),
+    );
+    return new WriteProbes(arena, topics);
+  }
+
+  /** Of each partition, since the last `reset`. */
+  get outages(): readonly Outage[] {
+    return this.#partitions;
+  }
+
+  /** True if every partition has just accepted a write. */
+  get areWritable(): boolean {
+    return this.#partitions.every(({ leader, currentMs }) => leader >= 0 && currentMs <= 2 * TICK_MS);
+  }
+
+  reset(): void {
+    for (const partition of this.#partitions) partition.longestMs = 0;
+  }
+
+  async close(): Promise<void> {
+    clearInterval(this.#timer);
+    for (const connections of [this.#metadata, ...this.#partitions.map((one) => one.connections)])
+      for (const connection of connections.values()) connection.close();
+    await this.#ports.close();
+  }
+
+  #tick(topics: readonly string[]): void {
+    // While this process is stalled nothing is sent, which is no outage of the cluster.
+    const elapsedMs = Math.min(performance.now() - this.#tickedMs, 2 * TICK_MS);
+    this.#tickedMs = performance.now();
+    for (const connection of this.#metadata.values())
+      connection.send((client) => this.#findLeaders(client, topics));
+    for (const partition of this.#partitions) {
+      partition.currentMs += elapsedMs;
+      partition.longestMs = Math.max(partition.longestMs, partition.currentMs);
+      partition.connections.get(partition.leader)?.send((client) => write(client, partition));
+    }
+  }
+
+  async #findLeaders(client: TestClient, names: readonly string[]): Promise<void> {
+    const request = { topics: names.map((name) => ({ name })), allowAutoTopicCreation: false };
+    for (const { name, partitions } of (await client.call(Metadata, 9, request)).topics)
+      for (const { partitionIndex, leaderId, leaderEpoch } of partitions) {
+        const probed = this.#partitions.find(
+          ({ topic, index }) => topic === name && index === partitionIndex,
+        );
+        if (probed === undefined || leaderId < 0 || leaderEpoch < probed.leaderEpoch) continue;
+        probed.leader = leaderId;
+        probed.leaderEpoch = leaderEpoch;
+      }
+  }
+}
+
+async function write(client: TestClient, partition: ProbedPartition): Promise<void> {
+  const record = { key: null, value: Buffer.alloc(1_000), timestampMs: Date.now() };
+  const partitionData = [{ index: partition.index, records: buildBatch({ records: [record] }, compute) }];
+  const { responses } = await client.call(Produce, 9, {
+    transactionalId: null,
+    acks: -1,
+    timeoutMs: REQUEST_TIMEOUT_MS,
+    topicData: [{ name: partition.topic, partitionData }],
+  });
+  if (responses[0]?.partitionResponses[0]?.errorCode === 0) partition.currentMs = 0;
+}

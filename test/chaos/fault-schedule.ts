@@ -1,0 +1,221 @@
+import type { Random } from '../../src/base/random.ts';
+import { electLeaders } from '../../src/client/elections.ts';
+import { describeQuorum } from '../../src/client/quorum-admin.ts';
+import { eventually, sleep } from '../harness/wait.ts';
+import type { Arena } from './arena.ts';
+import { allowedOutageMs, availabilityViolations } from './checks/availability.ts';
+import { fencedSince } from './checks/fencings.ts';
+import type { NodeLogs } from './checks/node-logs.ts';
+import type { WriteProbes } from './checks/write-probes.ts';
+import type { Fault } from './faults/fault.ts';
+import type { History } from './history.ts';
+import { outageBoundMs, type Timeouts } from './timeouts.ts';
+
+const STORM_CHANCE = 0.3;
+const STORM_FAULTS = { least: 2, most: 5 };
+const MAX_STORM_PAUSE_MS = 4_000;
+const ACTIVE_CONTROLLER_CHANCE = 0.4;
+const SECOND_VICTIM_CHANCE = 0.3;
+/** Share of the faults that outlast every timeout. */
+const LONG_CHANCE = 0.25;
+const RECOVERY_WAIT = { timeoutMs: 45_000, intervalMs: 100 };
+const POLL_MS = 200;
+/** A partition has recovered if it has accepted a write this recently. */
+const RECOVERED_MS = 600;
+
+/** What a schedule acts on and reports to. */
+export interface ScheduleContext {
+  readonly arena: Arena;
+  readonly history: History;
+  readonly probes: WriteProbes;
+  readonly logs: NodeLogs;
+  readonly timeouts: Timeouts;
+}
+
+/**
+ * Injects faults in rounds, each of which starts and ends with all replicas in sync. A checked round harms a
+ * minority and verifies availability. A storm overlaps faults on any number of nodes; only safety applies.
+ */
+export class FaultSchedule {
+  readonly #context: ScheduleContext;
+  readonly #faults: readonly Fault[];
+  readonly #random: Random;
+  readonly #startedMs = performance.now();
+  /** The faults of this round by node id. */
+  readonly #injected = new Map<number, Fault[]>();
+  /** Faults left to draw. Drawing without replacement covers all kinds in few rounds. */
+  #deck: Fault[] = [];
+  readonly counts = new Map<string, number>();
+  checkedRounds = 0;
+
+  /** @param faults at least one */
+  constructor(context: ScheduleContext, faults: readonly Fault[], random: Random) {
+    this.#context = context;
+    this.#faults = faults;
+    this.#random = random;
+  }
+
+  /** Starts rounds for this long, or until the first anomaly. All nodes run afterwards. */
+  async run(durationMs: number): Promise<void> {
+    const { history, logs } = this.#context;
+    const endMs = performance.now() + durationMs;
+    await this.#recover();
+    logs.check();
+    while (performance.now() < endMs && history.violations.length === 0) {
+      const random = this.#random.fork();
+      const fault = this.#draw();
+      const isStorm = fault.affectsPeer === true || (!fault.losesData && random.chance(STORM_CHANCE));
+      this.#injected.clear();
+      await (isStorm ? this.#storm(fault, random) : this.#checkedRound(fault, random));
+      logs.check((id) => ({
+        hasBrokenStorage: this.#hasBrokenStorage(id),
+        mayHaveLostQuorum: isStorm || this.#injected.has(id) || !this.#keepsMajority(this.#injected.keys()),
+      }));
+    }
+  }
+
+  async #checkedRound(first: Fault, random: Random): Promise<void> {
+    const { arena, history, probes, timeouts } = this.#context;
+    const victims = await this.#chooseVictims(first, random);
+    const isChecked = this.#keepsMajority(victims.keys());
+    const startedMs = Date.now();
+    const isPending = (): boolean =>
+      probes.outages.some(({ replicas, currentMs }) => {
+        const allowedMs = allowedOutageMs(replicas, victims, timeouts);
+        return Number.isFinite(allowedMs) && currentMs > RECOVERED_MS && currentMs <= allowedMs;
+      });
+    probes.reset();
+    // A repair must not be what ends an outage.
+    await Promise.all(
+      [...victims].map(([id, fault]) =>
+        this.#inject(fault, id, random.fork(), () => isChecked && isPending()),
+      ),
+    );
+    await this.#recover();
+    if (!isChecked) return;
+    const witness = arena.controllerIds.find((id) => !victims.has(id)) as number;
+    const fenced = fencedSince(arena.metadataDirectoryOf(witness), startedMs);
+    const causes = [...victims].map(([id, { title }]) => `${title} on node ${id}`).join(' and ');
+    const { outages } = probes;
+    for (const [invariant, detail] of availabilityViolations({ outages, fenced }, victims, timeouts))
+      history.report(invariant, `${causes}: ${detail}`);
+    this.checkedRounds++;
+    this.#print(`longest write outage ${seconds(Math.max(...outages.map(({ longestMs }) => longestMs)))}`);
+  }
+
+  async #chooseVictims(first: Fault, random: Random): Promise<Map<number, Fault>> {
+    const { arena } = this.#context;
+    const candidates = this.#candidates(first);
+    const active = await arena.ask(describeQuorum).then(
+      ({ leaderId }) => leaderId,
+      () => -1,
+    );
+    const anyNode = random.pick(candidates);
+    const id = random.chance(ACTIVE_CONTROLLER_CHANCE) && candidates.includes(active) ? active : anyNode;
+    this.#print(`the active controller is node ${active}`);
+    const victims = new Map([[id, first]]);
+    if (first.losesData || !random.chance(SECOND_VICTIM_CHANCE)) return victims;
+    // Faults on a controller and a broker can delay each other's recovery, which the bounds do not cover.
+    const others = this.#candidates(first).filter(
+      (other) => other !== id && arena.brokerIds.includes(other) && this.#keepsMajority([id, other]),
+    );
+    if (arena.brokerIds.includes(id) && others.length > 0) victims.set(random.pick(others), first);
+    return victims;
+  }
+
+  async #storm(first: Fault, random: Random): Promise<void> {
+    const running = new Map<number, Promise<void>>();
+    const faults = this.#faults.filter(({ losesData }) => !losesData);
+    this.#print('storm');
+    for (let i = 0, count = random.between(STORM_FAULTS.least, STORM_FAULTS.most); i < count; i++) {
+      const fault = i === 0 ? first : random.pick(faults);
+      const id = random.pick(this.#candidates(fault));
+      await running.get(id);
+      if (!this.#hasBrokenStorage(id) && this.#context.arena.cluster.node(id).process.running)
+        running.set(id, this.#inject(fault, id, random.fork(), null));
+      await sleep(random.below(MAX_STORM_PAUSE_MS));
+    }
+    await Promise.all(running.values());
+    await this.#recover();
+  }
+
+  /** @param mustLast postpones the repair while it is true; null in a storm, whose faults are short */
+  async #inject(fault: Fault, id: number, random: Random, mustLast: (() => boolean) | null): Promise<void> {
+    const { arena, history, timeouts } = this.#context;
+    const isLong = mustLast !== null && fault.recovery !== 'handover' && random.chance(LONG_CHANCE);
+    const durationMs = isLong
+      ? outageBoundMs(timeouts, 'isr-shrink')
+      : random.between(2 * RECOVERED_MS, Math.floor(outageBoundMs(timeouts, 'fencing')));
+    this.#injected.set(id, [...(this.#injected.get(id) ?? []), fault]);
+    this.counts.set(fault.kind, (this.counts.get(fault.kind) ?? 0) + 1);
+    this.#print(`node ${id}: ${fault.title} for ${seconds(durationMs)}`);
+    try {
+      const repair = await fault.inject(arena, id, random);
+      await sleep(durationMs);
+      while (mustLast?.()) await sleep(POLL_MS);
+      await repair();
+      const { process } = arena.cluster.node(id);
+      if (!process.running) process.launch();
+    } catch (error) {
+      history.report('faults can be injected and repaired', `${fault.title}: ${String(error)}`);
+    }
+  }
+
+  /** Waits until all replicas are in sync and writable, with the preferred leaders leading. */
+  async #recover(): Promise<void> {
+    const { arena, history, probes } = this.#context;
+    const supervisor = setInterval(() => this.#restartExitedNodes(), POLL_MS);
+    try {
+      await arena.untilInSync(RECOVERY_WAIT.timeoutMs);
+      const elect = (): Promise<unknown> => arena.ask((admin) => electLeaders(admin, 'preferred', null));
+      await eventually('preferred leaders are elected', elect, RECOVERY_WAIT);
+      await arena.untilQuorumIsInSync(RECOVERY_WAIT.timeoutMs);
+      await eventually('all partitions accept writes', () => probes.areWritable, RECOVERY_WAIT);
+    } catch (error) {
+      history.report('the cluster recovers without faults', (error as Error).message);
+    } finally {
+      clearInterval(supervisor);
+    }
+  }
+
+  #restartExitedNodes(): void {
+    const { arena, history } = this.#context;
+    for (const { id, process } of arena.cluster.nodes) {
+      if (process.running) continue;
+      if (!this.#hasBrokenStorage(id))
+        history.report(
+          'a node exits only for a reason',
+          `node ${id}:\n${process.lines.slice(-5).join('\n')}`,
+        );
+      process.launch();
+    }
+  }
+
+  #draw(): Fault {
+    if (this.#deck.length === 0)
+      this.#deck = this.#faults.flatMap((fault) => Array.from({ length: fault.weight }, () => fault));
+    return this.#deck.splice(this.#random.below(this.#deck.length), 1)[0] as Fault;
+  }
+
+  #candidates({ needsBroker }: Fault): readonly number[] {
+    return needsBroker ? this.#context.arena.brokerIds : this.#context.arena.ids;
+  }
+
+  #keepsMajority(faulty: Iterable<number>): boolean {
+    const { controllerIds } = this.#context.arena;
+    return [...faulty].filter((id) => controllerIds.includes(id)).length < controllerIds.length / 2;
+  }
+
+  #hasBrokenStorage(id: number): boolean {
+    return this.#injected.get(id)?.some(({ breaksStorage }) => breaksStorage) ?? false;
+  }
+
+  #print(line: string): void {
+    const time = new Date().toISOString().slice(11, 23);
+    console.log(`${time} ${seconds(performance.now() - this.#startedMs).padStart(8)}  ${line}`);
+  }
+}
+
+function seconds(ms: number): string {
+  return `${(ms / 1000).toFixed(1)} s`;
+}

@@ -1,0 +1,129 @@
+import { globSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { findTool } from '../../harness/environment.ts';
+import { FaultInjection } from '../../harness/fault-injection.ts';
+import type { Arena } from '../arena.ts';
+import type { Fault } from './fault.ts';
+
+const SYNCS = 'fdatasync,fsync';
+const WRITES = 'write,writev,pwrite64,pwritev,fallocate';
+/** Longer than a fetch timeout of the quorum, in microseconds. */
+const SLOW = 'delay_enter=3000000';
+const BROKEN = { recovery: 'isr-shrink', breaksStorage: true } as const;
+
+/** Disks that are full, slow or failing, and data that disappears. */
+export const DISK_FAULTS: readonly Fault[] = [
+  {
+    kind: 'full',
+    title: 'full data disk',
+    weight: 2,
+    ...BROKEN,
+    needsBroker: true,
+    obstacle: ({ network }) => (network === null ? 'that takes root' : null),
+    inject: (arena, id) => {
+      const disk = arena.diskOf(id);
+      disk?.fill();
+      return async () => {
+        disk?.free();
+        // Apache Kafka does not use the directory again before a restart.
+        if (arena.plan.target === 'kafka') await arena.cluster.node(id).process.kill();
+      };
+    },
+  },
+  { kind: 'eio', title: 'EIO on data writes', weight: 1, ...BROKEN, ...traced('data', WRITES, 'error=EIO') },
+  {
+    kind: 'fdatasync',
+    title: 'EIO on data fsync',
+    weight: 1,
+    ...BROKEN,
+    ...traced('data', SYNCS, 'error=EIO'),
+  },
+  {
+    kind: 'slow-fsync',
+    title: 'slow data fsync',
+    weight: 2,
+    recovery: 'isr-shrink',
+    keepsSession: true,
+    ...traced('data', SYNCS, SLOW),
+  },
+  {
+    kind: 'metadata-full',
+    title: 'ENOSPC on metadata writes',
+    weight: 1,
+    ...BROKEN,
+    ...traced('metadata', WRITES, 'error=ENOSPC'),
+  },
+  {
+    kind: 'metadata-eio',
+    title: 'EIO on metadata fsync',
+    weight: 1,
+    ...BROKEN,
+    ...traced('metadata', SYNCS, 'error=EIO'),
+  },
+  {
+    kind: 'metadata-slow',
+    title: 'slow metadata fsync',
+    weight: 1,
+    recovery: 'isr-shrink',
+    ...traced('metadata', SYNCS, SLOW),
+  },
+  {
+    kind: 'lost-partition',
+    title: 'partition directories removed',
+    weight: 2,
+    ...BROKEN,
+    losesData: true,
+    needsBroker: true,
+    obstacle: replicationObstacle,
+    inject: (arena, id, random) => {
+      const names = globSync('{records,flushed,transactions,probes}*-*', { cwd: arena.dataDirectoryOf(id) });
+      for (const name of names.sort().filter(() => random.chance(0.5)))
+        rmSync(join(arena.dataDirectoryOf(id), name), { recursive: true, maxRetries: 5 });
+      return () => arena.cluster.node(id).process.kill();
+    },
+  },
+  {
+    kind: 'wipe',
+    title: 'data disk replaced',
+    weight: 1,
+    recovery: 'fencing',
+    losesData: true,
+    needsBroker: true,
+    obstacle: replicationObstacle,
+    inject: async (arena, id) => {
+      await arena.cluster.node(id).process.kill();
+      rmSync(arena.dataDirectoryOf(id), { recursive: true });
+      return () => arena.cluster.format([id]);
+    },
+  },
+];
+
+function replicationObstacle({ plan }: Arena): string | null {
+  return plan.replicationFactor === 1 ? 'partitions have only one replica' : null;
+}
+
+/** Has strace tamper with the system calls on the existing segments of a disk. */
+function traced(
+  disk: 'data' | 'metadata',
+  calls: string,
+  what: string,
+): Pick<Fault, 'obstacle' | 'inject' | 'needsBroker'> {
+  return {
+    ...(disk === 'data' ? { needsBroker: true } : {}),
+    obstacle: () => (findTool('strace') === null ? 'strace is not installed' : null),
+    inject: async (arena, id) => {
+      const { process } = arena.cluster.node(id);
+      const directory = disk === 'data' ? arena.dataDirectoryOf(id) : arena.metadataDirectoryOf(id);
+      const paths = globSync('*/*.log', { cwd: directory }).map((name) => join(directory, name));
+      // Without a path strace would tamper with every file and socket.
+      if (paths.length === 0) return () => undefined;
+      const fault = { calls, what, paths };
+      const injection = await FaultInjection.attach(findTool('strace') ?? '', process.pid, fault);
+      return async () => {
+        await injection.lift();
+        // After EIO only a restart establishes what the device holds.
+        if (what === 'error=EIO') await process.kill();
+      };
+    },
+  };
+}

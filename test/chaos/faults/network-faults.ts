@@ -1,0 +1,111 @@
+import type { Random } from '../../../src/base/random.ts';
+import { findTool } from '../../harness/environment.ts';
+import type { Arena } from '../arena.ts';
+import type { DropRules, NodeNetwork } from '../node-network.ts';
+import type { Fault } from './fault.ts';
+
+/** Longer than any heartbeat interval or fetch wait of a run. */
+const IDLE_MS = 2_500;
+
+/** Lost packets and slow name lookups. No peer is ever told by a reset. */
+export const NETWORK_FAULTS: readonly Fault[] = [
+  {
+    kind: 'cut',
+    title: 'network partition',
+    weight: 2,
+    recovery: 'fencing',
+    ...dropping((network, arena, id) => network.trafficWith(peersOf(arena, id))),
+  },
+  {
+    kind: 'link',
+    title: 'network partition from one peer',
+    weight: 2,
+    recovery: null,
+    affectsPeer: true,
+    ...dropping((network, arena, id, random) => network.trafficWith([random.pick(peersOf(arena, id))])),
+  },
+  {
+    kind: 'outbound',
+    title: 'one-way partition, cannot reach its peers',
+    weight: 2,
+    // The active controller does not fence its own broker.
+    recovery: 'isr-shrink',
+    ...dropping((network, _, id) => network.connections(id, 'outbound')),
+  },
+  {
+    kind: 'inbound',
+    title: 'one-way partition, unreachable for its peers',
+    weight: 2,
+    // As in Apache Kafka, it keeps its session and its leadership while its ISRs shrink below the minimum.
+    recovery: null,
+    ...dropping((network, _, id) => network.connections(id, 'inbound')),
+  },
+  {
+    kind: 'idle',
+    title: 'idle connections dropped',
+    weight: 2,
+    recovery: 'uninterrupted',
+    keepsSession: true,
+    ...dropping((network, _, id) => network.idleConnections(id, IDLE_MS)),
+  },
+  {
+    kind: 'lag',
+    title: 'lagging metadata',
+    weight: 2,
+    recovery: 'isr-shrink',
+    needsBroker: true,
+    ...dropping((network, { cluster }) =>
+      network.metadataFetches(cluster.nodes.flatMap(({ place }) => place.controllerPort ?? [])),
+    ),
+  },
+  {
+    kind: 'silent',
+    title: 'machine gone silent',
+    weight: 2,
+    recovery: 'fencing',
+    obstacle: firewallObstacle,
+    inject: async (arena, id) => {
+      const network = networkOf(arena);
+      const repair = network.drop(id, network.allTraffic());
+      await arena.cluster.node(id).process.kill();
+      return repair;
+    },
+  },
+  {
+    kind: 'dns',
+    title: 'kill -9 with slow DNS',
+    weight: 1,
+    recovery: 'fencing',
+    obstacle: ({ network }) => (network === null ? 'that takes root' : null),
+    inject: async (arena, id) => {
+      const network = networkOf(arena);
+      network.setResolvable(id, false);
+      await arena.cluster.node(id).process.kill();
+      return () => network.setResolvable(id, true);
+    },
+  },
+];
+
+function dropping(
+  rules: (network: NodeNetwork, arena: Arena, id: number, random: Random) => DropRules,
+): Pick<Fault, 'obstacle' | 'inject'> {
+  return {
+    obstacle: firewallObstacle,
+    inject: (arena, id, random) => networkOf(arena).drop(id, rules(networkOf(arena), arena, id, random)),
+  };
+}
+
+function firewallObstacle({ network, ids }: Arena): string | null {
+  if (network === null) return 'that takes root';
+  if (ids.length === 1) return 'there is only one node';
+  return findTool('nft') === null ? 'nft is not installed' : null;
+}
+
+function networkOf({ network }: Arena): NodeNetwork {
+  if (network === null) throw new Error('the nodes have no network of their own');
+  return network;
+}
+
+function peersOf({ ids }: Arena, id: number): number[] {
+  return ids.filter((other) => other !== id);
+}

@@ -1,0 +1,8 @@
+import { spawnSync } from 'node:child_process';
+
+/** Runs a short system command. @returns its output @throws Error when it fails */
+export function system(command: string, args: readonly string[]): string {
+  const { status, stdout, stderr, error } = spawnSync(command, args, { encoding: 'utf8' });
+  if (status !== 0) throw new Error(`${command} ${args.join(' ')}: ${error?.message ?? stderr.trim()}`);
+  return stdout;
+}

@@ -1,0 +1,89 @@
+/** The users of a cluster with SASL: one that the third-party clients run as, and one without ACLs. */
+import { ErrorCode } from '../../../src/base/errors.ts';
+import { operationByName } from '../../../src/client/acl-names.ts';
+import { AclPattern, createAcls } from '../../../src/client/acls.ts';
+import { Admin } from '../../../src/client/admin.ts';
+import { METADATA } from '../../../src/client/apis.ts';
+import { ClientError } from '../../../src/client/client-error.ts';
+import type { ClientPorts } from '../../../src/client/cluster.ts';
+import { SCRAM_MECHANISMS, type ScramMechanism } from '../../../src/client/scram.ts';
+import { setScramPassword } from '../../../src/client/scram-users.ts';
+import { PLAIN_USER, type ScramCredentials, scramSecurity } from '../../harness/cluster/sasl-listeners.ts';
+import { sleep, untilHolds } from '../../harness/wait.ts';
+import type { Arena } from '../arena.ts';
+import type { History } from '../history.ts';
+
+/** May write to the topics of the third-party clients. */
+export const WRITER: ScramCredentials = { mechanism: 'SCRAM-SHA-512', ...PLAIN_USER };
+const OUTSIDER: ScramCredentials = { ...WRITER, username: 'outsider', password: 'o-secret' };
+
+const TOPIC_RESOURCE = 2;
+const PROTECTED_TOPIC = 'records';
+const PAUSE_MS = 500;
+const TIMEOUT_MS = 2_000;
+
+/** Creates both users and the ACLs of the writer, and waits until every broker has them. */
+export async function createUsers(
+  ports: ClientPorts,
+  arena: Arena,
+  topics: readonly string[],
+): Promise<void> {
+  const mechanism = SCRAM_MECHANISMS.find(({ name }) => name === WRITER.mechanism) as ScramMechanism;
+  const acls = topics.map((resourceName) => ({
+    resourceType: TOPIC_RESOURCE,
+    resourceName,
+    patternType: AclPattern.LITERAL,
+    principal: `User:${WRITER.username}`,
+    host: '*',
+    operation: operationByName('write') as number,
+    permission: 'allow' as const,
+  }));
+  await arena.ask(async (admin) => {
+    for (const error of await createAcls(admin, acls)) if (error !== null) throw error;
+    for (const { username, password } of [WRITER, OUTSIDER])
+      await setScramPassword(admin, username, password, { mechanism, iterations: 4096 });
+  });
+  for (const address of arena.saslBootstrap) await untilHolds(() => visibleTopics(ports, address));
+}
+
+/** Checks on every broker, also one that has just started, that a user without ACLs is denied. */
+export class Outsider {
+  #isStopped = false;
+  deniedCount = 0;
+
+  constructor(ports: ClientPorts, arena: Arena, history: History) {
+    for (const address of arena.saslBootstrap) void this.#run(ports, address, history);
+  }
+
+  close(): void {
+    this.#isStopped = true;
+  }
+
+  async #run(ports: ClientPorts, address: string, history: History): Promise<void> {
+    while (!this.#isStopped) {
+      try {
+        const visible = await visibleTopics(ports, address);
+        if (visible.length === 0) this.deniedCount++;
+        else history.report('a user without ACLs is denied', `${address} described ${visible.join(', ')}`);
+      } catch (error) {
+        if (!(error instanceof ClientError)) throw error;
+        if (error.errorCode === ErrorCode.SASL_AUTHENTICATION_FAILED)
+          history.report('valid credentials are accepted', error.message);
+      }
+      await sleep(PAUSE_MS);
+    }
+  }
+}
+
+async function visibleTopics(ports: ClientPorts, address: string): Promise<(string | null)[]> {
+  const security = scramSecurity(OUTSIDER);
+  const admin = new Admin(ports, { bootstrap: [address], security, timeoutMs: TIMEOUT_MS });
+  try {
+    const request = { topics: [{ name: PROTECTED_TOPIC }], allowAutoTopicCreation: false };
+    const { topics } = await admin.request(METADATA, () => request);
+    const allowed = topics.filter(({ errorCode }) => errorCode !== ErrorCode.TOPIC_AUTHORIZATION_FAILED);
+    return allowed.map(({ name }) => name);
+  } finally {
+    admin.close();
+  }
+}

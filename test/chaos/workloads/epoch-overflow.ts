@@ -1,0 +1,148 @@
+/**
+ * Transactional ids whose producer epoch is about to overflow. Reaching that epoch takes 32,766 transactions,
+ * so the ids are written to `__transaction_state` directly. Each is used once its coordinator has reloaded
+ * the partition.
+ */
+import { recordKey } from '../../../sim/events.ts';
+import { ClientError } from '../../../src/client/client-error.ts';
+import type { ClientPorts } from '../../../src/client/cluster.ts';
+import { Producer } from '../../../src/client/producer.ts';
+import { TransactionAdmin } from '../../../src/client/transaction-admin.ts';
+import {
+  coordinatorRecord,
+  encodeCoordinatorRecord,
+} from '../../../src/coordinator/runtime/coordinator-record.ts';
+import { partitionFor } from '../../../src/coordinator/runtime/partition-for.ts';
+import { TRANSACTION_LOG } from '../../../src/coordinator/transaction/transaction-records.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../../src/metadata/internal-topics.ts';
+import { MIXED, sizedValue } from '../../harness/sized-records.ts';
+import { sleep } from '../../harness/wait.ts';
+import { TRANSACTIONS, type TransactionLoad } from '../../migration/transactions.ts';
+import type { Arena } from '../arena.ts';
+
+const LAST_EPOCH = 32_766;
+const ID_COUNT = 300;
+/** Far above the ids that the controller allocates. */
+const FIRST_PRODUCER_ID = 2 ** 40;
+const TRANSACTIONS_PER_ID = 6;
+const ABANDONED_TIMEOUT_MS = 1_000;
+const POLL_MS = 500;
+const REQUEST_TIMEOUT_MS = 5_000;
+
+/** Takes one id after the other across the overflow, by commits and aborts or by a transaction timeout. */
+export class EpochOverflow {
+  readonly #ports: ClientPorts;
+  readonly #bootstrap: readonly string[];
+  readonly #load: TransactionLoad;
+  readonly #admin: TransactionAdmin;
+  readonly #done: Promise<void>;
+  #isStopped = false;
+  overflowCount = 0;
+
+  /** Call `seed` first. The transactions are checked with those of `load`. */
+  constructor(ports: ClientPorts, bootstrap: readonly string[], load: TransactionLoad) {
+    this.#ports = ports;
+    this.#bootstrap = bootstrap;
+    this.#load = load;
+    this.#admin = new TransactionAdmin(ports, { bootstrap, requestTimeoutMs: REQUEST_TIMEOUT_MS });
+    this.#done = this.#run();
+  }
+
+  /** Creates `__transaction_state` and writes the ids to it. */
+  static async seed(ports: ClientPorts, arena: Arena): Promise<void> {
+    const bootstrap = arena.cluster.bootstrap.split(',');
+    const first = new Producer(ports, { bootstrap, transactionalId: 'creates-the-topic' });
+    await first.begin().finally(() => first.close());
+    const [topic] = await arena.ask((admin) => admin.describeTopics([TRANSACTION_STATE_TOPIC]));
+    // Brokers accept writes to internal topics from this client id only.
+    const producer = new Producer(ports, { bootstrap, clientId: '__admin_client', idempotent: false });
+    const writes = Array.from({ length: ID_COUNT }, (_, i) => {
+      const partition = partitionFor(idOf(i), topic?.partitions.length ?? 1);
+      return producer.send({ topic: TRANSACTION_STATE_TOPIC, partition, ...recordOf(i) });
+    });
+    await Promise.all(writes).finally(() => producer.close());
+  }
+
+  /** Ends after the transaction that is open. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#done;
+    this.close();
+  }
+
+  close(): void {
+    this.#isStopped = true;
+    this.#admin.close();
+  }
+
+  async #run(): Promise<void> {
+    const unused = new Set(Array.from({ length: ID_COUNT }, (_, i) => i));
+    while (!this.#isStopped) {
+      await sleep(POLL_MS);
+      const listed = await this.#admin.list({ states: ['Empty'] }).catch(() => []);
+      const loaded = new Set(listed.map(({ transactionalId }) => transactionalId));
+      const i = [...unused].find((one) => loaded.has(idOf(one)));
+      if (i === undefined) continue;
+      unused.delete(i);
+      if (timesOut(i)) await this.#abandonTransaction(idOf(i));
+      const transactor = this.#load.addTransactor(idOf(i));
+      const isAcross = (): boolean =>
+        transactor.committedCount + transactor.abortedCount >= TRANSACTIONS_PER_ID;
+      while (!this.#isStopped && !isAcross()) await sleep(POLL_MS);
+      await transactor.stop();
+      transactor.close();
+      if (isAcross()) this.overflowCount++;
+    }
+  }
+
+  /** Opens a transaction in the last epoch, and waits until the coordinator has aborted it. */
+  async #abandonTransaction(transactionalId: string): Promise<void> {
+    const record = { producer: this.#load.history.addProducer(true), number: 0 };
+    const producer = new Producer(this.#ports, {
+      bootstrap: this.#bootstrap,
+      transactionalId,
+      transactionTimeoutMs: ABANDONED_TIMEOUT_MS,
+      requestTimeoutMs: REQUEST_TIMEOUT_MS,
+    });
+    try {
+      await producer.begin();
+      await producer.send({ topic: TRANSACTIONS.name, key: recordKey(record), value: sizedValue(0, MIXED) });
+    } catch (error) {
+      // During a fault the transaction can time out before its record is written.
+      if (!(error instanceof ClientError)) throw error;
+    } finally {
+      producer.close();
+    }
+    while (!this.#isStopped) {
+      const description = await this.#admin.describe(transactionalId).catch(() => null);
+      if (description !== null && !/^(Ongoing|Prepare)/.test(description.state)) return;
+      await sleep(POLL_MS);
+    }
+  }
+}
+
+function idOf(i: number): string {
+  return `overflow-${i}`;
+}
+
+function timesOut(i: number): boolean {
+  return i % 2 === 0;
+}
+
+/** InitProducerId bumps the epoch once before the first transaction. */
+function recordOf(i: number): { readonly key: Buffer; readonly value: Buffer | null } {
+  const value = {
+    producerId: FIRST_PRODUCER_ID + i,
+    previousProducerId: -1,
+    nextProducerId: -1,
+    producerEpoch: LAST_EPOCH - (timesOut(i) ? 1 : i % 5),
+    nextProducerEpoch: -1,
+    transactionTimeoutMs: ABANDONED_TIMEOUT_MS,
+    transactionStatus: 0,
+    transactionPartitions: null,
+    transactionLastUpdateTimestampMs: Date.now(),
+    transactionStartTimestampMs: -1,
+    clientTransactionVersion: 0,
+  };
+  return encodeCoordinatorRecord(coordinatorRecord(TRANSACTION_LOG, { transactionalId: idOf(i) }, value));
+}
