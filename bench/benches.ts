@@ -9,6 +9,7 @@ import { ingestRows } from './rows/ingest.ts';
 import { kafkaRows } from './rows/kafka.ts';
 import { manyRows } from './rows/many.ts';
 import { metadataRows } from './rows/metadata.ts';
+import { outageRows } from './rows/outages.ts';
 import { partitionRows } from './rows/partitions.ts';
 import { groupsRows } from './rows/groups.ts';
 import { offsetsRows } from './rows/offsets.ts';
@@ -89,6 +90,12 @@ export const BENCHES: readonly Bench[] = [
     title: 'Transactions, compared with Apache Kafka',
     isTimed: true,
     run: transactionRows,
+  },
+  {
+    name: 'outages',
+    title: 'Longest write outage of three nodes, compared with Apache Kafka',
+    isTimed: true,
+    run: outageRows,
   },
   { name: 'metadata', title: 'The metadata of a large cluster', run: metadataRows },
   {

@@ -1,0 +1,71 @@
+/** A Java producer, and the longest time for which a partition acknowledges none of its writes. */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { join } from 'node:path';
+import process from 'node:process';
+import { createInterface } from 'node:readline';
+import type { KafkaTools } from '../test/harness/kafka-tools.ts';
+import { eventually } from '../test/harness/wait.ts';
+import { ROOT } from './harness.ts';
+
+/** With the default of 30 s, a frozen broker would only measure how long the client waits for it. */
+const CLIENT_TIMEOUT_MS = 1_000;
+const WAIT = { timeoutMs: 30_000, intervalMs: 50 };
+
+/** Writes 50 records of 1 KB per second to each partition. */
+export class OutageMeter {
+  readonly #child: ChildProcess;
+  /** By partition, in ms since the epoch. */
+  readonly #acknowledgedMs: number[];
+  readonly #kill = (): void => void this.#child.kill('SIGKILL');
+  #longestMs = 0;
+  #failure: string | null = null;
+
+  constructor(
+    tools: KafkaTools,
+    bootstrap: string,
+    topic: { readonly name: string; readonly partitions: number },
+  ) {
+    const args = [bootstrap, topic.name, String(CLIENT_TIMEOUT_MS)];
+    const child = spawn(tools.java, tools.javaArguments(join(ROOT, 'test/java/AckTimes.java'), args), {
+      stdio: ['ignore', 'pipe', 'ignore'],
+    });
+    this.#child = child;
+    this.#acknowledgedMs = Array.from({ length: topic.partitions }, () => 0);
+    process.once('exit', this.#kill);
+    child.once('exit', (code) => (this.#failure ??= `exited with ${code}`));
+    createInterface({ input: child.stdout }).on('line', (line) => this.#onLine(line));
+  }
+
+  /** The longest gap between two acknowledgements of one partition while `act` runs, in ms. */
+  async measure(act: () => Promise<void>): Promise<number> {
+    await this.untilWritable();
+    this.#longestMs = 0;
+    await act();
+    await this.untilWritable();
+    return this.#longestMs;
+  }
+
+  /** Waits for a new acknowledgement from every partition. @throws Error if the producer has lost a record */
+  async untilWritable(): Promise<void> {
+    const sinceMs = Date.now();
+    const isDone = (): boolean => this.#failure !== null || this.#acknowledgedMs.every((ms) => ms > sinceMs);
+    await eventually('every partition acknowledges a write', isDone, WAIT);
+    if (this.#failure !== null) throw new Error(`the Java producer ${this.#failure}`);
+  }
+
+  close(): void {
+    process.off('exit', this.#kill);
+    this.#kill();
+  }
+
+  #onLine(line: string): void {
+    const [partition = Number.NaN, ms = 0] = line.split(' ').map(Number);
+    const previousMs = this.#acknowledgedMs[partition];
+    if (previousMs === undefined) {
+      this.#failure ??= line;
+      return;
+    }
+    this.#longestMs = Math.max(this.#longestMs, ms - previousMs);
+    this.#acknowledgedMs[partition] = ms;
+  }
+}

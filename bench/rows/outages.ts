@@ -1,0 +1,173 @@
+/** The longest write outage of three nodes with default timeouts during four faults, for both systems. */
+import { join } from 'node:path';
+import process from 'node:process';
+import { electLeaders } from '../../src/client/elections.ts';
+import { describeQuorum } from '../../src/client/quorum-admin.ts';
+import { Arena } from '../../test/chaos/arena.ts';
+import { NodeDisk } from '../../test/chaos/node-disk.ts';
+import { DEFAULT_TIMEOUTS, settingsOf } from '../../test/chaos/timeouts.ts';
+import { kafkaProgram, type NodeProgram, ODRADEK_NODE } from '../../test/harness/cluster/node-program.ts';
+import { FULL_FLAGS } from '../../test/harness/kafka-broker.ts';
+import { KafkaTools } from '../../test/harness/kafka-tools.ts';
+import { temporaryDirectory } from '../../test/harness/temporary.ts';
+import { eventually, sleep } from '../../test/harness/wait.ts';
+import type { Row } from '../harness.ts';
+import { OutageMeter } from '../outage-meter.ts';
+
+const NODE_IDS = [1, 2, 3];
+const TOPIC = { name: 'outages', partitions: 6 };
+/** How long a freeze lasts depends on the time since the last heartbeat, so it is repeated. */
+const FREEZES = Number(process.env['ODRADEK_BENCH_TURNS'] ?? 3);
+const WARM_UP_MS = 5_000;
+/** Before looking for the end of an outage: writes in flight are acknowledged, and the last block fills. */
+const ONSET_MS = 1_000;
+const WAIT = { timeoutMs: 60_000, intervalMs: 100 };
+
+/** A cluster under load. */
+interface Subject {
+  readonly arena: Arena;
+  readonly meter: OutageMeter;
+  /** The data disks by node id; empty without root. */
+  readonly disks: ReadonlyMap<number, NodeDisk>;
+}
+
+interface Scenario {
+  readonly what: string;
+  /** The highest ratio to Apache Kafka that meets the target. */
+  readonly target: number;
+  readonly turns: number;
+  readonly needsRoot?: true;
+  /** @returns the longest outage in ms */
+  readonly run: (subject: Subject) => Promise<number>;
+}
+
+/** The full disk comes last, because Apache Kafka's node does not survive it. */
+const SCENARIOS: readonly Scenario[] = [
+  { what: 'rolling restart', target: 0.5, turns: 1, run: restartAll },
+  { what: 'active controller frozen', target: 1, turns: FREEZES, run: (one) => freeze(one, 'controller') },
+  { what: 'partition leader frozen', target: 1, turns: FREEZES, run: (one) => freeze(one, 'other') },
+  { what: 'data disk of a leader full', target: 1, turns: 1, needsRoot: true, run: fillDisk },
+];
+
+/** One row per fault. The clusters run one after the other. */
+export async function outageRows(): Promise<Row[]> {
+  const tools = await KafkaTools.provide();
+  const isRoot = process.getuid?.() === 0;
+  const scenarios = SCENARIOS.filter(({ needsRoot }) => isRoot || !needsRoot);
+  const own = await measureAll(ODRADEK_NODE, tools, scenarios);
+  const kafka = await measureAll(kafkaProgram(tools, FULL_FLAGS), tools, scenarios);
+  return scenarios.map(({ what, target, turns }, i) => {
+    const [ownMs = 0, kafkaMs = 0] = [own[i], kafka[i]];
+    const ratio = ownMs / kafkaMs;
+    return {
+      what: turns > 1 ? `${what}, median of ${turns}` : what,
+      measured: `${ownMs.toLocaleString('en')} ms`,
+      beside: `Apache Kafka ${kafkaMs.toLocaleString('en')} ms`,
+      ratio: `${ratio.toFixed(2)}×, ${ratio <= target ? 'meets' : 'misses'} the target of ${target.toFixed(1)}×`,
+    };
+  });
+}
+
+async function measureAll(
+  program: NodeProgram,
+  tools: KafkaTools,
+  scenarios: readonly Scenario[],
+): Promise<number[]> {
+  const directory = temporaryDirectory('outages');
+  const disks = new Map<number, NodeDisk>();
+  const removeDisks = (): void => {
+    for (const disk of disks.values()) disk.unmount();
+    directory.remove();
+  };
+  process.prependOnceListener('exit', removeDisks);
+  if (scenarios.some(({ needsRoot }) => needsRoot))
+    for (const id of NODE_IDS) disks.set(id, NodeDisk.create(join(directory.path, String(id), 'disk')));
+  const arena = await startArena(program, directory.path);
+  const meter = new OutageMeter(tools, arena.cluster.bootstrap, TOPIC);
+  try {
+    await meter.untilWritable();
+    await sleep(WARM_UP_MS);
+    const medians: number[] = [];
+    for (const { turns, run } of scenarios) {
+      const samples: number[] = [];
+      while (samples.length < turns) {
+        await rebalance(arena);
+        samples.push(await run({ arena, meter, disks }));
+      }
+      medians.push(samples.sort((a, b) => a - b)[turns >> 1] as number);
+    }
+    return medians;
+  } finally {
+    meter.close();
+    await arena.close();
+    process.off('exit', removeDisks);
+    removeDisks();
+  }
+}
+
+async function startArena(program: NodeProgram, directory: string): Promise<Arena> {
+  const arena = await Arena.start({
+    nodes: NODE_IDS.length,
+    target: program === ODRADEK_NODE ? 'odradek' : 'kafka',
+    program,
+    replicationFactor: 3,
+    minInsyncReplicas: 2,
+    directory,
+    isolated: false,
+    settings: settingsOf(DEFAULT_TIMEOUTS),
+  });
+  await arena.createTopics([{ name: TOPIC.name, numPartitions: TOPIC.partitions }]);
+  return arena;
+}
+
+/** Waits until all replicas are in sync and every node leads its share of the partitions. */
+async function rebalance(arena: Arena): Promise<void> {
+  const isBalanced = (): Promise<boolean> =>
+    arena.ask(async (admin) => {
+      await electLeaders(admin, 'preferred', null);
+      const [topic] = await admin.describeTopics([TOPIC.name]);
+      return topic?.partitions.every(({ leader, replicas }) => leader === replicas[0]) ?? false;
+    });
+  await arena.untilInSync(WAIT.timeoutMs);
+  await eventually('the preferred replicas lead', isBalanced, WAIT);
+  await arena.untilQuorumIsInSync(WAIT.timeoutMs);
+}
+
+/** The active controller goes last, so that both systems have exactly one controller failover. */
+async function restartAll({ arena, meter }: Subject): Promise<number> {
+  const { leaderId } = await arena.ask(describeQuorum);
+  return await meter.measure(async () => {
+    for (const id of [...NODE_IDS.filter((other) => other !== leaderId), leaderId]) {
+      const { process: node } = arena.cluster.node(id);
+      await node.stop(WAIT.timeoutMs);
+      await node.start();
+      await arena.untilInSync(WAIT.timeoutMs);
+    }
+  });
+}
+
+/** SIGSTOP until every partition accepts writes again. Each node also leads a third of the partitions. */
+async function freeze({ arena, meter }: Subject, role: 'controller' | 'other'): Promise<number> {
+  const node = arena.cluster.node(await nodeWith(arena, role)).process;
+  try {
+    return await meter.measure(async () => {
+      node.signal('SIGSTOP');
+      await sleep(ONSET_MS);
+    });
+  } finally {
+    node.signal('SIGCONT');
+  }
+}
+
+async function fillDisk({ arena, meter, disks }: Subject): Promise<number> {
+  const disk = disks.get(await nodeWith(arena, 'other'));
+  return await meter.measure(async () => {
+    disk?.fill();
+    await sleep(ONSET_MS);
+  });
+}
+
+async function nodeWith(arena: Arena, role: 'controller' | 'other'): Promise<number> {
+  const { leaderId } = await arena.ask(describeQuorum);
+  return role === 'controller' ? leaderId : (NODE_IDS.find((id) => id !== leaderId) as number);
+}
