@@ -124,3 +124,14 @@ test('a follower whose log is cut while it moves has the same records in its new
   }
   assert.ok(cuts > 30, `${cuts} cuts`);
 });
+
+test('a move keeps a log start offset that is below the offset of the first entry', () => {
+  const replica = new MovedFollower(1);
+  const { harness, moves } = replica;
+  // As after compaction, or with a compressed legacy wrapper, whose offset is that of its last message.
+  harness.produce(replica.log, harness.batch(1, { baseOffset: 5 }), { origin: 'replica' });
+  const to = replica.log.directory.path === '/a' ? '/b' : '/a';
+  assert.equal(moves.move('t', 0, to), ErrorCode.NONE);
+  assert.ok(harness.clock.runUntilTrue(() => replica.log.directory.path === to));
+  assert.deepEqual([replica.log.logStartOffset, replica.log.logEndOffset], [0, 6]);
+});

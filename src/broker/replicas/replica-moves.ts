@@ -322,7 +322,8 @@ function firstBatchOffset(log: PartitionLog): number | null {
   try {
     const head = Buffer.allocUnsafe(8);
     range.read(head, 0, 0, head.length);
-    return Number(head.readBigInt64BE(0));
+    // A legacy wrapper has the offset of its last message here, and compaction may have left a gap.
+    return Math.min(Number(head.readBigInt64BE(0)), log.logStartOffset);
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
     return null;
