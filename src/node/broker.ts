@@ -103,7 +103,12 @@ export class Broker {
     this.#metadataObserver = options.metadataObserver;
     this.#environment = { clock, disk, compute, logger: options.logger, random: random.fork() };
     this.#wheel = new TimerWheel(clock);
-    this.#shutdown = new NodeShutdown(this.#parts, { clock, wheel: this.#wheel, logger: options.logger });
+    this.#shutdown = new NodeShutdown(this.#parts, {
+      clock,
+      wheel: this.#wheel,
+      logger: options.logger,
+      view: this.#view,
+    });
     this.#configs = new DynamicBrokerConfigs(options.config);
     this.#settings = new TopicSettingsCache(this.#configs);
     nodeTls(options.config).logTo(options.logger, () => clock.monotonicMs());
@@ -157,8 +162,8 @@ export class Broker {
   }
 
   /**
-   * For a cluster that stops as a whole: called on every node before the first is closed. Answers what is
-   * pending and leaves the brokers while there is a controller to tell; `close` then hands no lead over.
+   * For a cluster that stops as a whole: called on every node before the first is closed. Moves leadership
+   * away and drains connections while there is a controller to tell; `close` then hands no lead over.
    */
   leave(): Promise<void> {
     return this.#shutdown.leave();
@@ -414,7 +419,8 @@ export class Broker {
   }
 
   /** Registers and waits until the controller lets clients see this broker. */
-  async #join({ source, channel }: QuorumMember): Promise<void> {
+  async #join(member: QuorumMember): Promise<void> {
+    const { source, channel } = member;
     const config = this.#config;
     const { clock, random } = this.#ports;
     const lifecycle = new Lifecycle({
@@ -426,6 +432,8 @@ export class Broker {
       directoryIds: this.#directoryIds(({ offline }) => !offline),
       previousBrokerEpoch: (this.#parts.logs as LogManager).previousBrokerEpoch,
       heartbeatIntervalMs: config.get('broker.heartbeat.interval.ms'),
+      sessionTimeoutMs: config.get('broker.session.timeout.ms'),
+      isQuorumDown: () => member.isQuorumDown,
       registrationTimeoutMs: config.get('initial.broker.registration.timeout.ms'),
       channel,
       wheel: this.#wheel,

@@ -1,16 +1,20 @@
 import type { Logger } from '../base/logger.ts';
 import { CallbackTimer, type TimerWheel } from '../base/timer-wheel.ts';
+import type { MetadataCache } from '../broker/cluster/metadata-cache.ts';
 import type { Clock } from '../io/clock.ts';
 import type { NodeParts } from './node-parts.ts';
 
 /** How long shutdown waits for pending requests before it closes their connections. */
 const DRAIN_TIMEOUT_MS = 10_000;
+/** The same if this broker may still lead partitions: their writes wait for followers that it has dropped. */
+const LEADING_DRAIN_TIMEOUT_MS = 1000;
 
 /** What shutdown needs besides the components it closes. */
 export interface NodeShutdownOptions {
   readonly clock: Clock;
   readonly wheel: TimerWheel;
   readonly logger: Logger;
+  readonly view: MetadataCache;
 }
 
 /** Closes the components of a node in order. */
@@ -40,10 +44,20 @@ export class NodeShutdown {
   async #leave(): Promise<void> {
     this.#parts.state = 'stopping';
     this.#parts.storageWatch?.close();
-    await this.#drain();
-    await new Promise<void>((resolve) =>
-      this.#parts.lifecycle ? this.#parts.lifecycle.leave(resolve) : resolve(),
-    );
+    if (this.#options.view.image.cluster.brokers.size <= 1) {
+      // No other broker can take over, so pending requests are completed first.
+      await this.#drain(DRAIN_TIMEOUT_MS);
+      await this.#controlledShutdown();
+      return;
+    }
+    // Clients and followers are served until the partitions have new leaders.
+    const isComplete = await this.#controlledShutdown();
+    await this.#drain(isComplete ? DRAIN_TIMEOUT_MS : LEADING_DRAIN_TIMEOUT_MS);
+  }
+
+  #controlledShutdown(): Promise<boolean> {
+    const { lifecycle } = this.#parts;
+    return new Promise((resolve) => (lifecycle === null ? resolve(true) : lifecycle.leave(resolve)));
   }
 
   async #close(): Promise<void> {
@@ -74,12 +88,13 @@ export class NodeShutdown {
     this.#parts.state = 'stopped';
   }
 
-  async #drain(): Promise<void> {
+  async #drain(timeoutMs: number): Promise<void> {
     const server = this.#parts.server;
     if (server === null) return;
     await this.#within(
       (done) => server.drain(() => this.#parts.apis?.stopWaiting(), done),
       () => this.#abortServer(),
+      timeoutMs,
     );
   }
 
@@ -89,17 +104,18 @@ export class NodeShutdown {
     await this.#within(
       (done) => member.drain(done),
       () => member.abort(),
+      DRAIN_TIMEOUT_MS,
     );
     await new Promise<void>((resolve) => member.writeLastSnapshot(resolve));
   }
 
-  /** Has `drain` answer what is pending; connections that take longer than `DRAIN_TIMEOUT_MS` are closed. */
-  async #within(drain: (done: () => void) => void, abort: () => void): Promise<void> {
+  /** Has `drain` answer what is pending; connections that take longer than `timeoutMs` are closed. */
+  async #within(drain: (done: () => void) => void, abort: () => void, timeoutMs: number): Promise<void> {
     const timer = new CallbackTimer(() => {
       this.#options.logger.warn('Requests were still pending; their connections are closed');
       abort();
     });
-    this.#options.wheel.schedule(timer, this.#options.clock.monotonicMs() + DRAIN_TIMEOUT_MS);
+    this.#options.wheel.schedule(timer, this.#options.clock.monotonicMs() + timeoutMs);
     await new Promise<void>(drain);
     this.#options.wheel.cancel(timer);
   }

@@ -54,6 +54,7 @@ export class QuorumMember {
   readonly #listeners: ControllerListeners | null;
   readonly #raftLinks: PeerLinks;
   readonly #connections: ControllerConnections;
+  readonly #peers: PeerWatch;
   readonly #transport: NetworkTransport | null;
   readonly #counts = new ClusterCounts();
   /** The copy of the metadata log in this process: on a node with the role, the controller's. */
@@ -74,13 +75,14 @@ export class QuorumMember {
       leader: () => this.#leader(),
       links: (purpose, requestTimeoutMs) => this.#links(purpose, requestTimeoutMs),
     });
+    this.#peers = new PeerWatch(options.logger, () => clock.monotonicMs());
     const hasListener = config.listeners.controller.length > 0;
     this.#transport =
       hasListener || !config.isController
         ? new NetworkTransport(
             this.#raftLinks,
             config.get('controller.quorum.request.timeout.ms'),
-            new PeerWatch(options.logger, () => clock.monotonicMs()),
+            this.#peers,
           )
         : null;
     this.#listeners = hasListener
@@ -113,6 +115,15 @@ export class QuorumMember {
   get quorum(): QuorumChannel {
     const { quorum } = this.#replica as QuorumController | MetadataObserver;
     return this.#transport === null ? quorum : new QuorumLink(this.#connections.forwarding, quorum);
+  }
+
+  /** True if so many voters refuse connections that the others are no majority. */
+  get isQuorumDown(): boolean {
+    const voters = this.#replica?.quorum.voters ?? [];
+    const down = voters.filter(({ endpoints }) =>
+      endpoints.some(({ host, port }) => this.#peers.isDown(`${host}:${port}`)),
+    );
+    return down.length > 0 && 2 * down.length >= voters.length;
   }
 
   /** Where its controller listens; empty without a controller listener. */

@@ -60,7 +60,8 @@ export class NetworkTransport implements RaftTransport {
         this.#watch.answered(address);
         return done({ body: outcome as RaftApis[keyof RaftApis]['response'] });
       }
-      if (outcome.reason !== 'VERSION_UNSUPPORTED') this.#watch.failed(address, outcome.message);
+      if (outcome.reason !== 'VERSION_UNSUPPORTED')
+        this.#watch.failed(address, outcome.message, outcome.reason === 'CONNECT_FAILED');
       return done({ body: null, errorCode: errorCodeOf(outcome) });
     });
   }

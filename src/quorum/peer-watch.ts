@@ -3,8 +3,13 @@ import type { Logger } from '../base/logger.ts';
 /** Peers that do not answer for so long are told: others are only starting. */
 const TELL_AFTER_MS = 5_000;
 
+/** A refused connection says that a peer is down for this long; a peer that is needed is retried sooner. */
+const DOWN_MS = 1000;
+
 interface Trouble {
   readonly sinceMs: number;
+  /** When its last request failed, if that was for want of a connection. */
+  refusedMs: number;
   isTold: boolean;
 }
 
@@ -32,10 +37,16 @@ export class PeerWatch {
     return this.#troubles.has(address);
   }
 
+  /** True if connecting to it has just failed. */
+  isDown(address: string): boolean {
+    return this.#monotonicMs() - (this.#troubles.get(address)?.refusedMs ?? -Infinity) < DOWN_MS;
+  }
+
   /** @param why the last failure, for people */
-  failed(address: string, why: string): void {
+  failed(address: string, why: string, isRefused: boolean): void {
     const nowMs = this.#monotonicMs();
-    const trouble = this.#troubles.get(address) ?? { sinceMs: nowMs, isTold: false };
+    const trouble = this.#troubles.get(address) ?? { sinceMs: nowMs, refusedMs: -Infinity, isTold: false };
+    trouble.refusedMs = isRefused ? nowMs : -Infinity;
     this.#troubles.set(address, trouble);
     if (trouble.isTold || nowMs < trouble.sinceMs + TELL_AFTER_MS) return;
     trouble.isTold = true;

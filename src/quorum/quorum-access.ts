@@ -7,6 +7,7 @@ import type {
   QuorumChannel,
 } from '../metadata/channel/quorum-channel.ts';
 import type { UpgradeOutcome } from '../raft/raft-api.ts';
+import type { Voter } from '../raft/voter-set.ts';
 import type { RaftClient } from './raft-client.ts';
 
 /** A member of the quorum at one moment. */
@@ -47,6 +48,11 @@ export class QuorumAccess implements QuorumChannel {
     const { role, isVoter, epoch, highWatermark, logEndOffset } = machine;
     const name = role === 'follower' && !isVoter ? 'observer' : role;
     return { role: name, epoch, highWatermark, logEndOffset };
+  }
+
+  /** The voters as this node knows them, committed or not. */
+  get voters(): readonly Voter[] {
+    return this.#node()?.machine.voters.voters ?? [];
   }
 
   /** Where the leader listens for other members; null while that is not known. */

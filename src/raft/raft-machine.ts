@@ -276,6 +276,9 @@ export class RaftMachine {
       const isGone = errorCode === ErrorCode.BROKER_NOT_AVAILABLE && sent.destination.kind === 'node';
       if (isGone && role === sent.role && role.name === 'follower' && role.mayLeaveEarly)
         role.fetchDeadlineMs = nowMs;
+      // A shutdown does not wait to notify a voter that is not running.
+      if (isGone && role.name === 'resigned' && quorum.isShuttingDown)
+        role.unacknowledged.delete(sent.destination.id);
       quorum.requests.failed(sent.destination, nowMs);
     });
   }

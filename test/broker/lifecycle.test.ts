@@ -55,6 +55,8 @@ function set() {
     directoryIds: [],
     previousBrokerEpoch: -1,
     heartbeatIntervalMs: 2000,
+    sessionTimeoutMs: 9000,
+    isQuorumDown: () => false,
     registrationTimeoutMs: 60_000,
     channel: controller as unknown as ControllerChannel,
     wheel,
@@ -170,7 +172,7 @@ test('a controller that does not answer does not keep a broker from leaving', ()
   controller.answerHeartbeat();
   let gone = 0;
   lifecycle.leave(() => gone++);
-  clock.advance(4900);
+  clock.advance(8900);
   assert.equal(gone, 0);
   clock.advance(400);
   assert.equal(gone, 1);

@@ -5,7 +5,7 @@
  *     starting       registered, once the controller has taken the registration
  *     registered     active, once a heartbeat is answered with "not fenced"
  *     active         registered, when it is fenced; leaving, on `leave`
- *     leaving        gone, once the controller says so or it takes too long
+ *     leaving        gone, once the controller says so or cannot be reached
  *
  * Source: KIP-631, formats §27.
  */
@@ -29,8 +29,10 @@ const RETRY_MS = 100;
  * others because it hears nothing (ADR 33).
  */
 const TOUCH_INTERVALS = 1.5;
-/** Longest wait for the controller's word that this broker may go. */
-const LEAVE_TIMEOUT_MS = 5000;
+/** Longest controlled shutdown while the controller responds, as in Apache Kafka. */
+const MAX_SHUTDOWN_MS = 300_000;
+/** A controlled shutdown waits at least this long for a silent controller: enough for an election. */
+const MIN_SHUTDOWN_MS = 5000;
 
 /** What the broker says of itself, and how it reaches the controller. */
 export interface LifecycleOptions {
@@ -44,6 +46,10 @@ export interface LifecycleOptions {
   readonly previousBrokerEpoch: number;
   /** `broker.heartbeat.interval.ms`. */
   readonly heartbeatIntervalMs: number;
+  /** `broker.session.timeout.ms`. */
+  readonly sessionTimeoutMs: number;
+  /** True if so many controllers are known to be down that none can be elected. */
+  readonly isQuorumDown: () => boolean;
   /** Gives up registering after this long (`initial.broker.registration.timeout.ms`). */
   readonly registrationTimeoutMs: number;
   readonly channel: ControllerChannel;
@@ -65,15 +71,19 @@ export class Lifecycle implements MetadataPublisher {
   #state: LifecycleState = 'starting';
   #brokerEpoch = -1;
   #toldOffline: readonly Uuid[] = [];
+  /** Of the registration. */
   #deadlineMs = 0;
+  #leavingSinceMs = 0;
   #inFlight = false;
+  /** True if there is news that the heartbeat in flight does not carry. */
+  #isHurried = false;
   /** When the last heartbeat was sent that was answered, by the monotonic clock. */
   #heardMs = Number.NEGATIVE_INFINITY;
   #isRefreshing = false;
   /** What the last registration or heartbeat was refused with. */
   #refusal: ErrorCode = ErrorCode.NONE;
   #onActive: ((error: BrokerError | null) => void) | null = null;
-  #onGone: (() => void) | null = null;
+  #onGone: ((isComplete: boolean) => void) | null = null;
 
   constructor(options: LifecycleOptions) {
     this.#options = options;
@@ -112,18 +122,18 @@ export class Lifecycle implements MetadataPublisher {
   }
 
   /**
-   * Tells the controller that the broker stops. `done` when it may; it is not waited for longer than five
-   * seconds.
+   * Controlled shutdown: has the controller move leadership away. The broker keeps serving until `done`,
+   * which gets false if it ended without the controller's approval.
    */
-  leave(done: () => void): void {
+  leave(done: (isComplete: boolean) => void): void {
     if (this.#state === 'starting' || this.#state === 'gone') {
       this.stop();
-      done();
+      done(false);
       return;
     }
     this.#state = 'leaving';
     this.#onGone = done;
-    this.#deadlineMs = this.#options.monotonicMs() + LEAVE_TIMEOUT_MS;
+    this.#leavingSinceMs = this.#options.monotonicMs();
     this.#options.wheel.cancel(this.#timer);
     this.#tick();
   }
@@ -142,19 +152,32 @@ export class Lifecycle implements MetadataPublisher {
 
   /** Ends at once, without a word to the controller. */
   stop(): void {
+    this.#end(false);
+  }
+
+  #end(isComplete: boolean): void {
     this.#state = 'gone';
     this.#options.wheel.cancel(this.#timer);
     const done = this.#onGone;
     this.#onGone = null;
-    done?.();
+    done?.(isComplete);
+  }
+
+  /** See `MetadataPublisher`. */
+  onMetadata(_delta: MetadataDelta, image: MetadataImage): void {
+    this.#refreshRegistration(image);
+    // Another broker's controlled shutdown ends when all have reported that they know the new leaders.
+    for (const { inControlledShutdown, fenced } of image.cluster.brokers.values()) {
+      if (inControlledShutdown && !fenced) return this.hurry();
+    }
   }
 
   /**
    * Registers anew, in the same incarnation, when the metadata has no directories of this broker though its
    * version has a place for them: it was lower when this broker registered (as Kafka's
-   * `BrokerRegistrationTracker`). See `MetadataPublisher`.
+   * `BrokerRegistrationTracker`).
    */
-  onMetadata(_delta: MetadataDelta, image: MetadataImage): void {
+  #refreshRegistration(image: MetadataImage): void {
     const { brokerId, incarnationId, channel, logger } = this.#options;
     if (this.#isRefreshing || (this.#state !== 'registered' && this.#state !== 'active')) return;
     const own = image.cluster.broker(brokerId);
@@ -234,22 +257,37 @@ export class Lifecycle implements MetadataPublisher {
 
   #tick(): void {
     if (this.#state === 'starting') this.#register();
-    else if (this.#state === 'leaving' && this.#options.monotonicMs() >= this.#deadlineMs)
-      this.#gaveUpWaiting();
+    else if (this.#state === 'leaving') this.#continueLeaving();
     else if (this.#state !== 'gone') this.#heartbeat();
   }
 
-  #gaveUpWaiting(): void {
-    this.#options.logger.warn('The controller did not let this broker go in time; it stops all the same');
-    this.stop();
+  #continueLeaving(): void {
+    const why = this.#whyStopWaiting();
+    if (why === null) return this.#heartbeat();
+    this.#options.logger.warn('Controlled shutdown did not complete; stopping without it', { why });
+    return this.stop();
+  }
+
+  #whyStopWaiting(): string | null {
+    const { monotonicMs, sessionTimeoutMs, isQuorumDown } = this.#options;
+    const nowMs = monotonicMs();
+    const waitedMs = nowMs - this.#leavingSinceMs;
+    if (this.#refusal === ErrorCode.STALE_BROKER_EPOCH) return 'this broker is no longer registered';
+    if (isQuorumDown()) return 'a majority of the controllers is down';
+    if (waitedMs >= MAX_SHUTDOWN_MS) return `timed out after ${MAX_SHUTDOWN_MS} ms`;
+    // After a session timeout, a controller that is running has fenced this broker and moved its leaders.
+    const isSilent = waitedMs >= MIN_SHUTDOWN_MS && nowMs - this.#heardMs >= sessionTimeoutMs;
+    return isSilent ? 'no controller responds' : null;
   }
 
   #heartbeat(): void {
     if (this.#inFlight) {
+      this.#isHurried = true;
       this.#again(RETRY_MS);
       return;
     }
     this.#inFlight = true;
+    this.#isHurried = false;
     // Leaving has its own deadline, also when no answer comes.
     if (this.#state === 'leaving') this.#again(RETRY_MS);
     const request = {
@@ -276,7 +314,7 @@ export class Lifecycle implements MetadataPublisher {
       this.#heardMs = sentMs;
       this.#toldOffline = request.offlineLogDirs;
       if (this.#state === 'leaving') {
-        if (response.shouldShutDown) this.stop();
+        if (response.shouldShutDown) this.#end(true);
         else this.#again(RETRY_MS);
       } else {
         this.#followFencing(response.isFenced ?? true);
@@ -294,7 +332,8 @@ export class Lifecycle implements MetadataPublisher {
     }
     this.#state = 'active';
     // Counted from the request, so that slow responses do not stretch the interval.
-    this.#options.wheel.schedule(this.#timer, this.#heardMs + heartbeatIntervalMs);
+    const delayMs = this.#isHurried ? Math.min(RETRY_MS, heartbeatIntervalMs) : heartbeatIntervalMs;
+    this.#options.wheel.schedule(this.#timer, this.#heardMs + delayMs);
     this.#becameActive(null);
   }
 

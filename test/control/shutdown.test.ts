@@ -1,0 +1,71 @@
+// Graceful shutdown: leadership moves while the broker still serves, and nothing waits for a dead quorum.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ErrorCode } from '../../src/base/errors.ts';
+import { produce, type VirtualNode, VirtualNodes } from './virtual-nodes.ts';
+
+const COMBINED = { brokers: [1, 2, 3], controllers: [1, 2, 3] };
+
+function leaderSeenBy({ image }: VirtualNode): number | undefined {
+  return image.topics.byName('t')?.partition(0)?.leader;
+}
+
+test('leadership moves at once although an acks=all write is waiting', async () => {
+  const cluster = await VirtualNodes.start({ brokers: [1, 2], controllers: [9] });
+  await cluster.createTopic('t', [1, 2]);
+  const [toOld, toNew] = [await cluster.connect(1), await cluster.connect(2)];
+  assert.equal(await cluster.wait(produce(toOld, 't')), ErrorCode.NONE);
+  cluster.node(2).freeze();
+  const waiting = produce(toOld, 't');
+  await cluster.pass(50);
+  const stopped = cluster.node(1).stop();
+  await cluster.pass(50);
+  cluster.node(2).thaw();
+  await cluster.until(() => leaderSeenBy(cluster.node(2)) === 2, 200);
+  assert.equal(await cluster.wait(produce(toNew, 't')), ErrorCode.NONE);
+  assert.notEqual(await waiting, ErrorCode.NETWORK_EXCEPTION);
+  assert.ok((await cluster.timed(stopped)) < 500);
+});
+
+test('the active controller stops within a second and leaves a successor', async () => {
+  const cluster = await VirtualNodes.start(COMBINED);
+  const active = await cluster.activeController();
+  const others = cluster.nodes.filter((node) => node !== active).map(({ id }) => id);
+  await cluster.createTopic('t', [active.id, ...others]);
+  assert.ok((await cluster.timed(active.stop())) < 1000);
+  assert.ok((await cluster.timed(cluster.createTopic('next', others))) < 300);
+  assert.deepEqual(active.logged('warn'), []);
+});
+
+test('controlled shutdown outlasts the fencing of a frozen broker', async () => {
+  const cluster = await VirtualNodes.start({ brokers: [1, 2, 3], controllers: [9] });
+  await cluster.createTopic('t', [1, 2]);
+  cluster.node(3).freeze();
+  assert.ok((await cluster.timed(cluster.node(1).stop())) < 10_000);
+  assert.deepEqual(cluster.node(1).logged('warn'), []);
+  assert.equal(cluster.node(9).image.cluster.isUnfenced(1), false);
+});
+
+test('the last node of a quorum does not wait for a controller that cannot be elected', async () => {
+  const cluster = await VirtualNodes.start(COMBINED);
+  await cluster.createTopic('t', [1, 2, 3]);
+  for (const node of cluster.nodes) assert.ok((await cluster.timed(node.stop())) < 3000, node.host);
+});
+
+test('nodes that are signalled together all stop promptly', async () => {
+  for (let seed = 1; seed <= 3; seed++) {
+    const cluster = await VirtualNodes.start({ ...COMBINED, seed });
+    await cluster.createTopic('t', [1, 2, 3]);
+    assert.ok((await cluster.timed(Promise.all(cluster.nodes.map((node) => node.stop())))) < 3000);
+  }
+});
+
+test('a silent controller delays shutdown by a session timeout at most', async () => {
+  const cluster = await VirtualNodes.start({ brokers: [1, 2], controllers: [9] });
+  await cluster.createTopic('t', [1, 2]);
+  const client = await cluster.connect(1);
+  cluster.node(9).freeze();
+  cluster.node(2).freeze();
+  void produce(client, 't');
+  assert.ok((await cluster.timed(cluster.node(1).stop())) < 10_500);
+});
