@@ -64,7 +64,7 @@ test('lines below the level are dropped and a null logger says nothing', () => {
   logger.info('b');
   logger.warn('c');
   logger.child({ x: 1 }).info('d');
-  nullLogger.child({ x: 1 }).error('e');
+  nullLogger.child({ x: 1 }).warn('e');
   assert.equal(lines.length, 1);
 });
 

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { createTopics } from '../controller/controller-harness.test.ts';
 import { BatchView } from '../records/batch.ts';
 import { Machine } from './controller-machine.test.ts';
+import { expectErrors } from '../../test/harness/error-guard.ts';
 
 const SEGMENT = '00000000000000000000.log';
 
@@ -76,6 +77,7 @@ test('after a crash the log is cut where its batches end to be whole, and so it 
 });
 
 test('a damaged quorum-state is refused by its name, or is one that a node may go on from; epochs never go back behind the log', () => {
+  expectErrors(/The controller cannot take the lead/, /The controller goes offline/);
   const machine = stopped();
   const path = `${machine.logPath}/quorum-state`;
   const whole = machine.disk.readFile(path);

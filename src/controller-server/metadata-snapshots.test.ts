@@ -24,6 +24,7 @@ import { readSnapshot, snapshotBatches, type SnapshotPreamble } from '../quorum/
 import { type LoadedSnapshot, MetadataSnapshots, snapshotLimits } from '../quorum/metadata-snapshots.ts';
 import { metadataLogConfig } from '../quorum/raft-start.ts';
 import { contentOf, Machine } from './controller-machine.test.ts';
+import { expectErrors } from '../../test/harness/error-guard.ts';
 
 const compute = new PortableCompute();
 const SMALL = {
@@ -247,6 +248,7 @@ test('damaged snapshots are removed while the log has everything', () => {
 });
 
 test('a damaged snapshot is refused by its name when nothing else has what is in it', () => {
+  expectErrors(/The controller cannot take the lead/, /The controller goes offline/);
   const { machine } = stoppedWithSnapshots();
   damageSnapshots(machine, 0.7);
   for (const { name } of machine.disk.list(machine.logPath)) {

@@ -17,6 +17,7 @@ import { readRecords } from '../records/reader.ts';
 import { RECLAIM_DELAY_MS } from './quorum-controller.ts';
 import { snapshotBatches } from '../quorum/snapshot-format.ts';
 import { contentOf, Machine } from './controller-machine.test.ts';
+import { expectErrors } from '../../test/harness/error-guard.ts';
 
 const topic = (name: string) => createTopics([{ name, numPartitions: 1, replicationFactor: 1 }]);
 
@@ -156,6 +157,7 @@ test('a broker of this very process need not wait for the end of its former sess
 });
 
 test('a full disk makes the controller resign: state as committed, NOT_CONTROLLER, and a new epoch once there is room', () => {
+  expectErrors(/Writing to the log failed/);
   const machine = new Machine();
   const driver = machine.start();
   machine.joinBroker();
@@ -180,6 +182,7 @@ test('a full disk makes the controller resign: state as committed, NOT_CONTROLLE
 });
 
 test('a failed flush takes the controller offline for good', () => {
+  expectErrors(/The controller goes offline/);
   const machine = new Machine();
   const driver = machine.start();
   machine.joinBroker();
@@ -195,6 +198,7 @@ test('a failed flush takes the controller offline for good', () => {
 });
 
 test('a start on a disk that takes nothing fails by name and can be tried again', () => {
+  expectErrors(/The metadata log was not closed well/);
   const machine = new Machine();
   machine.start();
   machine.stop();
@@ -205,6 +209,7 @@ test('a start on a disk that takes nothing fails by name and can be tried again'
 });
 
 test('a quorum that this version cannot be a part of is refused', () => {
+  expectErrors(/The controller cannot take the lead/, /The controller goes offline/);
   const machine = new Machine();
   machine.start();
   machine.stop();
@@ -229,6 +234,7 @@ test('a quorum that this version cannot be a part of is refused', () => {
 });
 
 test('a node that was formatted as the one dynamic voter leads, and its files say so; another directory of it does not', () => {
+  expectErrors(/The controller cannot take the lead/, /The controller goes offline/);
   const machine = new Machine();
   machine.start();
   const { directoryId } = machine.directory as LogDirectory;
@@ -347,6 +353,7 @@ test('what was answered survives every crash, and a restart finds a state that t
 });
 
 test('through failing writes what was answered stays, and state, publications and log agree in the end', () => {
+  expectErrors(/Writing to the log failed/);
   let resigned = 0;
   for (let seed = 1; seed <= rounds(20); seed++) {
     const random = new Random(seed);

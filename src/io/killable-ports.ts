@@ -2,6 +2,7 @@
  * Ports that can be taken from a node as its process is in a crash: from one moment on no callback reaches
  * it, its sockets are closed and its locks released. What it wrote stays, as in the system's page cache.
  */
+import { BrokerError } from '../base/broker-error.ts';
 import type { Clock, TimerHandle } from './clock.ts';
 import type { Compute } from './compute.ts';
 import type { Disk } from './disk.ts';
@@ -80,8 +81,13 @@ export class KillablePorts implements NodePorts {
 
   #guardedNetwork(): Network {
     const { network } = this.#ports;
+    // Promise continuations of a startup still run after the kill.
+    const living = (): Network => {
+      if (!this.#pulse.isAlive) throw new BrokerError('KILLED', 'the node was killed');
+      return network;
+    };
     return {
-      listen: (options) => network.listen({ ...options, handler: this.#guardedHandler(options.handler) }),
+      listen: (options) => living().listen({ ...options, handler: this.#guardedHandler(options.handler) }),
       connect: (options) => network.connect({ ...options, handler: this.#guardedHandler(options.handler) }),
       send: (connection, parts) => network.send(connection, parts),
       setCredits: (connection, credits) => network.setCredits(connection, credits),

@@ -6,6 +6,7 @@ import { ZERO_UUID } from '../base/uuid.ts';
 import type { AppendOutcome } from './append-request.ts';
 import { LogHarness, readAll, TOPIC_ID, valuesOf } from './log-harness.test.ts';
 import type { PartitionLog } from './partition-log.ts';
+import { expectErrors } from '../../test/harness/error-guard.ts';
 
 const SLOW = { latency: { ...SSD_LATENCY, inlineAppends: 0 } };
 
@@ -151,6 +152,7 @@ suite('the lane of a log', () => {
   });
 
   test('a failed write takes back everything reserved behind it, and the places are used again', () => {
+    expectErrors(/Writing to the log failed/);
     const harness = new LogHarness({ disk: SLOW }).open();
     const log = harness.log();
     harness.produce(log, harness.batch(2));
@@ -171,6 +173,7 @@ suite('the lane of a log', () => {
   });
 
   test('a full disk refuses writes, stays readable, and takes writes again when there is room', () => {
+    expectErrors(/Writing to the log failed/);
     const harness = new LogHarness().open();
     const log = harness.log();
     harness.produce(log, harness.batch(5));

@@ -4,6 +4,7 @@ import { SSD_LATENCY } from '../../sim/virtual/disk.ts';
 import type { DiskError } from '../io/disk.ts';
 import { ErrorCode } from '../base/errors.ts';
 import { LogHarness } from './log-harness.test.ts';
+import { expectErrors } from '../../test/harness/error-guard.ts';
 
 const SLOW = { latency: { ...SSD_LATENCY, inlineAppends: 1 } };
 
@@ -69,6 +70,7 @@ test('a new flush.ms or flush.messages counts for what is not flushed yet, witho
 });
 
 test('a failed flush is not tried again: the directory goes offline with all its logs', () => {
+  expectErrors(/A log directory goes offline/);
   const harness = new LogHarness({ disk: SLOW });
   const offline: string[] = [];
   harness.managerOptions = { onDirectoryOffline: (directory) => offline.push(directory.path) };
@@ -115,6 +117,7 @@ test('a flush for which there is no room beside the log is made up for later', (
 });
 
 test('a write that was in flight when the log went offline is not acknowledged', () => {
+  expectErrors(/A log directory goes offline/);
   const harness = new LogHarness({ disk: { latency: { ...SSD_LATENCY, inlineAppends: 0 } } }).open();
   const log = harness.log();
   const codes: number[] = [];
@@ -157,6 +160,7 @@ test('a flush makes a new segment durable by its name too', () => {
 });
 
 test('a roll whose flush fails at once fails the append, and nothing else', () => {
+  expectErrors(/A log directory goes offline/);
   const harness = new LogHarness({ config: { segmentBytes: 300 } }).open();
   const log = harness.log();
   harness.produce(log, harness.batch(harness.records(1, 150)));

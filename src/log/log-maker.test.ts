@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LogHarness, TOPIC_ID } from './log-harness.test.ts';
 import type { LogManager } from './log-manager.ts';
+import { expectErrors } from '../../test/harness/error-guard.ts';
 
 function twoDirectories(): { harness: LogHarness; manager: LogManager } {
   const harness = new LogHarness({ paths: ['/a', '/b'] }).open();
@@ -34,6 +35,7 @@ test('what was prepared for a log that is not made after all is taken away, and 
 });
 
 test('a log directory that is gone is not made anew with a log: it goes offline', () => {
+  expectErrors(/A log directory goes offline/);
   const { harness, manager } = twoDirectories();
   harness.disk.removeTree('/a');
   const [a] = manager.directories;

@@ -9,6 +9,7 @@ import type { LogDirectory } from './log-directory.ts';
 import { openMetadataLog } from './metadata-log.ts';
 import { openLogDirectories, type OpenDirectoriesOptions } from './open-directories.ts';
 import type { PartitionLog } from './partition-log.ts';
+import { expectErrors } from '../../test/harness/error-guard.ts';
 
 const TWO = { paths: ['/a', '/b'] };
 
@@ -223,6 +224,7 @@ suite('the log manager', () => {
   });
 
   test('a directory that cannot be read goes offline, the others serve; without any the start fails', () => {
+    expectErrors(/A log directory goes offline/);
     const harness = new LogHarness(TWO).open();
     for (let i = 0; i < 4; i++) harness.produce(harness.log('t', i), harness.batch(1));
     const onB = [...(harness.manager?.all() ?? [])].filter((log) => log.directory.path === '/b').length;
@@ -253,6 +255,7 @@ suite('the log manager', () => {
     ['open', '/b/meta'],
   ] as const) {
     test(`without descriptors there is no start, and the next one has every log: ${operation} ${path}`, () => {
+      expectErrors(/A log directory goes offline/);
       const harness = new LogHarness(TWO).open();
       for (let i = 0; i < 4; i++) harness.produce(harness.log('t', i), harness.batch(i + 1));
       for (const log of harness.manager?.all() ?? []) log.highWatermark = log.logEndOffset;
@@ -277,6 +280,7 @@ suite('the log manager', () => {
   }
 
   test('a directory that vanishes is noticed within seconds', () => {
+    expectErrors(/A log directory goes offline/);
     const harness = new LogHarness(TWO);
     const gone: string[] = [];
     harness.managerOptions = { onDirectoryOffline: (directory) => gone.push(directory.path) };
@@ -294,6 +298,7 @@ suite('the log manager', () => {
   });
 
   test('no marker is left in a directory of which a log could not be closed well', () => {
+    expectErrors(/A log directory goes offline/, /A log could not be closed well/);
     const harness = new LogHarness(TWO).open();
     for (let i = 0; i < 2; i++) harness.produce(harness.log('t', i), harness.batch(1));
     harness.disk.faults.add({ operation: 'flush', pathPrefix: '/a/t' });

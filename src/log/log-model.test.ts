@@ -9,6 +9,7 @@ import { BATCH_HEADER_BYTES } from '../records/batch.ts';
 import type { AppendOutcome } from './append-request.ts';
 import { LogHarness, type ReadRecord, readAll, valuesOf } from './log-harness.test.ts';
 import type { PartitionLog } from './partition-log.ts';
+import { expectErrors } from '../../test/harness/error-guard.ts';
 
 const MAX_BATCH_BYTES = BATCH_SIZE_LIMITS.at(-1) as number;
 
@@ -326,10 +327,12 @@ function run(seed: number, steps: number, disk: VirtualDiskOptions): void {
 const [first, last] = (process.env['LOG_SEEDS'] ?? `0-${rounds(30)}`).split('-').map(Number);
 
 test('a log on an instant disk is the model of it, whatever happens', () => {
+  expectErrors(/Writing to the log failed/);
   for (let seed = first as number; seed < (last as number); seed++) run(seed, 80, {});
 });
 
 test('a log on a slow disk is the model of it, whatever happens', () => {
+  expectErrors(/Writing to the log failed/);
   for (let seed = first as number; seed < (last as number); seed++) {
     run(seed, 80, { latency: SSD_LATENCY, shortWrites: 0.1 });
   }

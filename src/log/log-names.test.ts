@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { LogHarness, readAll } from './log-harness.test.ts';
 import type { PartitionLog } from './partition-log.ts';
+import { expectErrors } from '../../test/harness/error-guard.ts';
 
 const KAFKA_STORAGE_ERROR = 56;
 const OUT_OF_ORDER_SEQUENCE_NUMBER = 45;
@@ -78,6 +79,7 @@ suite('a log, its name and what the checkpoints say of it', () => {
   });
 
   test('a disk that fails under the identity of a log takes the directory offline, and nothing is acknowledged', () => {
+    expectErrors(/A log directory goes offline/);
     const harness = new LogHarness({ disk: { latency: SLOW } }).open();
     harness.disk.faults.add({ operation: 'flush', pathPrefix: METADATA });
     const log = harness.log();

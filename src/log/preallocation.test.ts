@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { LogHarness, readAll } from './log-harness.test.ts';
+import { expectErrors } from '../../test/harness/error-guard.ts';
 
 const SEGMENT_BYTES = 4000;
 
@@ -65,6 +66,7 @@ suite('preallocation', () => {
   });
 
   test('no room to preallocate does not keep a log from being written', () => {
+    expectErrors(/A log could not be closed well/);
     const harness = preallocating();
     harness.disk.faults.add({ operation: 'truncate', code: 'ENOSPC' });
     const log = harness.log();

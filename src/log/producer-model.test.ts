@@ -6,6 +6,7 @@ import { ErrorCode, errorName } from '../base/errors.ts';
 import { Random } from '../base/random.ts';
 import type { AppendOutcome } from './append-request.ts';
 import { LogHarness, readAll } from './log-harness.test.ts';
+import { expectErrors } from '../../test/harness/error-guard.ts';
 
 /** A batch of a producer, sent until it is acknowledged. */
 interface Sent {
@@ -142,6 +143,7 @@ function restart(harness: LogHarness, producers: readonly Producer[], stop: () =
 }
 
 test('idempotent producers write each record once and in order, through retries, failing disks and restarts', () => {
+  expectErrors(/Writing to the log failed/);
   for (let seed = 0; seed < rounds(40); seed++) {
     try {
       run(seed);
@@ -152,6 +154,7 @@ test('idempotent producers write each record once and in order, through retries,
 });
 
 test('a retry that meets its first attempt on the way is answered like it, well or badly', () => {
+  expectErrors(/Writing to the log failed/);
   const harness = new LogHarness({ disk: { latency: { ...SSD_LATENCY, inlineAppends: 0 } } }).open();
   const log = harness.log();
   harness.produce(log, harness.batch(1));

@@ -5,6 +5,7 @@ import { LogHarness, readAll, readBatches } from './log-harness.test.ts';
 import { BatchField, BatchView } from '../records/batch.ts';
 import { CHUNK_BYTES } from './log-resources.ts';
 import type { PartitionLog } from './partition-log.ts';
+import { expectErrors } from '../../test/harness/error-guard.ts';
 
 const DIRECTORY = '/data/t-0';
 /** Where the virtual wall clock begins. */
@@ -204,6 +205,7 @@ suite('after a crash', () => {
   });
 
   test('segments after a cut are removed', () => {
+    expectErrors(/Records are missing at the end of the log/);
     const { harness, bases } = closedLog();
     harness.open();
     harness.crash('process');
@@ -364,6 +366,7 @@ suite('after a clean stop', () => {
   }
 
   test('a segment that is gone empty is told of, and what follows is served', () => {
+    expectErrors(/Records are missing before the next segment/, /Records are missing in a segment/);
     const { harness, records } = indexedLog();
     put(harness, fileOf(0, '.log'), '');
     harness.open();
@@ -516,6 +519,7 @@ suite('checkpoints', () => {
   });
 
   test('a log that ends below its checkpointed start has lost its records: it goes on, empty, at that start', () => {
+    expectErrors(/Records are missing at the end of the log/);
     const { harness } = closedLog();
     const { logEndOffset } = harness.open().log();
     harness.crash('process');
@@ -532,6 +536,7 @@ suite('checkpoints', () => {
   });
 
   test('a log that has lost its records keeps its start through the next loss of power, without a checkpoint of it', () => {
+    expectErrors(/Records are missing at the end of the log/);
     for (let seed = 0; seed < 20; seed++) {
       const { harness } = closedLog(seed);
       harness.open();

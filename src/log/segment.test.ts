@@ -4,6 +4,7 @@ import { BatchView } from '../records/batch.ts';
 import { LogHarness, readBatches } from './log-harness.test.ts';
 import { newScanner } from './log-resources.ts';
 import type { PartitionLog } from './partition-log.ts';
+import { expectErrors } from '../../test/harness/error-guard.ts';
 
 function names(harness: LogHarness): string[] {
   return harness.disk.list('/data/t-0').map((entry) => entry.name.replace(/^0{17}/, ''));
@@ -215,6 +216,7 @@ suite('rolling', () => {
   });
 
   test('a roll that finds no room changes nothing, and the next one works', () => {
+    expectErrors(/Writing to the log failed/);
     const harness = new LogHarness({ config: { segmentBytes: 300 } }).open();
     const log = harness.log();
     harness.produce(log, harness.batch(harness.records(1, 200)));
@@ -230,6 +232,7 @@ suite('rolling', () => {
   });
 
   test('a directory that is gone is noticed at the roll: the log goes offline and nothing is acknowledged', () => {
+    expectErrors(/A log directory goes offline/, /Writing to the log failed/);
     const harness = new LogHarness({ config: { segmentBytes: 300 } }).open();
     const log = harness.log();
     harness.produce(log, harness.batch(harness.records(1, 200)));
@@ -344,6 +347,7 @@ suite('reading', () => {
   });
 
   test('at the tail a read touches no file', () => {
+    expectErrors(/Reading the log failed/);
     const harness = new LogHarness().open();
     const log = harness.log();
     for (let i = 0; i < 50; i++) harness.produce(log, harness.batch(2));

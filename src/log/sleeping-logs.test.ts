@@ -6,6 +6,7 @@ import { HIGH_WATERMARK_FILE, RECOVERY_POINT_FILE } from './file-names.ts';
 import { LogHarness, readAll } from './log-harness.test.ts';
 import type { LogManager } from './log-manager.ts';
 import type { PartitionLog } from './partition-log.ts';
+import { expectErrors } from '../../test/harness/error-guard.ts';
 
 /** Two logs with records, after a clean stop; the next start leaves them sleeping. */
 function stopped(options: ConstructorParameters<typeof LogHarness>[0] = {}): LogHarness {
@@ -77,6 +78,7 @@ suite('logs that sleep', () => {
   });
 
   test('are mended when they are woken: who waits for the disk is told then', () => {
+    expectErrors(/Records are missing at the end of the log/);
     const harness = stopped({ disk: { latency: SSD_LATENCY } }).open();
     woken(harness, 1).advanceLogStart(7);
     harness.close();
@@ -95,6 +97,7 @@ suite('logs that sleep', () => {
   });
 
   test('make a stop unclean that comes while they are being mended', () => {
+    expectErrors(/Records are missing at the end of the log/);
     const harness = stopped({ disk: { latency: SSD_LATENCY } }).open();
     woken(harness, 1).advanceLogStart(7);
     harness.close();
@@ -137,6 +140,7 @@ suite('logs that sleep', () => {
   });
 
   test('are gone once their directory is offline', () => {
+    expectErrors(/A log directory goes offline/);
     const harness = stopped().open();
     harness.directories[0]?.fail(new Error('gone'));
     let isDone = false;

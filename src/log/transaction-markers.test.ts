@@ -8,6 +8,7 @@ import { buildControlBatch } from '../records/control-records.ts';
 import type { AppendOutcome, AppendRequest } from './append-request.ts';
 import { LogHarness } from './log-harness.test.ts';
 import type { PartitionLog } from './partition-log.ts';
+import { expectErrors } from '../../test/harness/error-guard.ts';
 
 const PRODUCER = 7;
 
@@ -145,6 +146,7 @@ suite('what a log checks of producers', () => {
   });
 
   test('a marker on its way counts like one in the log, until its write fails', () => {
+    expectErrors(/Writing to the log failed/);
     const bench = new Bench({ disk: { latency: { ...SSD_LATENCY, inlineAppends: 0 } } });
     const { harness, log } = bench;
     assert.equal(bench.append(bench.transactional(0)), 'NONE');

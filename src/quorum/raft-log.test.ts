@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { type DiskLatency, SSD_LATENCY } from '../../sim/virtual/disk.ts';
 import { LogHarness, readAll } from '../log/log-harness.test.ts';
 import { RaftLog } from './raft-log.ts';
+import { expectErrors } from '../../test/harness/error-guard.ts';
 
 /** No write is done within its call. */
 const DEFERRED: DiskLatency = { ...SSD_LATENCY, inlineAppends: 0 };
@@ -46,6 +47,7 @@ test('what is appended after a cut stays, also when the cut has to wait for a fl
 });
 
 test('an append that fails before a cut leaves no gap behind it', () => {
+  expectErrors(/Writing to the log failed/);
   for (const cutAt of [1, 2]) {
     const { harness, log, raftLog, append, places, failures, flushed } = openRaftLog(1, DEFERRED);
     append(0, 1);

@@ -12,6 +12,7 @@ import { Partition } from './partition.ts';
 import type { PartitionRead, PartitionReadOptions } from './partition-read.ts';
 import { ProgressLink } from './progress.ts';
 import { TestRules } from './replica-harness.test.ts';
+import { expectErrors } from '../../test/harness/error-guard.ts';
 
 const LEADER_EPOCH = 1000;
 const FETCH = { minOneBatch: true, isolation: 'log-end', currentLeaderEpoch: LEADER_EPOCH } as const;
@@ -189,6 +190,7 @@ test('a leader counts no fetch of a broker without a replica, of a former proces
 });
 
 test('a follower whose disk is full keeps what it has, and goes on once there is room', () => {
+  expectErrors(/Writing to the log failed/);
   const pair = new Pair();
   for (let i = 0; i < 5; i++) pair.write('leader', 1, 30_000);
   const { disk } = pair.harness;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '../../test/broker/manual-clock.ts';
-import type { Logger } from '../base/logger.ts';
+import { nullLogger } from '../base/logger.ts';
 import { TimerWheel } from '../base/timer-wheel.ts';
 import { MetadataDelta } from '../metadata/metadata-delta.ts';
 import { MetadataImage } from '../metadata/metadata-image.ts';
@@ -19,7 +19,6 @@ const HOSTS = new Map([
   ['127.0.0.1', '127.0.0.1'],
   ['0:0:0:0:0:0:0:1', '::1'],
 ]);
-const silent: Logger = { debug() {}, info() {}, warn() {}, error() {}, child: () => silent };
 
 /** Rates whose hosts are looked up when `answer` is called. */
 function someRates() {
@@ -97,7 +96,7 @@ test('connections over the rate of their address are closed after the delay, and
     admit: ({ id }) => admitted.push(id),
     refuse: () => assert.fail('no address has too many'),
     network: { close: (id) => closed.push(id) },
-    peerLogger: silent,
+    peerLogger: nullLogger,
   });
   const arrive = (id: number, host: string) => {
     const connection = new Connection(id, 'PLAINTEXT', { host, port: 1 }, table, clock.monotonicMs());

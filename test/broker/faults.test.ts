@@ -5,6 +5,7 @@ import { ErrorCode } from '../../src/base/errors.ts';
 import { InitProducerId } from './apis.ts';
 import { batchOf, Bench, recordsIn, valuesOf } from './records.ts';
 import { type VirtualTestWorld, virtualWorld } from './worlds.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 
 function testWithDisk(title: string, run: (world: VirtualTestWorld) => Promise<void>): void {
   test(title, { timeout: 60_000 }, async () => {
@@ -17,6 +18,7 @@ function testWithDisk(title: string, run: (world: VirtualTestWorld) => Promise<v
 testWithDisk(
   'a full disk refuses records, stays readable, and takes records again when there is room',
   async (world) => {
+    expectErrors(/Writing to the log failed/);
     const bench = await Bench.open(world);
     await bench.createTopic('t');
     await bench.produce('t', batchOf(['before']));
@@ -37,6 +39,7 @@ testWithDisk(
 testWithDisk(
   'a failed write loses nothing that was acknowledged and reuses no offset that was',
   async (world) => {
+    expectErrors(/Writing to the log failed/);
     const bench = await Bench.open(world);
     await bench.createTopic('t');
     const acknowledged = new Map<number, string>();
@@ -64,6 +67,7 @@ testWithDisk(
 testWithDisk(
   'after a failed flush the directory is offline: nothing is acknowledged, and health says so',
   async (world) => {
+    expectErrors(/A log directory goes offline/, /A log directory failed and is offline/);
     const bench = await Bench.open(world, { 'metadata.log.dir': '/metadata', 'odradek.admin.port': '0' });
     await bench.createTopic('t', 1, { 'flush.messages': '1' });
     await bench.produce('t', batchOf(['before']));
@@ -149,6 +153,7 @@ testWithDisk('producers keep their place over the end of the process', async (wo
 });
 
 testWithDisk('a metadata log that cannot be written answers instead of hanging', async (world) => {
+  expectErrors(/Writing to the log failed/);
   const bench = await Bench.open(world, { 'metadata.log.dir': '/metadata' });
   await bench.createTopic('t');
   const lift = world.disk.faults.add({ operation: 'append', pathPrefix: '/metadata' });

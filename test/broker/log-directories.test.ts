@@ -4,6 +4,7 @@ import { ErrorCode } from '../../src/base/errors.ts';
 import { DescribeLogDirs } from './apis.ts';
 import { batchOf, Bench } from './records.ts';
 import { type VirtualTestWorld, virtualWorld } from './worlds.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 
 const DIRECTORIES = ['/data/a', '/data/b', '/data/c'];
 const SETTINGS = { 'log.dirs': DIRECTORIES.join(','), 'metadata.log.dir': '/metadata' };
@@ -63,6 +64,7 @@ testWithDisk(
 testWithDisk(
   'a directory that fails takes its partitions along and no others; they come back with it',
   async (world) => {
+    expectErrors(/A log directory goes offline/, /A log directory failed and is offline/);
     const bench = await Bench.open(world, SETTINGS);
     await bench.createTopic('t', 6, { 'flush.messages': '1' });
     for (let partition = 0; partition < 6; partition++) {
@@ -104,6 +106,7 @@ testWithDisk(
 testWithDisk(
   'a directory that fails before the controller knows what is in it loses its leaders all the same',
   async (world) => {
+    expectErrors(/A log directory goes offline/, /A log directory failed and is offline/);
     const bench = await Bench.open(world, SETTINGS);
     const lift = world.disk.faults.add({ operation: 'flush', pathPrefix: '/data/c/t-' });
     await bench.createTopic('t', 3, { 'flush.messages': '1' });
@@ -181,6 +184,12 @@ for (const [what, fault] of [
   testWithDisk(
     `a directory ${what} at the start is offline: its partitions have no leader, and no empty log takes their place`,
     async (world) => {
+      expectErrors(
+        /A log directory goes offline/,
+        /A log directory failed and is offline/,
+        /A partition has no log and is offline/,
+        /A log directory cannot be used and is offline/,
+      );
       const bench = await Bench.open(world, SETTINGS);
       await bench.createTopic('t', 6);
       for (let partition = 0; partition < 6; partition++)
@@ -239,6 +248,7 @@ testWithDisk(
 );
 
 testWithDisk('a partition for whose log there is no room takes records once there is', async (world) => {
+  expectErrors(/A partition has no log and is offline/);
   const bench = await Bench.open(world);
   const liftFault = world.disk.faults.add({
     operation: 'makeDirectory',
@@ -261,6 +271,7 @@ testWithDisk('a partition for whose log there is no room takes records once ther
 });
 
 testWithDisk('a full disk is told of now and then, not with every record that is refused', async (world) => {
+  expectErrors(/Writing to the log failed/);
   const bench = await Bench.open(world);
   await bench.createTopic('t', 3);
   await bench.produce('t', batchOf(['before']));
@@ -294,6 +305,11 @@ testWithDisk(
 testWithDisk(
   'a log that was moved into a directory that cannot be read now is not replaced where the controller has it',
   async (world) => {
+    expectErrors(
+      /A log directory goes offline/,
+      /A log directory failed and is offline/,
+      /A partition has no log and is offline/,
+    );
     const settings = { ...SETTINGS, 'log.dirs': '/data/a,/data/b' };
     const bench = await Bench.open(world, settings);
     await bench.createTopic('t', 2);
@@ -316,6 +332,7 @@ testWithDisk(
 );
 
 testWithDisk('a new log goes into another directory if the first one fails under it', async (world) => {
+  expectErrors(/A log directory goes offline/, /A log directory failed and is offline/);
   const bench = await Bench.open(world, SETTINGS);
   const lift = world.disk.faults.add({ operation: 'makeDirectory', pathPrefix: '/data/b/' });
   await bench.createTopic('t', 6);

@@ -4,6 +4,7 @@ import { ErrorCode } from '../../src/base/errors.ts';
 import { AlterReplicaLogDirs, DeleteTopics, DescribeLogDirs, IncrementalAlterConfigs } from './apis.ts';
 import { batchOf, Bench } from './records.ts';
 import { type VirtualTestWorld, virtualWorld } from './worlds.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 
 const SETTINGS = { 'log.dirs': '/data/a,/data/b', 'metadata.log.dir': '/metadata' };
 const HEX = '0123456789abcdef0123456789abcdef';
@@ -146,6 +147,11 @@ testWithDisk('asking for the present directory cancels a move', async (world) =>
 });
 
 testWithDisk('what cannot be moved is refused with the code of Apache Kafka', async (world) => {
+  expectErrors(
+    /A log directory goes offline/,
+    /A log directory failed and is offline/,
+    /A replica could not be moved/,
+  );
   const bench = await Bench.open(world, SETTINGS);
   await bench.createTopic('t');
   assert.equal(await move(bench, '/elsewhere'), ErrorCode.LOG_DIR_NOT_FOUND);
@@ -214,6 +220,11 @@ testWithDisk('a topic that is deleted while it moves leaves nothing behind', asy
 });
 
 testWithDisk('a rename that fails half way leaves the replica where it was', async (world) => {
+  expectErrors(
+    /A replica could not be moved/,
+    /A log directory goes offline/,
+    /A log directory failed and is offline/,
+  );
   const bench = await Bench.open(world, SETTINGS);
   await bench.createTopic('t');
   const values = await fill(bench, 20);
@@ -259,6 +270,7 @@ for (const operation of ['open', 'flushDirectory'] as const) {
   testWithDisk(
     `a move waits for descriptors or leaves the replica where it was: ${operation}`,
     async (world) => {
+      expectErrors(/A replica could not be moved/);
       const bench = await Bench.open(world, SETTINGS);
       await bench.createTopic('t');
       const values = await fill(bench, 20);

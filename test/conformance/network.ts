@@ -10,6 +10,7 @@ import type {
   NetworkHandler,
 } from '../../src/io/network.ts';
 import { pattern, type World } from './world.ts';
+import { excuseFailure } from '../harness/error-guard.ts';
 
 /**
  * Two networks that reach each other (they may be one), and a disk for file ranges. Received frames are
@@ -211,7 +212,8 @@ export async function fileOf(world: NetworkWorld, name: string, lengthBytes: num
 export function isReleased(range: FileRange): boolean {
   try {
     range.retain();
-  } catch {
+  } catch (error) {
+    excuseFailure(error);
     return true;
   }
   range.release();

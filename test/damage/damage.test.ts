@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
-import { randomInt } from 'node:crypto';
 import { suite, test } from 'node:test';
 import { Random } from '../../src/base/random.ts';
 import { Bench } from '../broker/records.ts';
-import { rounds } from '../harness/rounds.ts';
+import { rounds, SEED as DEFAULT_SEED } from '../harness/rounds.ts';
 import { virtualWorld } from '../broker/worlds.ts';
 import { type Damage, damageText, type DirectoryImage, someDamages } from './damages.ts';
 import { inBatch, inCommit, inLastEntry } from './found.ts';
@@ -12,12 +11,25 @@ import type { Outcome } from './content.ts';
 import { PlainTopic } from './plain-topic.ts';
 import { DATA, ENDS, type End, makeSample, type Sample, SETTINGS } from './sample.ts';
 import { restore, startOn } from './start.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 
-/** Cases of each directory, others in each run; `npm run damage` tries all. */
+expectErrors(
+  /Records are missing in a segment/,
+  /A replica has a damaged batch/,
+  /A damaged batch cannot be repaired/,
+  /Records are missing at the end of the log/,
+  /Records are missing before the next segment/,
+  /The controller cannot take the lead/,
+  /The controller goes offline/,
+  /A batch of a transaction is damaged/,
+  /A coordinator cannot be loaded/,
+);
+
+/** Cases of each directory, picked by the seed; `npm run damage` tries all. */
 const CASES = rounds(100);
 /** Those of each directory with large batches. */
 const LARGE_CASES = rounds(12);
-const SEED = Number(process.env.ODRADEK_DAMAGE_SEED ?? randomInt(2 ** 31));
+const SEED = Number(process.env.ODRADEK_DAMAGE_SEED ?? DEFAULT_SEED);
 
 suite('a data directory with one damaged file is served as far as it is sound, or refused by its name', () => {
   for (const end of ENDS) {

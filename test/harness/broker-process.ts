@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { type WriteStream, createWriteStream } from 'node:fs';
 import process from 'node:process';
 import { createInterface } from 'node:readline';
+import { reportOutputLine } from './error-guard.ts';
 import { answers } from './raw-connection.ts';
 import { DeadlineError, eventually, PATIENCE } from './wait.ts';
 
@@ -108,6 +109,7 @@ export class BrokerProcess {
     for (const stream of [child.stdout, child.stderr]) {
       createInterface({ input: stream }).on('line', (line) => {
         this.#lines.push(line);
+        reportOutputLine(this.#command.name, line);
         this.#log?.write(`${line}\n`);
         if (this.#lines.length > MAX_KEPT_LINES) this.#lines.shift();
       });

@@ -7,3 +7,6 @@ export const IS_FULL: boolean = process.env['ODRADEK_ROUNDS'] === 'full';
 export function rounds(full: number): number {
   return IS_FULL ? full : Math.ceil(full / 3);
 }
+
+/** Seed of the property tests. Fixed, so that a run is reproducible; `npm run soak` sets `ODRADEK_SEED`. */
+export const SEED: number = Number(process.env['ODRADEK_SEED'] ?? 1);

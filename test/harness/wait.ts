@@ -1,10 +1,12 @@
+import { AssertionError } from 'node:assert';
+
 /**
  * Deadlines are written for a machine at rest. A test fails only after so many times as long, because a busy
  * or slow machine is no error. What must be quick is measured by the test itself.
  */
 export const PATIENCE = 4;
 
-/** What a test waited for has not come in time. In CI, tests that fail by this alone run a second time. */
+/** What a test waited for has not come in time. */
 export class DeadlineError extends Error {
   readonly code = 'ERR_DEADLINE';
 }
@@ -25,7 +27,7 @@ export interface WaitOptions {
 
 /**
  * Asks `probe` every `intervalMs` until it gives something other than null, undefined or false, and returns
- * that.
+ * that. An error of `probe` is retried, but a failed assertion is a wrong result and is thrown immediately.
  * @throws DeadlineError naming `what` when the time has passed; the cause is what `probe` threw last.
  */
 export async function eventually<T>(
@@ -41,6 +43,7 @@ export async function eventually<T>(
       const value = await probe();
       if (value !== null && value !== undefined && value !== false) return value;
     } catch (error) {
+      if (error instanceof AssertionError) throw error;
       last = error;
     }
     if (performance.now() > deadlineMs) {

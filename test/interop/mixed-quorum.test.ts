@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { isDeepStrictEqual } from 'node:util';
 import { Cli } from '../harness/cli.ts';
 import type { ClusterNode } from '../harness/cluster/cluster-node.ts';
 import { elect, leaderOf } from '../harness/cluster/elections.ts';
@@ -106,8 +107,7 @@ async function leadershipOfBothKinds(
       'both brokers know the same',
       async () => {
         const [mine, others] = [await describedBy(one), await describedBy(other)];
-        assert.deepEqual(mine, others);
-        return leadersOf(mine, topic).size === 2;
+        return isDeepStrictEqual(mine, others) && leadersOf(mine, topic).size === 2;
       },
       { timeoutMs: 10_000 },
     );

@@ -92,6 +92,7 @@ test('options, a settings file and variables start a broker, the later winning',
   t.after(() => again.dispose());
   await again.start();
   assert.equal((await configsOf(place.port)).get('num.partitions'), '7');
+  await again.stop();
 });
 
 test('short options start a broker with the development profile', async (t) => {
@@ -103,6 +104,7 @@ test('short options start a broker with the development profile', async (t) => {
   assert.equal(configs.get('num.partitions'), '5');
   assert.equal(configs.get('log.retention.hours'), '3');
   assert.match(broker.lines.join('\n'), new RegExp(`INFO +Ready connectTo=127.0.0.1:${place.port} `));
+  await broker.stop();
 });
 
 test('a setting that is not allowed ends the start with code 2', async (t) => {

@@ -42,6 +42,7 @@ import {
 import { batchOf, Bench, compute } from '../broker/records.ts';
 import { TestClient } from '../broker/test-client.ts';
 import { virtualWorld } from '../broker/worlds.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 
 const BROKER = 4;
 const TOPIC = 2;
@@ -172,6 +173,11 @@ test('a producer id beyond all that are given is refused, and ends no broker', a
 });
 
 test('what no coordinator can take up is written by administrators alone, and ends no broker', async () => {
+  expectErrors(
+    /A replica has a damaged batch/,
+    /A coordinator cannot be loaded/,
+    /A damaged batch cannot be repaired/,
+  );
   const world = virtualWorld();
   const settings = {
     'authorizer.class.name': STANDARD_AUTHORIZER,

@@ -9,6 +9,7 @@ import { LogHarness, readBatches } from '../log-harness.test.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import { deleteHorizonOf } from './batch-filter.ts';
 import { type CleanerSettings, DEFAULT_CLEANER_SETTINGS } from './log-cleaner.ts';
+import { expectErrors } from '../../../test/harness/error-guard.ts';
 
 const CHECKPOINT = '/data/cleaner-offset-checkpoint';
 
@@ -205,6 +206,7 @@ test('the checkpoint has Kafka’s form, survives a restart, and forgets a log t
 });
 
 test('a log with a wrong byte is told of and left alone, and others are cleaned', () => {
+  expectErrors(/A log cannot be cleaned and is left alone until it is repaired, or the next start/);
   const harness = opened();
   for (const topic of ['bad', 'worse', 'good']) {
     put(harness, 'a', '1', topic);

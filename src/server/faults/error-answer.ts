@@ -118,7 +118,8 @@ function isKey(field: FieldLayout): boolean {
 /** What the request says in a field of this name; of a key also what it calls the thing by another name. */
 function askedValue(field: FieldLayout, { element, value }: Asked, isTheKey: boolean): unknown {
   if (typeof element === 'string') return isTheKey && element === field.type ? value : undefined;
-  if (!isMessage(value) || field.type === 'array' || field.type === 'struct') return undefined;
+  // Offsets and timestamps of a request do not identify anything, and may be sentinels.
+  if (!isMessage(value) || ['array', 'struct', 'int64'].includes(field.type)) return undefined;
   const isAlike = (other: FieldLayout): boolean => other.present && other.type === field.type;
   const same =
     element.fields.find((other) => isAlike(other) && other.name === field.name) ??

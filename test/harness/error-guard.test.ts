@@ -1,0 +1,59 @@
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import process from 'node:process';
+import { test } from 'node:test';
+import { pathToFileURL } from 'node:url';
+import { ROOT_DIRECTORY } from './environment.ts';
+import { run } from './run.ts';
+import { temporaryDirectory } from './temporary.ts';
+import { eventually } from './wait.ts';
+
+const url = (path: string) => pathToFileURL(join(ROOT_DIRECTORY, path)).href;
+
+const GUARDED_TESTS = `
+  import nodeAssert from 'node:assert/strict';
+  import { test } from 'node:test';
+  import { assert } from '${url('src/base/assert.ts')}';
+  import { nullLogger } from '${url('src/base/logger.ts')}';
+  import { expectErrors, reportOutputLine } from '${url('test/harness/error-guard.ts')}';
+  test('declared', async (t) => {
+    expectErrors(/disk failed/);
+    await t.test('in a subtest', () => nullLogger.error('disk failed'));
+  });
+  test('declared by another test', () => nullLogger.child({}).error('disk failed'));
+  test('swallowed assertion', () => { try { assert(false, 'bug'); } catch {} });
+  test('asserted assertion', () => nodeAssert.throws(() => assert(false, 'bug'), /bug/));
+  test('broker process', () => reportOutputLine('node 1', '{"level":"error","message":"x"}'));
+  test('warning', () => nullLogger.warn('slow'));
+`;
+
+test('an undeclared error log or a swallowed assertion failure fails its test', async (t) => {
+  const directory = temporaryDirectory('guard');
+  t.after(directory.remove);
+  const file = join(directory.path, 'guarded.test.mjs');
+  writeFileSync(file, GUARDED_TESTS);
+  const { stdout } = await run(
+    process.execPath,
+    [`--import=${url('tools/test-setup.mjs')}`, '--test', '--test-reporter=tap', file],
+    { timeoutMs: 30_000, expectCodes: [1], env: { NODE_TEST_CONTEXT: undefined } },
+  );
+  assert.deepEqual(stdout.match(/^(not )?ok .*/gm), [
+    'ok 1 - declared',
+    'not ok 2 - declared by another test',
+    'not ok 3 - swallowed assertion',
+    'ok 4 - asserted assertion',
+    'not ok 5 - broker process',
+    'ok 6 - warning',
+  ]);
+});
+
+test('eventually retries an error, but not a failed assertion', async () => {
+  let calls = 0;
+  const probe = (): boolean => {
+    if (++calls === 1) throw new Error('connection refused');
+    assert.ok(calls > 2, 'a record is lost');
+    return true;
+  };
+  await assert.rejects(eventually('a probe', probe, { timeoutMs: 5_000, intervalMs: 1 }), /a record is lost/);
+});

@@ -1,0 +1,106 @@
+/**
+ * Fails a test during which a broker logs an unexpected error or an assertion of the product fails, even if
+ * something catches it. The test runner installs the guard in every test process.
+ */
+import assert from 'node:assert/strict';
+import { after, afterEach, beforeEach } from 'node:test';
+import { AssertionFailure } from '../../src/base/assert.ts';
+import { type LogFields, nullLogger } from '../../src/base/logger.ts';
+
+/** Descriptions by the error object or log line. */
+const unexpected = new Map<unknown, string>();
+const expectedInFile: RegExp[] = [];
+let expectedInTest: RegExp[] | null = null;
+/** Benchmarks and chaos runs use the harness without the guard. */
+let isInstalled = false;
+
+/**
+ * Declares error logs and assertion failures that a test provokes. Inside a test this lasts until the next
+ * top-level test; at the top of a file it covers the whole file.
+ */
+export function expectErrors(...patterns: RegExp[]): void {
+  (expectedInTest ?? expectedInFile).push(...patterns);
+}
+
+/** Declares that the test itself provoked and caught this assertion failure. */
+export function excuseFailure(error: unknown): void {
+  unexpected.delete(error);
+}
+
+/** To be called by every test logger for the level `error`. */
+export function reportErrorLog(message: string, fields: LogFields = {}): void {
+  const details = Object.entries(fields).map(([name, value]) =>
+    value instanceof Error ? `${name}=${value.stack}` : `${name}=${String(value)}`,
+  );
+  report({}, [`Error log: ${message}`, ...details].join(' '));
+}
+
+/** To be called with every output line of a broker process. */
+export function reportOutputLine(processName: string, line: string): void {
+  if (line.includes('"level":"error"') || line.includes('AssertionFailure'))
+    report({}, `Error log of ${processName}: ${line}`);
+}
+
+/** Installs the guard in this test process. */
+export function installErrorGuard(): void {
+  isInstalled = true;
+  nullLogger.error = reportErrorLog;
+  observeAssertionFailures();
+  let running = 0;
+  beforeEach(() => {
+    if (running++ === 0) expectedInTest = [];
+  });
+  afterEach(() => {
+    running--;
+    check();
+  });
+  after(check);
+}
+
+function report(key: unknown, description: string): void {
+  const isExpected = [...expectedInFile, ...(expectedInTest ?? [])].some((pattern) =>
+    pattern.test(description),
+  );
+  if (isInstalled && !isExpected) unexpected.set(key, description);
+}
+
+function check(): void {
+  const descriptions = [...new Set(unexpected.values())];
+  unexpected.clear();
+  if (descriptions.length > 0)
+    assert.fail(
+      `Unexpected errors (declare provoked ones with expectErrors):\n${descriptions.slice(0, 10).join('\n')}`,
+    );
+}
+
+/** Reports every `AssertionFailure` as it is constructed, unless `assert.throws` or `rejects` receives it. */
+function observeAssertionFailures(): void {
+  Object.setPrototypeOf(
+    AssertionFailure,
+    class extends Error {
+      constructor(message: string) {
+        super(message);
+        report(this, `Assertion failure: ${this.stack}`);
+      }
+    },
+  );
+  const excuse = (error: unknown): never => {
+    excuseFailure(error);
+    throw error;
+  };
+  const { throws, rejects } = assert;
+  assert.throws = (run: () => unknown, ...rest: unknown[]): void => {
+    const excused = (): unknown => {
+      try {
+        return run();
+      } catch (error) {
+        return excuse(error);
+      }
+    };
+    Reflect.apply(throws, assert, [excused, ...rest]);
+  };
+  assert.rejects = (run: Promise<unknown> | (() => Promise<unknown>), ...rest: unknown[]): Promise<void> => {
+    const excused = () => (typeof run === 'function' ? run() : run).catch(excuse);
+    return Reflect.apply(rejects, assert, [excused, ...rest]);
+  };
+}

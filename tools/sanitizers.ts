@@ -1,0 +1,47 @@
+/** Builds the addon with AddressSanitizer and UndefinedBehaviorSanitizer. Needs GCC on Linux. */
+import { execFileSync } from 'node:child_process';
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import process from 'node:process';
+import { list, ROOT } from './tidy/source.ts';
+
+const FLAGS = [
+  '-std=c11',
+  '-O1',
+  '-g',
+  '-D_GNU_SOURCE',
+  '-fPIC',
+  '-shared',
+  '-pthread',
+  '-fno-omit-frame-pointer',
+  '-fsanitize=address,undefined',
+  '-fno-sanitize-recover=all',
+];
+
+/**
+ * Compiles the sanitized addon and returns the environment in which Node loads it. Any finding aborts the
+ * process.
+ * @throws Error if it cannot be built or loaded, since the tests would silently use the portable I/O
+ */
+export function sanitizerEnvironment(): Record<string, string> {
+  const addon = join(ROOT, '.build', 'odradek-sanitized.node');
+  mkdirSync(join(ROOT, '.build'), { recursive: true });
+  const headers = 'node_modules/node-api-headers/include';
+  execFileSync('gcc', [...FLAGS, '-I', headers, ...list('native/*.c'), '-o', addon], {
+    cwd: ROOT,
+    stdio: 'inherit',
+  });
+  const env = {
+    ODRADEK_ADDON: addon,
+    // Node itself is not instrumented, so the runtime has to be loaded before it.
+    LD_PRELOAD: execFileSync('gcc', ['-print-file-name=libasan.so'], { encoding: 'utf8' }).trim(),
+    // Node does not free its memory at exit.
+    ASAN_OPTIONS: 'detect_leaks=0:abort_on_error=1',
+    UBSAN_OPTIONS: 'print_stacktrace=1:abort_on_error=1',
+  };
+  execFileSync(process.execPath, ['-e', 'process.dlopen({ exports: {} }, process.env.ODRADEK_ADDON)'], {
+    env: { ...process.env, ...env },
+    stdio: 'inherit',
+  });
+  return env;
+}

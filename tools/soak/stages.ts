@@ -1,0 +1,93 @@
+/** What `npm run soak` runs: everything that is too long or too random for `.ci/run`. */
+
+/** One resumable step. */
+export interface Stage {
+  readonly name: string;
+  /** Arguments of `node`. */
+  readonly args: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
+}
+
+/** Seeds of each scenario of the simulator; `any` lets the seed pick a single-broker scenario. */
+const SIMULATED_SEEDS: Readonly<Record<string, number>> = {
+  any: 1000,
+  groups: 500,
+  cluster: 500,
+  replication: 500,
+  reassignments: 250,
+  directories: 250,
+  damage: 250,
+  transactions: 500,
+};
+/** Bounds the work that an interruption loses. */
+const SEEDS_PER_STAGE = 250;
+const INTEROP_SHARDS = 4;
+const DAMAGE_PARTS = 20;
+
+/** All stages, the cheap ones first. @param seed first seed of the simulations, and seed of all else */
+export function soakStages(seed: number): Stage[] {
+  const seeded = ['--seed', String(seed)];
+  const random = { ODRADEK_ROUNDS: 'full', ODRADEK_SEED: String(seed), ODRADEK_QUORUM_SEED: String(seed) };
+  const tests = (name: string, args: readonly string[], env = {}): Stage => ({
+    name,
+    args: ['tools/run-tests.ts', ...args],
+    // A missing third-party program fails the stage instead of skipping its tests.
+    env: { CI: 'true', ...env },
+  });
+  return [
+    tests('unit', [], random),
+    tests('system', ['--system'], random),
+    ...Object.entries(SIMULATED_SEEDS).flatMap(([scenario, count]) => simulations(scenario, seed, count)),
+    { name: 'sim-raft', args: ['sim/cli/raft.ts', ...seeded, '--seeds', '1000', '--jobs', '2'] },
+    { name: 'sim-exhaustive', args: ['sim/main.ts', '--exhaustive', ...seeded, '--jobs', '2', '--quiet'] },
+    { name: 'mutants', args: ['tools/run-mutants.ts'] },
+    {
+      name: 'damage',
+      args: [
+        'test/damage/main.ts',
+        ...seeded,
+        '--jobs',
+        '2',
+        '--part',
+        `${1 + (seed % DAMAGE_PARTS)}/${DAMAGE_PARTS}`,
+      ],
+    },
+    ...['own', 'kcat', 'java'].map((client) => ({
+      name: `torture-${client}`,
+      args: ['test/torture/main.ts', ...seeded, '--client', client, '--kills', '30'],
+    })),
+    ...Array.from({ length: INTEROP_SHARDS }, (_, i) =>
+      tests(`interop-${i + 1}`, ['--interop', `--shard=${i + 1}/${INTEROP_SHARDS}`], {
+        ODRADEK_LOGINS: 'all',
+      }),
+    ),
+    tests('interop-cluster', ['--cluster']),
+    tests('third-party', ['--foreign']),
+    tests('third-party-cluster', ['--foreign'], { ODRADEK_CLUSTER: '3' }),
+    {
+      name: 'upgrade-eceb4b5',
+      args: ['test/chaos/main.ts', ...seeded, '--from', 'eceb4b5', '--replicas', '1', '--minutes', '2'],
+    },
+    {
+      name: 'upgrade-9546be5',
+      args: ['test/chaos/main.ts', ...seeded, '--from', '9546be5', '--minutes', '2'],
+    },
+    { name: 'chaos', args: ['test/chaos/main.ts', ...seeded, '--minutes', '30'] },
+    { name: 'reference-protocol', args: ['tools/compare-protocol.ts'] },
+    { name: 'reference-configs', args: ['tools/compare-configs.ts'] },
+  ];
+}
+
+function simulations(scenario: string, firstSeed: number, count: number): Stage[] {
+  return Array.from({ length: Math.ceil(count / SEEDS_PER_STAGE) }, (_, i) => ({
+    name: `sim-${scenario}-${i + 1}`,
+    args: [
+      'sim/main.ts',
+      ...(scenario === 'any' ? [] : ['--scenario', scenario]),
+      `--seed=${firstSeed + i * SEEDS_PER_STAGE}`,
+      `--seeds=${Math.min(SEEDS_PER_STAGE, count - i * SEEDS_PER_STAGE)}`,
+      '--jobs=2',
+      '--quiet',
+    ],
+  }));
+}

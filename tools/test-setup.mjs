@@ -1,0 +1,19 @@
+// Given to `node --import` with `--test`: what every test process needs before its file is loaded.
+import { registerHooks } from 'node:module';
+import process from 'node:process';
+import './direct-imports.mjs';
+import './end-of-tests.mjs';
+
+const seeded = new URL('./seeded-fast-check.ts', import.meta.url).href;
+
+// The process that spawns the test processes has no tests.
+if (process.env.NODE_TEST_CONTEXT !== undefined) {
+  registerHooks({
+    resolve: (specifier, context, nextResolve) =>
+      specifier === 'fast-check' && context.parentURL !== seeded
+        ? { url: seeded, format: 'module-typescript', shortCircuit: true }
+        : nextResolve(specifier, context),
+  });
+  const { installErrorGuard } = await import('../test/harness/error-guard.ts');
+  installErrorGuard();
+}

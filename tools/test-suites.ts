@@ -1,0 +1,67 @@
+/** Which test files belong to which suite. Every test file is in `unit`, `system`, `interop` or `foreign`. */
+import { globSync } from 'node:fs';
+import { sep } from 'node:path';
+import { ROOT } from './tidy/source.ts';
+
+/** Test files that run together. */
+export interface Suite {
+  readonly patterns: readonly string[];
+  readonly exclude?: readonly string[];
+  /** Files that run concurrently. */
+  readonly concurrency: number;
+  readonly env?: Readonly<Record<string, string>>;
+}
+
+/** Tests that start processes or whole clusters, and replays of long simulations. */
+const SYSTEM = ['test/{cli,cluster}/**/*.test.ts', 'sim/{determinism,regressions}.test.ts'];
+const INTEROP = ['test/interop/**/*.test.ts'];
+
+/** Interop tests that also make sense against three nodes; the others inspect or compare single processes. */
+const ON_CLUSTER = [
+  'clients',
+  'codecs',
+  'consumer-groups',
+  'consumer-groups-migrate',
+  'consumer-protocol-command',
+  'crash',
+  'group-churn',
+  'groups',
+  'numbered-file',
+  'rebalance-crash',
+  'rolling-migration',
+];
+
+/** The suites by the flag that selects them. */
+export const SUITES = {
+  unit: {
+    patterns: ['{src,sim,tools,bench,test}/**/*.test.ts'],
+    exclude: [...SYSTEM, ...INTEROP],
+    concurrency: 3,
+  },
+  // These mostly wait for timeouts.
+  system: { patterns: SYSTEM, concurrency: 4 },
+  interop: { patterns: INTEROP, concurrency: 2 },
+  cluster: {
+    patterns: ON_CLUSTER.map((name) => `test/interop/${name}.test.ts`),
+    concurrency: 2,
+    env: { ODRADEK_CLUSTER: '3' },
+  },
+  foreign: { patterns: ['test/foreign/*.foreign.ts'], concurrency: 2 },
+  sanitized: {
+    patterns: [
+      'src/io/node/addon/*.test.ts',
+      'test/conformance/addon-*.test.ts',
+      'test/broker/{fetch,produce,cold-reads}.test.ts',
+    ],
+    concurrency: 3,
+  },
+} as const satisfies Record<string, Suite>;
+
+/** The files of a suite, relative to the checkout and with `/`. */
+export function filesOf({ patterns, exclude = [] }: Suite): string[] {
+  const excluded = new Set(globSync([...exclude], { cwd: ROOT }));
+  return globSync([...patterns], { cwd: ROOT })
+    .filter((file) => !excluded.has(file))
+    .map((file) => file.replaceAll(sep, '/'))
+    .sort();
+}
