@@ -1,4 +1,4 @@
-/** A log could not be written, or went offline on its own while its log directory stayed online. */
+/** A log could not be loaded or written, or went offline while its log directory stayed online. */
 export interface LogFailure {
   readonly topic: string;
   readonly partition: number;

@@ -420,7 +420,8 @@ export class LogManager {
     this.#remove(log);
     let renamed = false;
     try {
-      if (!log.directory.offline) {
+      // A partition directory that is already gone says nothing about the log directory.
+      if (!log.directory.offline && this.#environment.disk.exists(log.path)) {
         this.#environment.disk.rename(log.path, target);
         log.moved(target);
         renamed = true;

@@ -132,9 +132,12 @@ export class SleepingLogs {
   }
 
   #loadLater(name: string, sleeping: SleepingLog, error: DiskError): void {
-    const { clock, disk, logger } = this.#resources.environment;
-    const { path } = sleeping.place;
-    logger.warn('A log cannot be loaded for want of room and is tried again', { path, error });
+    const { environment, failures, logFailure } = this.#resources;
+    const { clock, disk } = environment;
+    const { topic, partition, place } = sleeping;
+    const { path } = place;
+    failures.logger.warn('A log cannot be loaded for want of room and is tried again', { path, error });
+    logFailure.listener?.({ topic, partition, path, error });
     // The attempt may have changed what is in its directory.
     const again = { ...sleeping, entries: () => disk.list(path) };
     clock.schedule(clock.monotonicMs() + RETRY_MS, () => {

@@ -134,7 +134,9 @@ export class Follower {
     if (this.#isRepairing) this.#log.advanceLogStart(Math.min(leader.startOffset, logEndOffset));
     if (leader.endOffset < logEndOffset) return this.#log.truncateTo(leader.endOffset, told);
     if (leader.startOffset > logEndOffset) return this.#log.truncateFullyAndStartAt(leader.startOffset, told);
-    return told(null);
+    if (this.#isRepairing) return told(null);
+    // Nothing has changed, so an immediate fetch would fail in the same way.
+    return finish(ErrorCode.OFFSET_OUT_OF_RANGE, 'the leader rejects an offset that is within its log');
   }
 
   /** Called when the log has been cut, or could not be: a repair begins again with what there is then. */

@@ -147,3 +147,71 @@ test('a new partition is led by a broker that has space to create it', async () 
   );
   assert.equal(cluster.partition('t').isr.length, 3);
 });
+
+test('deleting a topic whose partition directory is gone leaves the log directory online', async () => {
+  const { cluster, send, isLost } = await withTopic([1, 2], 1);
+  const { directory } = cluster.broker(1).partition('t', 0)?.log ?? assert.fail('no log');
+  cluster.disk(1).removeTree(`${LOG_DIR}/t-0`);
+  await cluster.wait(send());
+  await cluster.until('the replica is lost', () => isLost(1), 10_000);
+  await cluster.wait(cluster.admin.deleteTopics(['t']));
+  await cluster.pass(1000);
+  assert.equal(directory.offline, false);
+});
+
+test('a follower that cannot write still deletes the records that its leader has deleted', async () => {
+  const { cluster, send } = await withTopic([1, 2], 1);
+  cluster.disk(2).faults.add({ operation: 'append', pathPrefix: `${LOG_DIR}/t-0`, code: 'ENOSPC' });
+  await cluster.wait(send());
+  const [deleted] = await cluster.wait(
+    cluster.admin.deleteRecords([{ topic: 't', partition: 0, offset: 1 }]),
+    5000,
+  );
+  assert.equal(deleted?.logStartOffset, 1);
+  assert.equal(cluster.broker(2).partition('t', 0)?.log?.logStartOffset, 1);
+});
+
+test('a leader that cannot load its log for lack of file descriptors steps aside', async () => {
+  const { cluster, isLost, healed } = await withTopic([1, 2], 2);
+  await cluster.stopNode(2);
+  await cluster.stopNode(1);
+  const lift = cluster
+    .disk(1)
+    .faults.add({ operation: 'open', pathPrefix: `${LOG_DIR}/t-0`, code: 'EMFILE' });
+  await cluster.startNode(1);
+  await cluster.startNode(2);
+  await cluster.until('the other replica leads', () => cluster.partition('t').leader === 2, 5000);
+  assert.ok(isLost(1));
+  lift();
+  await healed();
+});
+
+for (const topic of ['__transaction_state', '__consumer_offsets'])
+  test(`a transaction commits although the disk of the leader of ${topic} is full`, async () => {
+    const cluster = await VirtualBrokers.start({
+      'offsets.topic.num.partitions': '1',
+      'offsets.topic.replication.factor': '3',
+      'transaction.state.log.num.partitions': '1',
+      'transaction.state.log.replication.factor': '3',
+    });
+    await cluster.createTopic('t', [[1, 2, 3]]);
+    const producer = cluster.producer({ transactionalId: 'id' });
+    const transact = async (beforeOffsets: () => void): Promise<void> => {
+      await producer.begin();
+      await producer.send({ topic: 't', value: 'value' });
+      beforeOffsets();
+      await producer.sendOffsets([{ topic: 't', partition: 0, offset: 1 }], { groupId: 'g' });
+      await producer.commit();
+    };
+    await cluster.wait(transact(() => undefined));
+    const { leader } = cluster.partition(topic);
+    await cluster.wait(
+      transact(() => failWrites(cluster, leader)),
+      FAILOVER_MS,
+    );
+    await cluster.wait(
+      transact(() => undefined),
+      FAILOVER_MS,
+    );
+    assert.notEqual(cluster.partition(topic).leader, leader);
+  });

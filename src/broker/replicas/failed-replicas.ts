@@ -75,7 +75,7 @@ export class FailedReplicas {
     return this.#steppedAside.has(partition) || partition.log?.offline === true;
   }
 
-  /** The replica's log went offline, or could not be written or created. */
+  /** The replica's log went offline, or could not be created, loaded or written. */
   failed(partition: Partition, error: Error): void {
     const { log } = partition;
     if (log?.offline !== true) return this.#writeFailed(partition, error);
@@ -128,8 +128,10 @@ export class FailedReplicas {
     const nowMs = clock.monotonicMs();
     if (nowMs - history.failedAtMs > BACKOFF_RESET_MS) history.backoffMs = 0;
     history.failedAtMs = nowMs;
-    const { isr } = registration;
-    const hasSuccessor = isr.some((id) => id !== brokerId && !isLost(directoryOf(registration, id)));
+    const { isr, elr } = registration;
+    // Without a log it cannot serve reads either, and no eligible replica can rejoin the ISR through it.
+    const successors = partition.log === null ? [...isr, ...elr] : isr;
+    const hasSuccessor = successors.some((id) => id !== brokerId && !isLost(directoryOf(registration, id)));
     if (!isr.includes(brokerId) || !hasSuccessor) return;
     if (!this.#steppedAside.has(partition)) {
       history.backoffMs = Math.min(Math.max(2 * history.backoffMs, FIRST_BACKOFF_MS), MAX_BACKOFF_MS);

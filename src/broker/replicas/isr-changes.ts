@@ -18,6 +18,9 @@ const REFUSALS: ReadonlySet<number> = new Set([
   ErrorCode.INVALID_REQUEST,
 ]);
 
+/** The controller's metadata is older than this broker's, or the outcome is unknown. */
+const RETRIABLE: ReadonlySet<number> = new Set([ErrorCode.NOT_CONTROLLER, ErrorCode.UNKNOWN_SERVER_ERROR]);
+
 type Request = ControllerApis[56]['request'];
 type Response = ControllerApis[56]['response'];
 type PartitionAnswer = Response['topics'][number]['partitions'][number];
@@ -27,7 +30,7 @@ export interface IsrChangesOptions {
   readonly brokerId: number;
   /** -1 while the broker is not registered: nothing is sent then. */
   readonly brokerEpoch: () => number;
-  readonly channel: ControllerChannel;
+  readonly channel: Pick<ControllerChannel, 'alterPartition'>;
   readonly counters: Counters;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -84,20 +87,23 @@ export class IsrChanges {
       if (this.#closed) return;
       const errorCode = response?.errorCode ?? code;
       if (errorCode !== ErrorCode.NONE || response === null) return this.#failed(errorCode);
-      this.#settle(proposals, response);
-      this.#flush();
+      return this.#settle(proposals, response) ? this.#flush() : this.#retryLater();
     });
   }
 
-  #settle(proposals: readonly IsrProposal[], response: Response): void {
+  /** @returns false if some of the proposals have to be sent again */
+  #settle(proposals: readonly IsrProposal[], response: Response): boolean {
+    let isSettled = true;
     const answers = new Map<string, PartitionAnswer>();
     for (const { topicId, partitions } of response.topics)
       for (const answer of partitions) answers.set(keyOf(topicId ?? '', answer.partitionIndex), answer);
     for (const proposal of proposals) {
       const key = keyOf(proposal.topicId, proposal.partition);
       const answer = answers.get(key);
-      // Its own metadata is older than ours: another controller, or it soon knows.
-      if (answer === undefined || answer.errorCode === ErrorCode.NOT_CONTROLLER) continue;
+      if (answer === undefined || RETRIABLE.has(answer.errorCode)) {
+        isSettled = false;
+        continue;
+      }
       if (this.#pending.get(key) === proposal) this.#pending.delete(key);
       if (answer.errorCode !== ErrorCode.NONE) this.#options.counters.failedIsrUpdates++;
       if (REFUSALS.has(answer.errorCode)) proposal.settle({ kind: 'refused' });
@@ -105,6 +111,7 @@ export class IsrChanges {
       else if (answer.errorCode === ErrorCode.NONE && answer.leaderEpoch === proposal.leaderEpoch)
         proposal.settle({ kind: 'changed', isr: answer.isr ?? [], partitionEpoch: answer.partitionEpoch });
     }
+    return isSettled;
   }
 
   #failed(errorCode: number): void {

@@ -39,7 +39,7 @@ export class ReplicaHealth {
 
   /** A log of `partition` failed. The failure of a future log affects only its move. */
   logFailed(partition: Partition | null, { path, error }: LogFailure): void {
-    if (partition?.log?.path === path) this.#failed.failed(partition, error);
+    if (partition !== null && (partition.log?.path ?? path) === path) this.#failed.failed(partition, error);
   }
 
   /** The replica's log could not be created for lack of disk space or file descriptors. */
