@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
-import { DescribeLogDirs } from './apis.ts';
+import { DeleteTopics, DescribeLogDirs } from './apis.ts';
 import { batchOf, Bench } from './records.ts';
 import { type VirtualTestWorld, virtualWorld } from './worlds.ts';
 import { expectErrors } from '../harness/error-guard.ts';
@@ -160,11 +160,32 @@ testWithDisk('two copies of one log are refused with both paths', async (world) 
   const directory = DIRECTORIES.find((path) => world.disk.exists(`${path}/t-0`)) as string;
   const other = DIRECTORIES.find((path) => path !== directory) as string;
   world.disk.makeDirectory(`${other}/t-0`);
+  const identity = world.disk.readFile(`${directory}/t-0/partition.metadata`);
+  await world.wait(
+    new Promise((done) => world.disk.replaceFile(`${other}/t-0/partition.metadata`, identity, done)),
+  );
   await assert.rejects(world.start(SETTINGS), (error: Error) => {
     assert.match(error.message, /t-0 and .*t-0 are copies of one log/);
     return true;
   });
 });
+
+testWithDisk(
+  'a disk that returns with the log of a deleted and recreated topic is accepted',
+  async (world) => {
+    const bench = await Bench.open(world, SETTINGS);
+    await bench.createTopic('t');
+    await bench.produce('t', batchOf(['old']));
+    const away = DIRECTORIES.find((path) => world.disk.exists(`${path}/t-0`)) as string;
+    await bench.restart({ ...SETTINGS, 'log.dirs': DIRECTORIES.filter((path) => path !== away).join(',') });
+    await world.wait(bench.client.call(DeleteTopics, 5, { topicNames: ['t'], topics: [], timeoutMs: 5000 }));
+    await bench.createTopic('t');
+    await bench.produce('t', batchOf(['new']));
+    await bench.restart(SETTINGS);
+    assert.deepEqual(await bench.readAll('t'), ['new']);
+    assert.ok(world.disk.list(away).some(({ name }) => name.endsWith('-stray')));
+  },
+);
 
 testWithDisk('an empty directory among old ones is formatted and takes new logs', async (world) => {
   const bench = await Bench.open(world, { ...SETTINGS, 'log.dirs': '/data/a,/data/b' });
