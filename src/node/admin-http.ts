@@ -7,26 +7,28 @@ export interface AdminSources {
   readonly metrics: MetricsPage;
   /** Null when the broker serves, else why not. */
   readonly unhealthy: () => string | null;
+  /** Null when the node also has a quorum and a session with the controller, else why not. */
+  readonly notReady: () => string | null;
   readonly logger: Logger;
 }
 
 const TEXT = 'text/plain; charset=utf-8';
 
 /**
- * The admin port's pages: `/metrics` for Prometheus, `/healthz` (200 when the broker serves clients, 503 with
- * the reason when not). They hold nothing that a client's records say, and change nothing.
+ * The admin port's pages: `/metrics` for Prometheus, `/healthz` and `/readyz` (200, or 503 with the reason).
+ * They hold nothing that a client's records say, and change nothing.
  */
 export function adminHandler(sources: AdminSources): HttpHandler {
   return ({ method, path }, respond) => {
     if (method !== 'GET' && method !== 'HEAD') return respond(text(405, 'only GET and HEAD are answered\n'));
-    if (path === '/healthz') return respond(health(sources));
+    if (path === '/healthz') return respond(probe(sources.unhealthy()));
+    if (path === '/readyz') return respond(probe(sources.notReady()));
     if (path === '/metrics') return metrics(sources, respond);
-    return respond(text(404, 'there are /metrics and /healthz\n'));
+    return respond(text(404, 'there are /metrics, /healthz and /readyz\n'));
   };
 }
 
-function health({ unhealthy }: AdminSources): HttpResponse {
-  const reason = unhealthy();
+function probe(reason: string | null): HttpResponse {
   return reason === null ? text(200, 'ok\n') : text(503, `${reason}\n`);
 }
 

@@ -34,7 +34,7 @@ import { TopicSettingsCache } from '../broker/replicas/topic-settings.ts';
 import { unlessGivenUp } from './given-up.ts';
 import { LogUpkeep } from './log-upkeep.ts';
 import { openNodeDirectories } from './node-directories.ts';
-import { whyUnhealthy } from './node-health.ts';
+import { whyNotReady, whyUnhealthy } from './node-health.ts';
 import { NodeParts } from './node-parts.ts';
 import { NodeShutdown } from './node-shutdown.ts';
 import { QuorumMember } from './quorum-member.ts';
@@ -269,6 +269,7 @@ export class Broker {
     const handler = adminHandler({
       metrics: new MetricsPage(this.#counters, () => this.#gauges()),
       unhealthy: () => whyUnhealthy(this.#parts),
+      notReady: () => whyNotReady(this.#parts),
       logger: this.#logger,
     });
     this.#parts.admin = await new Promise((resolve, reject) => {

@@ -7,3 +7,13 @@ export function whyUnhealthy({ state, lifecycle, directories }: NodeParts): stri
   const failed = directories.find(({ offline }) => offline);
   return failed === undefined ? null : `the log directory ${failed.path} failed`;
 }
+
+/** The reason for which `/readyz` fails; null while the node is healthy and a working cluster member. */
+export function whyNotReady(parts: NodeParts): string | null {
+  const quorumProblem = parts.member?.quorumProblem ?? null;
+  if (quorumProblem !== null) return `the metadata quorum is unavailable: ${quorumProblem}`;
+  const unhealthy = whyUnhealthy(parts);
+  if (unhealthy !== null) return unhealthy;
+  const heartbeatProblem = parts.lifecycle?.heartbeatProblem ?? null;
+  return heartbeatProblem === null ? null : `heartbeats to the controller fail: ${heartbeatProblem}`;
+}

@@ -27,6 +27,7 @@ import { ControllerListeners } from './controller-listeners.ts';
 import { START_ABANDONED } from './given-up.ts';
 import { ClusterCounts } from './metrics/cluster-counts.ts';
 import type { QuorumGauges } from './metrics/metric.ts';
+import { QuorumWatch } from './quorum-watch.ts';
 
 /** What a node's part in the quorum is made with. */
 export interface QuorumMemberOptions {
@@ -60,6 +61,7 @@ export class QuorumMember {
   /** The copy of the metadata log in this process: on a node with the role, the controller's. */
   #replica: QuorumController | MetadataObserver | null = null;
   #channel: ControllerChannel | null = null;
+  #watch: QuorumWatch | null = null;
   readonly #failure = Promise.withResolvers<BrokerError>();
 
   /** Binds the controller listeners. @throws BrokerError `LISTEN_FAILED` */
@@ -115,6 +117,11 @@ export class QuorumMember {
   get quorum(): QuorumChannel {
     const { quorum } = this.#replica as QuorumController | MetadataObserver;
     return this.#transport === null ? quorum : new QuorumLink(this.#connections.forwarding, quorum);
+  }
+
+  /** See `QuorumWatch.problem`. */
+  get quorumProblem(): string | null {
+    return this.#watch?.problem ?? null;
   }
 
   /** True if so many voters refuse connections that the others are no majority. */
@@ -238,6 +245,7 @@ export class QuorumMember {
       this.#connections.close();
       done();
     };
+    this.#watch?.close();
     this.#replica = null;
     if (replica === null) end();
     else replica.close(end);
@@ -258,6 +266,15 @@ export class QuorumMember {
             whenPublished: config.isBroker ? (endOffset, act) => view.whenPublished(endOffset, act) : null,
           });
     this.#channel = channel;
+    if (this.#transport !== null) {
+      this.#watch = new QuorumWatch({
+        clock,
+        logger: this.#options.logger,
+        toleranceMs: config.get('broker.session.timeout.ms'),
+        hasLeader: () => replica.quorum.hasLeaderContact,
+        diagnose: () => this.#whyNoLeader(),
+      });
+    }
     if (observer !== undefined) replica.subscribe(observer);
     replica.subscribe(view);
     replica.subscribe(this.#counts);
@@ -270,6 +287,14 @@ export class QuorumMember {
       channel,
       transport: this.#transport,
     });
+  }
+
+  #whyNoLeader(): string {
+    const { failures } = this.#peers;
+    if (failures.length > 0) return failures.join('; ');
+    if (this.#replica?.quorum.voters.length === 0)
+      return 'no voter is known: one controller must be formatted with --standalone, or all with --initial-controllers';
+    return 'no leader is elected: a majority of the voters must be running and connected';
   }
 
   #leader(): LeaderPlace {

@@ -36,6 +36,13 @@ const CALLS: Readonly<Record<RequestToSend['apiKey'], Call<never, unknown>>> = {
  */
 const LINK_TIMEOUT_SHARE = 0.9;
 
+/** Responses that an operator has to resolve. */
+const REJECTIONS: Readonly<Partial<Record<number, string>>> = {
+  [ErrorCode.CLUSTER_AUTHORIZATION_FAILED]:
+    "returns CLUSTER_AUTHORIZATION_FAILED: this node's principal must be in super.users there, or for a broker have ClusterAction",
+  [ErrorCode.INCONSISTENT_CLUSTER_ID]: 'returns INCONSISTENT_CLUSTER_ID: it belongs to another cluster',
+};
+
 /** The members of a quorum over the network: requests leave here, those of others come in by `receive`. */
 export class NetworkTransport implements RaftTransport {
   readonly #links: PeerLinks;
@@ -57,8 +64,11 @@ export class NetworkTransport implements RaftTransport {
     this.#links.send(destination, call, body as never, { timeoutMs: this.#timeoutMs }, (outcome) => {
       const address = `${destination.host}:${destination.port}`;
       if (!(outcome instanceof ClientError)) {
-        this.#watch.answered(address);
-        return done({ body: outcome as RaftApis[keyof RaftApis]['response'] });
+        const response = outcome as RaftApis[keyof RaftApis]['response'];
+        const rejection = REJECTIONS[response.errorCode];
+        if (rejection === undefined) this.#watch.answered(address);
+        else this.#watch.failed(address, `${address} ${rejection}`, false);
+        return done({ body: response });
       }
       if (outcome.reason !== 'VERSION_UNSUPPORTED')
         this.#watch.failed(address, outcome.message, outcome.reason === 'CONNECT_FAILED');

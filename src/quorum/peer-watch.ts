@@ -10,6 +10,8 @@ interface Trouble {
   readonly sinceMs: number;
   /** When its last request failed, if that was for want of a connection. */
   refusedMs: number;
+  /** The last failure. */
+  why: string;
   isTold: boolean;
 }
 
@@ -29,7 +31,12 @@ export class PeerWatch {
     const trouble = this.#troubles.get(address);
     if (trouble === undefined) return;
     this.#troubles.delete(address);
-    if (trouble.isTold) this.#logger.info('A member of the quorum answers again', { address });
+    if (trouble.isTold) this.#logger.info('Requests to a quorum member succeed again', { address });
+  }
+
+  /** The last failure of each peer that has not responded since. */
+  get failures(): string[] {
+    return [...this.#troubles.values()].map(({ why }) => why);
   }
 
   /** True from a failure until the next answer. */
@@ -45,11 +52,17 @@ export class PeerWatch {
   /** @param why the last failure, for people */
   failed(address: string, why: string, isRefused: boolean): void {
     const nowMs = this.#monotonicMs();
-    const trouble = this.#troubles.get(address) ?? { sinceMs: nowMs, refusedMs: -Infinity, isTold: false };
+    const trouble = this.#troubles.get(address) ?? {
+      sinceMs: nowMs,
+      refusedMs: -Infinity,
+      why,
+      isTold: false,
+    };
+    trouble.why = why;
     trouble.refusedMs = isRefused ? nowMs : -Infinity;
     this.#troubles.set(address, trouble);
     if (trouble.isTold || nowMs < trouble.sinceMs + TELL_AFTER_MS) return;
     trouble.isTold = true;
-    this.#logger.warn('A member of the quorum does not answer', { address, why });
+    this.#logger.warn('Requests to a quorum member keep failing', { address, why });
   }
 }

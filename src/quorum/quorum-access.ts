@@ -50,6 +50,11 @@ export class QuorumAccess implements QuorumChannel {
     return { role: name, epoch, highWatermark, logEndOffset };
   }
 
+  /** See `RaftMachine.hasLeaderContact`. */
+  get hasLeaderContact(): boolean {
+    return this.#node()?.machine.hasLeaderContact(this.#clock.monotonicMs()) === true;
+  }
+
   /** The voters as this node knows them, committed or not. */
   get voters(): readonly Voter[] {
     return this.#node()?.machine.voters.voters ?? [];

@@ -165,6 +165,13 @@ export class RaftMachine {
     return leading !== null && (leading.observers.size > 0 || !voters.isOnlyVoter(this.#quorum.key));
   }
 
+  /** True while it leads, or its leader has served a fetch within the fetch timeout. */
+  hasLeaderContact(nowMs: number): boolean {
+    const { role } = this.#quorum;
+    if (role.name !== 'follower') return role.name === 'leader';
+    return role.download?.isFreezing === true || (role.hasFetched && nowMs < role.fetchDeadlineMs);
+  }
+
   get isOnlyVoter(): boolean {
     return this.#quorum.isVoter && this.#quorum.voters.isOnlyVoter(this.#quorum.key);
   }

@@ -35,6 +35,8 @@ export interface Topology {
   readonly brokers: readonly number[];
   readonly controllers: readonly number[];
   readonly settings?: Readonly<Record<string, string>>;
+  /** Uses `controller.quorum.bootstrap.servers`, and formats no node as a voter. */
+  readonly isWithoutVoters?: boolean;
   readonly seed?: number;
 }
 
@@ -248,7 +250,8 @@ export async function produce(client: TestClient, topic: string, acks = -1): Pro
   return response?.responses[0]?.partitionResponses[0]?.errorCode ?? ErrorCode.NETWORK_EXCEPTION;
 }
 
-function settingsOf(id: number, { brokers, controllers, settings }: Topology): Record<string, string> {
+function settingsOf(id: number, topology: Topology): Record<string, string> {
+  const { brokers, controllers, settings, isWithoutVoters = false } = topology;
   const roles = [
     ...(brokers.includes(id) ? [{ role: 'broker', listener: `PLAINTEXT://n${id}:9092` }] : []),
     ...(controllers.includes(id) ? [{ role: 'controller', listener: `CONTROLLER://n${id}:9093` }] : []),
@@ -258,7 +261,9 @@ function settingsOf(id: number, { brokers, controllers, settings }: Topology): R
     'process.roles': roles.map(({ role }) => role).join(','),
     listeners: roles.map(({ listener }) => listener).join(','),
     'controller.listener.names': 'CONTROLLER',
-    'controller.quorum.voters': controllers.map((voter) => `${voter}@n${voter}:9093`).join(','),
+    ...(isWithoutVoters
+      ? { 'controller.quorum.bootstrap.servers': controllers.map((voter) => `n${voter}:9093`).join(',') }
+      : { 'controller.quorum.voters': controllers.map((voter) => `${voter}@n${voter}:9093`).join(',') }),
     'odradek.auto.format': 'false',
     'odradek.admin.port': '9644',
     'log.dir': '/data',

@@ -106,6 +106,13 @@ export class Lifecycle implements MetadataPublisher {
     return monotonicMs() - this.#heardMs < TOUCH_INTERVALS * heartbeatIntervalMs;
   }
 
+  /** Why no heartbeat has succeeded for a session timeout; null if one has. */
+  get heartbeatProblem(): string | null {
+    const { monotonicMs, sessionTimeoutMs } = this.#options;
+    if (monotonicMs() - this.#heardMs < sessionTimeoutMs) return null;
+    return errorName(this.#refusal === ErrorCode.NONE ? ErrorCode.REQUEST_TIMED_OUT : this.#refusal);
+  }
+
   /** True once the metadata of this node has its registration. */
   get isKnown(): boolean {
     return this.#brokerEpoch >= 0 && this.#options.metadataOffset() >= this.#brokerEpoch;

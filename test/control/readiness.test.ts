@@ -1,0 +1,55 @@
+// A node that cannot work logs why, and /readyz returns 503.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type VirtualNode, VirtualNodes } from './virtual-nodes.ts';
+
+const NO_LEADER = 'No contact with a leader of the metadata quorum';
+
+function diagnosisOf({ lines }: VirtualNode): string {
+  return String(lines.find(({ message }) => message === NO_LEADER)?.fields['why']);
+}
+
+test('a lost quorum fails /readyz and is logged, until it is back', async () => {
+  const settings = { 'controller.quorum.retry.backoff.ms': '500' };
+  const cluster = await VirtualNodes.start({ brokers: [1], controllers: [7, 8, 9], settings });
+  const survivors = [cluster.node(1), cluster.node(7)];
+  for (const id of [8, 9]) cluster.node(id).freeze();
+  await cluster.pass(70_000);
+  for (const node of survivors) {
+    const { status, body } = await node.http('/readyz');
+    assert.equal(status, 503);
+    assert.match(String(body), /metadata quorum is unavailable: .*n[89]:9093/);
+    assert.equal((await node.http('/healthz')).status, 200);
+    assert.deepEqual(node.logged('error'), [
+      'The metadata quorum is unavailable; leaders and topics cannot change',
+    ]);
+  }
+  for (const id of [8, 9]) cluster.node(id).thaw();
+  await cluster.pass(6000);
+  for (const node of survivors) assert.equal((await node.http('/readyz')).status, 200);
+});
+
+test('an election does not fail /readyz', async () => {
+  const cluster = await VirtualNodes.start({ brokers: [1], controllers: [7, 8, 9] });
+  (await cluster.activeController()).freeze();
+  for (let second = 0; second < 12; second++) {
+    await cluster.pass(1000);
+    assert.equal((await cluster.node(1).http('/readyz')).status, 200);
+  }
+});
+
+test('controllers that deny each other name super.users', async () => {
+  const settings = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' };
+  const cluster = new VirtualNodes({ brokers: [], controllers: [1, 2], settings });
+  for (const node of cluster.nodes) void node.start();
+  await cluster.pass(11_000);
+  assert.match(diagnosisOf(cluster.node(1)), /CLUSTER_AUTHORIZATION_FAILED.*super\.users/);
+  assert.equal((await cluster.node(1).http('/readyz')).status, 503);
+});
+
+test('controllers that were formatted without a voter say so', async () => {
+  const cluster = new VirtualNodes({ brokers: [], controllers: [1, 2], isWithoutVoters: true });
+  for (const node of cluster.nodes) void node.start();
+  await cluster.pass(11_000);
+  assert.match(diagnosisOf(cluster.node(1)), /no voter is known/);
+});
