@@ -5,7 +5,6 @@
  */
 import { assert } from '../src/base/assert.ts';
 import { ErrorCode } from '../src/base/errors.ts';
-import { nullLogger } from '../src/base/logger.ts';
 import type { Random } from '../src/base/random.ts';
 import { randomUuid, type Uuid } from '../src/base/uuid.ts';
 import type { CompressionCodec } from '../src/io/compute.ts';
@@ -27,6 +26,7 @@ import { MachineDisk, MachineDown } from './machine-disk.ts';
 import type { HostClock } from './virtual/clock.ts';
 import { VirtualCompute } from './virtual/compute.ts';
 import { SSD_LATENCY } from './virtual/disk.ts';
+import { LogCheck } from './log-check.ts';
 import type { World } from './world.ts';
 
 const TOPIC = 'compacted';
@@ -180,7 +180,7 @@ export class CompactionRun {
       clock: this.#host,
       disk: this.#disk,
       compute: this.#compute,
-      logger: nullLogger,
+      logger: new LogCheck(this.#world, 'log').logger(() => this.#disk.faults.down === null),
       random: this.#random.fork(),
     };
     this.#busy = false;

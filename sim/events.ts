@@ -1,3 +1,4 @@
+import type { AvailabilityEvent } from './availability/availability-events.ts';
 import type { ClusterEvent } from './cluster/cluster-events.ts';
 import type { GroupEvent } from './groups/group-events.ts';
 import type { ReplicationEvent } from './replication/replication-events.ts';
@@ -21,6 +22,7 @@ export type SimulationEvent =
   | GroupEvent
   | ClusterEvent
   | ReplicationEvent
+  | AvailabilityEvent
   | TransactionEvent
   /**
    * The broker acknowledged a record at an offset. `durable`: what DESIGN §6 promises for it outlives a loss

@@ -7,13 +7,14 @@ const NO_BUG = 'no assertion fails';
 const NO_UNEXPLAINED_ERROR = 'a node logs no error that no injected fault explains';
 
 /** Injected faults that give a node a reason to log an error. */
-export type ErrorCause = 'storage' | 'corruption' | 'lost-writes';
+export type ErrorCause = 'storage' | 'corruption' | 'lost-writes' | 'no-quorum';
 
 /** What an error line must mention for a fault to explain it. */
 const EXPLAINED: Readonly<Record<ErrorCause, RegExp>> = {
   storage: /\b(EIO|ENOSPC|EDQUOT|ENOENT|disk)\b|offline|log director|cannot be written/i,
   corruption: /damaged|corrupt/i,
   'lost-writes': /records are missing|missing records/i,
+  'no-quorum': /quorum is unavailable/,
 };
 
 /** How the logger prints an exception that is a programming error. */
@@ -38,7 +39,7 @@ export class LogCheck {
     return this.#causes.has('storage');
   }
 
-  /** Storage faults explain errors until the process restarts; the others stay on the disk. */
+  /** A storage fault explains errors until the process restarts, the others for the rest of the run. */
   injected(cause: ErrorCause): void {
     this.#causes.add(cause);
   }
@@ -51,6 +52,8 @@ export class LogCheck {
 
   /** Checks one line of the log, in JSON format. */
   check(line: string): void {
+    // A summary of repeats of a line that has been checked.
+    if (line.includes('"suppressed":')) return;
     if (BUG.test(line)) this.#fail(NO_BUG, line);
     else if (line.includes('"level":"error"') && !this.#isExplained(line))
       this.#fail(NO_UNEXPLAINED_ERROR, line);

@@ -3,6 +3,7 @@
 // operation of its disk.
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
+import { AVAILABILITY_SCENARIO } from './availability/availability-scenario.ts';
 import { crashesAtEach, operationsOf, type Part } from './exhaustive.ts';
 import { CLUSTER_SCENARIOS } from './cluster/cluster-scenario.ts';
 import { runTasks } from './cli/jobs.ts';
@@ -32,9 +33,10 @@ const HELP = `npm run sim -- [options]        (the quorum has its own: npm run s
                   ${REASSIGNMENT_SCENARIO}: the same while these move between brokers;
                   ${DIRECTORY_SCENARIO}: the same on brokers with two log directories, of which one may fail;
                   ${DAMAGE_SCENARIO}: the same while disks change bytes of records;
-                  ${TRANSACTION_SCENARIO}: transactions of such clients
-  --nodes N       nodes of the cluster (default 5); brokers of these last five, at least ${REPLICATION_FACTOR} (default: the seed picks)
-  --events N      events before everything heals (default 2000; 12000 of a cluster; 8000 of these last five; 400 with --exhaustive)
+                  ${TRANSACTION_SCENARIO}: transactions of such clients;
+                  ${AVAILABILITY_SCENARIO}: minutes with default timeouts and one fault at a time, with bounds on outages
+  --nodes N       nodes of the cluster (default 5); brokers of these last six, at least ${REPLICATION_FACTOR} (default: the seed picks)
+  --events N      events before everything heals (default 2000; 12000 of a cluster; 8000 with replicated partitions; 25000 of ${AVAILABILITY_SCENARIO}; 400 with --exhaustive)
   --jobs N        processes that share the seeds (default 1)
   --exhaustive    run each seed again and again, with a crash at every operation of its disk (default scenarios: segments and topics)
   --part I/N      with --exhaustive, every N-th of the operations, from the I-th on (default 1/1)
@@ -48,7 +50,7 @@ const HELP = `npm run sim -- [options]        (the quorum has its own: npm run s
 `;
 
 /** Scenarios whose nodes are brokers with replicated partitions. */
-const REPLICATED = [...REPLICATION_SCENARIOS, TRANSACTION_SCENARIO] as const;
+const REPLICATED = [...REPLICATION_SCENARIOS, TRANSACTION_SCENARIO, AVAILABILITY_SCENARIO] as const;
 const MAX_NODES = 30;
 const EXHAUSTIVE_EVENTS = 400;
 /**

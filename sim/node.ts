@@ -3,6 +3,7 @@ import { createLogger, type Logger } from '../src/base/logger.ts';
 import type { Random } from '../src/base/random.ts';
 import type { MetadataImage } from '../src/metadata/metadata-image.ts';
 import { Broker } from '../src/node/broker.ts';
+import type { BrokerConfig } from '../src/config/broker-config.ts';
 import { developmentConfig } from '../src/config/development.ts';
 import { Violation } from './checkers/checker.ts';
 import { LogCheck } from './log-check.ts';
@@ -107,6 +108,11 @@ export class SimulatedNode {
     });
   }
 
+  /** What the broker is started with. */
+  get config(): BrokerConfig {
+    return developmentConfig(this.#settings, { hostName: this.host, workingDirectory: '/' });
+  }
+
   /** The broker that runs, for assertions on its inside; null when none is up. */
   get broker(): Broker | null {
     return this.state === 'up' ? this.#broker : null;
@@ -123,7 +129,7 @@ export class SimulatedNode {
     this.logCheck.restart(this.disk.isFaulty);
     const random = this.#random.fork();
     const starting = Broker.start({
-      config: developmentConfig(this.#settings, { hostName: this.host, workingDirectory: '/' }),
+      config: this.config,
       ports: {
         clock,
         disk: this.disk,

@@ -1,4 +1,5 @@
 import { Random } from '../src/base/random.ts';
+import { AVAILABILITY_SCENARIO, drawAvailabilityScenario } from './availability/availability-scenario.ts';
 import { BrokerRun, type CrashPoint } from './broker-run.ts';
 import { CompactionRun } from './compaction-run.ts';
 import { clusterCheckers } from './checkers/cluster-checkers.ts';
@@ -10,8 +11,10 @@ import {
   isClusterScenario,
 } from './cluster/cluster-scenario.ts';
 import { withNodeFaults } from './cluster/node-fault-plan.ts';
+import { HealthyBrokersStayUnfenced } from './checkers/healthy-brokers-stay-unfenced.ts';
 import { replicationCheckers } from './checkers/replication-checkers.ts';
 import { transactionCheckers } from './checkers/transaction-checkers.ts';
+import { WritesStayAvailable } from './checkers/writes-stay-available.ts';
 import { FollowerRun } from './follower-run.ts';
 import { GroupRun } from './groups/group-run.ts';
 import { drawGroupScenario, type GroupScenarioName, isGroupScenario } from './groups/group-scenario.ts';
@@ -23,6 +26,7 @@ import {
   type ReplicationScenarioName,
   topicOf,
 } from './replication/replication-scenario.ts';
+import { withVariants } from './replication/cluster-variants.ts';
 import { ReplicationRun } from './replication/replication-run.ts';
 import {
   drawScenario,
@@ -43,6 +47,7 @@ export type AnyScenarioName =
   | GroupScenarioName
   | ClusterScenarioName
   | ReplicationScenarioName
+  | typeof AVAILABILITY_SCENARIO
   | typeof TRANSACTION_SCENARIO;
 
 /** What to run. */
@@ -91,6 +96,10 @@ export interface SimulationResult {
 const DEFAULT_EVENTS = 2_000;
 const DEFAULT_CLUSTER_EVENTS = 12_000;
 const DEFAULT_REPLICATION_EVENTS = 8_000;
+const DEFAULT_AVAILABILITY_EVENTS = 25_000;
+/** Mean pause of the clients that `withVariants` adds: with short timeouts, and with default ones. */
+const VARIANT_PAUSE_MS = 50;
+const SLOW_VARIANT_PAUSE_MS = 2_000;
 const KEPT_LINES = 60;
 
 /** Runs one seed to its end. Never throws for what the simulated system did: see `failure`. */
@@ -100,7 +109,8 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
   const name = options.scenario ?? drawn;
   if (isGroupScenario(name)) return simulateGroups(options, name, random);
   if (isClusterScenario(name)) return simulateCluster(options, name, random);
-  if (isReplicationScenario(name)) return simulateReplication(options, name, random);
+  if (isReplicationScenario(name) || name === AVAILABILITY_SCENARIO)
+    return simulateReplication(options, name, random);
   if (name === TRANSACTION_SCENARIO) return simulateTransactions(options, random);
   const scenario = scenarioOf(options, name, random.fork());
   const world = new World(random, {
@@ -206,10 +216,19 @@ async function simulateCluster(
 /** A run of replicated partitions. */
 async function simulateReplication(
   options: SimulationOptions,
-  name: ReplicationScenarioName,
+  name: ReplicationScenarioName | typeof AVAILABILITY_SCENARIO,
   random: Random,
 ): Promise<SimulationResult> {
-  const scenario = withNodeFaults(drawReplicationRun(name, options.nodes, random.fork()), options.seed);
+  const { seed, nodes } = options;
+  const isAvailability = name === AVAILABILITY_SCENARIO;
+  const scenario = isAvailability
+    ? withVariants(drawAvailabilityScenario(nodes, random.fork()), seed, SLOW_VARIANT_PAUSE_MS)
+    : withVariants(
+        withNodeFaults(drawReplicationRun(name, nodes, random.fork()), seed),
+        seed,
+        VARIANT_PAUSE_MS,
+      );
+  const brokers = scenario.nodes.filter(({ isBroker }) => isBroker).map(({ id }) => id);
   const promised = promisedTopics(scenario);
   const isIdempotent = (producer: number): boolean => scenario.writers[producer]?.idempotent ?? false;
   const world = new World(random, {
@@ -217,15 +236,19 @@ async function simulateReplication(
     isIdempotent,
     isRetained: () => false,
     looksInside: options.looksInside ?? true,
-    checkers: replicationCheckers({
-      isIdempotent,
-      isPromised: (partition) => promised.has(topicOf(partition)),
-      areOffsetsPromised: isPromised(scenario, { hasUncleanElections: false }),
-      hasElr: scenario.hasElr,
-    }),
+    checkers: [
+      ...replicationCheckers({
+        isIdempotent,
+        isPromised: (partition) => promised.has(topicOf(partition)),
+        areOffsetsPromised: isPromised(scenario, { hasUncleanElections: false }),
+        hasElr: scenario.hasElr,
+      }),
+      ...(isAvailability ? [new HealthyBrokersStayUnfenced(brokers), new WritesStayAvailable()] : []),
+    ],
   });
   try {
-    await new ReplicationRun(world, scenario).run(options.events ?? DEFAULT_REPLICATION_EVENTS);
+    const events = isAvailability ? DEFAULT_AVAILABILITY_EVENTS : DEFAULT_REPLICATION_EVENTS;
+    await new ReplicationRun(world, scenario).run(options.events ?? events);
   } catch (error) {
     world.failure ??= error as Error;
   }
@@ -239,7 +262,8 @@ async function simulateReplication(
 
 /** A run of transactions: records count as acknowledged once they are committed. */
 async function simulateTransactions(options: SimulationOptions, random: Random): Promise<SimulationResult> {
-  const scenario = withNodeFaults(drawTransactionScenario(options.nodes, random.fork()), options.seed);
+  const drawn = withNodeFaults(drawTransactionScenario(options.nodes, random.fork()), options.seed);
+  const scenario = withVariants(drawn, options.seed, VARIANT_PAUSE_MS);
   const world = new World(random, {
     print: options.print ?? null,
     isIdempotent: () => true,

@@ -1,4 +1,5 @@
 import type { Random } from '../src/base/random.ts';
+import { describeAvailabilityEvent } from './availability/availability-events.ts';
 import { AcknowledgedIsKept } from './checkers/acknowledged-is-kept.ts';
 import { type Checker, Violation } from './checkers/checker.ts';
 import { groupCheckers, type GroupFacts } from './checkers/group-checkers.ts';
@@ -121,6 +122,10 @@ function describe(event: SimulationEvent): string {
     case 'controller-leads':
     case 'healed':
       return describeClusterEvent(event);
+    case 'fault-begins':
+    case 'all-healthy':
+    case 'write-pending':
+      return describeAvailabilityEvent(event);
     case 'replicas':
     case 'read-on':
       return describeReplicationEvent(event);

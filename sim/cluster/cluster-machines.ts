@@ -126,6 +126,8 @@ export class ClusterMachines {
   planFaults(): void {
     const { stopEveryMs, cutEveryMs, freezeEveryMs, dropConnectionEveryMs } = this.#plan.faults;
     const { diskTroubleEveryMs, diskTroubles, isolateEveryMs = 0 } = this.#plan.faults;
+    // These faults overlap, so they can take the majority away from any node.
+    for (const { machine } of this.nodes) machine.logCheck.injected('no-quorum');
     this.every(this.#plan.faults.directoryFailsEveryMs ?? 0, () =>
       this.#failDirectory(this.#random.pick(this.nodes)),
     );
@@ -208,7 +210,7 @@ export class ClusterMachines {
       if (this.#healing || machine.state === 'down') return;
       this.#rules.onCrash?.(node, isLost ? 'disk' : 'kill');
       machine.crash('kill');
-      if (isLost) node.replaceDisk('directory', () => this.#startLater(node));
+      if (isLost) this.#replaceDisk(node, 'directory');
       else this.#startLater(node);
     });
   }
@@ -237,7 +239,14 @@ export class ClusterMachines {
     this.#rules.onCrash?.(node, kind);
     node.machine.crash(kind === 'disk' ? 'power' : kind);
     if (kind !== 'disk') return this.#startLater(node);
-    return node.replaceDisk('disk', () => this.#startLater(node));
+    return this.#replaceDisk(node, 'disk');
+  }
+
+  #replaceDisk(node: ClusterNode, what: 'disk' | 'directory'): void {
+    // The new disk has none of the faults of the old one.
+    node.isWithoutDisk = true;
+    this.#nodeFaults.get(node)?.();
+    node.replaceDisk(what, () => this.#startLater(node));
   }
 
   #startLater(node: ClusterNode): void {

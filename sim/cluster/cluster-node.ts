@@ -5,11 +5,13 @@ import type { MetadataImage } from '../../src/metadata/metadata-image.ts';
 import { formatNode } from '../../src/node/format/format-node.ts';
 import { initialFeatureLevels } from '../../src/metadata/initial-features.ts';
 import type { InitialVoter } from '../../src/node/format/initial-voters.ts';
+import { Violation } from '../checkers/checker.ts';
 import { DATA_DIRECTORY, SECOND_DIRECTORY, SimulatedNode } from '../node.ts';
 import { VirtualCompute } from '../virtual/compute.ts';
 import type { VirtualInternet } from '../virtual/network.ts';
 import type { World } from '../world.ts';
 import type { ClusterNodePlan, ClusterPlan } from './cluster-scenario.ts';
+import { isWrongDenial } from './cluster-security.ts';
 
 /** Where each broker listens, and each controller. */
 export const BROKER_PORT = 9092;
@@ -45,6 +47,8 @@ export class ClusterNode {
   readonly #random: Random;
   /** The newest metadata that it acts on; null while it has none. */
   image: MetadataImage | null = null;
+  /** The last epoch in which it was the active controller; -1 if it never was. */
+  controllerEpoch = -1;
   /** True while its disk is being replaced. */
   isWithoutDisk = false;
   /** Called when the broker asks to be shut down because it has lost its storage. */
@@ -133,6 +137,7 @@ export class ClusterNode {
       config,
       clusterId,
       levels,
+      records: plan.bootstrapRecords ?? [],
       ignoreFormatted,
       ...(voters === null ? {} : { voters }),
     });
@@ -150,10 +155,13 @@ export class ClusterNode {
     this.#world.emit({ kind: 'image', node: this.host, image, atMs: this.#world.clock.monotonicMs() });
   }
 
-  /** That its controller is active is seen in its log alone. */
+  /** Denials, and that its controller is active, are seen only in its log. */
   #read(line: string): void {
+    if (isWrongDenial(line))
+      this.#world.fail(new Violation('an authorized user is never denied', `${this.host}: ${line}`));
     if (!line.includes('"The controller leads"')) return;
     const { epoch } = JSON.parse(line) as { readonly epoch: number };
+    this.controllerEpoch = epoch;
     this.#world.emit({ kind: 'controller-leads', node: this.host, epoch });
   }
 }

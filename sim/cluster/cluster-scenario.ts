@@ -1,4 +1,5 @@
 import type { Random } from '../../src/base/random.ts';
+import type { MetadataRecord } from '../../src/metadata/metadata-record.ts';
 import type { NodeFaultPlan } from './node-fault-kinds.ts';
 import { BREAKING, type DiskPace, type DiskTrouble, SHORTAGES } from '../scenario.ts';
 
@@ -59,6 +60,8 @@ export interface ClusterPlan {
   readonly hasDynamicVoters: boolean;
   /** Levels of features that the cluster begins with; the newest where none is named. */
   readonly features?: Readonly<Record<string, number>>;
+  /** What the cluster is formatted with, besides its features. */
+  readonly bootstrapRecords?: readonly MetadataRecord[];
   readonly faults: ClusterFaults;
   /** Of every node. */
   readonly settings: Readonly<Record<string, string>>;

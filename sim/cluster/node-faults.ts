@@ -67,6 +67,7 @@ export function injectNodeFault(kind: NodeFaultKind, target: FaultTarget): NodeF
   const { world, node } = target;
   world.note(`fault on ${node.host}: ${kind}`);
   const fault = INJECTORS[kind](target);
+  for (const { machine } of [node, fault.peer ?? node]) machine.logCheck.injected('no-quorum');
   const end = (): void => {
     world.note(`fault on ${node.host} ends: ${kind}`);
     fault.end();
@@ -96,8 +97,9 @@ function partitionOneWay({ world, cluster: { nodes, internet }, node, random }: 
 }
 
 function dropIdleConnections({ cluster, node, random }: FaultTarget): NodeFault {
-  cluster.internet.find(node.host)?.dropIdleConnections(random.pick(NAT_IDLE_MS));
-  return { end: () => undefined };
+  const hosts = cluster.nodes.filter((other) => other !== node).map(({ host }) => host);
+  const reset = cluster.internet.find(node.host)?.dropIdleConnections(hosts, random.pick(NAT_IDLE_MS));
+  return { end: () => reset?.() };
 }
 
 /** Lookups matter only for new connections, so those to one peer are reset as well. */

@@ -1,5 +1,6 @@
 import type { Random } from '../../src/base/random.ts';
 import type { ClientPorts } from '../../src/client/cluster.ts';
+import type { PeerSecurity } from '../../src/client/peer-security.ts';
 import type { VirtualInternet } from '../virtual/network.ts';
 import { VirtualCompute } from '../virtual/compute.ts';
 import type { World } from '../world.ts';
@@ -18,6 +19,7 @@ export interface ClientHost {
     readonly clientId: string;
     readonly requestTimeoutMs: number;
     readonly retryBackoffMs: number;
+    readonly security: PeerSecurity;
   };
 }
 
@@ -30,6 +32,7 @@ export function clientHost(
     readonly brokers: readonly string[];
     readonly requestTimeoutMs: number;
     readonly meetsDamage: boolean;
+    readonly security: PeerSecurity;
   },
 ): ClientHost {
   const clock = world.clock.forHost();
@@ -44,7 +47,8 @@ export function clientHost(
       bootstrap: of.brokers.map((broker) => `${broker}:${BROKER_PORT}`),
       clientId: name,
       requestTimeoutMs: of.requestTimeoutMs,
-      retryBackoffMs: 50,
+      retryBackoffMs: Math.max(50, of.requestTimeoutMs / 60),
+      security: of.security,
     },
   };
 }

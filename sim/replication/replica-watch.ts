@@ -5,6 +5,7 @@ import type { ClusterNode } from '../cluster/cluster-node.ts';
 import { endOf } from '../checkers/replica-progress.ts';
 import { DATA_DIRECTORY, SECOND_DIRECTORY } from '../node.ts';
 import type { World } from '../world.ts';
+import { COMPACTED_TOPIC } from './compacted-topic.ts';
 import { ReplicaLog } from './replica-log.ts';
 import type { LogBatch, ReplicaFacts } from './replication-events.ts';
 import { isSameBatch } from './same-batch.ts';
@@ -53,8 +54,10 @@ export class ReplicaWatch {
       else if ((this.image?.cluster.broker(id)?.epoch ?? -1) > away.offset) returned.push(id);
     }
     for (const id of returned) this.#away.delete(id);
-    for (const topic of this.image?.topics.all() ?? [])
+    for (const topic of this.image?.topics.all() ?? []) {
+      if (topic.name === COMPACTED_TOPIC) continue;
       for (const [id, partition] of topic.partitions) this.#lookAt(topic.name, id, partition);
+    }
     return returned;
   }
 

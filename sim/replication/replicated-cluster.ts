@@ -1,12 +1,22 @@
 import { Admin } from '../../src/client/admin.ts';
+import { UNSECURED } from '../../src/client/peer-security.ts';
 import { ClusterMachines, type UncleanStop } from '../cluster/cluster-machines.ts';
 import type { ClusterNode } from '../cluster/cluster-node.ts';
+import { securityOf } from '../cluster/cluster-security.ts';
 import type { World } from '../world.ts';
 import { type ClientHost, clientHost } from './client-host.ts';
+import {
+  COMPACTED_MIN_INSYNC_REPLICAS,
+  COMPACTED_TOPIC,
+  compactedTopicConfigs,
+  CompactedTopicWriter,
+  type CompactionPlan,
+} from './compacted-topic.ts';
 import { type BudgetedPartition, FaultBudget } from './fault-budget.ts';
+import { Intruder } from './intruder.ts';
 import { Reader, type ReadRecord } from './reader.ts';
 import { ReplicaWatch } from './replica-watch.ts';
-import type { ReplicationScenario } from './replication-scenario.ts';
+import type { ReplicatedTopicPlan, ReplicationScenario } from './replication-scenario.ts';
 
 const CREATE_LIMIT_MS = 60_000;
 
@@ -23,7 +33,20 @@ export type ReplicatedClusterPlan = Pick<
   | 'replicationFactor'
   | 'requestTimeoutMs'
 > &
-  Partial<Pick<ReplicationScenario, 'damageEveryMs'>>;
+  Partial<Pick<ReplicationScenario, 'damageEveryMs' | 'bootstrapRecords'>> & {
+    /** Present if clients have to authenticate, in which case a user without ACLs tries its luck. */
+    readonly security?: { readonly intrudesEveryMs: number };
+    /** Present if there is a compacted topic as well. */
+    readonly compaction?: CompactionPlan;
+  };
+
+/** The configs that a topic of a run is created with. */
+export function topicConfigs(topic: ReplicatedTopicPlan): Record<string, string> {
+  return {
+    'min.insync.replicas': String(topic.minInsyncReplicas),
+    'unclean.leader.election.enable': String(topic.hasUncleanElections),
+  };
+}
 
 /** Nodes with replicated topics: lets happen to them what the scenario allows, and looks at all replicas. */
 export class ReplicatedCluster {
@@ -33,6 +56,7 @@ export class ReplicatedCluster {
   readonly #plan: ReplicatedClusterPlan;
   readonly #budget = new FaultBudget();
   readonly #promised: ReadonlyMap<string, number>;
+  #compacted: CompactedTopicWriter | null = null;
 
   /**
    * @param promised `min.insync.replicas` of topics that may lose nothing
@@ -46,7 +70,7 @@ export class ReplicatedCluster {
   ) {
     this.#world = world;
     this.#plan = plan;
-    this.#promised = promised;
+    this.#promised = new Map([...promised, [COMPACTED_TOPIC, COMPACTED_MIN_INSYNC_REPLICAS]]);
     this.machines = new ClusterMachines(world, plan, clients, {
       mayStop: (node, kind) => this.#mayStop(node, kind),
       onCrash: (node, kind) => this.watch.ended(node.id, kind !== 'kill'),
@@ -63,22 +87,15 @@ export class ReplicatedCluster {
       brokers,
       requestTimeoutMs: this.#plan.requestTimeoutMs,
       meetsDamage: (this.#plan.damageEveryMs ?? 0) > 0,
+      security: this.#plan.security === undefined ? UNSECURED : securityOf('app'),
     });
   }
 
-  /** Creates the topics of the scenario once all nodes are up. */
+  /** Creates the topics of the scenario once all nodes are up, and starts the clients of its variants. */
   async createTopics({ ports, options }: ClientHost): Promise<void> {
     const admin = new Admin(ports, { ...options, timeoutMs: CREATE_LIMIT_MS });
-    const topics = this.#plan.topics.map((topic) => ({
-      name: topic.name,
-      numPartitions: topic.partitions,
-      replicationFactor: this.#plan.replicationFactor,
-      configs: {
-        'min.insync.replicas': String(topic.minInsyncReplicas),
-        'unclean.leader.election.enable': String(topic.hasUncleanElections),
-      },
-    }));
     await this.machines.expect(() => this.machines.findUnhealed());
+    const topics = this.#missingTopics();
     let isDone = false;
     admin.createTopics(topics).then(
       (outcomes) => {
@@ -90,6 +107,39 @@ export class ReplicatedCluster {
     );
     await this.machines.drive(() => isDone, CREATE_LIMIT_MS);
     admin.close();
+    this.#startVariantClients();
+  }
+
+  /** The cluster may have been formatted with some. */
+  #missingTopics() {
+    const { topics, compaction, replicationFactor } = this.#plan;
+    const wanted = topics.map((topic) => ({
+      name: topic.name,
+      numPartitions: topic.partitions,
+      configs: topicConfigs(topic),
+    }));
+    if (compaction !== undefined)
+      wanted.push({ name: COMPACTED_TOPIC, numPartitions: 1, configs: compactedTopicConfigs(compaction) });
+    const existing = this.machines.nodes[0]?.image?.topics;
+    return wanted
+      .filter(({ name }) => existing?.byName(name) === undefined)
+      .map((topic) => ({ ...topic, replicationFactor }));
+  }
+
+  #startVariantClients(): void {
+    const { security, compaction, topics } = this.#plan;
+    if (compaction !== undefined) {
+      this.#compacted = new CompactedTopicWriter(compaction, this.host('compacted-writer'));
+      this.#compacted.start();
+    }
+    if (security === undefined) return;
+    const host = this.host('intruder');
+    const intruder = new Intruder(host, this.machines.brokers);
+    this.machines.every(
+      security.intrudesEveryMs,
+      () => intruder.attempt(host.random.pick(topics).name),
+      host.random,
+    );
   }
 
   /** A partition that has no leader or not all replicas in sync, null if there is none. */
@@ -140,6 +190,25 @@ export class ReplicatedCluster {
       for (const [partition, records] of found.entries())
         this.#world.emit({ kind: 'audit', partition: `${topic.name}-${partition}`, start: 0, records });
     }
+    if (this.#compacted !== null) await this.#auditCompacted(this.#compacted);
+  }
+
+  async #auditCompacted(writer: CompactedTopicWriter): Promise<void> {
+    const registration = () => this.watch.image?.topics.byName(COMPACTED_TOPIC)?.partitions.get(0);
+    const replicas = () =>
+      this.machines.nodes.flatMap((node) => {
+        const log = node.machine.broker?.partition(COMPACTED_TOPIC, 0)?.log ?? null;
+        return log !== null && registration()?.replicas.includes(node.id) === true ? [{ node, log }] : [];
+      });
+    writer.drain();
+    await this.machines.expect(() => {
+      const ends = replicas().map(({ log }) => log.logEndOffset);
+      const isCaughtUp = ends.length === registration()?.replicas.length && new Set(ends).size === 1;
+      return writer.isDrained && isCaughtUp
+        ? null
+        : `the replicas of ${COMPACTED_TOPIC} end at ${ends.join(', ')}`;
+    });
+    if (this.#world.failure === null) writer.audit(replicas());
   }
 
   // What may happen.

@@ -1,3 +1,4 @@
+import { FaultEpisodes } from '../availability/fault-episodes.ts';
 import { GroupLedger } from '../groups/ledger.ts';
 import type { World } from '../world.ts';
 import type { ClientHost } from './client-host.ts';
@@ -19,6 +20,7 @@ import { Writer } from './writer.ts';
  */
 export class ReplicationRun {
   readonly #world: World;
+  readonly #scenario: ReplicationScenario;
   readonly #cluster: ReplicatedCluster;
   readonly #writers: readonly Writer[];
   readonly #readers: readonly Reader[];
@@ -35,6 +37,7 @@ export class ReplicationRun {
 
   constructor(world: World, scenario: ReplicationScenario) {
     this.#world = world;
+    this.#scenario = scenario;
     const namesOf = (kind: string, plans: readonly unknown[]): string[] => plans.map((_, i) => `${kind}${i}`);
     const writers = namesOf('writer', scenario.writers);
     const readers = namesOf('reader', scenario.readers);
@@ -84,11 +87,19 @@ export class ReplicationRun {
 
   /** Runs until `events` have happened and everything has healed. What is broken is in `world.failure`. */
   async run(events: number): Promise<void> {
-    const { clock } = this.#world;
-    const { machines } = this.#cluster;
-    await machines.start();
+    const { episodes, topics } = this.#scenario;
+    await this.#cluster.machines.start();
     await this.#cluster.createTopics(this.#admin);
     for (const client of this.#clients) client.start();
+    if (episodes === undefined) await this.#injectRandomFaults(events);
+    else await new FaultEpisodes(this.#world, this.#cluster, topics).run(episodes, events);
+    if (this.#world.failure === null) await this.#heal();
+    if (this.#world.failure === null) await this.#cluster.audit(this.#auditor);
+  }
+
+  async #injectRandomFaults(events: number): Promise<void> {
+    const { clock } = this.#world;
+    const { machines } = this.#cluster;
     machines.planFaults();
     machines.every(this.#movesEveryMs, () => {
       const { image } = this.#cluster.watch;
@@ -102,8 +113,6 @@ export class ReplicationRun {
     machines.every(this.#damageEveryMs, () => damager.damage());
     const end = clock.eventsRun + events;
     await machines.drive(() => clock.eventsRun >= end, Number.POSITIVE_INFINITY);
-    if (this.#world.failure === null) await this.#heal();
-    if (this.#world.failure === null) await this.#cluster.audit(this.#auditor);
   }
 
   // The end.

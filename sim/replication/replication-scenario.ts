@@ -1,6 +1,7 @@
 import type { Random } from '../../src/base/random.ts';
 import type { CompressionCodec } from '../../src/io/compute.ts';
 import { ELR_FEATURE } from '../../src/metadata/supported-features.ts';
+import type { EpisodeKind } from '../availability/recovery-bounds.ts';
 import { DATA_DIRECTORY, SECOND_DIRECTORY } from '../node.ts';
 import type { ClusterFaults, ClusterNodePlan, ClusterPlan } from '../cluster/cluster-scenario.ts';
 import type { EpochReaderPlan } from './epoch-reader.ts';
@@ -72,6 +73,8 @@ export interface ReplicationScenario extends ClusterPlan {
   readonly directoryMovesEveryMs: number;
   /** Mean time from one damaged batch to the next; 0 for none. */
   readonly damageEveryMs: number;
+  /** Faults that strike one at a time, in place of those of `faults`; see `FaultEpisodes`. */
+  readonly episodes?: readonly EpisodeKind[];
   readonly writers: readonly WriterPlan[];
   readonly readers: readonly ReaderPlan[];
   readonly epochReaders: readonly EpochReaderPlan[];

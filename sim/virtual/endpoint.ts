@@ -110,10 +110,11 @@ export class Endpoint implements ReceiveSource {
     this.#out = out;
   }
 
-  /** Drops all packets of this connection from now on, in both directions. */
-  blackhole(): void {
-    this.isBlackholed = true;
-    if (this.#peer !== null) this.#peer.isBlackholed = true;
+  /** Drops all packets of this connection from now on, in both directions. @returns its ends */
+  blackhole(): Endpoint[] {
+    const ends = this.#peer === null ? [this] : [this, this.#peer];
+    for (const end of ends) end.isBlackholed = true;
+    return ends;
   }
 
   /** The way to the other end may be free again. */

@@ -368,9 +368,18 @@ export class VirtualNetwork implements Network, EndpointOwner {
     }
   }
 
-  /** Silently drops the connections that have been idle for `idleMs`, as a NAT does. */
-  dropIdleConnections(idleMs: number): void {
-    for (const endpoint of this.#endpoints.values()) if (endpoint.idleMs >= idleMs) endpoint.blackhole();
+  /**
+   * Silently drops the connections with these hosts that have been idle for `idleMs`, as a NAT does.
+   * @returns resets those that their owners have not closed by then
+   */
+  dropIdleConnections(hosts: readonly string[], idleMs: number): () => void {
+    const dropped = [...this.#endpoints.values()].filter(
+      (endpoint) => hosts.includes(endpoint.remote.host) && endpoint.idleMs >= idleMs,
+    );
+    const ends = dropped.flatMap((endpoint) => endpoint.blackhole());
+    return () => {
+      for (const endpoint of ends) endpoint.cut('reset', 'the connection was dropped');
+    };
   }
 
   /** The ways from this host may be free again. */

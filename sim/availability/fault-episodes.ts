@@ -1,0 +1,127 @@
+import type { Random } from '../../src/base/random.ts';
+import { LOST_DIRECTORY } from '../../src/metadata/directory-id.ts';
+import type { MetadataImage } from '../../src/metadata/metadata-image.ts';
+import type { ClusterNode } from '../cluster/cluster-node.ts';
+import { injectNodeFault, type NodeFault } from '../cluster/node-faults.ts';
+import type { ReplicatedCluster } from '../replication/replicated-cluster.ts';
+import type { ReplicatedTopicPlan } from '../replication/replication-scenario.ts';
+import type { World } from '../world.ts';
+import { type EpisodeKind, recoveryBoundMs } from './recovery-bounds.ts';
+import { WriteProbe } from './write-probe.ts';
+
+/** Above the numbers of all writers. */
+const FIRST_PROBE_ID = 100;
+/** Every fault begins while writes are in flight. */
+const BURST_MS = 30;
+const ACTIVE_CONTROLLER_SHARE = 0.4;
+/** The longest ones outlast every recovery bound, so that lifting the fault cannot be what ends an outage. */
+const DURATIONS_MS = [1_000, 8_000, 30_000, 30_000, 70_000] as const;
+
+/**
+ * Injects one fault at a time and lets the cluster recover in between. A majority is therefore always
+ * healthy, which is what allows availability to be checked while a fault is in effect.
+ */
+export class FaultEpisodes {
+  readonly #world: World;
+  readonly #cluster: ReplicatedCluster;
+  readonly #random: Random;
+  readonly #probes: readonly WriteProbe[];
+
+  constructor(world: World, cluster: ReplicatedCluster, topics: readonly ReplicatedTopicPlan[]) {
+    this.#world = world;
+    this.#cluster = cluster;
+    this.#random = world.random.fork();
+    const host = cluster.host('probe');
+    this.#probes = topics
+      .flatMap(({ name: topic, partitions, minInsyncReplicas }) =>
+        Array.from({ length: partitions }, (_, partition) => ({ topic, partition, minInsyncReplicas })),
+      )
+      .map((plan, i) => new WriteProbe({ ...plan, id: FIRST_PROBE_ID + i }, host, () => this.#newestImage()));
+  }
+
+  /** Runs episodes of these kinds until `events` have happened; the last one runs to its end. */
+  async run(kinds: readonly EpisodeKind[], events: number): Promise<void> {
+    const world = this.#world;
+    const endEvent = world.clock.eventsRun + events;
+    await this.#recover();
+    while (world.failure === null && world.clock.eventsRun < endEvent)
+      await this.#episode(this.#random.pick(kinds));
+    for (const probe of this.#probes) probe.stop();
+  }
+
+  async #episode(kind: EpisodeKind): Promise<void> {
+    const random = this.#random;
+    const { nodes } = this.#cluster.machines;
+    const active = nodes.reduce((a, b) => (b.controllerEpoch > a.controllerEpoch ? b : a));
+    const node = random.chance(ACTIVE_CONTROLLER_SHARE) ? active : random.pick(nodes);
+    for (const probe of this.#probes) probe.burst(BURST_MS);
+    await this.#wait(random.below(BURST_MS));
+    const fault = this.#inject(kind, node);
+    const affected = fault.peer === undefined ? [node] : [node, fault.peer];
+    this.#world.emit({
+      kind: 'fault-begins',
+      fault: kind,
+      // A dead connection is no excuse for either end: it can be replaced.
+      unhealthy: kind === 'idle-connections-dropped' ? [] : affected.map(({ id }) => id),
+      recoveryMs: recoveryBoundMs(kind, node.machine.config, affected.includes(active)),
+    });
+    await this.#wait(random.pick(DURATIONS_MS));
+    fault.end();
+    await this.#recover();
+  }
+
+  #inject(kind: EpisodeKind, node: ClusterNode): NodeFault {
+    const cluster = this.#cluster.machines;
+    if (kind === 'kill' || kind === 'power') return { end: cluster.takeDown(node, kind) };
+    return injectNodeFault(kind, { world: this.#world, cluster, node, random: this.#random });
+  }
+
+  /** A session can still expire just after its fault is lifted, so recovery is confirmed a second time. */
+  async #recover(): Promise<void> {
+    const { machines } = this.#cluster;
+    await this.#expectRecovered();
+    await this.#wait(
+      2 * (machines.nodes[0] as ClusterNode).machine.config.get('broker.heartbeat.interval.ms'),
+    );
+    await this.#expectRecovered();
+    this.#world.emit({ kind: 'all-healthy' });
+  }
+
+  async #expectRecovered(): Promise<void> {
+    const { machines } = this.#cluster;
+    const offset = offsetOf(this.#newestImage());
+    await machines.expect(() => {
+      const behind = machines.nodes.find(({ image }) => offsetOf(image) < offset);
+      if (behind !== undefined) return `${behind.host} does not reach metadata offset ${offset}`;
+      const pending = this.#probes.find(({ isPending }) => isPending);
+      if (pending !== undefined) return `${pending.name} takes no writes`;
+      return machines.findUnhealed() ?? this.#cluster.findOutOfSync() ?? findLostReplica(this.#newestImage());
+    });
+  }
+
+  async #wait(durationMs: number): Promise<void> {
+    const { clock } = this.#world;
+    let isOver = false;
+    clock.schedule(clock.monotonicMs() + durationMs, () => (isOver = true));
+    await this.#cluster.machines.drive(() => isOver, durationMs + 1);
+  }
+
+  #newestImage(): MetadataImage | null {
+    let newest = this.#cluster.watch.image;
+    for (const { image } of this.#cluster.machines.nodes)
+      if (offsetOf(image) > offsetOf(newest)) newest = image;
+    return newest;
+  }
+}
+
+function offsetOf(image: MetadataImage | null): number {
+  return image?.provenance.offset ?? -1;
+}
+
+/** A replica that stepped aside may be in sync again and still not be electable. */
+function findLostReplica(image: MetadataImage | null): string | null {
+  for (const { name, partitions } of image?.topics.all() ?? [])
+    for (const [index, { directories }] of partitions)
+      if (directories.includes(LOST_DIRECTORY)) return `a replica of ${name}-${index} stays lost`;
+  return null;
+}

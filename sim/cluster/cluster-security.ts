@@ -1,0 +1,61 @@
+import { ZERO_UUID } from '../../src/base/uuid.ts';
+import type { PeerSecurity } from '../../src/client/peer-security.ts';
+import { type MetadataRecord, metadataRecord } from '../../src/metadata/metadata-record.ts';
+import { PlainLogin } from '../../src/security/sasl/plain-login.ts';
+
+/** `node` is a super user, `app` has ACLs for everything, `intruder` can authenticate and has no ACLs. */
+const USERS = ['node', 'app', 'intruder'] as const;
+
+const JAAS = [
+  'org.apache.kafka.common.security.plain.PlainLoginModule required username="node" password="node-secret"',
+  ...USERS.map((user) => `user_${user}="${user}-secret"`),
+].join(' ');
+
+/** SASL/PLAIN on every listener, and the standard authorizer. */
+export const SECURED_SETTINGS: Readonly<Record<string, string>> = {
+  'listener.security.protocol.map': 'PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
+  'inter.broker.listener.name': 'PLAINTEXT',
+  'sasl.enabled.mechanisms': 'PLAIN',
+  'sasl.mechanism.inter.broker.protocol': 'PLAIN',
+  'sasl.mechanism.controller.protocol': 'PLAIN',
+  'listener.name.plaintext.plain.sasl.jaas.config': `${JAAS};`,
+  'listener.name.controller.plain.sasl.jaas.config': `${JAAS};`,
+  'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'super.users': 'User:node',
+};
+
+/** Topic, group, cluster and transactional id, by their codes in the protocol. */
+const RESOURCES = [
+  { resourceType: 2, resourceName: '*' },
+  { resourceType: 3, resourceName: '*' },
+  { resourceType: 4, resourceName: 'kafka-cluster' },
+  { resourceType: 5, resourceName: '*' },
+] as const;
+const LITERAL = 3;
+const ALL_OPERATIONS = 2;
+const ALLOW = 3;
+
+/** The ACLs of `app`, as records that a cluster is formatted with. */
+export function aclRecords(): MetadataRecord[] {
+  return RESOURCES.map((resource, i) =>
+    metadataRecord('AccessControlEntryRecord', {
+      ...resource,
+      id: `acl${i}${ZERO_UUID.slice(4)}`,
+      patternType: LITERAL,
+      principal: 'User:app',
+      host: '*',
+      operation: ALL_OPERATIONS,
+      permissionType: ALLOW,
+    }),
+  );
+}
+
+/** How a client authenticates as a user. */
+export function securityOf(user: (typeof USERS)[number]): PeerSecurity {
+  return { tls: null, login: () => new PlainLogin(user, `${user}-secret`) };
+}
+
+/** True for the audit log's line about a request that was denied although its principal is authorized. */
+export function isWrongDenial(line: string): boolean {
+  return line.includes('"result":"denied"') && !line.includes('"User:intruder"');
+}

@@ -1,0 +1,41 @@
+import { Random } from '../../src/base/random.ts';
+import { ELR_FEATURE } from '../../src/metadata/supported-features.ts';
+import { aclRecords, SECURED_SETTINGS } from '../cluster/cluster-security.ts';
+import { cleanerSettings } from './compacted-topic.ts';
+import { topicsWithHighEpochs } from './high-epochs.ts';
+import type { ReplicatedClusterPlan } from './replicated-cluster.ts';
+import { isPromised } from './replication-scenario.ts';
+
+/** Separates these draws from the stream that decides the rest of a run. */
+const STREAM = 0x76617269;
+const SECURED_SHARE = 0.25;
+const COMPACTED_SHARE = 0.25;
+/** Of the runs without eligible leader replicas. */
+const HIGH_EPOCHS_SHARE = 0.5;
+
+/**
+ * Gives some runs SASL and ACLs, some a compacted topic, and some leader epochs near overflow.
+ * @param pauseMs mean pause of the clients that this adds
+ */
+export function withVariants<P extends ReplicatedClusterPlan>(plan: P, seed: number, pauseMs: number): P {
+  const random = new Random(seed, STREAM);
+  const hasElr = plan.features?.[ELR_FEATURE] === 1;
+  const isLossless = isPromised({ losses: plan.losses, hasElr }, { hasUncleanElections: false });
+  const isSecured = random.chance(SECURED_SHARE);
+  const deleteRetentionMs = random.pick([5 * pauseMs, 86_400_000]);
+  const compaction = random.chance(COMPACTED_SHARE) && isLossless ? { pauseMs, deleteRetentionMs } : null;
+  return {
+    ...plan,
+    ...(isSecured ? { security: { intrudesEveryMs: 4 * pauseMs } } : {}),
+    ...(compaction === null ? {} : { compaction }),
+    settings: {
+      ...plan.settings,
+      ...(isSecured ? SECURED_SETTINGS : {}),
+      ...(compaction === null ? {} : cleanerSettings(compaction)),
+    },
+    bootstrapRecords: [
+      ...(isSecured ? aclRecords() : []),
+      ...(!hasElr && random.chance(HIGH_EPOCHS_SHARE) ? topicsWithHighEpochs(plan, random) : []),
+    ],
+  };
+}

@@ -1,0 +1,119 @@
+import { Producer } from '../../src/client/producer.ts';
+import type { PartitionLog } from '../../src/log/partition-log.ts';
+import { BatchView } from '../../src/records/batch.ts';
+import { readRecords } from '../../src/records/reader.ts';
+import { Violation } from '../checkers/checker.ts';
+import type { ClusterNode } from '../cluster/cluster-node.ts';
+import type { VirtualDisk } from '../virtual/disk.ts';
+import { type ClientHost, later } from './client-host.ts';
+
+/** Its name. It has one partition, with gaps in its offsets, so the checkers of other topics do not apply. */
+export const COMPACTED_TOPIC = 'compacted';
+/** Its `min.insync.replicas`. */
+export const COMPACTED_MIN_INSYNC_REPLICAS = 2;
+
+const KEYS = 12;
+const TOMBSTONE_SHARE = 0.25;
+const MAX_OUTSTANDING = 10;
+
+/** How a run compacts. */
+export interface CompactionPlan {
+  /** Mean time between two writes. Segments roll, and the cleaner runs, every few of them. */
+  readonly pauseMs: number;
+  readonly deleteRetentionMs: number;
+}
+
+/** Broker settings that make the cleaner run often and cheaply. */
+export function cleanerSettings({ pauseMs }: CompactionPlan): Record<string, string> {
+  return { 'log.cleaner.backoff.ms': String(5 * pauseMs), 'log.cleaner.dedupe.buffer.size': String(2 << 20) };
+}
+
+/** Configs of the topic. */
+export function compactedTopicConfigs({
+  pauseMs,
+  deleteRetentionMs,
+}: CompactionPlan): Record<string, string> {
+  return {
+    'cleanup.policy': 'compact',
+    'min.insync.replicas': String(COMPACTED_MIN_INSYNC_REPLICAS),
+    'segment.ms': String(4 * pauseMs),
+    'min.cleanable.dirty.ratio': '0.01',
+    'delete.retention.ms': String(deleteRetentionMs),
+  };
+}
+
+/** Overwrites and deletes a few keys of a compacted topic, and checks what each replica has in the end. */
+export class CompactedTopicWriter {
+  readonly #plan: CompactionPlan;
+  readonly #host: ClientHost;
+  readonly #producer: Producer;
+  /** By key; null is a tombstone. */
+  readonly #acknowledged = new Map<string, string | null>();
+  /** Writes of unknown outcome, which may land at any time. */
+  readonly #abandoned: { readonly key: string; readonly value: string | null }[] = [];
+  #writes = 0;
+  #isDraining = false;
+
+  constructor(plan: CompactionPlan, host: ClientHost) {
+    this.#plan = plan;
+    this.#host = host;
+    const options = { acks: -1, idempotent: true, lingerMs: 0, createTopics: false } as const;
+    this.#producer = new Producer(host.ports, { ...host.options, ...options });
+  }
+
+  /** True once it writes nothing new and knows the outcome of every write. */
+  get isDrained(): boolean {
+    return this.#isDraining && this.#producer.outstandingCount === 0;
+  }
+
+  /** Begins to write. */
+  start(): void {
+    later(this.#host, this.#plan.pauseMs, () => {
+      if (this.#isDraining) return;
+      if (this.#producer.outstandingCount < MAX_OUTSTANDING) this.#write();
+      this.start();
+    });
+  }
+
+  /** Writes nothing new. */
+  drain(): void {
+    this.#isDraining = true;
+  }
+
+  /** Requires the latest value of every key on each of these replicas, which must have caught up. */
+  audit(replicas: readonly { readonly node: ClusterNode; readonly log: PartitionLog }[]): void {
+    this.#producer.close();
+    for (const { node, log } of replicas) {
+      const found = latestValues(node.machine.disk, log);
+      for (const [key, expected] of this.#acknowledged) {
+        const value = found.get(key) ?? null;
+        if (value === expected || this.#abandoned.some((one) => one.key === key && one.value === value))
+          continue;
+        const detail = `${node.host} has ${value ?? 'nothing'} for ${key}, not ${expected ?? 'a tombstone'}`;
+        this.#host.world.fail(new Violation('every replica keeps the latest value of each key', detail));
+      }
+    }
+  }
+
+  #write(): void {
+    const { random, world } = this.#host;
+    const key = `k${random.below(KEYS)}`;
+    const value = random.chance(TOMBSTONE_SHARE) ? null : `v${this.#writes++}`;
+    this.#producer.produce({ topic: COMPACTED_TOPIC, partition: 0, key, value }, (error, offset) => {
+      world.note(`${COMPACTED_TOPIC}: ${key}=${value} ${error === null ? `at ${offset}` : 'abandoned'}`);
+      if (error === null) this.#acknowledged.set(key, value);
+      else this.#abandoned.push({ key, value });
+    });
+  }
+}
+
+function latestValues(disk: VirtualDisk, log: PartitionLog): Map<string, string | null> {
+  const values = new Map<string, string | null>();
+  const view = new BatchView();
+  for (const { file } of log.segments) {
+    const bytes = disk.readFile(file.path);
+    for (let at = 0; at < bytes.length; at += view.at(bytes, at).sizeBytes)
+      for (const { key, value } of readRecords(bytes, at)) values.set(String(key), value?.toString() ?? null);
+  }
+  return values;
+}
