@@ -41,6 +41,11 @@ export interface LogManagerOptions {
   /** True for a topic that uses tiered storage. Its logs stay asleep, even after a crash. */
   readonly isTiered?: (topic: string) => boolean;
   /**
+   * True if every assigned replica of the partition is known to be in sync. Otherwise the cleaner keeps
+   * tombstones and transaction markers. Always true if omitted.
+   */
+  readonly isFullyReplicated?: (topic: string, partition: number) => boolean;
+  /**
    * True if logs that a clean stop left are loaded when `wake` asks for them, and not before; `get` and `all`
    * know those only that are awake.
    */
@@ -108,6 +113,8 @@ export class LogManager {
     this.#environment = environment;
     this.#options = options;
     this.#resources = newResources(environment, options.producerIdExpirationMs, options.maxIndexBytes);
+    if (options.isFullyReplicated !== undefined)
+      this.#resources.isFullyReplicated = options.isFullyReplicated;
     this.#sleeping = new SleepingLogs(this.#resources, options.configOf, (log) => void this.#add(log));
     this.#remover = new TreeRemover(environment);
     this.maker = new LogMaker(

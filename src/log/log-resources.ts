@@ -25,6 +25,8 @@ export interface LogResources {
   /** For lines that every request causes while a disk fails or is full. */
   readonly failures: RepeatLimiter;
   readonly producerExpiration: ProducerExpiration;
+  /** See `LogManagerOptions.isFullyReplicated`. */
+  isFullyReplicated: (topic: string, partition: number) => boolean;
   /** Is told of damaged batches that readers meet. */
   readonly damage: { listener: DamageListener | null };
   readonly verifications: VerificationQueue;
@@ -66,6 +68,7 @@ export function newResources(
       monotonicMs: () => environment.clock.monotonicMs(),
     }),
     producerExpiration: { afterMs: producerIdExpirationMs },
+    isFullyReplicated: () => true,
     damage: { listener: null },
     verifications: new VerificationQueue(environment.clock),
     logFailure: { listener: null },

@@ -300,6 +300,13 @@ export class Broker {
     return member;
   }
 
+  #isFullyReplicated(topic: string, partition: number): boolean {
+    // Metadata from before this broker's registration may be outdated.
+    if (this.#parts.lifecycle?.isKnown !== true) return false;
+    const registration = this.#view.image.topics.byName(topic)?.partition(partition);
+    return registration !== undefined && registration.isr.length === registration.replicas.length;
+  }
+
   async #openLogs(): Promise<void> {
     const config = this.#config;
     const directories = this.#parts.directories.filter(({ path }) => config.logDirs.includes(path));
@@ -308,6 +315,7 @@ export class Broker {
       configOf: (topic: string) => this.#settings.of(topic, this.#view.image).log,
       topicIdOf: (topic: string) => this.topicId(topic),
       isTiered: (topic: string) => this.#settings.of(topic, this.#view.image).isTiered,
+      isFullyReplicated: (topic: string, partition: number) => this.#isFullyReplicated(topic, partition),
       leavesSleeping: true,
       ...logManagerConfigs(this.#configs, this.#view.image.configs),
       producerIdExpirationCheckIntervalMs: config.get('producer.id.expiration.check.interval.ms'),

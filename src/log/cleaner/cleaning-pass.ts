@@ -280,7 +280,7 @@ export class CleaningPass {
     const isMarkerOfNothing = view.isControl && transactions.isMarkerOfNothing(view);
     const horizonMs = deleteHorizonOf(view);
     const discards = view.isControl
-      ? isMarkerOfNothing && horizonMs !== null && horizonMs <= this.#nowMs
+      ? isMarkerOfNothing && this.#hasExpired(horizonMs)
       : transactions.isAborted(view);
     // The last batch of a segment stays at least as a header: the end of a segment is where the next one
     // begins, cleaned or not.
@@ -310,7 +310,16 @@ export class CleaningPass {
       return false;
     }
     if (offset < this.#map.get(cursor.buffer, cursor.keyStart, cursor.keyEnd)) return false;
-    return cursor.valueStart >= 0 || horizonMs === null || this.#nowMs < horizonMs;
+    return cursor.valueStart >= 0 || !this.#hasExpired(horizonMs);
+  }
+
+  /**
+   * True if a tombstone or marker may be removed. A replica outside the ISR may have the records that it
+   * deletes or aborts, and would serve them if it never received it.
+   */
+  #hasExpired(horizonMs: number | null): boolean {
+    const { resources, topic, partition } = this.#core;
+    return horizonMs !== null && horizonMs <= this.#nowMs && resources.isFullyReplicated(topic, partition);
   }
 
   /** @throws CleaningAborted if the log is not what it was when the pass began, or the pass must end */
