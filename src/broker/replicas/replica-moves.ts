@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import { ErrorCode } from '../../base/errors.ts';
+import { ErrorCode, errorName } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { Clock, TimerHandle } from '../../io/clock.ts';
@@ -20,6 +20,7 @@ const MAX_RUNNING = 2;
 const MAX_NAME_LENGTH = 255;
 /** `-2147483647.` + 32 digits + `-future`. */
 const FUTURE_SUFFIX_LENGTH = 51;
+const UNREADABLE = 'KAFKA_STORAGE_ERROR: the source log cannot be read';
 
 /** What moves are made with. */
 export interface ReplicaMovesOptions {
@@ -32,6 +33,9 @@ export interface ReplicaMovesOptions {
   /** For all moves together. */
   readonly quota: ReplicationQuota;
 }
+
+/** Called with null when a step of a move has succeeded, otherwise with the reason. */
+type StepCallback = (failure: string | null) => void;
 
 interface Move {
   readonly partition: Partition;
@@ -150,7 +154,8 @@ export class ReplicaMoves {
   #step(move: Move): void {
     if (this.#isOver(move)) return;
     const { log, future } = move;
-    const next = (worked: boolean): void => (worked ? this.#later(move) : this.#fail(move));
+    const next: StepCallback = (failure) =>
+      failure === null ? this.#later(move) : this.#fail(move, failure);
     if (followsCut(move, next)) return;
     const { clock, quota } = this.#options;
     const nowMs = clock.monotonicMs();
@@ -175,20 +180,19 @@ export class ReplicaMoves {
     return isLastSegment && read.lengthBytes <= FINISH_BYTES;
   }
 
-  /** Copies the next bytes; `done` with whether that worked. */
-  #copySome({ log, future }: Move, done: (copied: boolean) => void): void {
+  /** Copies the next bytes. */
+  #copySome({ log, future }: Move, done: StepCallback): void {
     if (log.logStartOffset === log.logEndOffset) {
       // Retention took what was still to be copied.
-      return future.truncateFullyAndStartAt(log.logEndOffset, (error) => done(error === null));
+      return future.truncateFullyAndStartAt(log.logEndOffset, (error) => done(error?.message ?? null));
     }
     const read = log.read(Math.max(future.logEndOffset, log.logStartOffset), {
       maxBytes: STEP_BYTES,
       upperBoundOffset: log.logEndOffset,
       minOneBatch: true,
     });
-    if (read.range === null) return done(false);
-    const buffer = bytesOf(read.range);
-    if (buffer === null) return done(false);
+    const buffer = read.range === null ? null : bytesOf(read.range);
+    if (buffer === null) return done(UNREADABLE);
     const before = future.logEndOffset;
     this.#options.quota.record(buffer.length, this.#options.clock.monotonicMs());
     return future.append(
@@ -201,7 +205,10 @@ export class ReplicaMoves {
         produceVersion: 0,
         nowMs: this.#options.clock.wallMs(),
       },
-      ({ errorCode }) => done(errorCode === ErrorCode.NONE && future.logEndOffset > before),
+      ({ errorCode, errorMessage }) => {
+        if (errorCode !== ErrorCode.NONE) done(`${errorName(errorCode)}: ${errorMessage}`);
+        else done(future.logEndOffset > before ? null : `the batch at offset ${before} is corrupt`);
+      },
     );
   }
 
@@ -216,7 +223,8 @@ export class ReplicaMoves {
       };
       const copyRest = (): void => {
         if (this.#isOver(move)) return done(null);
-        const next = (worked: boolean): void => (worked ? copyRest() : this.#giveUp(move, done));
+        const next: StepCallback = (failure) =>
+          failure === null ? copyRest() : this.#giveUp(move, failure, done);
         if (followsCut(move, next)) return;
         if (log.logEndOffset > future.logEndOffset) return this.#copySome(move, next);
         return this.#replace(move, done);
@@ -239,12 +247,12 @@ export class ReplicaMoves {
     future.advanceLogStart(log.logStartOffset);
     future.flush((error) => {
       if (this.#isOver(move)) return done(null);
-      if (error !== null) return this.#giveUp(move, done);
+      if (error !== null) return this.#giveUp(move, error.message, done);
       const from = log.path;
       return logs.futures.replaceCurrent(log, future, (failure) => {
         // Past the exchange of the names there is no way back, whatever the disks say.
         if (failure !== null && logs.get(log.topic, log.partition) !== future)
-          return this.#giveUp(move, done);
+          return this.#giveUp(move, failure.message, done);
         this.#moves.delete(move);
         move.cancelled = true;
         logger.info('A replica was moved', { from, to: future.path });
@@ -256,16 +264,17 @@ export class ReplicaMoves {
     });
   }
 
-  #giveUp(move: Move, done: (copy: PartitionLog | null) => void): void {
+  #giveUp(move: Move, reason: string, done: (copy: PartitionLog | null) => void): void {
     done(null);
-    this.#fail(move);
+    this.#fail(move, reason);
   }
 
-  #fail(move: Move): void {
+  #fail(move: Move, reason: string): void {
     if (this.#isOver(move)) return;
     this.#options.logger.error('A replica could not be moved', {
       path: move.log.path,
       to: move.future.directory.path,
+      reason,
     });
     this.#cancel(move);
   }
@@ -294,15 +303,15 @@ export class ReplicaMoves {
 
 /**
  * Cuts off the copy what was cut off its log since the last call: a follower's log becomes its leader's.
- * @returns false if that is nothing; else `done` is called with whether it worked
+ * @returns false if that is nothing; else `done` is called
  */
-function followsCut({ log, future }: Move, done: (worked: boolean) => void): boolean {
+function followsCut({ log, future }: Move, done: StepCallback): boolean {
   const cutFrom = log.takeCut();
   if (cutFrom >= future.logEndOffset) return false;
-  const settled = (error: DiskError | null): void => done(error === null);
+  const settled = (error: DiskError | null): void => done(error?.message ?? null);
   const startOffset = cutFrom > future.logStartOffset ? null : firstBatchOffset(log);
   if (cutFrom > future.logStartOffset) future.truncateTo(cutFrom, settled);
-  else if (startOffset === null) done(false);
+  else if (startOffset === null) done(UNREADABLE);
   else future.truncateFullyAndStartAt(startOffset, settled);
   return true;
 }
