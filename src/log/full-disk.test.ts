@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { expectErrors } from '../../test/harness/error-guard.ts';
 import { errorName } from '../base/errors.ts';
 import { DEFAULT_CLEANER_SETTINGS } from './cleaner/log-cleaner.ts';
 import { LogHarness } from './log-harness.test.ts';
+
+expectErrors(/ENOSPC/);
 
 /** A log of six segments with one batch each. */
 function fill(harness: LogHarness): void {

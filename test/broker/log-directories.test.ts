@@ -309,6 +309,7 @@ testWithDisk('a full disk is told of now and then, not with every record that is
 testWithDisk(
   'a partition whose directory is removed under the broker takes no more records, and others do',
   async (world) => {
+    expectErrors(/Log is offline until the broker restarts/);
     const bench = await Bench.open(world, { 'log.dirs': '/data' });
     await bench.createTopic('t', 2);
     for (let partition = 0; partition < 2; partition++)

@@ -15,6 +15,7 @@ import { MetadataImage } from '../../../src/metadata/metadata-image.ts';
 import type { PartitionRegistration } from '../../../src/metadata/partition-registration.ts';
 import { Broker } from '../../../src/node/broker.ts';
 import { formatNode } from '../../../src/node/format/format-node.ts';
+import { reportOutputLine } from '../error-guard.ts';
 
 const CONTROLLER_ID = 9;
 const BROKER_IDS = [1, 2, 3];
@@ -117,7 +118,10 @@ export class VirtualBrokers {
         random: this.#random.fork(),
       },
       logger: createLogger({
-        sink: (line) => void this.lines.push(line),
+        sink: (line) => {
+          this.lines.push(line);
+          reportOutputLine(`node ${id}`, line);
+        },
         wallMs: () => clock.wallMs(),
         format: 'json',
       }).child({ node: id }),

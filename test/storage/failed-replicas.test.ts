@@ -2,7 +2,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LOST_DIRECTORY } from '../../src/metadata/directory-id.ts';
 import { directoryOf, NO_LEADER } from '../../src/metadata/partition-registration.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 import { LOG_DIR, VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
+
+expectErrors(
+  /Writing to the log failed/,
+  /Log is offline/,
+  /A partition has no log/,
+  /A log directory .*offline.*t-0: ENOENT/,
+);
 
 /** Far below replica.lag.time.max.ms and the broker session timeout: neither may be what ends an outage. */
 const FAILOVER_MS = 2000;

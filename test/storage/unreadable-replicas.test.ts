@@ -3,7 +3,15 @@ import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { FIND_COORDINATOR, OFFSET_FETCH } from '../../src/client/group-apis.ts';
 import { LOST_DIRECTORY } from '../../src/metadata/directory-id.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 import { LOG_DIR, VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
+
+expectErrors(
+  /Reading the log failed/,
+  /read error EIO/,
+  /cannot be repaired/,
+  /A coordinator cannot be loaded/,
+);
 
 const FIRST_SEGMENT = `${'0'.repeat(20)}.log`;
 

@@ -9,7 +9,10 @@ import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
 } from '../../src/protocol/messages/incremental-alter-configs.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 import { LOG_DIR, VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
+
+expectErrors(/no tiered storage/);
 
 const PARTITION_DIR = `${LOG_DIR}/t-0`;
 
