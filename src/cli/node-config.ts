@@ -1,6 +1,7 @@
 import { BrokerError } from '../base/broker-error.ts';
 import { configureForHost } from '../config/advertised-host.ts';
 import { BrokerConfig } from '../config/broker-config.ts';
+import { mountedConfigFile } from '../config/container.ts';
 import { withoutSingleNodeDefaults } from '../config/development.ts';
 import { jaasFileOf } from '../config/jaas-file.ts';
 import { isClusterMember } from '../config/quorum-rules.ts';
@@ -14,12 +15,14 @@ import { providerSources } from '../io/node/provider-sources.ts';
 /**
  * The settings of the node that a command line describes: those of a file or the development profile, with
  * the environment and the flags over them.
- * @param path of a properties file.
+ * @param option `--config`; without it, the container image uses a file that is mounted where Kafka's does
  * @throws BrokerError `CONFIG_INVALID`, `CONFIG_UNREADABLE`
  */
-export function readNodeSettings(path: string | undefined, flags: ConfigFlags): Settings {
+export function readNodeSettings(option: string | undefined, flags: ConfigFlags): Settings {
+  const providers = providerSources();
+  const path = option ?? mountedConfigFile(providers);
   const file = path === undefined ? null : { name: path, content: readConfigFile(path) };
-  return gatherSettings({ file, environment: environment(), flags, providers: providerSources() });
+  return gatherSettings({ file, environment: environment(), flags, providers });
 }
 
 /** What settings mean on this machine. @throws BrokerError `CONFIG_INVALID` */

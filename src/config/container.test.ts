@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { BrokerConfig } from './broker-config.ts';
+import { mountedConfigFile } from './container.ts';
 import { formatEndpoint } from './listeners.ts';
 import { gatherSettings } from './sources.ts';
 
@@ -10,7 +11,7 @@ const IMAGE = Object.fromEntries([...DOCKERFILE.matchAll(/^ENV (\w+)=(.*)$/gm)].
 const NODE = 'process.roles=broker,controller\nnode.id=1\ncontroller.listener.names=CONTROLLER\n';
 const SECRETS: Readonly<Record<string, string>> = { '/etc/kafka/secrets/store_creds': 'abcdefgh\n' };
 
-function inImage(variables: Record<string, string>, file?: string): BrokerConfig {
+function inImage(variables: Record<string, string>, file?: string, hasData = false): BrokerConfig {
   const environment = { ...IMAGE, ...variables };
   const settings = gatherSettings({
     file: file === undefined ? null : { name: 'server.properties', content: Buffer.from(file) },
@@ -19,7 +20,7 @@ function inImage(variables: Record<string, string>, file?: string): BrokerConfig
     providers: {
       environment,
       readFile: (path) => Buffer.from(SECRETS[path] ?? assert.fail('no such file')),
-      kindOf: () => 'file',
+      kindOf: () => (hasData ? 'file' : 'missing'),
     },
   });
   return new BrokerConfig(settings, { hostName: 'container-1', workingDirectory: '/' });
@@ -87,4 +88,19 @@ test("the FILENAME and CREDENTIALS variables of Kafka's image name files in /etc
   assert.throws(() => inImage({ KAFKA_SSL_KEY_CREDENTIALS: 'missing' }), {
     message: /^Cannot read \/etc\/kafka\/secrets\/missing \(KAFKA_SSL_KEY_CREDENTIALS\)/,
   });
+});
+
+test('directories that older images ignored are not formatted while the volume has data', () => {
+  const formats = (variables: Record<string, string>, file?: string) =>
+    inImage({ CLUSTER_ID: 'c', ...variables }, file, true).get('odradek.auto.format');
+  assert.equal(formats({}, `${NODE}log.dirs=/tmp/kraft-combined-logs`), false);
+  assert.equal(formats({ KAFKA_LOG_DIR: '/data' }), false);
+  assert.equal(formats({ KAFKA_LOG_DIRS: '/data' }), true);
+  assert.equal(formats({}, NODE), true);
+});
+
+test("a file that is mounted where Kafka's image expects it is used in the image only", () => {
+  const sources = { readFile: () => Buffer.alloc(0), kindOf: () => 'file' as const };
+  assert.equal(mountedConfigFile({ ...sources, environment: IMAGE }), '/mnt/shared/config/server.properties');
+  assert.equal(mountedConfigFile({ ...sources, environment: {} }), undefined);
 });

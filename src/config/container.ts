@@ -3,6 +3,7 @@
  * mounted configuration file, including its secured listeners.
  */
 import { type Endpoint, formatEndpoint, isWildcard, parseEndpoint } from './listeners.ts';
+import type { ProviderSources } from './providers.ts';
 import { type Settings, settingsFrom } from './settings.ts';
 
 /** The Dockerfile sets this variable to `container`. */
@@ -10,7 +11,15 @@ const PROFILE_VARIABLE = 'ODRADEK_PROFILE';
 
 const ORIGIN = 'container image';
 const DATA_DIRECTORY = '/var/lib/odradek';
+/** Where Kafka's image looks for a configuration file. */
+const MOUNTED_FILE = '/mnt/shared/config/server.properties';
 const DEFAULT_LISTENER: Endpoint = { listenerName: 'PLAINTEXT', host: '0.0.0.0', port: 9092 };
+
+/** The configuration file to use without `--config`; undefined outside the image or if none is mounted. */
+export function mountedConfigFile({ environment, kindOf }: ProviderSources): string | undefined {
+  const isMounted = environment[PROFILE_VARIABLE] === 'container' && kindOf(MOUNTED_FILE) === 'file';
+  return isMounted ? MOUNTED_FILE : undefined;
+}
 
 /**
  * The defaults that fit what the user has set; empty outside the image.
@@ -19,13 +28,27 @@ const DEFAULT_LISTENER: Endpoint = { listenerName: 'PLAINTEXT', host: '0.0.0.0',
 export function containerSettings(
   environment: Readonly<Record<string, string | undefined>>,
   given: Settings,
+  kindOf: ProviderSources['kindOf'] = () => 'missing',
 ): Settings {
   if (environment[PROFILE_VARIABLE] !== 'container') return new Map();
   const defaults: Record<string, string> = { 'odradek.admin.port': '9644', ...listenerDefaults(given) };
   if (!given.has('log.dir')) defaults['log.dirs'] = DATA_DIRECTORY;
   // Kafka's image formats empty storage with the cluster id, also with a mounted file.
   if (given.has('odradek.cluster.id')) defaults['odradek.auto.format'] = 'true';
+  if (bypassesVolume(given) && kindOf(`${DATA_DIRECTORY}/meta.properties`) === 'file')
+    defaults['odradek.auto.format'] = 'false';
   return settingsFrom(defaults, ORIGIN);
+}
+
+/**
+ * True if `log.dir` or a file names other directories than the image's volume. Older images ignored both, so
+ * formatting those directories would hide the data that is in the volume.
+ */
+function bypassesVolume(given: Settings): boolean {
+  const dirs = given.get('log.dirs');
+  if (dirs?.isVariable === true || dirs?.origin.startsWith('--') === true) return false;
+  const paths = listOf(given, dirs === undefined ? 'log.dir' : 'log.dirs');
+  return paths.length > 0 && !paths.includes(DATA_DIRECTORY);
 }
 
 function listenerDefaults(given: Settings): Record<string, string> {

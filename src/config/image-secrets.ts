@@ -2,6 +2,7 @@
  * The variables with which Kafka's container images name keystores and the files that hold their passwords.
  */
 import { posix } from 'node:path';
+import { decodePropertiesFile } from './properties.ts';
 import type { ProviderSources } from './providers.ts';
 import { configError, type Setting, type Settings } from './settings.ts';
 
@@ -28,7 +29,7 @@ export function secretSettings({ environment, readFile }: ProviderSources, expli
     if (!fileName || explicit.has(name)) continue;
     const path = posix.resolve(SECRETS_DIRECTORY, fileName);
     try {
-      const text = name.endsWith('.location') ? path : readFile(path).toString().trim();
+      const text = name.endsWith('.location') ? path : decodePropertiesFile(readFile(path)).trim();
       settings.set(name, { text, origin: variable, isVariable: true });
     } catch (error) {
       throw configError([`Cannot read ${path} (${variable}): ${(error as Error).message}`]);

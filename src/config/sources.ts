@@ -47,7 +47,7 @@ export function gatherSettings(sources: ConfigSources): Settings {
   );
   const settings = providers === undefined ? given : resolveVariables(given, providers);
   const profile = file === null ? developmentSettings(settings) : new Map();
-  const all = overlay(profile, containerSettings(environment, settings), settings);
+  const all = overlay(profile, containerSettings(environment, settings, providers?.kindOf), settings);
   return flags.port === undefined ? all : withPort(all, flags.port);
 }
 

@@ -6,7 +6,13 @@ import { DiskError } from '../../src/io/disk.ts';
 import { codecOf } from '../../src/protocol/codec.ts';
 import { encodeRequest, responseBodyStart } from '../../src/protocol/headers.ts';
 import type { InputOf, MessageOf, MessageSpec } from '../../src/protocol/schema.ts';
-import { ConsumerGroupHeartbeat, FindCoordinator, InitProducerId, OffsetCommit } from './apis.ts';
+import {
+  ConsumerGroupHeartbeat,
+  FindCoordinator,
+  IncrementalAlterConfigs,
+  InitProducerId,
+  OffsetCommit,
+} from './apis.ts';
 import { Bench } from './records.ts';
 import type { TestApi, TestClient } from './test-client.ts';
 import {
@@ -266,5 +272,19 @@ brokerTest(
     const joined = callWithInvalidName(client, ConsumerGroupHeartbeat, 1, { ...JOIN, groupId: LONG_NAME });
     assert.equal(errorName((await world.wait(joined)).errorCode), 'INVALID_GROUP_ID');
     assert.equal((await world.wait(init(client, 'second'))).error, 'NONE');
+  },
+);
+
+brokerTest(
+  'partition verification is switched off and on while the broker runs',
+  async ({ world, client, producer }) => {
+    const writeWith = async (value: string, topic: string) => {
+      const configs = [{ name: 'transaction.partition.verification.enable', configOperation: 0, value }];
+      const resources = [{ resourceType: 4, resourceName: '', configs }];
+      await world.wait(client.call(IncrementalAlterConfigs, 1, { resources, validateOnly: false }));
+      return await world.wait(produce(client, 9, producer, [{ topic, sequence: 0 }]));
+    };
+    assert.equal(await writeWith('false', 'a'), 'NONE');
+    assert.equal(await writeWith('true', 'b'), 'INVALID_TXN_STATE');
   },
 );

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { brokerConfigNames } from '../../src/config/broker-configs.ts';
-import { type ConfigKind, whyIneffective } from '../../src/config/effects.ts';
+import { brokerConfigByName, brokerConfigNames } from '../../src/config/broker-configs.ts';
+import { type ConfigKind, FIXED_WHILE_RUNNING, whyIneffective } from '../../src/config/effects.ts';
 import { dynamicGroupConfigs } from '../../src/config/tables/group.ts';
 import { topicConfigs } from '../../src/config/tables/topic.ts';
 
@@ -70,4 +70,19 @@ test('a setting that acts is read in the sources, and one that is said to have n
     }
   }
   assert.deepEqual(wrong, [], 'then run node tools/generate-config-docs.ts');
+});
+
+test('a dynamic config is read from the effective configuration', () => {
+  const wrong: string[] = [];
+  for (const file of globSync('**/*.ts', { cwd: ROOT })) {
+    if (file.endsWith('.test.ts') || file.startsWith('config/')) continue;
+    const text = readFileSync(join(ROOT, file), 'utf8');
+    if (text.includes('configInForce(')) continue;
+    for (const [, name = ''] of text.matchAll(/config\.get(?:ForListener)?\((?:\w+, )?'([\w.]+)'\)/g)) {
+      const isDynamic =
+        brokerConfigByName(name)?.updateMode !== 'read-only' && !FIXED_WHILE_RUNNING.has(name);
+      if (isDynamic) wrong.push(`${file} reads ${name} only at startup: use configInForce`);
+    }
+  }
+  assert.deepEqual(wrong, []);
 });

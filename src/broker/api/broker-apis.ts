@@ -3,6 +3,7 @@ import type { Random } from '../../base/random.ts';
 import type { TimerWheel } from '../../base/timer-wheel.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { DynamicBrokerConfigs } from '../../config/dynamic-broker-configs.ts';
+import { configInForce } from '../../metadata/config-in-force.ts';
 import { readsNearby } from '../../config/replica-selector.ts';
 import { type PeerAddress, PeerLinks } from '../../client/peer-links.ts';
 import type { PeerSecurity } from '../../client/peer-security.ts';
@@ -241,7 +242,10 @@ export class BrokerApis {
       retryMs: config.get('add.partitions.to.txn.retry.backoff.ms'),
       maxRetryMs: config.get('add.partitions.to.txn.retry.backoff.max.ms'),
     });
-    return { verifier, isEnabled: config.get('transaction.partition.verification.enable') };
+    const configs = new DynamicBrokerConfigs(config);
+    const isEnabled = (): boolean =>
+      configInForce(configs, view.image.configs).get('transaction.partition.verification.enable');
+    return { verifier, isEnabled };
   }
 
   #services({ connections }: RequestServer): Services {

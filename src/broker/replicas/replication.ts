@@ -1,10 +1,12 @@
 import type { Logger } from '../../base/logger.ts';
 import type { PeerSecurity } from '../../client/peer-security.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
+import { DynamicBrokerConfigs } from '../../config/dynamic-broker-configs.ts';
 import type { Clock, TimerHandle } from '../../io/clock.ts';
 import type { Network } from '../../io/network.ts';
 import type { LogManager } from '../../log/log-manager.ts';
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
+import { configInForce } from '../../metadata/config-in-force.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
@@ -49,6 +51,7 @@ export class Replication implements MetadataPublisher {
   readonly #options: ReplicationOptions;
   readonly #isrChanges: IsrChanges;
   readonly #fetchers: ReplicaFetchers;
+  readonly #configs: DynamicBrokerConfigs;
   #partitions: () => Iterable<Partition> = () => [];
   #timer: TimerHandle | null = null;
 
@@ -70,7 +73,6 @@ export class Replication implements MetadataPublisher {
       brokerId,
       addressOf: (id) => view.node(id, config.listeners.interBrokerName ?? ''),
       quota: this.quotas.follower,
-      fetchersPerLeader: config.get('num.replica.fetchers'),
       limits: {
         maxWaitMs: config.get('replica.fetch.wait.max.ms'),
         minBytes: config.get('replica.fetch.min.bytes'),
@@ -80,6 +82,8 @@ export class Replication implements MetadataPublisher {
         timeoutMs: config.get('replica.socket.timeout.ms'),
       },
     });
+    this.#configs = new DynamicBrokerConfigs(config);
+    this.#resizeFetchers(view.image);
     this.host = {
       maxLagMs: config.get('replica.lag.time.max.ms'),
       nowMs: () => clock.monotonicMs(),
@@ -117,6 +121,7 @@ export class Replication implements MetadataPublisher {
   /** See `MetadataPublisher`: a broker that is fenced is not waited for any more. */
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
     this.quotas.onMetadata(delta, image);
+    if (delta.configs !== null) this.#resizeFetchers(image);
     if (delta.cluster !== null && delta.cluster.changedBrokers.size > 0) this.#check();
     if (delta.features !== null && hasDirectoryAssignment(image.features.metadataVersion)) this.#tellPlaces();
   }
@@ -149,6 +154,10 @@ export class Replication implements MetadataPublisher {
         settle(answer);
       },
     };
+  }
+
+  #resizeFetchers({ configs }: MetadataImage): void {
+    this.#fetchers.resize(configInForce(this.#configs, configs).get('num.replica.fetchers'));
   }
 
   #check(): void {

@@ -12,7 +12,7 @@ import {
   nodeEnvironment,
 } from '../../config/local-cluster.ts';
 import { formatProperties } from '../../config/properties.ts';
-import type { Settings } from '../../config/settings.ts';
+import { configError, type Settings } from '../../config/settings.ts';
 import type { Disk } from '../../io/disk.ts';
 import { ChildProgram } from '../../io/node/child-program.ts';
 import { freePorts } from '../../io/node/free-ports.ts';
@@ -141,6 +141,7 @@ async function planNodes(flags: StartFlags, count: string): Promise<Plan> {
   const secured = await secureIfAsked(flags, given, 'certificates');
   const settings = secured?.settings ?? given;
   const shared = await configOf(settings);
+  if (flags.check === true && shared.pluginProblems.length > 0) throw configError(shared.pluginProblems);
   const ports = await freePorts(freePortCount(shared, nodeCount));
   const own = localNodeSettings({
     settings,

@@ -17,8 +17,8 @@ const FIRST_VERSION_WITH_ABORTABLE = 11;
 /** What producing within transactions needs. */
 export interface ProduceVerification {
   readonly verifier: TransactionVerifier;
-  /** `transaction.partition.verification.enable`. */
-  readonly isEnabled: boolean;
+  /** `transaction.partition.verification.enable`, which is dynamic. */
+  readonly isEnabled: () => boolean;
 }
 
 /** True if the batch is part of a transaction. */
@@ -98,7 +98,7 @@ export function verifyTransaction(
 ): void {
   const adds = apiVersion >= FIRST_VERSION_THAT_ADDS;
   const { transactionalId } = request;
-  if (transactionalId === null || (!adds && !isEnabled)) return done(null);
+  if (transactionalId === null || (!adds && !isEnabled())) return done(null);
   const verifications = new Map<Partition, PartitionVerification>();
   const topics = new Map<string, number[]>();
   let producer: ProducerIdentity | null = null;

@@ -92,7 +92,7 @@ function verify(
   const partition = services.partitions.find(GROUP_METADATA_TOPIC, index);
   if (partition === null || !partition.isLeader) return done(ErrorCode.NOT_COORDINATOR);
   const adds = context.apiVersion >= FIRST_VERSION_THAT_ADDS;
-  if (!adds && !verification.isEnabled) return done(ErrorCode.NONE);
+  if (!adds && !verification.isEnabled()) return done(ErrorCode.NONE);
   const producer = { producerId, producerEpoch };
   const started = new PartitionVerification(partition, producer, adds);
   // A batch that the log rejects would roll back the writes of other clients that are queued behind it.

@@ -37,7 +37,6 @@ test('a silent connection for new partitions does not stall the main fetcher', (
     brokerId: 2,
     brokerEpoch: () => 12,
     addressOf: () => ({ host: 'model', port: MODEL_PORT }),
-    fetchersPerLeader: 1,
     limits: LIMITS,
     quota: new ReplicationQuota(11, 1000),
     network,

@@ -20,8 +20,6 @@ export interface ReplicaFetchersOptions {
   readonly brokerEpoch: () => number;
   /** Where other brokers are reached, by what the metadata says; null where it does not. */
   readonly addressOf: (brokerId: number) => PeerAddress | null;
-  /** `num.replica.fetchers`: connections to each leader. */
-  readonly fetchersPerLeader: number;
   readonly limits: FetchLimits;
   /** For followers that are throttled. */
   readonly quota: ReplicationQuota;
@@ -36,6 +34,9 @@ export interface ReplicaFetchersOptions {
 export class ReplicaFetchers {
   readonly #options: ReplicaFetchersOptions;
   readonly #pairs = new Map<string, FetcherPair>();
+  /** Pairs from before a resize that still have followers to hand over. */
+  readonly #retired = new Set<FetcherPair>();
+  #fetchersPerLeader = 1;
   #closed = false;
 
   constructor(options: ReplicaFetchersOptions) {
@@ -46,17 +47,32 @@ export class ReplicaFetchers {
   follow(follower: Follower): void {
     if (this.#closed) return;
     const { leaderId, topicId, partition } = follower;
-    const index = (hashOf(topicId) + partition) % this.#options.fetchersPerLeader;
+    const index = (hashOf(topicId) + partition) % this.#fetchersPerLeader;
     const key = `${leaderId}:${index}`;
     const pair = this.#pairs.get(key) ?? new FetcherPair(this.#options, leaderId, index);
     this.#pairs.set(key, pair);
     pair.add(follower);
     follower.onEnded = () => {
       pair.remove(follower);
-      if (pair.size > 0 || this.#pairs.get(key) !== pair) return;
-      this.#pairs.delete(key);
+      if (pair.size > 0) return;
+      if (this.#pairs.get(key) === pair) this.#pairs.delete(key);
+      else if (!this.#retired.delete(pair)) return;
       pair.close();
     };
+  }
+
+  /** Sets `num.replica.fetchers`, the connections to each leader, and redistributes the followers. */
+  resize(fetchersPerLeader: number): void {
+    if (fetchersPerLeader === this.#fetchersPerLeader) return;
+    this.#fetchersPerLeader = fetchersPerLeader;
+    for (const pair of this.#pairs.values()) {
+      this.#retired.add(pair);
+      pair.retire((followers) => {
+        for (const follower of followers) this.follow(follower);
+        if (pair.size === 0 && this.#retired.delete(pair)) pair.close();
+      });
+    }
+    this.#pairs.clear();
   }
 
   /**
@@ -75,8 +91,9 @@ export class ReplicaFetchers {
   /** Ends all. */
   close(): void {
     this.#closed = true;
-    for (const pair of this.#pairs.values()) pair.close();
+    for (const pair of [...this.#pairs.values(), ...this.#retired]) pair.close();
     this.#pairs.clear();
+    this.#retired.clear();
   }
 }
 
@@ -88,6 +105,7 @@ export class ReplicaFetchers {
 class FetcherPair {
   readonly #main: LeaderFetcher;
   readonly #newcomers: LeaderFetcher;
+  #successor: ((followers: readonly Follower[]) => void) | null = null;
 
   constructor(options: ReplicaFetchersOptions, leaderId: number, index: number) {
     const make = (purpose: string, maxWaitMs: number, beforeFetch?: (goOn: () => void) => void) => {
@@ -111,7 +129,12 @@ class FetcherPair {
       });
     };
     this.#newcomers = make('-new', NEWCOMER_WAIT_MS);
-    this.#main = make('', Number.POSITIVE_INFINITY, (goOn) => this.#join(goOn));
+    this.#main = make('', Number.POSITIVE_INFINITY, (goOn) =>
+      this.#join(() => {
+        if (this.#successor !== null) this.#main.handOver(this.#successor);
+        goOn();
+      }),
+    );
   }
 
   /** See `LeaderFetcher`. */
@@ -131,6 +154,11 @@ class FetcherPair {
   remove(follower: Follower): void {
     this.#main.remove(follower);
     this.#newcomers.remove(follower);
+  }
+
+  /** Before each later fetch, gives `successor` the followers that have no write in flight. */
+  retire(successor: (followers: readonly Follower[]) => void): void {
+    this.#successor = successor;
   }
 
   close(): void {

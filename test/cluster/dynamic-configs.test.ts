@@ -1,0 +1,54 @@
+// Stored configs in a running cluster, in virtual time.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { alterConfigs } from '../../src/client/configs.ts';
+import { ConfigResourceType } from '../../src/metadata/configurations-image.ts';
+import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
+
+const PARTITIONS = [0, 1, 2, 3];
+
+test('num.replica.fetchers moves running partitions to another number of fetchers', async () => {
+  const cluster = await VirtualBrokers.start();
+  await cluster.createTopic(
+    't',
+    PARTITIONS.map(() => [1, 2]),
+    { 'min.insync.replicas': '2' },
+  );
+  await cluster.wait(cluster.admin.describeTopics(['t']));
+  const producer = cluster.producer();
+  const follower = cluster.broker(2);
+  const { counters } = cluster.broker(1);
+  let rounds = 0;
+  const write = async (): Promise<void> => {
+    for (const end = rounds + 20; rounds < end; rounds++)
+      await Promise.all(
+        PARTITIONS.map((partition) => producer.send({ topic: 't', partition, value: 'value' })),
+      );
+  };
+  await cluster.wait(write());
+  await cluster.pass(2000);
+  /** Changes the setting under load, then counts the fetchers: each waits 500 ms per fetch when idle. */
+  const fetchersWith = async (fetchers: number): Promise<number> => {
+    const changes = [{ name: 'num.replica.fetchers', operation: 0, value: String(fetchers) }];
+    const altered = alterConfigs(cluster.admin, [{ type: ConfigResourceType.BROKER, name: '2' }], changes);
+    await cluster.wait(Promise.all([write(), altered]), 5000);
+    await cluster.pass(2000);
+    const before = counters.fetchesDelayed;
+    await cluster.pass(10_000);
+    return Math.round((counters.fetchesDelayed - before) / 20);
+  };
+  for (const fetchers of [2, 4, 2, 1]) assert.equal(await fetchersWith(fetchers), fetchers);
+  for (const partition of PARTITIONS)
+    assert.equal(follower.partition('t', partition)?.log?.logEndOffset, rounds);
+  assert.equal(follower.counters.failedReplicaFetches, 0);
+});
+
+test('internal topics that keep single-node durability in a cluster are reported', async () => {
+  const cluster = await VirtualBrokers.start({ 'transaction.state.log.min.isr': '2' });
+  await cluster.createTopic('__consumer_offsets', [[1]]);
+  await cluster.createTopic('__transaction_state', [[1, 2, 3]], { 'min.insync.replicas': '1' });
+  await cluster.pass(1000);
+  const log = cluster.lines.join('\n');
+  assert.match(log, /replication factor of a single node.*__consumer_offsets/);
+  assert.match(log, /overrides the static.*alter topic __transaction_state -c min\.insync\.replicas=2/);
+});
