@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { crc32 } from 'node:zlib';
+import { expectErrors } from '../../test/harness/error-guard.ts';
 import { errorName } from '../base/errors.ts';
 import { assignOffsetAndEpoch } from '../records/batch.ts';
 import type { AppendOutcome } from './append-request.ts';
@@ -131,6 +132,7 @@ suite('offset gaps with cleanup.policy=delete', () => {
   });
 
   test('between dense segments are reported once, until the leader confirms them', () => {
+    expectErrors(/Records are missing/);
     const harness = openSegments({ 0: [0, 1], 8: [8, 9] });
     const reported = watchCorruption(harness);
     offsetsOf(harness.log());
@@ -140,6 +142,7 @@ suite('offset gaps with cleanup.policy=delete', () => {
   });
 
   test('are corruption if a base offset is out of order', () => {
+    expectErrors(/Records are missing in a segment/);
     for (const wrongOffset of [0, 3, 500]) {
       const harness = openSegments({ 0: [0, 1, 2, 3, 4] });
       const reported = watchCorruption(harness);

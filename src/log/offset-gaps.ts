@@ -57,7 +57,8 @@ export function mayEndEarly(segment: Segment, next: Segment, scanner: BatchScann
   return segment.mayEndEarly;
 }
 
-function showsCompaction(segment: Segment, scanner: BatchScanner): boolean {
+/** True if the first batches of the segment have offsets missing between or inside them. @throws DiskError */
+export function showsCompaction(segment: Segment, scanner: BatchScanner): boolean {
   scanner.over(segment.file, 0, segment.sizeBytes, LOOKUP_READ_BYTES);
   let nextOffset = segment.baseOffset;
   for (let i = 0; i < SAMPLED_BATCHES && scanner.next(); i++) {

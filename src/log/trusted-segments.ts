@@ -8,7 +8,7 @@ import {
   replaceIndexes,
   trustedEndOffset,
 } from './log-loading.ts';
-import { isCompacted } from './offset-gaps.ts';
+import { isCompacted, showsCompaction } from './offset-gaps.ts';
 import { OffsetIndex } from './offset-index.ts';
 import { findSegmentEnd, type SegmentEnd } from './segment-end.ts';
 import { recoverSegment } from './segment-recovery.ts';
@@ -32,6 +32,7 @@ export function tellOfHole(
   const { config, checkpointed } = request;
   const end = segment.sizeBytes === 0 ? segment.baseOffset : endOffset;
   if (end === null || end >= nextOffset || isCompacted({ config, offsets: checkpointed })) return;
+  if (showsCompaction(segment, loading.scanner)) return;
   logger.error('Records are missing before the next segment', { segment: segment.file.path, offset: end });
 }
 
