@@ -11,6 +11,7 @@ import { metadataRecord } from '../metadata/metadata-record.ts';
 import { assignOffsetAndEpoch } from '../records/batch.ts';
 import type { ControllerAnswer } from '../metadata/channel/controller-channel.ts';
 import { buildMetadataBatches, type MetadataBatch } from '../quorum/metadata-batches.ts';
+import { type ChangeCause, causeOf, EventLog } from './event-log.ts';
 import { MAX_WAITING_ANSWERS, type MetadataCommits } from './metadata-commits.ts';
 import type { RaftClient } from '../quorum/raft-client.ts';
 import { SerialQueue } from './serial-queue.ts';
@@ -34,12 +35,14 @@ export interface ControllerWorkOptions {
  * replaying that is one turn.
  */
 export class ControllerWork {
+  readonly events: EventLog;
   readonly #options: ControllerWorkOptions;
   readonly #turns: SerialQueue;
   #timer: { readonly handle: TimerHandle; readonly deadlineMs: number } | null = null;
 
   constructor(options: ControllerWorkOptions) {
     this.#options = options;
+    this.events = new EventLog(options.logger);
     this.#turns = new SerialQueue(options.environment.clock, MAX_WAITING_ANSWERS);
   }
 
@@ -72,7 +75,7 @@ export class ControllerWork {
     commits.addAnswer(controller.nextOffset + result.records.length, (errorCode) =>
       done(errorCode, errorCode === ErrorCode.NONE ? result.response : null),
     );
-    this.#appendAll(batches);
+    this.#appendAll(batches, causeOf(request));
     this.armTimer();
     return onWork();
   }
@@ -95,7 +98,7 @@ export class ControllerWork {
    */
   append(result: ControllerResult<unknown>): boolean {
     const batches = finishSteps(this.#batchesOf(result));
-    if (batches !== null) this.#appendAll(batches);
+    if (batches !== null) this.#appendAll(batches, ownCause(result));
     return batches !== null;
   }
 
@@ -117,12 +120,24 @@ export class ControllerWork {
   }
 
   /** An append that fails at once ends the leadership within this call. */
-  #appendAll(batches: readonly MetadataBatch[]): void {
+  #appendAll(batches: readonly MetadataBatch[], cause: ChangeCause): void {
+    const { controller, commits } = this.#options;
+    const before = controller.image;
     for (const batch of batches) {
       const node = this.#options.node();
       if (node === null) return;
       this.#appendBatch(node, batch);
     }
+    if (batches.length === 0 || this.#options.node() === null) return;
+    const change = {
+      ...cause,
+      records: batches.flatMap(({ records }) => records),
+      before,
+      after: controller.image,
+    };
+    commits.addAnswer(controller.nextOffset, (errorCode) => {
+      if (errorCode === ErrorCode.NONE) this.events.committed(change);
+    });
   }
 
   #appendBatch(node: RaftClient, { buffer, records, timestampMs }: MetadataBatch): void {
@@ -169,7 +184,7 @@ export class ControllerWork {
       const due = controller.tick(nowMs);
       const batches = yield* this.#whileLeading(this.#batchesOf(due));
       assert(batches !== null, 'what time brings can be split');
-      this.#appendAll(batches ?? []);
+      this.#appendAll(batches ?? [], ownCause(due));
       // There may be more; others have their turn before.
       if (due.records.length > 0) break;
       yield;
@@ -177,4 +192,8 @@ export class ControllerWork {
     this.armTimer();
     onWork();
   }
+}
+
+function ownCause({ reason = 'controller maintenance' }: ControllerResult<unknown>): ChangeCause {
+  return { reason, isShutdown: false };
 }

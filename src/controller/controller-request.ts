@@ -27,6 +27,8 @@ export interface ControllerResult<R> {
    * records.
    */
   readonly raisesKraftVersionTo?: number;
+  /** For the log: why the records are due, if no request caused them. */
+  readonly reason?: string;
   readonly response: R;
 }
 

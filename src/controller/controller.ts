@@ -180,7 +180,8 @@ export class Controller {
       const first = firstRecords(bootstrap, this.#context.configRules.staticMinInsyncReplicas);
       return { records: [...aborted, ...first], isAtomic: true, response: null };
     }
-    return { records: [...aborted, ...electMissingLeaders(this.#context)], response: null };
+    const records = [...aborted, ...electMissingLeaders(this.#context)];
+    return { records, reason: 'controller activation', response: null };
   }
 
   /** The connection of a broker is gone: its session ends sooner, unless it is heard of again. */
@@ -222,7 +223,7 @@ export class Controller {
     assert(this.#active, 'a controller that does not lead has no deadlines');
     const { heartbeats, configRules } = this.#context;
     const elected = this.#elections.run(nowMs);
-    if (elected !== null) return { records: elected, response: null };
+    if (elected !== null) return { records: elected, reason: 'periodic leader election', response: null };
     const removed = this.#expiredTokens.run(nowMs);
     if (removed !== null) return { records: removed, response: null };
     const deadlineMs = heartbeats.nextDeadlineMs(this.#state.image);
@@ -234,7 +235,9 @@ export class Controller {
       return { records: [], response: null };
     }
     const moves = continueShutdown(this.#context);
-    return { records: moves.length > 0 ? moves : fenceStaleBrokers(this.#context, nowMs), response: null };
+    if (moves.length > 0) return { records: moves, reason: 'controlled shutdown', response: null };
+    const fencing = fenceStaleBrokers(this.#context, nowMs);
+    return { records: fencing, reason: 'broker session expired', response: null };
   }
 
   /** When `tick` has something to do, monotonic; null for never. */

@@ -119,6 +119,11 @@ export class VirtualCluster {
     if (node !== undefined) await this.wait(node.stop());
   }
 
+  /** Cuts a node off from the network without warning. */
+  silence(nodeId: number): void {
+    this.#internet.freeze(`n${nodeId}`);
+  }
+
   /** Shuts both nodes down cleanly. */
   async stop(): Promise<void> {
     for (const nodeId of NODES.toReversed()) await this.stopNode(nodeId);

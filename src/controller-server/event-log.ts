@@ -1,0 +1,82 @@
+import type { Logger } from '../base/logger.ts';
+import {
+  type ClusterEvent,
+  clusterEvents,
+  EVENT_LEVELS,
+  type MetadataChange,
+} from '../controller/cluster-events.ts';
+import type { ControllerRequest } from '../controller/controller-request.ts';
+import { ControllerApi, type ControllerApis } from '../metadata/channel/controller-apis.ts';
+import { apiByKey } from '../protocol/api-keys.ts';
+import { formatKey, keyOf, type VoterSet } from '../raft/voter-set.ts';
+
+/** A change with more events of one kind gets a single summary line for them. */
+const MAX_LINES_PER_KIND = 10;
+/** How many subjects a summary line names. */
+const MAX_EXAMPLES = 5;
+
+/** Why the controller made a change. */
+export interface ChangeCause {
+  readonly reason: string;
+  /** See `MetadataChange`. */
+  readonly isShutdown: boolean;
+}
+
+/** Logs what the active controller did to the cluster, and why. */
+export class EventLog {
+  readonly #logger: Logger;
+  #voters: { readonly epoch: number; readonly set: VoterSet } | null = null;
+
+  constructor(logger: Logger) {
+    this.#logger = logger;
+  }
+
+  /** Logs the events of a change that has been committed. */
+  committed(change: MetadataChange & ChangeCause): void {
+    const { reason } = change;
+    const kinds = new Map<ClusterEvent['message'], { count: number; readonly first: ClusterEvent[] }>();
+    for (const event of clusterEvents(change)) {
+      const kind = kinds.get(event.message) ?? { count: 0, first: [] };
+      kinds.set(event.message, kind);
+      if (++kind.count <= MAX_LINES_PER_KIND) kind.first.push(event);
+    }
+    for (const [message, { count, first }] of kinds) {
+      const examples = first.slice(0, MAX_EXAMPLES).map(({ fields }) => Object.values(fields)[0]);
+      const summary = { count, examples: examples.join() };
+      const lines = count > MAX_LINES_PER_KIND ? [summary] : first.map(({ fields }) => fields);
+      for (const fields of lines) this.#logger[EVENT_LEVELS[message]](message, { ...fields, reason });
+    }
+  }
+
+  /** Logs how the voter set differs from the previous call in the same leader epoch. */
+  observeVoters(epoch: number, set: VoterSet): void {
+    const previous = this.#voters;
+    if (previous?.set === set && previous.epoch === epoch) return;
+    this.#voters = { epoch, set };
+    if (previous?.epoch !== epoch) return;
+    const log = (message: string, of: VoterSet, notIn: VoterSet): void => {
+      for (const voter of of.voters.filter(({ voterId }) => notIn.get(voterId) === null))
+        this.#logger.info(message, { voter: formatKey(keyOf(voter)), voters: set.ids.join() });
+    };
+    log('Voter added', set, previous.set);
+    log('Voter removed', previous.set, set);
+  }
+}
+
+/** The cause of the changes that a request leads to. */
+export function causeOf({ apiKey, body }: ControllerRequest): ChangeCause {
+  if (apiKey === ControllerApi.BROKER_HEARTBEAT) {
+    const heartbeat = body as ControllerApis[63]['request'];
+    return { reason: heartbeatReason(heartbeat), isShutdown: heartbeat.wantShutDown };
+  }
+  const isFromBroker = 'brokerId' in body && apiKey !== ControllerApi.UNREGISTER_BROKER;
+  const sender = isFromBroker ? ` from broker ${body.brokerId}` : '';
+  return { reason: `${apiByKey(apiKey)?.name} request${sender}`, isShutdown: false };
+}
+
+function heartbeatReason(heartbeat: ControllerApis[63]['request']): string {
+  const { brokerId, wantShutDown, wantFence, offlineLogDirs } = heartbeat;
+  if (wantShutDown) return `controlled shutdown of broker ${brokerId}`;
+  if (wantFence) return `broker ${brokerId} asked to be fenced`;
+  return `heartbeat from broker ${brokerId}${offlineLogDirs.length > 0 ? ' with offline log directories' : ''}`;
+}
