@@ -323,6 +323,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
       if (lead === null && !this.#controller.isActive) this.#following.follow(node);
       return;
     }
+    this.#work.events.observeVoters(machine.epoch, machine.voters);
     if (!this.#controller.isActive) {
       if (machine.highWatermark > lead.epochStartOffset && !this.#following.isReplaying) this.#claim(lead);
       return;

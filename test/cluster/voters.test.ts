@@ -40,6 +40,8 @@ test('controllers join by themselves, and one that is removed while it runs stay
   // It would ask to join within two seconds.
   await sleep(3_000);
   assert.deepEqual(await votersOf(cluster), [1, 2]);
+  const voterEvents = cluster.node(1).process.lines.flatMap((line) => /Voter \w+/.exec(line) ?? []);
+  assert.deepEqual(voterEvents, ['Voter added', 'Voter added', 'Voter removed']);
   await cluster.node(3).process.stop();
   await cluster.start([3]);
   await votersBecome(cluster, [1, 2, 3]);
