@@ -1,3 +1,4 @@
+import type { Logger } from '../base/logger.ts';
 import type { DynamicBrokerConfigs } from '../config/dynamic-broker-configs.ts';
 import type { ControllerChannel } from '../metadata/channel/controller-channel.ts';
 import type { QuorumChannel } from '../metadata/channel/quorum-channel.ts';
@@ -23,6 +24,7 @@ import { nodeApis } from './node-apis.ts';
 /** What the APIs of controller listeners work with. */
 export interface ControllerApisOptions extends Omit<AdminServices, 'partitions'> {
   readonly nodeId: number;
+  readonly logger: Logger;
   readonly clusterId: string;
   readonly configs: DynamicBrokerConfigs;
   readonly channel: ControllerChannel;
@@ -61,7 +63,7 @@ export function addControllerApis(table: DispatchTable, options: ControllerApisO
   table.add(unregisterBrokerApi(services));
   table.add(electLeadersApi(services));
   table.add(deleteTopicsApi(services));
-  table.add(envelopeApi(table, authorizer));
+  table.add(envelopeApi(table, authorizer, options.logger));
   for (const handler of [...quorumApis(services, quorum), ...nodeApis({ ...options, ...services })])
     table.add(handler);
   for (const handler of [

@@ -8,6 +8,7 @@ import type { Controller } from '../controller/controller.ts';
 import type { TimerHandle } from '../io/clock.ts';
 import type { LogEnvironment } from '../log/log-environment.ts';
 import { metadataRecord } from '../metadata/metadata-record.ts';
+import { ProtocolError } from '../protocol/protocol-error.ts';
 import { assignOffsetAndEpoch } from '../records/batch.ts';
 import type { ControllerAnswer } from '../metadata/channel/controller-channel.ts';
 import { buildMetadataBatches, type MetadataBatch } from '../quorum/metadata-batches.ts';
@@ -69,13 +70,14 @@ export class ControllerWork {
       node()?.upgradeKraftVersion(result.raisesKraftVersionTo, false);
     // An append may have failed within the call.
     if (result === undefined || node() === null) return refuse(ErrorCode.NOT_CONTROLLER);
-    const batches = yield* this.#whileLeading(this.#batchesOf(result));
+    const cause = causeOf(request);
+    const batches = yield* this.#whileLeading(this.#batchesOfRequest(result, cause));
     if (batches === undefined) return refuse(ErrorCode.NOT_CONTROLLER);
-    if (batches === null) return refuse(ErrorCode.UNKNOWN_SERVER_ERROR);
+    if (batches === null) return refuse(ErrorCode.INVALID_REQUEST);
     commits.addAnswer(controller.nextOffset + result.records.length, (errorCode) =>
       done(errorCode, errorCode === ErrorCode.NONE ? result.response : null),
     );
-    this.#appendAll(batches, causeOf(request));
+    this.#appendAll(batches, cause);
     this.armTimer();
     return onWork();
   }
@@ -108,15 +110,29 @@ export class ControllerWork {
       this.append({ records: [metadataRecord('NoOpRecord', {})], response: null });
   }
 
+  /** Null if the request leads to a field or an atomic batch that exceeds the limits of the metadata log. */
+  *#batchesOfRequest(
+    result: ControllerResult<unknown>,
+    { reason }: ChangeCause,
+  ): Steps<MetadataBatch[] | null> {
+    let problem = 'the records exceed the maximum batch size';
+    try {
+      const batches = yield* this.#batchesOf(result);
+      if (batches !== null) return batches;
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error;
+      problem = error.message;
+    }
+    this.#options.logger.warn('Rejecting a change that the metadata log cannot store', { reason, problem });
+    return null;
+  }
+
   *#batchesOf({ records, isAtomic = false }: ControllerResult<unknown>): Steps<MetadataBatch[] | null> {
-    const { environment, controller, logger } = this.#options;
+    const { environment, controller } = this.#options;
     const { compute, clock } = environment;
     // The epoch is set when it is appended.
     const place = { baseOffset: controller.nextOffset, epoch: 0, timestampMs: clock.wallMs() };
-    const batches = yield* buildMetadataBatches(records, isAtomic, place, compute);
-    if (batches === null)
-      logger.error('A change of the metadata is too large for a batch', { records: records.length });
-    return batches;
+    return yield* buildMetadataBatches(records, isAtomic, place, compute);
   }
 
   /** An append that fails at once ends the leadership within this call. */

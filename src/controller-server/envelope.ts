@@ -3,6 +3,7 @@
  * request inside is served as if it had come from the client.
  */
 import { ErrorCode } from '../base/errors.ts';
+import type { Logger } from '../base/logger.ts';
 import type { SendPart } from '../io/network.ts';
 import { apiByKey } from '../protocol/api-keys.ts';
 import { EnvelopeRequest, EnvelopeResponse } from '../protocol/messages/envelope.ts';
@@ -19,7 +20,7 @@ type Outer = RequestContext<InputOf<typeof EnvelopeResponse>>;
 const SIZE_PREFIX_BYTES = 4;
 
 /** The handler of Envelope over a table, which has the handlers of what is inside. */
-export function envelopeApi(table: DispatchTable, authorizer: Authorizer): ApiHandler {
+export function envelopeApi(table: DispatchTable, authorizer: Authorizer, logger: Logger): ApiHandler {
   return api({
     apiKey: 58,
     minVersion: 0,
@@ -54,7 +55,7 @@ export function envelopeApi(table: DispatchTable, authorizer: Authorizer): ApiHa
         onEnded: null,
         isReplica: false,
       };
-      const sink = new EnvelopeSink(table, context);
+      const sink = new EnvelopeSink(table, context, logger);
       const request = table.parse(client, new OwnedFrame().set(requestData), sink);
       if (typeof request === 'string') return refuse(ErrorCode.UNSUPPORTED_VERSION);
       context.onCancelled = () => {
@@ -70,9 +71,11 @@ export function envelopeApi(table: DispatchTable, authorizer: Authorizer): ApiHa
 class EnvelopeSink implements AnswerSink {
   readonly #table: DispatchTable;
   readonly #outer: Outer;
+  readonly #logger: Logger;
   #isMisdirected = false;
 
-  constructor(table: DispatchTable, outer: Outer) {
+  constructor(table: DispatchTable, outer: Outer, logger: Logger) {
+    this.#logger = logger;
     this.#table = table;
     this.#outer = outer;
   }
@@ -94,8 +97,12 @@ class EnvelopeSink implements AnswerSink {
     });
   }
 
-  failed(_context: RequestContext, error: unknown): void {
-    this.#outer.fail(error);
+  /** Closing the connection would fail the requests of other clients, and the broker would retry this one. */
+  failed({ apiKey, apiVersion, connection }: RequestContext, error: unknown): void {
+    const { principal } = connection;
+    this.#logger.error('A forwarded request failed', { apiKey, apiVersion, principal, error });
+    if (this.#outer.outcome === 'pending')
+      this.#outer.respond({ responseData: null, errorCode: ErrorCode.UNKNOWN_SERVER_ERROR });
   }
 
   frameReleased(): void {}

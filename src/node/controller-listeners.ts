@@ -69,6 +69,7 @@ export class ControllerListeners {
       quorum: controller.quorum,
       brokerLost: (brokerId, brokerEpoch) => controller.brokerLost(brokerId, brokerEpoch),
       limits: { deleteTopics: config.get('delete.topic.enable') },
+      logger,
       network,
       view,
       wheel,

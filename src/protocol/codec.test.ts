@@ -14,6 +14,7 @@ import { ListOffsetsRequest, ListOffsetsResponse } from './messages/list-offsets
 import { MetadataRequest } from './messages/metadata.ts';
 import { OffsetFetchRequest } from './messages/offset-fetch.ts';
 import { ProduceRequest } from './messages/produce.ts';
+import { UnregisterBrokerResponse } from './messages/unregister-broker.ts';
 import { ProtocolError, type ProtocolErrorReason } from './protocol-error.ts';
 import { ConfigRecord } from './records/config-record.ts';
 import { ConsumerGroupMemberMetadataValue } from './records/consumer-group-member-metadata.ts';
@@ -316,6 +317,14 @@ suite('strings', () => {
     const decoded = codec.decode(Buffer.from('03ff280000000102610000', 'hex'));
     assert.equal(decoded.groupId, '\ufffd(');
     assert.equal(decoded.memberId, 'a');
+  });
+
+  test('an error message that does not fit is truncated', () => {
+    const response = codecOf(UnregisterBrokerResponse, 0);
+    const roundTrip = (errorMessage: string) =>
+      response.decode(response.encode({ throttleTimeMs: 0, errorCode: 1, errorMessage })).errorMessage;
+    assert.equal(roundTrip('x'.repeat(32_767))?.length, 32_767);
+    assert.equal(roundTrip('€'.repeat(20_000)), '€'.repeat(10_922));
   });
 
   test('half a surrogate pair is written as U+FFFD', () => {

@@ -50,6 +50,11 @@ export function sizeStatements(field: FieldLayout, total: string, paths: PathTab
   ];
 }
 
+/** The expression for what is written of the string, bytes or records in `v`. */
+export function spanValue({ name, type }: FieldLayout): string {
+  return type === 'string' && /errorMessage$/i.test(name) ? 'fitErrorMessage(v)' : 'v';
+}
+
 function nullSize(field: FieldLayout): number {
   if (field.type === 'struct' || field.flexible) return 1;
   return field.type === 'string' ? 2 : 4;
@@ -62,7 +67,7 @@ function contentSize(field: FieldLayout, total: string, paths: PathTable): strin
     case 'array':
       return arraySize(field, total, paths);
     default:
-      return spanSize(field.type as PrimitiveName, 'v', field, total, paths);
+      return spanSize(field.type as PrimitiveName, spanValue(field), field, total, paths);
   }
 }
 

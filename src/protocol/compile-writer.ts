@@ -1,4 +1,4 @@
-import { sizeStatements } from './compile-sizer.ts';
+import { sizeStatements, spanValue } from './compile-sizer.ts';
 import { differs } from './default-test.ts';
 import { defaultExpression, type FieldLayout, fixedSize, type StructLayout } from './layout.ts';
 import type { PathTable } from './path-table.ts';
@@ -87,7 +87,7 @@ function contentStatement(field: FieldLayout, paths: PathTable): string {
     case 'array':
       return arrayStatement(field, paths);
     default:
-      return spanStatement(field.type as PrimitiveName, 'v', field.flexible);
+      return spanStatement(field.type as PrimitiveName, spanValue(field), field.flexible);
   }
 }
 

@@ -10,6 +10,7 @@ import type { RecordsInput, RecordsRange, UnknownTaggedField } from './schema.ts
 
 /** Up to this length it is quicker to write text character by character than to call the UTF-8 encoder. */
 const ASCII_WRITE_LENGTH = 48;
+const MAX_UTF8_BYTES_PER_UNIT = 3;
 
 /**
  * Records shorter than this are copied into the message even where parts are asked for: one more part costs
@@ -79,6 +80,14 @@ export function textSize(text: string, where: string): number {
     throw new ProtocolError('length', `${where}: ${size} bytes are too many for a string`);
   }
   return size;
+}
+
+/** Truncates an error message that does not fit a string, as happens when it quotes a client's long name. */
+export function fitErrorMessage(text: string): string {
+  const maxLength = Math.floor(MAX_STRING_BYTES / MAX_UTF8_BYTES_PER_UNIT);
+  return text.length <= maxLength || Buffer.byteLength(text) <= MAX_STRING_BYTES
+    ? text
+    : text.slice(0, maxLength);
 }
 
 /** What `Buffer` has beside its declared methods: encoding without option parsing. */
