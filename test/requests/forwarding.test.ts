@@ -6,8 +6,11 @@ import {
   CreateDelegationTokenRequest,
   CreateDelegationTokenResponse,
 } from '../../src/protocol/messages/create-delegation-token.ts';
+import { encodeRequest } from '../../src/protocol/headers.ts';
 import { AclOperation, ResourceType } from '../../src/security/authorizer.ts';
 import { DeleteTopics, SaslHandshake } from '../broker/apis.ts';
+import { expectErrors } from '../harness/error-guard.ts';
+import { envelope } from './examples.ts';
 import { BROKER_NODE, CLUSTER_ID, CONTROLLER_NODE, NODES, VirtualCluster } from './virtual-cluster.ts';
 
 async function createTopics(cluster: VirtualCluster, names: readonly string[]): Promise<void> {
@@ -72,6 +75,40 @@ test('a PLAINTEXT controller listener accepts token requests only if they are fo
   assert.deepEqual(
     responses.map(({ errorCode }) => errorName(errorCode)),
     ['NONE', 'DELEGATION_TOKEN_REQUEST_NOT_ALLOWED', 'DELEGATION_TOKEN_REQUEST_NOT_ALLOWED'],
+  );
+  await cluster.stop();
+});
+
+test('a token that the metadata log cannot store is rejected', async () => {
+  const cluster = await VirtualCluster.start();
+  const renewer = { principalType: 'User', principalName: 'x'.repeat(32_767) };
+  const oversized = [[renewer], Array(300).fill({ ...renewer, principalName: 'x'.repeat(30_000) })];
+  for (const renewers of oversized) {
+    const client = await cluster.connect(BROKER_NODE, 'nobody');
+    const request = { ownerPrincipalType: null, ownerPrincipalName: null, renewers, maxLifetimeMs: -1 };
+    const response = await cluster.call(client, 'CreateDelegationToken', 3, request);
+    assert.equal(errorName(Number(response['errorCode'])), 'INVALID_REQUEST');
+  }
+  assert.deepEqual(cluster.errors, []);
+  await cluster.stop();
+});
+
+test('a forwarded request that fails in its handler does not close the connection of the broker', async () => {
+  expectErrors(/A forwarded request failed/);
+  const cluster = await VirtualCluster.start();
+  const broker = await cluster.connect(CONTROLLER_NODE, null, 'CONTROLLER');
+  const name = 'x'.repeat(20_000);
+  const request = envelope(
+    encodeRequest(DeleteTopics, 5, 1, 'test', { topicNames: [name], timeoutMs: 5_000 }),
+  );
+  // Invalid UTF-8 decodes to three times its size, which the response cannot hold.
+  const start = request.requestData.indexOf(name);
+  request.requestData.fill(0xff, start, start + name.length);
+  const response = await cluster.call(broker, 'Envelope', 0, request);
+  assert.equal(errorName(Number(response['errorCode'])), 'UNKNOWN_SERVER_ERROR');
+  assert.deepEqual(
+    cluster.errors.map(({ message }) => message),
+    ['A forwarded request failed'],
   );
   await cluster.stop();
 });

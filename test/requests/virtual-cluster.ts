@@ -19,6 +19,7 @@ import { formatNode } from '../../src/node/format/format-node.ts';
 import { API_KEYS, type ApiDescription } from '../../src/protocol/api-keys.ts';
 import type { UntypedMessage } from '../../src/protocol/schema.ts';
 import { TestClient } from '../broker/test-client.ts';
+import { reportOutputLine } from '../harness/error-guard.ts';
 
 /** The node that is also the active controller. */
 export const CONTROLLER_NODE = 1;
@@ -28,8 +29,8 @@ export const BROKER_NODE = 2;
 export const NODES: readonly number[] = [CONTROLLER_NODE, BROKER_NODE];
 /** Id of the cluster. */
 export const CLUSTER_ID = 'q1Sh-9_ISia_zwGINzRvyQ';
-/** The log directory of each node. */
-export const LOG_DIRECTORY = '/data';
+/** The log directories of each node. */
+export const LOG_DIRECTORIES: readonly string[] = ['/data', '/more'];
 
 /** `admin` is a super user, `nobody` has no ACLs. */
 export type User = 'admin' | 'nobody';
@@ -39,6 +40,12 @@ const PORTS = { CLIENT: 9092, CONTROLLER: 9093, INTERNAL: 9094, ADMIN: 9095 } as
 /** A listener of the nodes. */
 export type ListenerName = keyof typeof PORTS;
 
+const VOTER = {
+  nodeId: CONTROLLER_NODE,
+  host: 'n1',
+  port: PORTS.CONTROLLER,
+  directoryId: 'dm90ZXItZGlyZWN0b3J5MQ',
+};
 const PASSWORD = 'secret';
 const JAAS = `org.apache.kafka.common.security.plain.PlainLoginModule required user_admin="${PASSWORD}" user_nobody="${PASSWORD}";`;
 const WAIT_LIMIT_MS = 120_000;
@@ -48,7 +55,7 @@ export interface LogLine {
   readonly node: number;
   readonly level: string;
   readonly message: string;
-  readonly [field: string]: unknown;
+  readonly [field: string]: string | number;
 }
 
 /** The API with this name, such as `CreateTopics`. */
@@ -94,7 +101,10 @@ export class VirtualCluster {
     network.addressOf = (host, done) =>
       resolve(host, (address) => done(host.endsWith('.invalid') ? null : address));
     const logger = createLogger({
-      sink: (line) => this.lines.push({ ...JSON.parse(line), node: nodeId }),
+      sink: (line) => {
+        this.lines.push({ ...JSON.parse(line), node: nodeId });
+        reportOutputLine(`node ${nodeId}`, line);
+      },
       wallMs: () => this.clock.wallMs(),
       format: 'json',
     });
@@ -133,6 +143,11 @@ export class VirtualCluster {
     const node = this.#running.get(nodeId);
     assert.ok(node !== undefined, `node ${nodeId} is not running`);
     return node.broker;
+  }
+
+  /** The log directory of a node that holds a partition, such as `orders-0`. */
+  directoryOf(nodeId: number, partition: string): string | undefined {
+    return LOG_DIRECTORIES.find((path) => this.#disks.get(nodeId)?.exists(`${path}/${partition}`));
   }
 
   /** The metadata that a node has applied. */
@@ -178,9 +193,10 @@ export class VirtualCluster {
   async #format(nodeId: number): Promise<void> {
     const { clock } = this;
     this.#disks.set(nodeId, new VirtualDisk({ clock, random: this.#random.fork(), latency: SSD_LATENCY }));
-    const levels = initialFeatureLevels({ levels: new Map(), hasDynamicQuorum: false });
+    const levels = initialFeatureLevels({ levels: new Map(), hasDynamicQuorum: true });
     const options = { ports: this.#ports(nodeId), config: this.#config(nodeId), clusterId: CLUSTER_ID };
-    await this.wait(formatNode({ ...options, levels, ignoreFormatted: false }));
+    const quorum = nodeId === CONTROLLER_NODE ? { voters: [VOTER] } : {};
+    await this.wait(formatNode({ ...options, ...quorum, levels, ignoreFormatted: false }));
   }
 
   #ports(nodeId: number) {
@@ -198,13 +214,13 @@ export class VirtualCluster {
     const settings = {
       'node.id': String(nodeId),
       'process.roles': isController ? 'broker,controller' : 'broker',
-      'log.dir': LOG_DIRECTORY,
+      'log.dirs': LOG_DIRECTORIES.join(),
       listeners: listeners.map((name) => `${name}://${hostName}:${PORTS[name]}`).join(','),
       'listener.security.protocol.map':
         'CLIENT:SASL_PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT,ADMIN:SASL_PLAINTEXT',
       'inter.broker.listener.name': 'INTERNAL',
       'controller.listener.names': 'CONTROLLER,ADMIN',
-      'controller.quorum.voters': `${CONTROLLER_NODE}@n${CONTROLLER_NODE}:${PORTS.CONTROLLER}`,
+      'controller.quorum.bootstrap.servers': `${VOTER.host}:${VOTER.port}`,
       'odradek.auto.format': 'false',
       'sasl.enabled.mechanisms': 'PLAIN',
       'listener.name.client.plain.sasl.jaas.config': JAAS,
@@ -213,9 +229,11 @@ export class VirtualCluster {
       'super.users': 'User:ANONYMOUS;User:admin',
       'delegation.token.secret.key': 'key',
       'group.initial.rebalance.delay.ms': '0',
-      'offsets.topic.num.partitions': '2',
+      'group.consumer.max.session.timeout.ms': '3600000',
+      'group.consumer.session.timeout.ms': '3600000',
+      'offsets.topic.num.partitions': '1',
       'offsets.topic.replication.factor': '1',
-      'transaction.state.log.num.partitions': '2',
+      'transaction.state.log.num.partitions': '1',
       'transaction.state.log.replication.factor': '1',
       'transaction.state.log.min.isr': '1',
       ...this.#settings,

@@ -1,0 +1,125 @@
+// Schema-valid requests with duplicate, contradictory and extreme entries that name existing resources, to
+// every API of the broker and controller listeners. An exception outside a handler fails the test by itself;
+// one inside a handler is logged as an error.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Random } from '../../src/base/random.ts';
+import type { TestClient } from '../broker/test-client.ts';
+import { rounds, SEED } from '../harness/rounds.ts';
+import { exampleValues } from './examples.ts';
+import { Mutator } from './mutator.ts';
+import { Scene, type ServedApi } from './scene.ts';
+import { toJson } from './schema-values.ts';
+import { CONTROLLER_NODE, type ListenerName, NODES, type User } from './virtual-cluster.ts';
+
+const REQUESTS_PER_API = 25;
+/** A request that takes longer is abandoned together with its connection. */
+const RESPONSE_WAIT_MS = 50;
+const SETTLE_MS = 200;
+const TIMERS_MS = 15_000;
+/** Changes to these can leave a cluster unusable for the next API, as its administrator asked. */
+const CLUSTER_STATE =
+  /^(Register|Feature|ClientQuota|AccessControl|ConfigRecord \{"resourceType":4)|^Partition __|^ConfigRecord.*"__/;
+
+interface Target extends ServedApi {
+  readonly listener: ListenerName;
+}
+
+for (let round = 0; round < rounds(3); round++) {
+  const seed = SEED + round;
+
+  test(`a principal without ACLs changes nothing (seed ${seed})`, async () => {
+    const random = new Random(seed);
+    const scene = await Scene.open(seed, random.pick(NODES));
+    // Resources that stay for all APIs.
+    await scene.stableMember();
+    await scene.transaction();
+    for (const target of await targetsOf(scene)) {
+      const changes = await sendMutations(scene, target, 'nobody', random);
+      // Any authenticated user may create tokens for itself.
+      const forbidden = changes.filter(
+        (fact) => !fact.startsWith('DelegationTokenRecord {"owner":"User:nobody"'),
+      );
+      assert.deepEqual(forbidden, [], `${target.api.name} on ${target.listener}`);
+    }
+    await scene.cluster.stop();
+    assert.deepEqual(scene.cluster.errors, []);
+  });
+
+  test(`no request of a super user breaks a node (seed ${seed})`, async () => {
+    const random = new Random(seed);
+    let scene = await Scene.open(seed, random.pick(NODES));
+    for (const target of await targetsOf(scene)) {
+      // The same handlers are reached through the broker.
+      if (target.listener === 'ADMIN' && target.api.listeners.includes('broker')) continue;
+      const changes = await sendMutations(scene, target, 'admin', random);
+      if (!changes.some((fact) => CLUSTER_STATE.test(fact))) continue;
+      await restartAndStop(scene);
+      scene = await Scene.open(seed, random.pick(NODES));
+    }
+    await restartAndStop(scene);
+  });
+}
+
+async function targetsOf(scene: Scene): Promise<Target[]> {
+  const targets: Target[] = [];
+  for (const listener of ['CLIENT', 'ADMIN'] as const) {
+    const served = await scene.servedApis(await connect(scene, 'admin', listener));
+    targets.push(...served.map((api) => ({ ...api, listener })));
+  }
+  return targets;
+}
+
+function connect({ cluster, nodeId }: Scene, user: User, listener: ListenerName): Promise<TestClient> {
+  return cluster.connect(listener === 'ADMIN' ? CONTROLLER_NODE : nodeId, user, listener);
+}
+
+/** Sends mutations of one API's example, and returns the facts that they added or removed. */
+async function sendMutations(scene: Scene, target: Target, user: User, random: Random): Promise<string[]> {
+  const { cluster } = scene;
+  const { api, versions, listener } = target;
+  const values = await exampleValues(scene, api.name);
+  const topics = [...cluster.image().topics.all()];
+  const existing = {
+    names: [...topics.map(({ name }) => name), ...Object.values(values).filter((v) => typeof v === 'string')],
+    topicIds: topics.map(({ id }) => id),
+  };
+  await cluster.pass(SETTLE_MS);
+  const before = await scene.state();
+  let client = await connect(scene, user, listener);
+  for (let i = 0; i < REQUESTS_PER_API; i++) {
+    const version = random.pick(random.chance(0.5) ? versions.slice(-1) : versions);
+    const request = new Mutator(random, version, values, existing).request(api.request.fields());
+    let isAnswered = false;
+    client.call(api, version, request).then(
+      () => (isAnswered = true),
+      (error: Error) => assert.match(error.message, /^connection closed/),
+    );
+    await cluster.clock.driveUntilTrue(() => isAnswered || client.closed !== null, RESPONSE_WAIT_MS);
+    if (cluster.errors.length > 0)
+      assert.fail(`${api.name} v${version} ${abbreviate(toJson(request))} logged ${toJson(cluster.errors)}`);
+    if (isAnswered && client.closed === null) continue;
+    client.close();
+    client = await connect(scene, user, listener);
+  }
+  client.close();
+  await cluster.pass(SETTLE_MS);
+  const changes = await scene.changesSince(before);
+  for (const nodeId of NODES) cluster.broker(nodeId).checkInvariants();
+  assert.deepEqual(cluster.errors, [], api.name);
+  return changes;
+}
+
+/** The timers that the requests set must run, and what they wrote must load again. */
+async function restartAndStop({ cluster }: Scene): Promise<void> {
+  await cluster.pass(TIMERS_MS);
+  await cluster.stop();
+  for (const nodeId of NODES) await cluster.startNode(nodeId);
+  await cluster.pass(SETTLE_MS);
+  await cluster.stop();
+  assert.deepEqual(cluster.errors, []);
+}
+
+function abbreviate(text: string): string {
+  return text.replaceAll(/x{100,}/g, (run) => `x*${run.length}`);
+}
