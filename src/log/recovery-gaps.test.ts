@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
+import { expectErrors } from '../../test/harness/error-guard.ts';
 import { nullLogger } from '../base/logger.ts';
 import { LogHarness, type ReadRecord, readAll } from './log-harness.test.ts';
 import type { LogConfig } from './log-config.ts';
@@ -27,6 +28,8 @@ interface Gapped {
  * it; no checkpoint knows of any of them.
  */
 function gappedLog(cleanupPolicy: Policy): Gapped {
+  // Nothing else in this log shows compaction, so a read cannot tell the gap from a truncated file.
+  if (!cleanupPolicy.includes('compact')) expectErrors(/Records are missing in a segment/);
   const harness = new LogHarness({ config: { segmentBytes: 900, indexIntervalBytes: 200 } }).open();
   const log = harness.log();
   for (let i = 0; i < 32; i++) harness.produce(log, harness.batch(BATCH_RECORDS), { leaderEpoch: i >> 3 });
