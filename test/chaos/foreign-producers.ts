@@ -42,13 +42,21 @@ export async function foreignClients(sasl: SaslAccess | null = null): Promise<Fo
   return [librdkafka(kcat, sasl), java(tools, sasl)];
 }
 
+/** The properties with which librdkafka authenticates, as `name=value`. */
+export function librdkafkaSasl(sasl: SaslAccess | null): string[] {
+  if (sasl === null) return [];
+  const { username, password } = sasl.credentials;
+  return [
+    'security.protocol=SASL_PLAINTEXT',
+    'sasl.mechanism=PLAIN',
+    `sasl.username=${username}`,
+    `sasl.password=${password}`,
+  ];
+}
+
 function librdkafka(kcat: string, sasl: SaslAccess | null): ForeignClient {
   const properties = ['enable.idempotence=true', `message.timeout.ms=${NEVER_MS}`, 'socket.timeout.ms=10000'];
-  if (sasl !== null) {
-    const { username, password } = sasl.credentials;
-    properties.push('security.protocol=SASL_PLAINTEXT', 'sasl.mechanism=PLAIN');
-    properties.push(`sasl.username=${username}`, `sasl.password=${password}`);
-  }
+  properties.push(...librdkafkaSasl(sasl));
   return {
     name: 'librdkafka',
     mix: MOSTLY_SMALL,

@@ -12,12 +12,13 @@ import { PLAIN_USER, type ScramCredentials, scramSecurity } from '../../harness/
 import { sleep, untilHolds } from '../../harness/wait.ts';
 import type { Arena } from '../arena.ts';
 import type { History } from '../history.ts';
+import { JAVA_CLIENT_ID } from './third-party-transactions.ts';
 
-/** May write to the topics of the third-party clients. */
+/** May read and write the topics of the third-party clients. */
 export const WRITER: ScramCredentials = { mechanism: 'SCRAM-SHA-512', ...PLAIN_USER };
 const OUTSIDER: ScramCredentials = { ...WRITER, username: 'outsider', password: 'o-secret' };
 
-const TOPIC_RESOURCE = 2;
+const RESOURCE = { topic: 2, group: 3, transactionalId: 5 } as const;
 const PROTECTED_TOPIC = 'records';
 const PAUSE_MS = 500;
 const TIMEOUT_MS = 2_000;
@@ -29,15 +30,21 @@ export async function createUsers(
   topics: readonly string[],
 ): Promise<void> {
   const mechanism = SCRAM_MECHANISMS.find(({ name }) => name === WRITER.mechanism) as ScramMechanism;
-  const acls = topics.map((resourceName) => ({
-    resourceType: TOPIC_RESOURCE,
-    resourceName,
-    patternType: AclPattern.LITERAL,
-    principal: `User:${WRITER.username}`,
-    host: '*',
-    operation: operationByName('write') as number,
-    permission: 'allow' as const,
-  }));
+  const resources = [
+    ...topics.map((resourceName) => ({ resourceType: RESOURCE.topic, resourceName })),
+    { resourceType: RESOURCE.group, resourceName: JAVA_CLIENT_ID },
+    { resourceType: RESOURCE.transactionalId, resourceName: JAVA_CLIENT_ID },
+  ];
+  const acls = resources.flatMap((resource) =>
+    ['read', 'write'].map((operation) => ({
+      ...resource,
+      patternType: AclPattern.LITERAL,
+      principal: `User:${WRITER.username}`,
+      host: '*',
+      operation: operationByName(operation) as number,
+      permission: 'allow' as const,
+    })),
+  );
   await arena.ask(async (admin) => {
     for (const error of await createAcls(admin, acls)) if (error !== null) throw error;
     for (const { username, password } of [WRITER, OUTSIDER])

@@ -19,9 +19,12 @@ import { MIXED, sizedValue } from '../../harness/sized-records.ts';
 import { sleep } from '../../harness/wait.ts';
 import { TRANSACTIONS, type TransactionLoad } from '../../migration/transactions.ts';
 import type { Arena } from '../arena.ts';
+import { JAVA_CLIENT_ID } from './third-party-transactions.ts';
 
 const LAST_EPOCH = 32_766;
 const ID_COUNT = 300;
+/** This id is left to the Java producer. */
+const JAVA_INDEX = 3;
 /** Far above the ids that the controller allocates. */
 const FIRST_PRODUCER_ID = 2 ** 40;
 const TRANSACTIONS_PER_ID = 6;
@@ -77,6 +80,7 @@ export class EpochOverflow {
 
   async #run(): Promise<void> {
     const unused = new Set(Array.from({ length: ID_COUNT }, (_, i) => i));
+    unused.delete(JAVA_INDEX);
     while (!this.#isStopped) {
       await sleep(POLL_MS);
       const listed = await this.#admin.list({ states: ['Empty'] }).catch(() => []);
@@ -122,7 +126,7 @@ export class EpochOverflow {
 }
 
 function idOf(i: number): string {
-  return `overflow-${i}`;
+  return i === JAVA_INDEX ? JAVA_CLIENT_ID : `overflow-${i}`;
 }
 
 function timesOut(i: number): boolean {

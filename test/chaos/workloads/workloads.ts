@@ -1,4 +1,5 @@
 import type { Random } from '../../../src/base/random.ts';
+import { KafkaTools } from '../../harness/kafka-tools.ts';
 import { realPorts } from '../../harness/own-client.ts';
 import { ACCOUNTS, AccountLoad } from '../../migration/accounts.ts';
 import { compareCompacted } from '../../migration/compacted-replicas.ts';
@@ -10,6 +11,7 @@ import { Load } from '../load.ts';
 import { compareReplicas } from '../replica-logs.ts';
 import { createUsers, Outsider, WRITER } from './access-control.ts';
 import { EpochOverflow } from './epoch-overflow.ts';
+import { ThirdPartyTransactions } from './third-party-transactions.ts';
 import { TopicChurn } from './topic-churn.ts';
 
 const TRANSACTORS = 2;
@@ -29,6 +31,7 @@ export class Workloads {
   #records: Load | null = null;
   #accounts: AccountLoad | null = null;
   #transactions: TransactionLoad | null = null;
+  #thirdParty: ThirdPartyTransactions | null = null;
   #overflow: EpochOverflow | null = null;
   #churn: TopicChurn | null = null;
   #outsider: Outsider | null = null;
@@ -48,7 +51,7 @@ export class Workloads {
       saslBootstrap.length === 0 ? null : { bootstrap: saslBootstrap.join(','), credentials: WRITER };
     const clients = await foreignClients(sasl);
     if (sasl !== null) {
-      const topics = clients.map(({ name }) => name);
+      const topics = [...clients, TRANSACTIONS].map(({ name }) => name);
       await createUsers(ports, arena, topics);
       this.#outsider = new Outsider(ports, arena, history);
     }
@@ -61,6 +64,15 @@ export class Workloads {
     this.#accounts = new AccountLoad(ports, bootstrap, history, random.fork());
     this.#transactions = new TransactionLoad(ports, bootstrap, TRANSACTORS, random.fork());
     history.include(this.#transactions.history);
+    this.#thirdParty = new ThirdPartyTransactions(
+      {
+        tools: await KafkaTools.provide(),
+        bootstrap: bootstrap.join(),
+        sasl,
+        history: this.#transactions.history,
+      },
+      random.fork(),
+    );
     this.#churn = new TopicChurn(arena, random.fork());
     if (overflowsEpochs) this.#overflow = new EpochOverflow(ports, bootstrap, this.#transactions);
   }
@@ -68,7 +80,7 @@ export class Workloads {
   /** Stops writing, and audits what the clients were told against what they can read. */
   async finish(): Promise<void> {
     this.#outsider?.close();
-    await Promise.all([this.#churn?.stop(), this.#overflow?.stop()]);
+    await Promise.all([this.#churn?.stop(), this.#overflow?.stop(), this.#thirdParty?.finish()]);
     await Promise.all([this.#transactions?.finish(), this.#accounts?.finish(), this.#records?.finish()]);
   }
 
@@ -95,6 +107,7 @@ export class Workloads {
     return [
       `${acknowledgedCount} records acknowledged, ${observedCount} read, ${commitCount} offset commits`,
       this.#transactions?.summary,
+      this.#thirdParty && `${this.#thirdParty.committedCount} transactions committed by the Java producer`,
       this.#overflow && `${this.#overflow.overflowCount} producer epochs overflowed`,
       this.#outsider && `${this.#outsider.deniedCount} requests without an ACL denied`,
       this.#compared,
@@ -103,6 +116,7 @@ export class Workloads {
 
   /** Ends all clients as they are. */
   async close(): Promise<void> {
+    this.#thirdParty?.close();
     for (const one of [this.#outsider, this.#churn, this.#overflow, this.#transactions, this.#accounts])
       one?.close();
     await this.#records?.close();

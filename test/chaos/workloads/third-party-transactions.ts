@@ -1,0 +1,148 @@
+/** A transactional Java producer, and read_committed consumers of Java and librdkafka. */
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+import { join } from 'node:path';
+import process from 'node:process';
+import { createInterface } from 'node:readline';
+import { parseRecordKey, recordKey } from '../../../sim/events.ts';
+import type { Random } from '../../../src/base/random.ts';
+import { scramProperties } from '../../harness/cluster/sasl-listeners.ts';
+import { findTool, ROOT_DIRECTORY } from '../../harness/environment.ts';
+import type { KafkaTools } from '../../harness/kafka-tools.ts';
+import { MIXED, sizedValue } from '../../harness/sized-records.ts';
+import { eventually, sleep } from '../../harness/wait.ts';
+import { TRANSACTIONS } from '../../migration/transactions.ts';
+import { librdkafkaSasl, type SaslAccess } from '../foreign-producers.ts';
+import type { History } from '../history.ts';
+
+/** The transactional id and the group of the Java clients. */
+export const JAVA_CLIENT_ID = 'java';
+
+/** Longer than any run: a record or a transaction that fails is an anomaly. */
+const NEVER_MS = 4 * 3600_000;
+const JAVA_PROPERTIES = {
+  'transactional.id': JAVA_CLIENT_ID,
+  'transaction.timeout.ms': 900_000,
+  'request.timeout.ms': 5_000,
+  'delivery.timeout.ms': NEVER_MS,
+  'max.block.ms': NEVER_MS,
+  'default.api.timeout.ms': NEVER_MS,
+  'group.id': JAVA_CLIENT_ID,
+  'group.protocol': 'consumer',
+  'auto.offset.reset': 'earliest',
+  'isolation.level': 'read_committed',
+};
+const MAX_RECORDS = 20;
+const ABORT_CHANCE = 0.25;
+const PAUSE_MS = 300;
+const KEPT_ERROR_CHARACTERS = 1_500;
+const WAIT = { timeoutMs: 30_000 };
+
+/** Where the clients connect and report. */
+export interface ThirdPartyPlan {
+  readonly tools: KafkaTools;
+  readonly bootstrap: string;
+  readonly sasl: SaslAccess | null;
+  /** The history of the transactional load, whose audit covers these transactions too. */
+  readonly history: History;
+}
+
+/** Runs the clients on the topic of the transactional load. */
+export class ThirdPartyTransactions {
+  readonly #history: History;
+  readonly #children: ChildProcessWithoutNullStreams[] = [];
+  /** `partition key` of the records that each consumer has read. */
+  readonly #read = new Map<string, Set<string>>();
+  readonly #committed: string[] = [];
+  readonly #kill = (): void => this.#children.forEach((child) => child.kill('SIGKILL'));
+  #endTransaction: (() => void) | null = null;
+  #isStopped = false;
+  #isClosed = false;
+  committedCount = 0;
+
+  constructor({ tools, bootstrap, sasl, history }: ThirdPartyPlan, random: Random) {
+    this.#history = history;
+    const servers = sasl?.bootstrap ?? bootstrap;
+    const security = sasl === null ? {} : scramProperties(sasl.credentials);
+    const properties = Object.entries({ ...JAVA_PROPERTIES, ...security, 'bootstrap.servers': servers });
+    const args = [TRANSACTIONS.name, ...properties.map(([name, value]) => `${name}=${value}`)];
+    const source = join(ROOT_DIRECTORY, 'test/java/ChaosTransactions.java');
+    const java = this.#spawn('Java', tools.java, tools.javaArguments(source, args));
+    const settings = ['isolation.level=read_committed', 'socket.timeout.ms=10000', ...librdkafkaSasl(sasl)];
+    const consume = ['-C', '-E', '-q', '-u', '-b', servers, '-t', TRANSACTIONS.name, '-f', '%p %o %k\n'];
+    const options = settings.flatMap((setting) => ['-X', setting]);
+    this.#spawn('librdkafka', findTool('kcat') ?? 'kcat', [...consume, ...options]);
+    process.once('exit', this.#kill);
+    void this.#produce(java, random);
+  }
+
+  /** Ends after the open transaction, once both consumers have read everything that Java committed. */
+  async finish(): Promise<void> {
+    this.#isStopped = true;
+    await eventually('the Java producer ends its transaction', () => this.#endTransaction === null, WAIT);
+    for (const [name, read] of this.#read) {
+      const hasAll = (): boolean => this.#committed.every((record) => read.has(record));
+      await eventually(`the ${name} consumer reads every committed record`, hasAll, WAIT);
+    }
+    this.close();
+  }
+
+  close(): void {
+    this.#isStopped = this.#isClosed = true;
+    process.off('exit', this.#kill);
+    this.#kill();
+  }
+
+  #spawn(name: string, command: string, args: readonly string[]): ChildProcessWithoutNullStreams {
+    const child = spawn(command, args);
+    const read = new Set<string>();
+    let errors = '';
+    this.#children.push(child);
+    this.#read.set(name, read);
+    child.stdin.on('error', () => undefined);
+    child.stderr.on(
+      'data',
+      (text: Buffer) => (errors = (errors + text.toString()).slice(-KEPT_ERROR_CHARACTERS)),
+    );
+    child.once('close', () => {
+      if (!this.#isClosed)
+        this.#history.report('clients see only retriable errors', `${name} exited: ${errors}`);
+    });
+    createInterface({ input: child.stdout }).on('line', (line) => {
+      if (line === 'done') this.#endTransaction?.();
+      else this.#observe(line, read);
+    });
+    return child;
+  }
+
+  #observe(line: string, read: Set<string>): void {
+    const [index, offset, key = ''] = line.split(' ');
+    const partition = `${TRANSACTIONS.name}-${index}`;
+    const record = parseRecordKey(key);
+    read.add(`${partition} ${key}`);
+    if (record === null) this.#history.emit({ kind: 'unsound', partition, detail: `unknown record ${line}` });
+    else this.#history.emit({ kind: 'observed', partition, offset: Number(offset), record, durable: true });
+  }
+
+  async #produce({ stdin }: ChildProcessWithoutNullStreams, random: Random): Promise<void> {
+    const producer = this.#history.addProducer(true);
+    for (let number = 0; !this.#isStopped; await sleep(PAUSE_MS)) {
+      stdin.write('begin\n');
+      const records = Array.from({ length: random.between(1, MAX_RECORDS) }, () => {
+        const index = random.below(TRANSACTIONS.partitions);
+        const key = recordKey({ producer, number });
+        stdin.write(`send ${index} ${key} ${sizedValue(number++, MIXED).toString('latin1')}\n`, 'latin1');
+        return { partition: `${TRANSACTIONS.name}-${index}`, key };
+      });
+      const commits = !random.chance(ABORT_CHANCE);
+      const id = producer * 1_000_000 + this.committedCount;
+      if (commits) this.#history.emit({ kind: 'commit-asked', transaction: { id, records, consumed: null } });
+      stdin.write(commits ? 'commit\n' : 'abort\n');
+      await new Promise<void>((resolve) => (this.#endTransaction = resolve));
+      this.#endTransaction = null;
+      if (!commits) continue;
+      this.#history.emit({ kind: 'commit-told', id, isCommitted: true });
+      this.#committed.push(...records.map(({ partition, key }) => `${partition} ${key}`));
+      this.committedCount++;
+    }
+  }
+}
