@@ -7,9 +7,12 @@ import { electLeaders } from '../../src/client/elections.ts';
 import { movePartitions } from '../../src/client/reassignments.ts';
 import type { NodeCluster } from '../harness/cluster/node-cluster.ts';
 import { areEqual, damage, segmentsOf } from '../harness/cluster/replica-files.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 import { realPorts } from '../harness/own-client.ts';
 import { eventually } from '../harness/wait.ts';
 import { allInSync, cliOf, metricsOf, partitionsOf, prepareOwn, REPLICATED, SOON } from './own-cluster.ts';
+
+expectErrors(/A replica has a damaged batch/, /Records are missing/, /A damaged batch cannot be repaired/);
 
 const TOPIC = 'orders';
 /** From one small record a batch to nearly a megabyte. */

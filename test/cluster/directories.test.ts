@@ -9,12 +9,15 @@ import { CreateTopics } from '../broker/apis.ts';
 import { AcknowledgedLoad } from '../harness/cluster/acknowledged-load.ts';
 import { DirectoryCluster } from '../harness/cluster/directory-cluster.ts';
 import { ODRADEK_NODE } from '../harness/cluster/node-program.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 import { ODRADEK_PROGRAM } from '../harness/odradek-broker.ts';
 import { run } from '../harness/run.ts';
 import { withClient } from '../harness/node-content.ts';
 import { eventually } from '../harness/wait.ts';
 import { SOON } from './own-cluster.ts';
 import { startWithDirectories } from './own-directories.ts';
+
+expectErrors(/log director.*ENOENT/);
 
 const IDS = [1, 2, 3];
 const PARTITIONS = 6;

@@ -6,10 +6,13 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { toolOrSkip } from '../harness/environment.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 import { FaultBench } from '../harness/fault-bench.ts';
 import { FaultInjection } from '../harness/fault-injection.ts';
 import { type FragileDisk, mountFragileDisk, mountSmallDisk } from '../harness/mounts.ts';
 import { eventually } from '../harness/wait.ts';
+
+expectErrors(/\b(ENOSPC|EIO|EROFS|ENOENT)\b/, /A damaged batch cannot be repaired/);
 
 const WRITES = 'write,writev,pwrite64,pwritev,pwritev2';
 const { KAFKA_STORAGE_ERROR, NONE } = ErrorCode;

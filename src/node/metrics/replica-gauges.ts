@@ -11,7 +11,7 @@ export interface ReplicaGauges {
   readonly underMinIsr: number;
   /** Partitions with just as many: the next loss stops producers with acks=all. */
   readonly atMinIsr: number;
-  /** Replicas of this broker whose log directory failed. */
+  /** Replicas of this broker whose log is offline or cannot be created. */
   readonly offlineReplicas: number;
   /** Partitions with an open transaction that should have been aborted long ago. */
   readonly lateTransactions: number;

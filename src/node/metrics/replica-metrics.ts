@@ -21,7 +21,7 @@ export const REPLICA_METRICS: readonly Metric[] = [
   ),
   gauge(
     'offline_replica_count',
-    'Replicas on this broker whose log directory failed.',
+    'Replicas on this broker whose log is offline or cannot be created.',
     (r) => r.offlineReplicas,
   ),
   gauge(
