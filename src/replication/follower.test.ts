@@ -284,3 +284,11 @@ test('an empty batch at the end of a segment is replicated, and skipped for cons
   assert.equal(found.lengthBytes, 30_000);
   found.range?.release();
 });
+
+test('an offset reset that changes nothing fails, so that the fetcher backs off', () => {
+  const log = new LogHarness().open().log();
+  const results: string[] = [];
+  const follower = new Follower(log, { leaderId: 1, leaderEpoch: 0, beganInSync: true });
+  follower.restart({ startOffset: 0, endOffset: 5 }, (errorCode) => results.push(errorName(errorCode)));
+  assert.deepEqual(results, ['OFFSET_OUT_OF_RANGE']);
+});

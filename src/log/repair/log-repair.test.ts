@@ -2,7 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BATCH_SIZE_LIMITS } from '../../../sim/batch-sizes.ts';
 import { ErrorCode, errorName } from '../../base/errors.ts';
+import { expectErrors } from '../../../test/harness/error-guard.ts';
 import { rounds } from '../../../test/harness/rounds.ts';
+import { BatchField } from '../../records/batch.ts';
 import { LogHarness } from '../log-harness.test.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import type { FoundDamage } from '../found-damage.ts';
@@ -227,4 +229,17 @@ test('a batch that is examined is told of if its checksum is wrong', () => {
     found.map(({ offset }) => offset),
     [6, 6],
   );
+});
+
+test('a lookup that finds no batch in the active segment reports corruption', () => {
+  expectErrors(/Records are missing in a segment/);
+  const harness = new LogHarness({ config: { indexIntervalBytes: 1_000_000 } }).open();
+  for (let i = 0; i < 3; i++) harness.produce(harness.log(), harness.batchOf(1_000));
+  harness.close();
+  const log = harness.open().log();
+  const found: number[] = [];
+  harness.manager?.onDamage(({ offset }) => found.push(offset));
+  log.segments[0]?.file.write(1_000 + BatchField.magic, Buffer.of(9));
+  assert.equal(log.read(1, { maxBytes: 5_000, upperBoundOffset: 3, minOneBatch: false }).range, null);
+  assert.deepEqual(found, [1]);
 });

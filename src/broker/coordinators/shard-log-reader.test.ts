@@ -1,0 +1,20 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { runSteps } from '../../base/steps.ts';
+import { LogHarness } from '../../log/log-harness.test.ts';
+import { ShardLogReader } from './shard-log-reader.ts';
+
+test('a log whose last records were removed by compaction is read to its end', () => {
+  const harness = new LogHarness({ config: { cleanupPolicy: ['compact'] } }).open();
+  for (let i = 0; i < 2; i++) {
+    harness.produce(harness.log(), harness.batch(1));
+    runSteps(harness.clock, harness.log().sealActive(), assert.ifError);
+    harness.whenIdle(harness.log());
+  }
+  harness.close();
+  const last = `/data/t-0/${'1'.padStart(20, '0')}`;
+  for (const suffix of ['.log', '.index', '.timeindex'])
+    if (harness.disk.exists(last + suffix)) harness.disk.remove(last + suffix);
+  const reader = new ShardLogReader(harness.open().log(), harness.compute, 1024);
+  assert.deepEqual([reader.next(), reader.next(), reader.offset], [true, false, 2]);
+});
