@@ -10,12 +10,12 @@ const SHARE_OF_RUNS = 0.6;
 type Plan = ClusterPlan & { readonly losses: Losses; readonly damageEveryMs?: number };
 
 /**
- * Adds node faults to most runs. Each run gets a few kinds rather than all (swarm testing), so that one kind
- * strikes often enough to meet a narrow race.
+ * Adds node faults to most runs that have none. Each gets a few kinds rather than all (swarm testing), so that
+ * one kind strikes often enough to meet a narrow race.
  */
 export function withNodeFaults<P extends Plan>(plan: P, seed: number): P {
   const random = new Random(seed, STREAM);
-  if (!random.chance(SHARE_OF_RUNS)) return plan;
+  if (plan.faults.nodeFaults !== undefined || !random.chance(SHARE_OF_RUNS)) return plan;
   const allowed = NODE_FAULTS.filter((kind) => isAllowed(kind, plan));
   const kinds = Array.from({ length: random.between(1, 3) }, () => random.pick(allowed));
   if (random.chance(0.4)) kinds.push('metadata-lag');

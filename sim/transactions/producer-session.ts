@@ -3,6 +3,10 @@ import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from '../../src/metadat
 import { INIT_PRODUCER_ID, PRODUCE } from '../../src/client/apis.ts';
 import type { ProducerIdentity } from '../../src/coordinator/transaction/transaction-shard.ts';
 import type { ProduceRequest, ProduceResponse } from '../../src/protocol/messages/produce.ts';
+import type {
+  TxnOffsetCommitRequest,
+  TxnOffsetCommitResponse,
+} from '../../src/protocol/messages/txn-offset-commit.ts';
 import type { InputOf } from '../../src/protocol/schema.ts';
 import { buildBatch } from '../../src/records/builder.ts';
 import { Violation } from '../checkers/checker.ts';
@@ -34,6 +38,9 @@ export interface Batch {
   readonly place: Place;
   readonly records: readonly RecordIdentity[];
 }
+
+/** Sends a prepared request. */
+export type Straggler = (through: PatientClient) => Promise<unknown>;
 
 /** The offset of a group in one partition. */
 export interface GroupPlace extends Place {
@@ -148,15 +155,16 @@ export class ProducerSession {
     if (last === null || last.identity === null) return;
     const state = await this.#client.partitionOf(TRANSACTION_STATE_TOPIC, this.#transactionalId);
     if (state === null) return;
-    for (const { topic, partition } of last.places)
-      await this.#client.ask({
+    const { identity } = last;
+    const repeated = last.places.map(({ topic, partition }) =>
+      this.#client.ask({
         of: { kind: 'leader', topic, partition },
         call: WRITE_TXN_MARKERS,
         request: {
           markers: [
             {
-              producerId: last.identity.producerId,
-              producerEpoch: last.identity.producerEpoch,
+              producerId: identity.producerId,
+              producerEpoch: identity.producerEpoch,
               transactionResult: last.isCommitted,
               topics: [{ name: topic, partitionIndexes: [partition] }],
               coordinatorEpoch: state.leaderEpoch,
@@ -168,7 +176,9 @@ export class ProducerSession {
         patienceMs: 0,
         codeOf: ({ markers }) =>
           markers[0]?.topics[0]?.partitions[0]?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR,
-      });
+      }),
+    );
+    await Promise.all(repeated);
   }
 
   /**
@@ -176,10 +186,7 @@ export class ProducerSession {
    * request that is still in flight on a second connection when the transaction is aborted.
    * @param batches the request goes to the leader of the first
    */
-  async prepareStraggler(
-    batches: readonly Batch[],
-    timestampMs: number,
-  ): Promise<(through: PatientClient) => Promise<unknown>> {
+  async prepareStraggler(batches: readonly Batch[], timestampMs: number): Promise<Straggler> {
     for (const { place } of batches) await this.#join(place);
     const question = { ...this.#produceRequest(batches, timestampMs), patienceMs: 0 };
     return (through) => through.ask(question);
@@ -252,7 +259,8 @@ export class ProducerSession {
   }
 
   /** Commits the offset of a group in the transaction. */
-  async sendOffset({ group, topic, partition }: GroupPlace, offset: number): Promise<void> {
+  async sendOffset(place: GroupPlace, offset: number): Promise<void> {
+    const { group } = place;
     const transactionalId = this.#transactionalId;
     if (this.#isFirstProtocol)
       await this.#client.ask({
@@ -264,14 +272,28 @@ export class ProducerSession {
       });
     const offsets = await this.#client.partitionOf(GROUP_METADATA_TOPIC, group);
     if (offsets !== null) this.#places.push(offsets);
+    await this.#client.ask(this.#offsetRequest(place, offset));
+  }
+
+  /** Like `prepareStraggler`, for a retry of `sendOffset`. */
+  prepareOffsetStraggler(place: GroupPlace, offset: number): Straggler {
+    const question = { ...this.#offsetRequest(place, offset), patienceMs: 0 };
+    return (through) => through.ask(question);
+  }
+
+  #offsetRequest(
+    { group, topic, partition }: GroupPlace,
+    offset: number,
+  ): Question<InputOf<typeof TxnOffsetCommitRequest>, TxnOffsetCommitResponse> {
+    const transactionalId = this.#transactionalId;
     const partitions = [{ partitionIndex: partition, committedOffset: offset, committedMetadata: '' }];
-    await this.#client.ask({
+    return {
       of: { kind: 'group', key: group },
       call: TXN_OFFSET_COMMIT,
       request: { transactionalId, groupId: group, ...this.#identity, topics: [{ name: topic, partitions }] },
       maxVersion: this.#versions.commitOffsets,
       codeOf: ({ topics }) => topics[0]?.partitions[0]?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR,
-    });
+    };
   }
 
   /** Commits or aborts what it has written since the last end. */

@@ -9,56 +9,64 @@ const CREATE_TIMEOUT_MS = 1_000;
 export interface NewTopicsPlan {
   /** In order of creation, with one partition each. */
   readonly topics: readonly ReplicatedTopicPlan[];
+  /** With fewer replicas than brokers, a broker that lags need not hold up the writes. */
+  readonly replicationFactor: number;
   /** Mean time between two creations. */
   readonly everyMs: number;
 }
 
-/** Creates topics one after the other, so that producers use partitions that some brokers do not know yet. */
+/** Keeps creating topics, so that producers use partitions that some brokers do not know yet. */
 export class TopicCreator {
   /** Topics whose creation was acknowledged, oldest first. */
   readonly created: ReplicatedTopicPlan[] = [];
   readonly #plan: NewTopicsPlan;
-  readonly #replicationFactor: number;
   readonly #host: ClientHost;
-  readonly #admin: Admin;
   #isStopped = false;
 
-  constructor(plan: NewTopicsPlan, replicationFactor: number, host: ClientHost) {
+  constructor(plan: NewTopicsPlan, host: ClientHost) {
     this.#plan = plan;
-    this.#replicationFactor = replicationFactor;
     this.#host = host;
-    this.#admin = new Admin(host.ports, { ...host.options, timeoutMs: CREATE_TIMEOUT_MS });
   }
 
   /** Starts creating. */
   start(): void {
-    this.#run().catch((error: Error) => this.#host.world.fail(error));
+    this.#createFrom(0);
   }
 
   /** Creates no more topics. */
   stop(): void {
     this.#isStopped = true;
-    this.#admin.close();
   }
 
-  async #run(): Promise<void> {
-    for (const topic of this.#plan.topics) {
-      await new Promise<void>((resolve) => later(this.#host, this.#plan.everyMs, resolve));
+  #createFrom(index: number): void {
+    const topic = this.#plan.topics[index];
+    if (topic === undefined) return;
+    later(this.#host, this.#plan.everyMs, () => {
       if (this.#isStopped) return;
-      if (await this.#create(topic)) this.created.push(topic);
-    }
+      this.#create(topic).catch((error: Error) => this.#host.world.fail(error));
+      this.#createFrom(index + 1);
+    });
   }
 
-  async #create({ name, partitions, minInsyncReplicas }: ReplicatedTopicPlan): Promise<boolean> {
-    const configs = { 'min.insync.replicas': String(minInsyncReplicas) };
-    const topic = { name, numPartitions: partitions, replicationFactor: this.#replicationFactor, configs };
+  /** Each topic has its own client, so that a broker that hangs holds up only one. */
+  async #create(plan: ReplicatedTopicPlan): Promise<void> {
+    const { ports, options, random, world } = this.#host;
+    const bootstrap = [random.pick(options.bootstrap)];
+    const admin = new Admin(ports, { ...options, bootstrap, timeoutMs: CREATE_TIMEOUT_MS });
+    const topic = {
+      name: plan.name,
+      numPartitions: plan.partitions,
+      replicationFactor: this.#plan.replicationFactor,
+      configs: { 'min.insync.replicas': String(plan.minInsyncReplicas) },
+    };
     try {
-      const [outcome] = await this.#admin.createTopics([topic]);
-      this.#host.world.note(`create ${name}: ${outcome?.error?.message ?? 'done'}`);
-      return outcome?.error === null;
+      const [outcome] = await admin.createTopics([topic]);
+      world.note(`create ${plan.name}: ${outcome?.error?.message ?? 'done'}`);
+      if (outcome?.error === null) this.created.push(plan);
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
-      return false;
+    } finally {
+      admin.close();
     }
   }
 }

@@ -9,6 +9,8 @@ import { TopicCreator } from './topic-creator.ts';
 import type { TransactionScenario } from './transaction-scenario.ts';
 import { Transactor } from './transactor.ts';
 
+const WARM_UP_LIMIT_MS = 5_000;
+
 /**
  * A run of transactions: applications write to replicated partitions, and commit or abort, while nodes stop
  * and stand still and the ways between them are cut. Then all that ends: every transaction must come to its
@@ -36,7 +38,7 @@ export class TransactionRun {
     this.#cluster = cluster;
     this.#admin = cluster.host('admin');
     this.#auditor = cluster.host('auditor');
-    this.#creator = new TopicCreator(scenario.newTopics, scenario.replicationFactor, cluster.host('creator'));
+    this.#creator = new TopicCreator(scenario.newTopics, cluster.host('creator'));
     const context = {
       nextId: (): number => ++this.#transactions,
       newestPlace: (): Place | null => {
@@ -57,7 +59,10 @@ export class TransactionRun {
     await machines.start();
     await this.#cluster.createTopics(this.#admin);
     await this.#ageProducers();
-    for (const client of [...this.#transactors, ...this.#readers, this.#creator]) client.start();
+    for (const client of [...this.#transactors, ...this.#readers]) client.start();
+    if (this.#scenario.warmsUp)
+      await machines.drive(() => this.#transactors.some(({ committed }) => committed > 0), WARM_UP_LIMIT_MS);
+    this.#creator.start();
     machines.planFaults();
     const end = clock.eventsRun + events;
     await machines.drive(() => clock.eventsRun >= end, Number.POSITIVE_INFINITY);

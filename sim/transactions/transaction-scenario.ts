@@ -1,5 +1,6 @@
 import type { Random } from '../../src/base/random.ts';
 import { ELR_FEATURE } from '../../src/metadata/supported-features.ts';
+import type { ClusterFaults } from '../cluster/cluster-scenario.ts';
 import { drawRacks } from '../replication/racks.ts';
 import type { ReaderPlan } from '../replication/reader.ts';
 import type { ReplicatedClusterPlan } from '../replication/replicated-cluster.ts';
@@ -21,7 +22,8 @@ const INPUT = 'in';
 const OUTPUT = 'out';
 const STATE_TOPICS = ['__consumer_offsets', '__transaction_state'] as const;
 const VERSION_WITH_SECOND_PROTOCOL = 2;
-const MOST_NEW_TOPICS = 12;
+const GRAY_SHARE = 0.3;
+const MOST_NEW_TOPICS = 20;
 /** The last epoch that a producer is given. */
 const LAST_EPOCH = 0x7ffe;
 
@@ -32,6 +34,8 @@ export interface TransactionScenario extends ReplicatedClusterPlan {
   readonly transactors: readonly TransactorPlan[];
   readonly readers: readonly ReaderPlan[];
   readonly newTopics: NewTopicsPlan;
+  /** True if the faults begin only after a first commit, when the internal topics exist. */
+  readonly warmsUp: boolean;
   /** Partitions of `__transaction_state`. */
   readonly statePartitions: number;
   /** Transactional ids that start close to the last epoch. */
@@ -48,7 +52,9 @@ export function drawTransactionScenario(brokers: number | undefined, random: Ran
   const minInsyncReplicas = losses === 'losses' ? 2 : random.between(1, 2);
   const hasElr = losses === 'losses' || random.chance(0.7);
   const version = random.pick([0, 1, 2, 2, 2, 2]);
-  const faults = drawFaults(losses, random);
+  const usual = drawFaults(losses, random);
+  const isGray = random.chance(GRAY_SHARE);
+  const faults = isGray ? withGrayFaults(usual, random) : usual;
   const topics = [INPUT, OUTPUT].map((name) => ({
     name,
     partitions: random.between(1, 3),
@@ -56,7 +62,7 @@ export function drawTransactionScenario(brokers: number | undefined, random: Ran
     hasUncleanElections: false,
   }));
   const plan = { replicationFactor, offsetsMinInsyncReplicas: minInsyncReplicas, faults };
-  const newTopics = Array.from({ length: random.pick([0, MOST_NEW_TOPICS, MOST_NEW_TOPICS]) }, (_, i) => ({
+  const newTopics = Array.from({ length: isGray || random.chance(0.5) ? MOST_NEW_TOPICS : 0 }, (_, i) => ({
     name: `new-${i}`,
     partitions: 1,
     minInsyncReplicas,
@@ -73,6 +79,7 @@ export function drawTransactionScenario(brokers: number | undefined, random: Ran
     faults,
     settings: {
       ...drawSettings(plan, random),
+      'group.coordinator.append.linger.ms': random.pick(['-1', '5', '20']),
       'transaction.state.log.num.partitions': String(statePartitions),
       'transaction.state.log.replication.factor': String(replicationFactor),
       'transaction.state.log.min.isr': String(minInsyncReplicas),
@@ -87,8 +94,13 @@ export function drawTransactionScenario(brokers: number | undefined, random: Ran
     ),
     requestTimeoutMs: random.pick([1_000, 3_000]),
     transactors,
-    newTopics: { topics: newTopics, everyMs: random.pick([100, 300]) },
+    newTopics: {
+      topics: newTopics,
+      replicationFactor: losses === 'losses' ? replicationFactor : minInsyncReplicas,
+      everyMs: random.pick([50, 150]),
+    },
     statePartitions,
+    warmsUp: isGray || random.chance(0.3),
     initialEpochs: drawInitialEpochs(transactors, random),
     readers: topics.map(({ name, partitions }) => ({
       topic: name,
@@ -101,6 +113,20 @@ export function drawTransactionScenario(brokers: number | undefined, random: Ran
     })),
   };
   return drawRacks(scenario, random);
+}
+
+/**
+ * Nodes stay up and connected, but fall behind. Crashes leave so few transactions running that the races
+ * between them are hardly met.
+ */
+function withGrayFaults(faults: ClusterFaults, random: Random): ClusterFaults {
+  const nodeFaults = {
+    seed: random.uint32(),
+    kinds: ['metadata-lag'] as const,
+    everyMs: 200,
+    durationsMs: [300, 1_000],
+  };
+  return { ...faults, stopEveryMs: 0, cutEveryMs: 0, isolateEveryMs: 0, freezeEveryMs: 0, nodeFaults };
 }
 
 function drawInitialEpochs(transactors: readonly TransactorPlan[], random: Random): Map<string, number> {

@@ -12,6 +12,7 @@ import {
   type Place,
   type ProducerPlan,
   ProducerSession,
+  type Straggler,
 } from './producer-session.ts';
 import type { Consumed } from './transaction-events.ts';
 
@@ -31,7 +32,7 @@ export interface TransactorPlan extends ProducerPlan {
   /** Most records of a batch. */
   readonly burst: number;
   readonly abortShare: number;
-  /** Share of aborts during which more batches of the transaction are in flight on a second connection. */
+  /** Share of aborts during which more requests of the transaction are in flight on a second connection. */
   readonly stragglerShare: number;
   /**
    * Share of transactions in the middle of which it is gone, with requests under way: until the transaction
@@ -218,21 +219,24 @@ export class Transactor {
       return;
     }
     if (!random.chance(abortShare)) await this.#commit(session, written, consumed);
-    else if (random.chance(this.plan.stragglerShare)) await this.#abortWithStragglers(session);
+    else if (random.chance(this.plan.stragglerShare)) await this.#abortWithStragglers(session, consumed);
     else await session.end(false);
   }
 
-  /** Aborts without waiting for its last batches. Each lands before the marker or is rejected. */
-  async #abortWithStragglers(session: ProducerSession): Promise<void> {
+  /** Aborts without waiting for its last requests. Each lands before the marker or is rejected. */
+  async #abortWithStragglers(session: ProducerSession, consumed: Consumed | null): Promise<void> {
     const { random, world } = this.#host;
     const place = random.pick(session.places);
-    const sends = [];
+    const sends: Straggler[] = [];
     for (let i = random.between(1, MOST_STRAGGLERS); i > 0; i--) {
       const other = random.pick(this.plan.outputs);
       const places = isSamePlace(place, other) || random.chance(0.5) ? [place] : [place, other];
       const batches = places.map((one) => this.#nextBatch(one, 1));
       sends.push(await session.prepareStraggler(batches, world.clock.wallMs()));
     }
+    const { input } = this.plan;
+    if (input !== null && consumed !== null)
+      sends.splice(random.below(sends.length + 1), 0, session.prepareOffsetStraggler(input, consumed.to));
     const gapMs = random.pick(STRAGGLER_GAPS_MS);
     let sent = Promise.resolve();
     for (const send of sends)
