@@ -10,8 +10,8 @@ const SHARE_OF_RUNS = 0.6;
 type Plan = ClusterPlan & { readonly losses: Losses; readonly damageEveryMs?: number };
 
 /**
- * Adds node faults to most runs that have none. Each gets a few kinds rather than all (swarm testing), so that
- * one kind strikes often enough to meet a narrow race.
+ * Adds node faults to most runs that have none. Each gets a few kinds rather than all (swarm testing), so
+ * that one kind strikes often enough to meet a narrow race.
  */
 export function withNodeFaults<P extends Plan>(plan: P, seed: number): P {
   const random = new Random(seed, STREAM);

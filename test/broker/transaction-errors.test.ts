@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { errorName } from '../../src/base/errors.ts';
-import { DiskError } from '../../src/io/disk.ts';
 import { codecOf } from '../../src/protocol/codec.ts';
 import { encodeRequest, responseBodyStart } from '../../src/protocol/headers.ts';
+import { DeleteGroupsRequest, DeleteGroupsResponse } from '../../src/protocol/messages/delete-groups.ts';
 import type { InputOf, MessageOf, MessageSpec } from '../../src/protocol/schema.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 import {
   ConsumerGroupHeartbeat,
   FindCoordinator,
@@ -70,10 +71,6 @@ function brokerTest(
       const other = await world.connect(bench.broker);
       world.internet.latencyMs = [0.1, 0.1];
       await run({ world, bench, client, other, producer });
-      assert.deepEqual(
-        world.lines.filter(({ level, fields }) => level === 'error' && !(fields.error instanceof DiskError)),
-        [],
-      );
     } finally {
       await world.end();
     }
@@ -215,6 +212,7 @@ brokerTest(
   'errors of the transaction log reach clients as coordinator errors, and markers complete later',
   async ({ world, client, producer }) => {
     await world.wait(add(client, producer, [['a', 0]]));
+    expectErrors(/ENOSPC/);
     const lift = world.disk.faults.add({
       pathPrefix: '/data/__transaction_state',
       operation: 'append',
@@ -241,6 +239,31 @@ brokerTest(
     assert.equal(await world.wait(stateOf(client, producer)), 'CompleteCommit');
   },
 );
+
+brokerTest(
+  'offsets of a topic that is created while the request waits are not acknowledged',
+  async ({ world, bench, other, producer }) => {
+    const committing = commitOffsets(other, 5, producer, ['a', 'late']);
+    await world.pass(0.5);
+    await bench.createTopic('late');
+    assert.equal(await world.wait(committing), 'NONE UNKNOWN_TOPIC_OR_PARTITION');
+  },
+  { 'group.coordinator.append.linger.ms': '1000' },
+);
+
+test('DeleteGroups with 150,000 names gets a result for each', async () => {
+  const world = virtualWorld();
+  try {
+    const { client } = await Bench.open(world);
+    const groupsNames = Array.from({ length: 150_000 }, (_, i) => String(i));
+    const api = { request: DeleteGroupsRequest, response: DeleteGroupsResponse };
+    const { results } = await world.wait(client.call(api, 2, { groupsNames }));
+    assert.equal(results.length, groupsNames.length);
+    assert.equal(errorName(results[0]?.errorCode ?? -1), 'NOT_COORDINATOR');
+  } finally {
+    await world.end();
+  }
+});
 
 /** Sends a request with invalid UTF-8 for `LONG_NAME`, which decodes to three times its size. */
 async function callWithInvalidName<Q extends MessageSpec, R extends MessageSpec>(

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { expectErrors } from '../../../test/harness/error-guard.ts';
 import { ErrorCode, errorName } from '../../base/errors.ts';
 import type { TimelineMap } from '../../base/timeline.ts';
+import { CallbackTimer } from '../../base/timer-wheel.ts';
 import { GROUP_RECORD_TYPES, offsetCommitRecord } from '../../coordinator/group/group-records.ts';
 import { appendErrorToAnswer } from '../../coordinator/runtime/append-error.ts';
 import type { Coordinator, ShardContext } from '../../coordinator/runtime/coordinator.ts';
@@ -152,4 +154,21 @@ test('offsets are not taken while fewer replicas are in sync than min.insync.rep
   assert.deepEqual(bench.outcomes, ['a: NOT_ENOUGH_REPLICAS']);
   assert.equal(appendErrorToAnswer(ErrorCode.NOT_ENOUGH_REPLICAS), ErrorCode.COORDINATOR_NOT_AVAILABLE);
   assert.deepEqual(bench.read(), {}, 'and are rolled back');
+});
+
+test('a coordinator whose timer throws is reloaded from its log', () => {
+  expectErrors(/Coordinator failed; reloading/);
+  const bench = new Bench();
+  bench.lead(1);
+  bench.run();
+  bench.commit('a', 1);
+  bench.run();
+  bench.copied();
+  bench.run();
+  for (const { context } of bench.host.active())
+    context.schedule(new CallbackTimer(() => assert.fail('a bug')), 10);
+  bench.run();
+  assert.equal(bench.read(), 'NOT_COORDINATOR');
+  bench.run(2_000);
+  assert.deepEqual(bench.read(), { a: 1 });
 });

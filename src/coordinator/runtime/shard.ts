@@ -385,8 +385,7 @@ export class Shard<C extends Coordinator> {
   }
 
   #unwritten(): ShardBatch[] {
-    const batches = this.#appending === null ? [] : [this.#appending];
-    batches.push(...this.#full);
+    const batches = this.#appending === null ? [...this.#full] : [this.#appending, ...this.#full];
     if (this.#open !== null) batches.push(this.#open);
     return batches;
   }

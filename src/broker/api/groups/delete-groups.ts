@@ -29,8 +29,10 @@ export function deleteGroupsApi(services: Services, groups: GroupCoordinator): A
       const sorting = sort(services, groups, context, request);
       runner.run(sorting, (error, sorted) => {
         if (sorted === undefined) return context.fail(error);
-        return deleteAll(services, groups, sorted.byPartition, (results) =>
-          reply({ throttleTimeMs: 0, results: [...results, ...sorted.refused] }),
+        return context.guard(() =>
+          deleteAll(services, groups, sorted.byPartition, (results) =>
+            reply({ throttleTimeMs: 0, results: [...results, ...sorted.refused] }),
+          ),
         );
       });
     },
@@ -89,7 +91,8 @@ function deleteAll(
       (shard) => shard.delete(left),
       (errorCode, progress) => {
         const told = appendErrorToAnswer(errorCode);
-        results.push(...(progress?.results ?? left.map((groupId) => ({ groupId, errorCode: told }))));
+        for (const result of progress?.results ?? left.map((groupId) => ({ groupId, errorCode: told })))
+          results.push(result);
         const rest = progress?.left ?? [];
         clock.defer(() => (rest.length === 0 ? next() : step(partition, rest)));
       },

@@ -170,7 +170,7 @@ export class ConsumerGroup implements Group {
   }
 
   delete(records: CoordinatorRecord[]): void {
-    records.push(...groupTombstones(this.data));
+    for (const tombstone of groupTombstones(this.data)) records.push(tombstone);
   }
 
   /** Asserts the invariants that hold between two events. */

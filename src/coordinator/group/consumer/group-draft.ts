@@ -8,13 +8,13 @@ import { applyConsumerRecord } from './replay-consumer-record.ts';
  * shard replays the records.
  */
 export class GroupDraft {
-  readonly records: CoordinatorRecord[] = [];
+  readonly records: CoordinatorRecord[];
   #group: ConsumerGroup;
 
   /** @param before records to write first that do not belong to the consumer group */
   constructor(group: ConsumerGroup, before: readonly CoordinatorRecord[] = []) {
     this.#group = group;
-    this.records.push(...before);
+    this.records = [...before];
   }
 
   get group(): ConsumerGroup {

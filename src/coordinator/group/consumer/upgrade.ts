@@ -42,7 +42,7 @@ export function upgrade(
   if (members instanceof Refusal) return members;
   const draft = new GroupDraft(ConsumerGroup.empty(groupId), [groupMetadataTombstone(groupId)]);
   const epoch = classic.generationId;
-  draft.push(...members.map((member) => memberRecord(groupId, member)));
+  for (const member of members) draft.push(memberRecord(groupId, member));
   const hash = groupHash(state.metadata(), draft.group.data);
   draft.push(
     groupEpochRecord(groupId, epoch, hash),

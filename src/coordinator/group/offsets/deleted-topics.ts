@@ -28,7 +28,7 @@ export class DeletedTopics {
 
   /** Adds deleted topics. The first step runs at once, the others from a timer. */
   add(topics: readonly string[]): CoordinatorResult<null> {
-    this.#waiting.push(...topics);
+    this.#waiting = this.#waiting.concat(topics);
     return this.#step();
   }
 
