@@ -191,3 +191,9 @@ function killAtExit(child: ChildProcess): void {
 function killAll(): void {
   for (const child of children) child.kill('SIGKILL');
 }
+
+/** Kills the brokers of this process whose arguments name a path inside `directory`. */
+export function killBrokersIn(directory: string): void {
+  for (const child of children)
+    if (child.spawnargs.some((arg) => arg.includes(directory))) child.kill('SIGKILL');
+}

@@ -187,6 +187,8 @@ test('a connection names the host that it wants', async (t) => {
       done(null);
     },
   });
+  // The client's shutdown may reset the connection.
+  server.on('secureConnection', (socket) => socket.on('error', () => undefined));
   await new Promise<void>((listening) => server.listen(0, HOST, listening));
   t.after(() => server.close());
   const { network } = createPorts();
