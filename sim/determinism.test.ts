@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { IS_FULL } from '../test/harness/rounds.ts';
+import { AVAILABILITY_SCENARIO } from './availability/availability-scenario.ts';
 import { CLUSTER_SCENARIOS } from './cluster/cluster-scenario.ts';
 import { GROUP_SCENARIOS } from './groups/group-scenario.ts';
 import { REPLICATION_SCENARIO } from './replication/replication-scenario.ts';
@@ -16,6 +17,7 @@ const scenarios: AnyScenarioName[] = [
   ...CLUSTER_SCENARIOS,
   REPLICATION_SCENARIO,
   TRANSACTION_SCENARIO,
+  AVAILABILITY_SCENARIO,
 ].filter((scenario) => IS_FULL || !PARTS.test(scenario));
 
 suite('a simulation', () => {

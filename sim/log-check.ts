@@ -1,9 +1,8 @@
 import { createLogger, type Logger } from '../src/base/logger.ts';
 import { describeError, isOperatingError } from '../src/base/printable.ts';
 import { Violation } from './checkers/checker.ts';
-import type { World } from './world.ts';
+import { NO_BUG, type World } from './world.ts';
 
-const NO_BUG = 'no assertion fails';
 const NO_UNEXPLAINED_ERROR = 'a node logs no error that no injected fault explains';
 
 /** Injected faults that give a node a reason to log an error. */
@@ -21,7 +20,7 @@ const EXPLAINED: Readonly<Record<ErrorCause, RegExp>> = {
 const BUG = /\b(AssertionFailure|TypeError|RangeError|ReferenceError): /;
 
 /**
- * Fails the run when a node logs a failed assertion, at any level, or an error that no fault injected on that
+ * Fails the run when a node logs a programming error, at any level, or an error that no fault injected on that
  * node explains. Request handlers catch what is thrown in them, so the log is the only place where it shows.
  */
 export class LogCheck {
@@ -79,6 +78,6 @@ export class LogCheck {
   }
 
   #fail(invariant: string, text: string): void {
-    this.#world.fail(new Violation(invariant, `${this.#host}: ${text}`));
+    this.#world.failInside(new Violation(invariant, `${this.#host}: ${text}`));
   }
 }

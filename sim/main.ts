@@ -42,7 +42,7 @@ const HELP = `npm run sim -- [options]        (the quorum has its own: npm run s
   --part I/N      with --exhaustive, every N-th of the operations, from the I-th on (default 1/1)
   --crash-at N    with a crash at the N-th operation of its disk, and no other trouble
   --crash-kind K  kill (default) or power
-  --outside       do not ask the broker for its own invariants
+  --outside       ignore the broker's own invariants, caught assertions and error log
   --trace         print every line of the trace; one seed only
   --quiet         print failures and the end only
   --bail          end at the first failing seed

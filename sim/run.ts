@@ -61,8 +61,8 @@ export interface SimulationOptions {
   /** Events of the troubled part; healing and the audit come on top. Default 2,000; 12,000 of a cluster. */
   readonly events?: number | undefined;
   /**
-   * Asks the broker itself for its invariants after every event; true by default. What is found without it
-   * was found from outside.
+   * Checks the broker's own invariants, its caught assertions and its error log; true by default. What is
+   * found without it was found from outside.
    */
   readonly looksInside?: boolean | undefined;
   /**
@@ -122,7 +122,7 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
   });
   const events = options.events ?? DEFAULT_EVENTS;
   let operations: readonly string[] = [];
-  try {
+  await world.run(async () => {
     if (name === 'follower') await new FollowerRun(world).run(events);
     else if (name === 'compaction') {
       const run = new CompactionRun(world);
@@ -133,9 +133,7 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
       operations = run.operations;
       await run.run(events);
     }
-  } catch (error) {
-    world.failure ??= error as Error;
-  }
+  });
   return {
     ...outcomeOf(world, options.seed, name),
     acknowledged: world.counts.get('acknowledged') ?? 0,
@@ -178,11 +176,7 @@ async function simulateGroups(
       },
     },
   });
-  try {
-    await new GroupRun(world, scenario).run(options.events ?? DEFAULT_EVENTS);
-  } catch (error) {
-    world.failure ??= error as Error;
-  }
+  await world.run(() => new GroupRun(world, scenario).run(options.events ?? DEFAULT_EVENTS));
   return { ...outcomeOf(world, options.seed, scenario.name), acknowledged, observed, operations: [] };
 }
 
@@ -200,11 +194,7 @@ async function simulateCluster(
     looksInside: options.looksInside ?? true,
     checkers: clusterCheckers(scenario),
   });
-  try {
-    await new ClusterRun(world, scenario).run(options.events ?? DEFAULT_CLUSTER_EVENTS);
-  } catch (error) {
-    world.failure ??= error as Error;
-  }
+  await world.run(() => new ClusterRun(world, scenario).run(options.events ?? DEFAULT_CLUSTER_EVENTS));
   return {
     ...outcomeOf(world, options.seed, scenario.name),
     acknowledged: world.counts.get('change-acknowledged') ?? 0,
@@ -246,12 +236,10 @@ async function simulateReplication(
       ...(isAvailability ? [new HealthyBrokersStayUnfenced(brokers), new WritesStayAvailable()] : []),
     ],
   });
-  try {
+  await world.run(async () => {
     const events = isAvailability ? DEFAULT_AVAILABILITY_EVENTS : DEFAULT_REPLICATION_EVENTS;
     await new ReplicationRun(world, scenario).run(options.events ?? events);
-  } catch (error) {
-    world.failure ??= error as Error;
-  }
+  });
   return {
     ...outcomeOf(world, options.seed, name),
     acknowledged: world.counts.get('acknowledged') ?? 0,
@@ -271,11 +259,9 @@ async function simulateTransactions(options: SimulationOptions, random: Random):
     looksInside: options.looksInside ?? true,
     checkers: transactionCheckers(),
   });
-  try {
-    await new TransactionRun(world, scenario).run(options.events ?? DEFAULT_REPLICATION_EVENTS);
-  } catch (error) {
-    world.failure ??= error as Error;
-  }
+  await world.run(() =>
+    new TransactionRun(world, scenario).run(options.events ?? DEFAULT_REPLICATION_EVENTS),
+  );
   return {
     ...outcomeOf(world, options.seed, TRANSACTION_SCENARIO),
     acknowledged: world.counts.get('acknowledged') ?? 0,

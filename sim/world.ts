@@ -1,4 +1,5 @@
 import type { Random } from '../src/base/random.ts';
+import { watchAssertions } from './assertion-watch.ts';
 import { describeAvailabilityEvent } from './availability/availability-events.ts';
 import { AcknowledgedIsKept } from './checkers/acknowledged-is-kept.ts';
 import { type Checker, Violation } from './checkers/checker.ts';
@@ -17,6 +18,9 @@ import { describeReplicationEvent } from './replication/replication-events.ts';
 import { Trace } from './trace.ts';
 import { describeTransactionEvent } from './transactions/transaction-events.ts';
 import { VirtualClock } from './virtual/clock.ts';
+
+/** The invariant that a failed assertion or another programming error breaks. */
+export const NO_BUG = 'no assertion fails';
 
 /** What all of a run share: time, chance, the trace and the checkers. */
 export class World {
@@ -90,6 +94,21 @@ export class World {
       check();
     } catch (error) {
       this.fail(new Violation('the broker keeps its own invariants', (error as Error).message));
+    }
+  }
+
+  /** `fail` for what the simulated system reports about itself; ignored where only the outside counts. */
+  failInside(error: Error): void {
+    if (this.#looksInside) this.fail(error);
+  }
+
+  /** Runs a scenario. What it throws, and any failed assertion, even a caught one, ends up in `failure`. */
+  async run(scenario: () => Promise<void>): Promise<void> {
+    const onAssertion = ({ stack = '' }: Error): void => this.failInside(new Violation(NO_BUG, stack));
+    try {
+      await watchAssertions(onAssertion, scenario);
+    } catch (error) {
+      this.fail(error as Error);
     }
   }
 

@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict';
+import { suite, test } from 'node:test';
+import { assert as productAssert } from '../src/base/assert.ts';
+import { Random } from '../src/base/random.ts';
+import { DiskError } from '../src/io/disk.ts';
+import { expectErrors } from '../test/harness/error-guard.ts';
+import { LogCheck } from './log-check.ts';
+import { World } from './world.ts';
+
+const EIO = { error: new DiskError('EIO', '/data/t-0', 'append') };
+
+function newWorld(): World {
+  const facts = { print: null, isIdempotent: () => false, isRetained: () => false, looksInside: true };
+  return new World(new Random(1), facts);
+}
+
+function failureAfter(act: (check: LogCheck) => void): string {
+  const world = newWorld();
+  act(new LogCheck(world, 'n1'));
+  return world.failure?.message ?? 'none';
+}
+
+suite('a simulation', () => {
+  test('fails on an assertion that is caught and never logged', async () => {
+    expectErrors(/swallowed/);
+    const world = newWorld();
+    await world.run(() =>
+      Promise.resolve()
+        .then(() => productAssert(false, 'swallowed'))
+        .catch(() => undefined),
+    );
+    assert.match(world.failure?.message ?? '', /^no assertion fails: .*swallowed/);
+  });
+
+  test('fails on a logged programming error, whatever fault was injected', () => {
+    const failure = failureAfter((check) => {
+      check.injected('storage');
+      check.logger().warn('Writing to the disk failed', { error: new TypeError('not a function') });
+    });
+    assert.match(failure, /^no assertion fails/);
+  });
+
+  test('accepts an error log only if a fault of the same kind was injected on that node', () => {
+    const logAfter = (inject: (check: LogCheck) => void): string =>
+      failureAfter((check) => {
+        inject(check);
+        check.logger().error('Write failed', EIO);
+      });
+    assert.equal(
+      logAfter((check) => check.injected('storage')),
+      'none',
+    );
+    assert.match(
+      logAfter(() => undefined),
+      /no injected fault explains/,
+    );
+    assert.match(
+      logAfter((check) => check.injected('corruption')),
+      /no injected fault explains/,
+    );
+  });
+
+  test('does not let a storage fault explain errors of the next process on a healthy disk', () => {
+    const failure = failureAfter((check) => {
+      check.injected('storage');
+      check.restart(false);
+      check.logger().error('Write failed', EIO);
+    });
+    assert.match(failure, /no injected fault explains/);
+  });
+});
