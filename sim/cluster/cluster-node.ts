@@ -104,6 +104,7 @@ export class ClusterNode {
     const { disk } = this.machine;
     this.#world.note(`${this.host} gets another ${what}`);
     this.isWithoutDisk = true;
+    disk.faults.clear();
     disk.faults.disarm();
     for (const path of what === 'disk' ? [DATA_DIRECTORY, SECOND_DIRECTORY] : [SECOND_DIRECTORY])
       if (disk.exists(path)) disk.removeTree(path);
