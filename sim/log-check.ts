@@ -20,8 +20,8 @@ const EXPLAINED: Readonly<Record<ErrorCause, RegExp>> = {
 const BUG = /\b(AssertionFailure|TypeError|RangeError|ReferenceError): /;
 
 /**
- * Fails the run when a node logs a programming error, at any level, or an error that no fault injected on that
- * node explains. Request handlers catch what is thrown in them, so the log is the only place where it shows.
+ * Fails the run when a node logs a programming error, at any level, or an error that no fault injected on
+ * that node explains. Request handlers catch what is thrown in them, so only the log shows it.
  */
 export class LogCheck {
   readonly #world: World;

@@ -1,17 +1,11 @@
 import type { Random } from '../src/base/random.ts';
+import type { Disk } from '../src/io/disk.ts';
 import { type DiskFault, DiskFaults, type DiskOperation } from './virtual/disk-faults.ts';
 import { VirtualDisk, type VirtualDiskOptions } from './virtual/disk.ts';
+import { MachineDown } from './virtual/machine-down.ts';
 
 /** How a machine goes down at a disk operation: the process alone, or with its power. */
 export type CrashKind = 'kill' | 'power';
-
-/**
- * Thrown out of the disk operation that the broker did not live to see; nothing of that operation has
- * happened.
- */
-export class MachineDown extends Error {
-  override readonly name = 'MachineDown';
-}
 
 /**
  * Operations that change what is on the disk: the places at which a crash can tell one state from another.
@@ -40,6 +34,22 @@ export class MachineDisk extends VirtualDisk {
   constructor(options: VirtualDiskOptions & { readonly random: Random }) {
     super(options);
     this.faults = new CountingFaults(options.random.fork());
+  }
+
+  /**
+   * The disk as one process sees it. Promise jobs of a crashed process may still be queued; they must not
+   * touch the files that the next process finds.
+   */
+  forProcess(): Disk {
+    const { boot } = this;
+    return new Proxy(this, {
+      get(disk, name) {
+        const value: unknown = Reflect.get(disk, name);
+        if (typeof value !== 'function') return value;
+        if (disk.boot !== boot) throw new MachineDown(`the process has crashed: ${String(name)}`);
+        return value.bind(disk) as unknown;
+      },
+    });
   }
 
   /** True while operations may fail, also for lack of space. */

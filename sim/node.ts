@@ -106,6 +106,7 @@ export class SimulatedNode {
       latency: LATENCY[faults.disk],
       shortWrites: faults.shortWrites,
     });
+    world.ignoreAssertionsWhile(() => this.fell !== null);
   }
 
   /** What the broker is started with. */
@@ -132,7 +133,7 @@ export class SimulatedNode {
       config: this.config,
       ports: {
         clock,
-        disk: this.disk,
+        disk: this.disk.forProcess(),
         network: this.#network,
         compute: new VirtualCompute(clock),
         http: new VirtualHttpServer(clock),

@@ -37,6 +37,7 @@ export class World {
   onAcknowledged: ((partition: string) => void) | null = null;
 
   readonly #looksInside: boolean;
+  readonly #isUnwinding: (() => boolean)[] = [];
 
   /**
    * @param options `isIdempotent` says of a producer's number whether it is idempotent, `isRetained` of a
@@ -102,9 +103,16 @@ export class World {
     if (this.#looksInside) this.fail(error);
   }
 
+  /** A simulated crash is an exception that unwinds the broker; what that breaks on the way is no bug. */
+  ignoreAssertionsWhile(isUnwinding: () => boolean): void {
+    this.#isUnwinding.push(isUnwinding);
+  }
+
   /** Runs a scenario. What it throws, and any failed assertion, even a caught one, ends up in `failure`. */
   async run(scenario: () => Promise<void>): Promise<void> {
-    const onAssertion = ({ stack = '' }: Error): void => this.failInside(new Violation(NO_BUG, stack));
+    const onAssertion = ({ stack = '' }: Error): void => {
+      if (!this.#isUnwinding.some((is) => is())) this.failInside(new Violation(NO_BUG, stack));
+    };
     try {
       await watchAssertions(onAssertion, scenario);
     } catch (error) {

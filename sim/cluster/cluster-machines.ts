@@ -1,7 +1,8 @@
 import { Random } from '../../src/base/random.ts';
 import { randomUuid } from '../../src/base/uuid.ts';
 import { Violation } from '../checkers/checker.ts';
-import { type CrashKind, MachineDown } from '../machine-disk.ts';
+import type { CrashKind } from '../machine-disk.ts';
+import { MachineDown } from '../virtual/machine-down.ts';
 import { SECOND_DIRECTORY } from '../node.ts';
 import { liftTroubles, troubleDisk } from '../trouble.ts';
 import { VirtualInternet } from '../virtual/network.ts';

@@ -1,7 +1,8 @@
 import type { Random } from '../../src/base/random.ts';
 import type { PeerPorts } from '../actors/peer.ts';
 import { Violation } from '../checkers/checker.ts';
-import { type CrashKind, MachineDown } from '../machine-disk.ts';
+import type { CrashKind } from '../machine-disk.ts';
+import { MachineDown } from '../virtual/machine-down.ts';
 import { BROKER_ADDRESS, SimulatedNode } from '../node.ts';
 import { liftTroubles, troubleNetwork } from '../trouble.ts';
 import { VirtualCompute } from '../virtual/compute.ts';

@@ -4,6 +4,7 @@ import { FileWriter, type WriteTarget } from '../../src/io/file-writer.ts';
 import { Lease, type LeasedFile, type LeaseTable } from '../../src/io/lease.ts';
 import type { DiskOperation } from './disk-faults.ts';
 import { type DirectoryTree, type FileNode, pathOf, type TreeNode } from './disk-tree.ts';
+import { MachineDown } from './machine-down.ts';
 
 /** What a file needs of its disk. */
 export interface FileOwner {
@@ -208,7 +209,8 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
   }
 
   #check(writing: boolean): void {
-    assert(this.#boot === this.#disk.boot, `${this.#lastPath} was opened before the crash`);
+    if (this.#boot !== this.#disk.boot)
+      throw new MachineDown(`${this.#lastPath} was opened before the crash`);
     assert(this.#open, `${this.#lastPath} is closed`);
     assert(!writing || this.#writable, `${this.#lastPath} is open for reading only`);
   }
