@@ -19,8 +19,8 @@ const FLAGS = ['required', 'requisite', 'sufficient', 'optional'];
 
 /** Comments and white space, then one word, text in quotes, or sign. */
 const TOKEN =
-  /(?:\s|\/\/[^\n]*|\/\*[\s\S]*?\*\/)*(?:([\w.$-]+)|"((?:[^"\\\n]|\\.)*)"|'((?:[^'\\\n]|\\.)*)'|(.))/y;
-const REST = /(?:\s|\/\/[^\n]*|\/\*[\s\S]*?\*\/)*$/y;
+  /(?:\s|\/\/[^\r\n]*|\/\*[\s\S]*?\*\/)*(?:([\w.$\u00a1-\uffff-]+)|"((?:[^"\\\n]|\\.)*)"|'((?:[^'\\\n]|\\.)*)'|(.))/y;
+const REST = /(?:\s|\/\/[^\r\n]*|\/\*[\s\S]*?\*\/)*$/y;
 
 const ESCAPES: Readonly<Record<string, string>> = {
   a: '\u0007',

@@ -41,7 +41,11 @@ test("the setting goes before the listener's section, and that before KafkaServe
 
 test('a node authenticates as the first user in its section, however the file was saved', () => {
   const windows = `\uFEFF${FILE.replaceAll('\n', '\r\n')}`;
-  for (const content of [Buffer.from(FILE), Buffer.from(windows), Buffer.from(windows, 'utf16le')])
+  for (const content of [
+    Buffer.from(FILE.replaceAll('\n', '\r')),
+    Buffer.from(windows),
+    Buffer.from(windows, 'utf16le'),
+  ])
     assert.deepEqual(
       [...(settingsOf('INTERNAL', content).clientJaas()?.options.values() ?? [])],
       ['node', 's3'],
