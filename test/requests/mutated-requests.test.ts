@@ -53,7 +53,9 @@ for (let round = 0; round < rounds(3); round++) {
       // The same handlers are reached through the broker.
       if (target.listener === 'ADMIN' && target.api.listeners.includes('broker')) continue;
       const changes = await sendMutations(scene, target, 'admin', random);
-      if (!changes.some((fact) => CLUSTER_STATE.test(fact))) continue;
+      // A marker in an internal topic makes its coordinator reload.
+      if (target.api.name !== 'WriteTxnMarkers' && !changes.some((fact) => CLUSTER_STATE.test(fact)))
+        continue;
       await restartAndStop(scene);
       scene = await Scene.open(seed, random.pick(NODES));
     }
