@@ -64,3 +64,16 @@ test('an append that fails before a cut leaves no gap behind it', () => {
     assert.deepEqual([places(), failures, flushed], expected);
   }
 });
+
+test('records that wait to be truncated are not readable', () => {
+  const { harness, log, raftLog, append } = openRaftLog(1, DEFERRED);
+  for (const offset of [0, 1, 2]) append(offset, 1);
+  harness.whenIdle(log);
+  raftLog.flush(3, 1);
+  harness.clock.step();
+  raftLog.truncate(1);
+  append(1, 2);
+  assert.equal(raftLog.writtenEndOffset, 1);
+  harness.clock.runFor(1000);
+  assert.equal(raftLog.writtenEndOffset, 2);
+});

@@ -68,9 +68,13 @@ export class RaftLog {
     this.#writtenEndOffset = log.logEndOffset;
   }
 
-  /** End of what can be read. */
+  /** End of what can be read. Records that wait to be truncated are left out: they were never committed. */
   get writtenEndOffset(): number {
-    return this.#writtenEndOffset;
+    let endOffset = this.#writtenEndOffset;
+    for (const step of this.#steps) {
+      if (step.type === 'cut') endOffset = Math.min(endOffset, step.isRestart ? 0 : step.endOffset);
+    }
+    return endOffset;
   }
 
   append(append: RaftAppend): void {
