@@ -18,6 +18,7 @@ import { deleteTopicsApi } from '../server/api/delete-topics.ts';
 import { electLeadersApi } from '../server/api/elect-leaders.ts';
 import { reassignmentApis } from '../server/api/partition-reassignments.ts';
 import { securityApis } from '../server/api/security-apis.ts';
+import { withBrokerPermissions } from './broker-permissions.ts';
 import { envelopeApi } from './envelope.ts';
 import { nodeApis } from './node-apis.ts';
 
@@ -40,7 +41,11 @@ export interface ControllerApisOptions extends Omit<AdminServices, 'partitions'>
 export function addControllerApis(table: DispatchTable, options: ControllerApisOptions): void {
   const { authorizer, clusterId, quorum, view } = options;
   // A controller has no replicas that an answer could wait for.
-  const services: AdminServices = { ...options, partitions: { whenSettled: (done) => done() } };
+  const services: AdminServices = {
+    ...options,
+    authorizer: withBrokerPermissions(authorizer),
+    partitions: { whenSettled: (done) => done() },
+  };
   table.add(
     apiVersionsApi({
       handlers: () => table.handlers(),

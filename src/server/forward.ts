@@ -1,7 +1,11 @@
 import { ErrorCode } from '../base/errors.ts';
 import { CallbackTimer, type TimerWheel } from '../base/timer-wheel.ts';
 import type { ControllerApiKey, ControllerApis } from '../metadata/channel/controller-apis.ts';
-import type { ControllerAnswer, ControllerChannel } from '../metadata/channel/controller-channel.ts';
+import type {
+  ControllerAnswer,
+  ControllerChannel,
+  ForwardContext,
+} from '../metadata/channel/controller-channel.ts';
 import type { RequestContext } from './request-context.ts';
 
 /** A shorter `timeoutMs` would fail requests that a healthy controller is about to complete. */
@@ -40,9 +44,13 @@ export function forward<K extends ControllerApiKey>(
   const timer = new CallbackTimer(() => answer(ErrorCode.REQUEST_TIMED_OUT, null));
   const deadlineMs = deadlineOf(context, request);
   services.wheel.schedule(timer, deadlineMs);
-  const { principal, peerHost: clientHost, isTokenAuthenticated = false } = context.connection;
-  const client = { principal, clientHost, isTokenAuthenticated, deadlineMs };
-  services.channel.forward(apiKey, apiVersion, request, client, answer);
+  services.channel.forward(apiKey, apiVersion, request, clientOf(context, deadlineMs), answer);
+}
+
+/** The client of a request, as the controller is told about it. */
+export function clientOf({ connection }: RequestContext, deadlineMs: number): ForwardContext {
+  const { principal, peerHost: clientHost, isTokenAuthenticated = false } = connection;
+  return { principal, clientHost, isTokenAuthenticated, deadlineMs };
 }
 
 /** Clients that do not set a timeout send 0 or -1. */

@@ -2,7 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 import { METADATA_LOG_DIRECTORY, produce, type VirtualNode, VirtualNodes } from './virtual-nodes.ts';
+
+expectErrors(/ENOSPC|EIO/);
 
 const TOPOLOGIES = {
   'an observer': { brokers: [1, 2], controllers: [9] },

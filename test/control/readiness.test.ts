@@ -1,6 +1,7 @@
 // A node that cannot work logs why, and /readyz returns 503.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { expectErrors } from '../harness/error-guard.ts';
 import { type VirtualNode, VirtualNodes } from './virtual-nodes.ts';
 
 const NO_LEADER = 'No contact with a leader of the metadata quorum';
@@ -10,6 +11,7 @@ function diagnosisOf({ lines }: VirtualNode): string {
 }
 
 test('a lost quorum fails /readyz and is logged, until it is back', async () => {
+  expectErrors(/metadata quorum is unavailable/);
   const settings = { 'controller.quorum.retry.backoff.ms': '500' };
   const cluster = await VirtualNodes.start({ brokers: [1], controllers: [7, 8, 9], settings });
   const survivors = [cluster.node(1), cluster.node(7)];

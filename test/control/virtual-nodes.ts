@@ -19,6 +19,7 @@ import { CreateTopics, DescribeQuorum, Produce } from '../broker/apis.ts';
 import { batchOf } from '../broker/records.ts';
 import { TestClient } from '../broker/test-client.ts';
 import type { LoggedLine } from '../broker/worlds.ts';
+import { reportErrorLog } from '../harness/error-guard.ts';
 
 const CLUSTER_ID = 'q1Sh-9_ISia_zwGINzRvyQ';
 
@@ -147,7 +148,10 @@ export class VirtualNode {
       debug: () => undefined,
       info: at('info'),
       warn: at('warn'),
-      error: at('error'),
+      error: (message, fields) => {
+        at('error')(message, fields);
+        reportErrorLog(message, fields);
+      },
       child: () => logger,
     };
     return logger;

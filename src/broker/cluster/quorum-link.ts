@@ -1,5 +1,6 @@
 import { callOf } from '../../client/apis.ts';
 import type { Call } from '../../client/call.ts';
+import type { ForwardContext } from '../../metadata/channel/controller-channel.ts';
 import type {
   ClientQuorumApiKey,
   ClientQuorumApis,
@@ -12,6 +13,7 @@ import {
   RemoveRaftVoterRequest,
   RemoveRaftVoterResponse,
 } from '../../protocol/messages/remove-raft-voter.ts';
+import { enveloped } from './enveloped.ts';
 import type { LeaderRequests } from './leader-requests.ts';
 
 const CALLS: Readonly<Record<ClientQuorumApiKey, Call<never, unknown>>> = {
@@ -20,7 +22,7 @@ const CALLS: Readonly<Record<ClientQuorumApiKey, Call<never, unknown>>> = {
   81: callOf(RemoveRaftVoterRequest, RemoveRaftVoterResponse),
 };
 
-/** The quorum as a broker sees it: what clients ask goes to the controller that leads it. */
+/** The quorum as a broker sees it: what clients ask goes to its leader in an Envelope. */
 export class QuorumLink implements QuorumChannel {
   readonly #requests: LeaderRequests;
   readonly #local: QuorumChannel;
@@ -47,14 +49,16 @@ export class QuorumLink implements QuorumChannel {
     apiVersion: number,
     body: ClientQuorumApis[K]['request'],
     done: QuorumAnswer<K>,
+    client: ForwardContext,
   ): void {
     this.#requests.send<ClientQuorumApis[K]['request'], ClientQuorumApis[K]['response']>(
       {
-        call: CALLS[apiKey] as never,
+        call: enveloped(CALLS[apiKey], apiVersion, client) as never,
         apiVersion,
         body,
-        locally: (answer) => this.#local.ask(apiKey, apiVersion, body, answer),
+        locally: (answer) => this.#local.ask(apiKey, apiVersion, body, answer, client),
         isRepeated: true,
+        deadlineMs: client.deadlineMs,
       },
       (errorCode, response) => done(errorCode, response),
     );

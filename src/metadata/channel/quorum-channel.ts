@@ -9,6 +9,7 @@ import type {
   RemoveRaftVoterResponse,
 } from '../../protocol/messages/remove-raft-voter.ts';
 import type { InputOf } from '../../protocol/schema.ts';
+import type { ForwardContext } from './controller-channel.ts';
 
 /**
  * APIs of the quorum that clients may call through a broker, by API key. A request is as decoded, a response
@@ -44,5 +45,6 @@ export interface QuorumChannel {
     apiVersion: number,
     body: ClientQuorumApis[K]['request'],
     done: QuorumAnswer<K>,
+    client: ForwardContext,
   ): void;
 }

@@ -12,6 +12,7 @@ import {
   RemoveRaftVoterResponse,
 } from '../../protocol/messages/remove-raft-voter.ts';
 import { type ApiHandler, api } from '../dispatch.ts';
+import { clientOf } from '../forward.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../security/authorizer.ts';
 import type {
   ClientQuorumApiKey,
@@ -98,5 +99,5 @@ function ask<K extends ClientQuorumApiKey>(
   };
   const timer = new CallbackTimer(() => once(ErrorCode.REQUEST_TIMED_OUT, null));
   wheel.schedule(timer, context.deadlineMs);
-  quorum.ask(apiKey, context.apiVersion, request, once);
+  quorum.ask(apiKey, context.apiVersion, request, once, clientOf(context, context.deadlineMs));
 }

@@ -1,0 +1,40 @@
+import { isInternalTopic } from '../metadata/internal-topics.ts';
+import {
+  AclOperation,
+  type Authorizer,
+  CLUSTER_RESOURCE,
+  type Requester,
+  ResourceType,
+} from '../security/authorizer.ts';
+
+const CREATE_TOPICS = 19;
+const DESCRIBE_QUORUM = 55;
+
+/**
+ * Makes ClusterAction sufficient for the two admin requests that a broker sends for itself: creating an
+ * internal topic, and reading the high watermark of the metadata log. This grants nothing new, because
+ * ClusterAction already allows an Envelope in the name of any principal.
+ */
+export function withBrokerPermissions(authorizer: Authorizer): Authorizer {
+  const isImplied: Authorizer['permits'] = (requester, operation, resourceType, name) =>
+    isNeededByBrokers(requester, operation, resourceType, name) &&
+    authorizer.permits(requester, AclOperation.CLUSTER_ACTION, ResourceType.CLUSTER, CLUSTER_RESOURCE);
+  return {
+    isConfigured: authorizer.isConfigured,
+    authorize: (...check) => isImplied(...check) || authorizer.authorize(...check),
+    permits: (...check) => isImplied(...check) || authorizer.permits(...check),
+    permitsAny: (...check) => authorizer.permitsAny(...check),
+    authorizedOperations: (...check) => authorizer.authorizedOperations(...check),
+  };
+}
+
+function isNeededByBrokers(
+  { apiKey }: Requester,
+  operation: number,
+  resourceType: number,
+  name: string,
+): boolean {
+  if (apiKey === DESCRIBE_QUORUM) return operation === AclOperation.DESCRIBE;
+  const isCreation = operation === AclOperation.CREATE && resourceType === ResourceType.TOPIC;
+  return apiKey === CREATE_TOPICS && isCreation && isInternalTopic(name);
+}

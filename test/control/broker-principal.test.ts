@@ -1,0 +1,51 @@
+// A broker whose principal has only ClusterAction.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ErrorCode } from '../../src/base/errors.ts';
+import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../src/security/authorizer.ts';
+import { CreateTopics, DescribeQuorum, FindCoordinator } from '../broker/apis.ts';
+import { BROKER_NODE, CONTROLLER_NODE, NODES, VirtualCluster } from '../requests/virtual-cluster.ts';
+import { METADATA_LOG, topicCreation } from './virtual-nodes.ts';
+
+const LITERAL = 3;
+const ALLOW = 3;
+
+async function startWithClusterAction(): Promise<VirtualCluster> {
+  const settings: Record<string, string> = {};
+  const cluster = await VirtualCluster.start(1, settings);
+  const acl = {
+    resourceType: ResourceType.CLUSTER,
+    resourceName: CLUSTER_RESOURCE,
+    resourcePatternType: LITERAL,
+    principal: 'User:ANONYMOUS',
+    host: '*',
+    operation: AclOperation.CLUSTER_ACTION,
+    permissionType: ALLOW,
+  };
+  await cluster.call(await cluster.connect(CONTROLLER_NODE, 'admin'), 'CreateAcls', 3, { creations: [acl] });
+  await cluster.stop();
+  settings['super.users'] = 'User:admin';
+  for (const nodeId of NODES) await cluster.startNode(nodeId);
+  return cluster;
+}
+
+test('DescribeQuorum is authorized as the client, not as the broker that forwards it', async () => {
+  const cluster = await startWithClusterAction();
+  const expected = { admin: ErrorCode.NONE, nobody: ErrorCode.CLUSTER_AUTHORIZATION_FAILED };
+  for (const user of ['admin', 'nobody'] as const) {
+    const client = await cluster.connect(BROKER_NODE, user);
+    const { errorCode } = await cluster.wait(client.call(DescribeQuorum, 2, METADATA_LOG));
+    assert.equal(errorCode, expected[user]);
+  }
+});
+
+test('ClusterAction lets a broker create internal topics, and no others', async () => {
+  const cluster = await startWithClusterAction();
+  const client = await cluster.connect(BROKER_NODE, 'admin');
+  await cluster.wait(client.call(FindCoordinator, 3, { key: 'g', keyType: 0 }));
+  await cluster.pass(500);
+  assert.ok(cluster.image().topics.byName('__consumer_offsets'));
+  const asBroker = await cluster.connect(CONTROLLER_NODE, null, 'CONTROLLER');
+  const { topics } = await cluster.wait(asBroker.call(CreateTopics, 7, topicCreation('t', [BROKER_NODE])));
+  assert.equal(topics[0]?.errorCode, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
+});
