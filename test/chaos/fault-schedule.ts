@@ -11,7 +11,8 @@ import type { Fault } from './faults/fault.ts';
 import type { History } from './history.ts';
 import { outageBoundMs, type Timeouts } from './timeouts.ts';
 
-const STORM_CHANCE = 0.3;
+/** After a checked round. A storm neither starts a run nor follows another by chance. */
+const STORM_CHANCE = 0.4;
 const STORM_FAULTS = { least: 2, most: 5 };
 const MAX_STORM_PAUSE_MS = 4_000;
 const ACTIVE_CONTROLLER_CHANCE = 0.4;
@@ -61,10 +62,13 @@ export class FaultSchedule {
     const endMs = performance.now() + durationMs;
     await this.#recover();
     logs.check();
+    let mayStorm = false;
     while (performance.now() < endMs && history.violations.length === 0) {
       const random = this.#random.fork();
       const fault = this.#draw();
-      const isStorm = fault.affectsPeer === true || (!fault.losesData && random.chance(STORM_CHANCE));
+      const isStorm: boolean =
+        fault.affectsPeer ?? (mayStorm && !fault.losesData && random.chance(STORM_CHANCE));
+      mayStorm = !isStorm;
       this.#injected.clear();
       await (isStorm ? this.#storm(fault, random) : this.#checkedRound(fault, random));
       logs.check((id) => ({
@@ -100,7 +104,12 @@ export class FaultSchedule {
     for (const [invariant, detail] of availabilityViolations({ outages, fenced }, victims, timeouts))
       history.report(invariant, `${causes}: ${detail}`);
     this.checkedRounds++;
-    this.#print(`longest write outage ${seconds(Math.max(...outages.map(({ longestMs }) => longestMs)))}`);
+    const bounded = outages.filter(({ replicas }) =>
+      Number.isFinite(allowedOutageMs(replicas, victims, timeouts)),
+    );
+    this.#print(
+      `longest checked write outage ${seconds(Math.max(0, ...bounded.map(({ longestMs }) => longestMs)))}`,
+    );
   }
 
   async #chooseVictims(first: Fault, random: Random): Promise<Map<number, Fault>> {
