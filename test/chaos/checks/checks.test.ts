@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AssertionFailure } from '../../../src/base/assert.ts';
 import { createLogger, type LogFields, type LogLevel } from '../../../src/base/logger.ts';
+import { expectErrors } from '../../harness/error-guard.ts';
 import { DEFAULT_TIMEOUTS } from '../timeouts.ts';
 import { availabilityViolations, type Victims } from './availability.ts';
 import { HEALTHY, isUnexplained } from './node-logs.ts';
@@ -44,6 +45,7 @@ test('only a broker whose fault interrupts its heartbeats may be fenced', () => 
 });
 
 test('a broken disk explains an error, and nothing explains a failed assertion', () => {
+  expectErrors(/offsets increase/);
   const broken = { hasBrokenStorage: true, mayHaveLostQuorum: true };
   const offline = logLine('error', 'Log directory is offline');
   assert.equal(isUnexplained(offline, HEALTHY), true);
