@@ -4,6 +4,7 @@
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
 import { AVAILABILITY_SCENARIO } from './availability/availability-scenario.ts';
+import { DEFAULT_TIMEOUTS_SCENARIO } from './availability/default-timeouts-scenario.ts';
 import { crashesAtEach, operationsOf, type Part } from './exhaustive.ts';
 import { CLUSTER_SCENARIOS } from './cluster/cluster-scenario.ts';
 import { runTasks } from './cli/jobs.ts';
@@ -16,8 +17,8 @@ import {
   REASSIGNMENT_SCENARIO,
   REPLICATION_FACTOR,
   REPLICATION_SCENARIO,
-  REPLICATION_SCENARIOS,
 } from './replication/replication-scenario.ts';
+import { REPLICATED_SCENARIOS } from './replication/replicated-scenarios.ts';
 import { SCENARIOS, type ScenarioName } from './scenario.ts';
 import { TRANSACTION_SCENARIO } from './transactions/transaction-scenario.ts';
 
@@ -34,9 +35,10 @@ const HELP = `npm run sim -- [options]        (the quorum has its own: npm run s
                   ${DIRECTORY_SCENARIO}: the same on brokers with two log directories, of which one may fail;
                   ${DAMAGE_SCENARIO}: the same while disks change bytes of records;
                   ${TRANSACTION_SCENARIO}: transactions of such clients;
-                  ${AVAILABILITY_SCENARIO}: minutes with default timeouts and one fault at a time, with bounds on outages
-  --nodes N       nodes of the cluster (default 5); brokers of these last six, at least ${REPLICATION_FACTOR} (default: the seed picks)
-  --events N      events before everything heals (default 2000; 12000 of a cluster; 8000 with replicated partitions; 25000 of ${AVAILABILITY_SCENARIO}; 400 with --exhaustive)
+                  ${AVAILABILITY_SCENARIO}: minutes with default timeouts and one fault at a time, with bounds on outages;
+                  ${DEFAULT_TIMEOUTS_SCENARIO}: minutes with default timeouts and overlapping faults
+  --nodes N       nodes of the cluster (default 5); brokers of these last seven, at least ${REPLICATION_FACTOR} (default: the seed picks)
+  --events N      events before everything heals (default 2000; 12000 of a cluster; 8000 with replicated partitions; 25000 with default timeouts; 400 with --exhaustive)
   --jobs N        processes that share the seeds (default 1)
   --exhaustive    run each seed again and again, with a crash at every operation of its disk (default scenarios: segments and topics)
   --part I/N      with --exhaustive, every N-th of the operations, from the I-th on (default 1/1)
@@ -50,7 +52,7 @@ const HELP = `npm run sim -- [options]        (the quorum has its own: npm run s
 `;
 
 /** Scenarios whose nodes are brokers with replicated partitions. */
-const REPLICATED = [...REPLICATION_SCENARIOS, TRANSACTION_SCENARIO, AVAILABILITY_SCENARIO] as const;
+const REPLICATED = [...REPLICATED_SCENARIOS, TRANSACTION_SCENARIO] as const;
 const MAX_NODES = 30;
 const EXHAUSTIVE_EVENTS = 400;
 /**

@@ -1,5 +1,4 @@
 import { Random } from '../src/base/random.ts';
-import { AVAILABILITY_SCENARIO, drawAvailabilityScenario } from './availability/availability-scenario.ts';
 import { BrokerRun, type CrashPoint } from './broker-run.ts';
 import { CompactionRun } from './compaction-run.ts';
 import { clusterCheckers } from './checkers/cluster-checkers.ts';
@@ -18,15 +17,14 @@ import { WritesStayAvailable } from './checkers/writes-stay-available.ts';
 import { FollowerRun } from './follower-run.ts';
 import { GroupRun } from './groups/group-run.ts';
 import { drawGroupScenario, type GroupScenarioName, isGroupScenario } from './groups/group-scenario.ts';
-import {
-  drawReplicationRun,
-  isPromised,
-  promisedTopics,
-  isReplicationScenario,
-  type ReplicationScenarioName,
-  topicOf,
-} from './replication/replication-scenario.ts';
+import { isPromised, promisedTopics, topicOf } from './replication/replication-scenario.ts';
 import { withVariants } from './replication/cluster-variants.ts';
+import {
+  drawReplicatedScenario,
+  isReplicatedScenario,
+  LONG_SCENARIOS,
+  type ReplicatedScenarioName,
+} from './replication/replicated-scenarios.ts';
 import { ReplicationRun } from './replication/replication-run.ts';
 import {
   drawScenario,
@@ -46,8 +44,7 @@ export type AnyScenarioName =
   | ScenarioName
   | GroupScenarioName
   | ClusterScenarioName
-  | ReplicationScenarioName
-  | typeof AVAILABILITY_SCENARIO
+  | ReplicatedScenarioName
   | typeof TRANSACTION_SCENARIO;
 
 /** What to run. */
@@ -96,10 +93,7 @@ export interface SimulationResult {
 const DEFAULT_EVENTS = 2_000;
 const DEFAULT_CLUSTER_EVENTS = 12_000;
 const DEFAULT_REPLICATION_EVENTS = 8_000;
-const DEFAULT_AVAILABILITY_EVENTS = 25_000;
-/** Mean pause of the clients that `withVariants` adds: with short timeouts, and with default ones. */
-const VARIANT_PAUSE_MS = 50;
-const SLOW_VARIANT_PAUSE_MS = 2_000;
+const DEFAULT_LONG_EVENTS = 25_000;
 const KEPT_LINES = 60;
 
 /** Runs one seed to its end. Never throws for what the simulated system did: see `failure`. */
@@ -109,8 +103,7 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
   const name = options.scenario ?? drawn;
   if (isGroupScenario(name)) return simulateGroups(options, name, random);
   if (isClusterScenario(name)) return simulateCluster(options, name, random);
-  if (isReplicationScenario(name) || name === AVAILABILITY_SCENARIO)
-    return simulateReplication(options, name, random);
+  if (isReplicatedScenario(name)) return simulateReplication(options, name, random);
   if (name === TRANSACTION_SCENARIO) return simulateTransactions(options, random);
   const scenario = scenarioOf(options, name, random.fork());
   const world = new World(random, {
@@ -206,18 +199,10 @@ async function simulateCluster(
 /** A run of replicated partitions. */
 async function simulateReplication(
   options: SimulationOptions,
-  name: ReplicationScenarioName | typeof AVAILABILITY_SCENARIO,
+  name: ReplicatedScenarioName,
   random: Random,
 ): Promise<SimulationResult> {
-  const { seed, nodes } = options;
-  const isAvailability = name === AVAILABILITY_SCENARIO;
-  const scenario = isAvailability
-    ? withVariants(drawAvailabilityScenario(nodes, random.fork()), seed, SLOW_VARIANT_PAUSE_MS)
-    : withVariants(
-        withNodeFaults(drawReplicationRun(name, nodes, random.fork()), seed),
-        seed,
-        VARIANT_PAUSE_MS,
-      );
+  const scenario = drawReplicatedScenario(name, options, random.fork());
   const brokers = scenario.nodes.filter(({ isBroker }) => isBroker).map(({ id }) => id);
   const promised = promisedTopics(scenario);
   const isIdempotent = (producer: number): boolean => scenario.writers[producer]?.idempotent ?? false;
@@ -233,11 +218,15 @@ async function simulateReplication(
         areOffsetsPromised: isPromised(scenario, { hasUncleanElections: false }),
         hasElr: scenario.hasElr,
       }),
-      ...(isAvailability ? [new HealthyBrokersStayUnfenced(brokers), new WritesStayAvailable()] : []),
+      ...(scenario.episodes !== undefined
+        ? [new HealthyBrokersStayUnfenced(brokers), new WritesStayAvailable()]
+        : []),
     ],
   });
   await world.run(async () => {
-    const events = isAvailability ? DEFAULT_AVAILABILITY_EVENTS : DEFAULT_REPLICATION_EVENTS;
+    const events = LONG_SCENARIOS.some((long) => long === name)
+      ? DEFAULT_LONG_EVENTS
+      : DEFAULT_REPLICATION_EVENTS;
     await new ReplicationRun(world, scenario).run(options.events ?? events);
   });
   return {
@@ -251,7 +240,7 @@ async function simulateReplication(
 /** A run of transactions: records count as acknowledged once they are committed. */
 async function simulateTransactions(options: SimulationOptions, random: Random): Promise<SimulationResult> {
   const drawn = withNodeFaults(drawTransactionScenario(options.nodes, random.fork()), options.seed);
-  const scenario = withVariants(drawn, options.seed, VARIANT_PAUSE_MS);
+  const scenario = withVariants(drawn, options.seed);
   const world = new World(random, {
     print: options.print ?? null,
     isIdempotent: () => true,

@@ -12,8 +12,9 @@ type Plan = ClusterPlan & { readonly losses: Losses; readonly damageEveryMs?: nu
 /**
  * Adds node faults to most runs that have none. Each gets a few kinds rather than all (swarm testing), so
  * that one kind strikes often enough to meet a narrow race.
+ * @param timeScale stretches their intervals and durations, for clusters with longer timeouts
  */
-export function withNodeFaults<P extends Plan>(plan: P, seed: number): P {
+export function withNodeFaults<P extends Plan>(plan: P, seed: number, timeScale = 1): P {
   const random = new Random(seed, STREAM);
   if (plan.faults.nodeFaults !== undefined || !random.chance(SHARE_OF_RUNS)) return plan;
   const allowed = NODE_FAULTS.filter((kind) => isAllowed(kind, plan));
@@ -22,8 +23,8 @@ export function withNodeFaults<P extends Plan>(plan: P, seed: number): P {
   const nodeFaults = {
     seed: random.uint32(),
     kinds,
-    everyMs: random.pick([150, 500, 1_500]),
-    durationsMs: random.pick([[300, 1_500], [300, 1_500, 5_000], [20_000]]),
+    everyMs: timeScale * random.pick([150, 500, 1_500]),
+    durationsMs: random.pick([[300, 1_500], [300, 1_500, 5_000], [20_000]]).map((ms) => timeScale * ms),
   };
   return { ...plan, faults: { ...plan.faults, nodeFaults } };
 }

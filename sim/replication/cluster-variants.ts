@@ -17,7 +17,7 @@ const HIGH_EPOCHS_SHARE = 0.5;
  * Gives some runs SASL and ACLs, some a compacted topic, and some leader epochs near overflow.
  * @param pauseMs mean pause of the clients that this adds
  */
-export function withVariants<P extends ReplicatedClusterPlan>(plan: P, seed: number, pauseMs: number): P {
+export function withVariants<P extends ReplicatedClusterPlan>(plan: P, seed: number, pauseMs = 50): P {
   const random = new Random(seed, STREAM);
   const hasElr = plan.features?.[ELR_FEATURE] === 1;
   const isLossless = isPromised({ losses: plan.losses, hasElr }, { hasUncleanElections: false });

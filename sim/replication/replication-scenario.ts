@@ -34,11 +34,6 @@ export const REPLICATION_SCENARIOS = [
 /** Name of such a scenario. */
 export type ReplicationScenarioName = (typeof REPLICATION_SCENARIOS)[number];
 
-/** True for the name of such a scenario. */
-export function isReplicationScenario(name: string): name is ReplicationScenarioName {
-  return REPLICATION_SCENARIOS.some((scenario) => scenario === name);
-}
-
 /** Replicas of each partition, and the least number of brokers. */
 export const REPLICATION_FACTOR = 3;
 const OFFSETS_TOPIC = '__consumer_offsets';
