@@ -25,7 +25,12 @@ export interface CompactionPlan {
 
 /** Broker settings that make the cleaner run often and cheaply. */
 export function cleanerSettings({ pauseMs }: CompactionPlan): Record<string, string> {
-  return { 'log.cleaner.backoff.ms': String(5 * pauseMs), 'log.cleaner.dedupe.buffer.size': String(2 << 20) };
+  return {
+    'log.cleaner.backoff.ms': String(5 * pauseMs),
+    'log.cleaner.dedupe.buffer.size': String(2 << 20),
+    // Leaves the internal topics alone: their replicas are compared batch by batch.
+    'log.cleaner.min.compaction.lag.ms': '86400000',
+  };
 }
 
 /** Configs of the topic. */
@@ -37,6 +42,7 @@ export function compactedTopicConfigs({
     'cleanup.policy': 'compact',
     'min.insync.replicas': String(COMPACTED_MIN_INSYNC_REPLICAS),
     'segment.ms': String(4 * pauseMs),
+    'min.compaction.lag.ms': '0',
     'min.cleanable.dirty.ratio': '0.01',
     'delete.retention.ms': String(deleteRetentionMs),
   };
