@@ -30,6 +30,8 @@ export function envelopeApi(table: DispatchTable, authorizer: Authorizer, logger
     keepsFrame: true,
     handle(context, { requestData, requestPrincipal, clientHostAddress }) {
       const refuse = (errorCode: ErrorCode) => context.respond({ responseData: null, errorCode });
+      // A denial would be final for the client, whereas the broker retries this.
+      if (authorizer.isLoading === true) return refuse(ErrorCode.NOT_CONTROLLER);
       const isAllowed = authorizer.authorize(
         context,
         AclOperation.CLUSTER_ACTION,

@@ -48,6 +48,8 @@ export interface Requester {
 export interface Authorizer {
   /** False where everything is allowed to everyone, because no authorizer is configured. */
   readonly isConfigured: boolean;
+  /** True until the ACLs have been loaded. Only super users are allowed meanwhile. */
+  readonly isLoading?: boolean;
   /**
    * True if the principal may do `operation` on the resource. For what a client asks for: the audit log tells
    * of refusals, and of permissions to change something.

@@ -67,6 +67,10 @@ export class StandardAuthorizer implements Authorizer {
     this.#audit = audit;
   }
 
+  get isLoading(): boolean {
+    return this.#view.image.provenance.offset < 0;
+  }
+
   authorize(requester: Requester, operation: number, resourceType: number, resourceName: string): boolean {
     const isFrequent =
       resourceType === ResourceType.TOPIC
@@ -83,9 +87,8 @@ export class StandardAuthorizer implements Authorizer {
   permits(requester: Requester, operation: number, resourceType: number, resourceName: string): boolean {
     const { principal, peerHost } = requester.connection;
     if (this.#config.superUsers.has(principal)) return true;
-    const { acls, provenance } = this.#view.image;
-    // Nothing is known of the access rights yet.
-    if (provenance.offset < 0) return false;
+    if (this.isLoading) return false;
+    const { acls } = this.#view.image;
     let isAllowed = false;
     let isDenied = false;
     const look = (acl: Acl): void => {
