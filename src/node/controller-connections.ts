@@ -25,9 +25,12 @@ export class ControllerConnections implements ControllerLanes {
   readonly heartbeats: LeaderRequests;
   readonly own: LeaderRequests;
   readonly forwarding: LeaderRequests;
+  /** For failed requests, which a client can cause at will: repeats are limited. */
+  readonly logger: Logger;
 
   constructor({ config, clock, logger, leader, links }: ControllerConnectionsOptions) {
     const limited = limitRepeats(logger, { ...WARNINGS, monotonicMs: () => clock.monotonicMs() }).logger;
+    this.logger = limited;
     const lane = (purpose: string, attemptMs: number, timeoutMs: number): LeaderRequests =>
       new LeaderRequests({ leader, clock, logger: limited, links: links(purpose, attemptMs), timeoutMs });
     const sessionMs = config.get('broker.session.timeout.ms');

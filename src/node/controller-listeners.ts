@@ -3,6 +3,7 @@ import { DynamicBrokerConfigs } from '../config/dynamic-broker-configs.ts';
 import { SECURITY_PROTOCOLS } from '../config/listeners.ts';
 import { addControllerApis } from '../controller-server/controller-apis.ts';
 import { ControllerRegistrar } from '../controller-server/controller-registrar.ts';
+import { LocalForwarding } from '../controller-server/local-forwarding.ts';
 import { type RaftReceiver, raftApis } from '../controller-server/raft-apis.ts';
 import type { QuorumController } from '../controller-server/quorum-controller.ts';
 import type { Clock } from '../io/clock.ts';
@@ -34,6 +35,8 @@ export class ControllerListeners {
   readonly addresses: readonly BoundListener[];
   /** What others are told of them. */
   readonly endpoints: readonly NodeEndpoint[];
+  /** For the broker of this process. */
+  readonly forwarding: LocalForwarding;
   readonly #options: RequestServerOptions;
   readonly #server: RequestServer;
   #registrar: ControllerRegistrar | null = null;
@@ -43,6 +46,8 @@ export class ControllerListeners {
     this.#options = { ...options, cork() {}, uncork() {} };
     this.#server = new RequestServer(this.#options);
     const { controller, advertisedController } = options.config.listeners;
+    const listener = options.config.controllerListenerNames[0] ?? '';
+    this.forwarding = new LocalForwarding(this.#server.table, listener, options.logger);
     this.addresses = this.#server.listen(controller);
     this.endpoints = advertisedController.map(({ listenerName, host, port, securityProtocol }, i) => ({
       name: listenerName,

@@ -262,6 +262,8 @@ export class QuorumMember {
         : new ControllerLink({
             lanes: this.#connections,
             local: controller,
+            handlers: this.#listeners?.forwarding ?? null,
+            logger: this.#connections.logger,
             clock,
             whenPublished: config.isBroker ? (endOffset, act) => view.whenPublished(endOffset, act) : null,
           });

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
+import { encodeRequest } from '../../src/protocol/headers.ts';
 import { CreateTopics } from '../broker/apis.ts';
 import { produce, topicCreation, type VirtualNode, VirtualNodes } from './virtual-nodes.ts';
 
@@ -80,4 +81,22 @@ test('brokers find the successor of a frozen quorum leader as soon as it is elec
   active.freeze();
   await cluster.until(() => cluster.nodes.some(follows));
   await cluster.until(() => cluster.nodes.every((node) => node === active || follows(node)), 300);
+});
+
+test('a request that cannot be re-encoded fails alike, without retries, on every broker', async () => {
+  const cluster = await VirtualNodes.start({ brokers: [1, 2], controllers: [1] });
+  const value = 'v'.repeat(20_000);
+  const configs = [{ name: 'cleanup.policy', value }];
+  const topics = [{ name: 't', numPartitions: 1, replicationFactor: 1, assignments: [], configs }];
+  const frame = Buffer.concat(encodeRequest(CreateTopics, 4, 99, 'test', { topics }) as Buffer[]);
+  // Each invalid byte is decoded as U+FFFD, which takes three: too long for a string.
+  const start = frame.indexOf(value);
+  frame.fill(0xff, start, start + value.length);
+  for (const node of cluster.nodes) {
+    const client = await cluster.connect(node.id);
+    const response = client.expect(99);
+    client.sendRaw(frame);
+    assert.ok((await cluster.timed(response)) < 100);
+    assert.ok(node.logged('warn').includes('Request to the controller failed and is not retried'));
+  }
 });

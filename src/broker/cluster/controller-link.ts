@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import { ErrorCode } from '../../base/errors.ts';
+import type { Logger } from '../../base/logger.ts';
 import { callOf } from '../../client/apis.ts';
 import type { Call } from '../../client/call.ts';
 import type { Clock } from '../../io/clock.ts';
@@ -78,6 +79,7 @@ import {
 import { UpdateFeaturesRequest, UpdateFeaturesResponse } from '../../protocol/messages/update-features.ts';
 import { enveloped } from './enveloped.ts';
 import type { LeaderPlace, LeaderRequests } from './leader-requests.ts';
+import { forwardLocally, type LocalHandlers } from './local-envelope.ts';
 
 /** The requests to a controller, as they go over the network. */
 const CALLS: Readonly<Record<ControllerApiKey, Call<never, unknown>>> = {
@@ -131,7 +133,10 @@ export interface ControllerLinkOptions {
   readonly lanes: ControllerLanes;
   /** The controller of this process; null on a broker alone. */
   readonly local: ControllerChannel | null;
+  /** Its request handlers; null on a broker alone. */
+  readonly handlers: LocalHandlers | null;
   readonly clock: Clock;
+  readonly logger: Logger;
   /**
    * Calls `act` once the metadata of this node has all below an offset; null for a node that serves no
    * clients.
@@ -152,7 +157,7 @@ export class ControllerLink extends RequestChannel {
     { apiKey, apiVersion, body, context }: ControllerCall<K>,
     done: ControllerAnswer<K>,
   ): void {
-    const { lanes, local } = this.#options;
+    const { lanes, local, handlers, clock, logger } = this.#options;
     const isSession = SESSION_APIS.has(apiKey);
     const requests = isSession ? lanes.heartbeats : context === null ? lanes.own : lanes.forwarding;
     type Response = ControllerApis[K]['response'];
@@ -163,8 +168,11 @@ export class ControllerLink extends RequestChannel {
         apiVersion,
         body,
         locally: (answer) => {
-          assert(local !== null, 'a node without a controller does not lead');
-          local.forward(apiKey, apiVersion, body, context ?? { principal: '', clientHost: '' }, answer);
+          assert(local !== null && handlers !== null, 'a node without a controller does not lead');
+          if (context === null)
+            local.forward(apiKey, apiVersion, body, { principal: '', clientHost: '' }, answer);
+          else
+            forwardLocally({ handlers, clock, logger }, { call, apiVersion, body, client: context }, answer);
         },
         isRepeated: !isSession,
         deadlineMs: context?.deadlineMs,

@@ -1,0 +1,56 @@
+import type { Logger } from '../base/logger.ts';
+import type { ForwardContext } from '../metadata/channel/controller-channel.ts';
+import type { DispatchTable } from '../server/dispatch.ts';
+import { OwnedFrame } from '../server/frame.ts';
+import type { AnswerSink } from '../server/request-context.ts';
+
+const SIZE_PREFIX_BYTES = 4;
+
+/**
+ * Serves the requests that the broker of this process forwards, with the handlers that serve the content of
+ * another broker's Envelope. Only the Envelope's own authorization is left out.
+ */
+export class LocalForwarding {
+  readonly #table: DispatchTable;
+  readonly #listener: string;
+  readonly #logger: Logger;
+
+  /** @param listener the name of the controller listener that other brokers use */
+  constructor(table: DispatchTable, listener: string, logger: Logger) {
+    this.#table = table;
+    this.#listener = listener;
+    this.#logger = logger;
+  }
+
+  /** Frames include their size prefix. `done` gets null on a failure, and may be called within this call. */
+  serve(frame: Buffer, client: ForwardContext, done: (response: Buffer | null) => void): void {
+    const { principal, clientHost, isTokenAuthenticated = false } = client;
+    const fail = (error: unknown): void => {
+      this.#logger.error('A forwarded request failed', { principal, error });
+      done(null);
+    };
+    const sink: AnswerSink = {
+      encode: (context, body) => this.#table.encode(context, body),
+      settled: ({ outcome, parts }) => done(outcome === 'answered' ? Buffer.concat(parts as Buffer[]) : null),
+      failed: (_context, error) => fail(error),
+      frameReleased: () => undefined,
+      laterMayPass: () => undefined,
+    };
+    const connection = {
+      id: -1,
+      listener: this.#listener,
+      peerHost: clientHost,
+      principal,
+      isTokenAuthenticated,
+      isForwarded: true,
+      clientSoftwareName: '',
+      clientSoftwareVersion: '',
+      onEnded: null,
+      isReplica: false,
+    };
+    const content = new OwnedFrame().set(frame.subarray(SIZE_PREFIX_BYTES));
+    const request = this.#table.parse(connection, content, sink);
+    if (typeof request === 'string') fail(request);
+    else this.#table.handle(request);
+  }
+}
