@@ -187,9 +187,12 @@ export class Admin {
     prepare: (version: number) => Request,
     target: Target = 'any',
   ): Promise<Response> {
-    return this.#retrying((done: Done<Response>) =>
-      this.#cluster.send(target, call, prepare, { timeoutMs: this.#timeoutMs }, done),
-    );
+    const cluster = this.#cluster;
+    return this.#retrying((done: Done<Response>) => {
+      const send = () => cluster.send(target, call, prepare, { timeoutMs: this.#timeoutMs }, done);
+      if (target === 'any' || cluster.metadata.brokers.has(target)) send();
+      else cluster.refresh([], false, (error) => (error === null ? send() : done(error)));
+    });
   }
 
   /**

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { clientWorld, MODEL_BOOTSTRAP, MODEL_PORT } from '../../test/harness/client-world.ts';
 import { ErrorCode } from '../base/errors.ts';
 import { Admin } from './admin.ts';
+import { METADATA } from './apis.ts';
 import type { ClientError } from './client-error.ts';
 import { Cluster } from './cluster.ts';
 import { OffsetSpec } from './list-offsets.ts';
@@ -99,6 +100,15 @@ test('an admin finds offsets, also of one partition twice, and waits for a broke
   assert.deepEqual([info.clusterId, info.controllerId, info.brokers.length], ['model', 1, 1]);
   const [topic] = await clock.drive(admin.describeTopics(['t']));
   assert.equal(topic?.partitions.length, 2);
+  admin.close();
+});
+
+test('an admin that has no metadata yet finds the broker that a request is for', async () => {
+  const { ports, clock } = clientWorld();
+  const admin = new Admin(ports, { bootstrap: MODEL_BOOTSTRAP, timeoutMs: 3_000 });
+  const request = () => ({ topics: [], allowAutoTopicCreation: false });
+  assert.equal((await clock.drive(admin.request(METADATA, request, 1))).clusterId, 'model');
+  await assert.rejects(clock.drive(admin.request(METADATA, request, 7)), /broker 7 is not known/);
   admin.close();
 });
 
