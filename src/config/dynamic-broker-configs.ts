@@ -10,7 +10,7 @@ import { type BrokerConfigName, brokerConfigByName } from './broker-configs.ts';
 import { readText, type ConfigDefinition } from './definition.ts';
 import { FIXED_WHILE_RUNNING } from './effects.ts';
 import type { Setting, Settings } from './settings.ts';
-import { storeFileProblem } from './store-files.ts';
+import { namesStoreFile, storeFileProblem } from './store-files.ts';
 
 /** Names and values that are set for one resource. */
 export interface ConfigTexts extends Iterable<readonly [string, string]> {
@@ -125,7 +125,7 @@ export class DynamicBrokerConfigs {
       return (
         changeProblem(current, next) ??
         storeProblem({ atStart: this.atStart, current, next }) ??
-        validate(next)
+        withoutResolvedPaths(validate(next), settings)
       );
     } catch (error) {
       if (error instanceof BrokerError) return `Invalid dynamic configuration: ${error.message}`;
@@ -236,6 +236,18 @@ function storeProblem(
     if (problem !== null) return problem;
   }
   return null;
+}
+
+/**
+ * Errors about a store repeat its path, and a variable in the path can stand for any secret that a provider
+ * can read. The client chooses the rest of the text, so masking the value would not be reliable.
+ */
+function withoutResolvedPaths(problem: string | null, settings: Settings): string | null {
+  if (problem === null) return null;
+  for (const [name, { text }] of settings)
+    if (namesStoreFile(LISTENER_CONFIG.exec(name)?.[1] ?? name) && text.includes('${'))
+      return `Invalid TLS configuration; details are hidden because ${printable(name, MAX_SHOWN_LENGTH)} contains a variable`;
+  return problem;
 }
 
 function threadProblem(name: string, current: number, next: number): string | null {

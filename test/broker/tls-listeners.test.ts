@@ -122,6 +122,18 @@ test('a dynamic password comes from a config provider, and a keystore that is go
   );
 });
 
+test('an error about a dynamic store does not reveal what its variables stand for', async (t) => {
+  const { write, alter } = await open(t);
+  const secrets = write('secrets', 'long=hunter2\nshort=@#');
+  for (const name of ['ssl.keystore.location', 'ssl.truststore.location'])
+    for (const key of ['long', 'short']) {
+      const path = `${secrets}.\${file:${secrets}:${key}}`;
+      const { errorMessage } = await alter({ [name]: path });
+      assert.doesNotMatch(errorMessage ?? '', /hunter2|@#/);
+      assert.match(errorMessage ?? '', /^Invalid TLS configuration/);
+    }
+});
+
 test('connection limits count a TLS connection once, from accept to close', async (t) => {
   // One of the three is the plaintext client.
   const { broker } = await open(t, { 'max.connections.per.ip': '3' });
