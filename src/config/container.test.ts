@@ -11,7 +11,12 @@ const IMAGE = Object.fromEntries([...DOCKERFILE.matchAll(/^ENV (\w+)=(.*)$/gm)].
 const NODE = 'process.roles=broker,controller\nnode.id=1\ncontroller.listener.names=CONTROLLER\n';
 const SECRETS: Readonly<Record<string, string>> = { '/etc/kafka/secrets/store_creds': 'abcdefgh\n' };
 
-function inImage(variables: Record<string, string>, file?: string, hasData = false): BrokerConfig {
+/** @param formatted the directories that have a `meta.properties` */
+function inImage(
+  variables: Record<string, string>,
+  file?: string,
+  formatted: readonly string[] = [],
+): BrokerConfig {
   const environment = { ...IMAGE, ...variables };
   const settings = gatherSettings({
     file: file === undefined ? null : { name: 'server.properties', content: Buffer.from(file) },
@@ -20,7 +25,7 @@ function inImage(variables: Record<string, string>, file?: string, hasData = fal
     providers: {
       environment,
       readFile: (path) => Buffer.from(SECRETS[path] ?? assert.fail('no such file')),
-      kindOf: () => (hasData ? 'file' : 'missing'),
+      kindOf: (path) => (formatted.some((dir) => path === `${dir}/meta.properties`) ? 'file' : 'missing'),
     },
   });
   return new BrokerConfig(settings, { hostName: 'container-1', workingDirectory: '/' });
@@ -57,6 +62,10 @@ test('listeners and advertised listeners default to what fits the other', () => 
       'PLAINTEXT://:9092 as PLAINTEXT://localhost:9092',
     ],
     [
+      { KAFKA_LISTENERS: 'PLAINTEXT://0.0.0.0:9092,SSL://0.0.0.0:9094' },
+      'PLAINTEXT://0.0.0.0:9092,SSL://0.0.0.0:9094 as PLAINTEXT://localhost:9092,SSL://localhost:9094',
+    ],
+    [
       { KAFKA_PROCESS_ROLES: 'broker', KAFKA_CONTROLLER_QUORUM_VOTERS: '2@controller:9093' },
       'PLAINTEXT://0.0.0.0:9092 as PLAINTEXT://container-1:9092',
     ],
@@ -85,18 +94,27 @@ test("the FILENAME and CREDENTIALS variables of Kafka's image name files in /etc
   assert.equal(config.get('ssl.keystore.password')?.reveal(), 'abcdefgh');
   assert.equal(config.get('ssl.key.password')?.reveal(), 'explicit');
   assert.deepEqual(config.warnings, []);
-  assert.throws(() => inImage({ KAFKA_SSL_KEY_CREDENTIALS: 'missing' }), {
+  const unreadable = { KAFKA_SSL_KEY_CREDENTIALS: 'missing' };
+  assert.equal(inImage(unreadable).get('ssl.key.password'), null);
+  assert.throws(() => inImage({ ...unreadable, KAFKA_LISTENERS: 'SSL://:9094' }), {
     message: /^Cannot read \/etc\/kafka\/secrets\/missing \(KAFKA_SSL_KEY_CREDENTIALS\)/,
   });
 });
 
-test('directories that older images ignored are not formatted while the volume has data', () => {
-  const formats = (variables: Record<string, string>, file?: string) =>
-    inImage({ CLUSTER_ID: 'c', ...variables }, file, true).get('odradek.auto.format');
-  assert.equal(formats({}, `${NODE}log.dirs=/tmp/kraft-combined-logs`), false);
-  assert.equal(formats({ KAFKA_LOG_DIR: '/data' }), false);
-  assert.equal(formats({ KAFKA_LOG_DIRS: '/data' }), true);
-  assert.equal(formats({}, NODE), true);
+test('the data in the volume stays in use where older images ignored the configured directories', () => {
+  const volume = '/var/lib/odradek';
+  const file = `${NODE}log.dirs=/data`;
+  for (const config of [
+    inImage({}, file, [volume]),
+    inImage({ KAFKA_LOG_DIR: '/data' }, undefined, [volume]),
+    inImage({ KAFKA_CFG_LOG_DIRS: '/data' }, undefined, [volume]),
+  ]) {
+    assert.deepEqual(config.logDirs, [volume]);
+    assert.match(config.warnings.join(), /is ignored: \/var\/lib\/odradek has data/);
+  }
+  assert.deepEqual(inImage({ KAFKA_LOG_DIRS: '/data' }, file, [volume]).logDirs, ['/data']);
+  assert.deepEqual(inImage({}, file, [volume, '/data']).logDirs, ['/data']);
+  assert.deepEqual(inImage({}, file).logDirs, ['/data']);
 });
 
 test("a file that is mounted where Kafka's image expects it is used in the image only", () => {

@@ -28,27 +28,30 @@ export function mountedConfigFile({ environment, kindOf }: ProviderSources): str
 export function containerSettings(
   environment: Readonly<Record<string, string | undefined>>,
   given: Settings,
-  kindOf: ProviderSources['kindOf'] = () => 'missing',
 ): Settings {
   if (environment[PROFILE_VARIABLE] !== 'container') return new Map();
   const defaults: Record<string, string> = { 'odradek.admin.port': '9644', ...listenerDefaults(given) };
   if (!given.has('log.dir')) defaults['log.dirs'] = DATA_DIRECTORY;
   // Kafka's image formats empty storage with the cluster id, also with a mounted file.
   if (given.has('odradek.cluster.id')) defaults['odradek.auto.format'] = 'true';
-  if (bypassesVolume(given) && kindOf(`${DATA_DIRECTORY}/meta.properties`) === 'file')
-    defaults['odradek.auto.format'] = 'false';
   return settingsFrom(defaults, ORIGIN);
 }
 
 /**
- * True if `log.dir` or a file names other directories than the image's volume. Older images ignored both, so
- * formatting those directories would hide the data that is in the volume.
+ * Older images kept their data in the volume unless `KAFKA_LOG_DIRS` or a flag named other directories. Such
+ * a volume stays in use while those of a file or another variable are unformatted, since formatting them
+ * would hide its data.
+ * @returns settings that rank above `given`
  */
-function bypassesVolume(given: Settings): boolean {
-  const dirs = given.get('log.dirs');
-  if (dirs?.isVariable === true || dirs?.origin.startsWith('--') === true) return false;
-  const paths = listOf(given, dirs === undefined ? 'log.dir' : 'log.dirs');
-  return paths.length > 0 && !paths.includes(DATA_DIRECTORY);
+export function volumeInUse({ environment, kindOf }: ProviderSources, given: Settings): Settings {
+  const name = given.has('log.dirs') ? 'log.dirs' : 'log.dir';
+  const origin = given.get(name)?.origin;
+  if (environment[PROFILE_VARIABLE] !== 'container' || origin === undefined) return new Map();
+  const isExplicit = name === 'log.dirs' && (origin === 'KAFKA_LOG_DIRS' || origin.startsWith('--'));
+  const isFormatted = (path: string): boolean => kindOf(`${path}/meta.properties`) === 'file';
+  if (isExplicit || !isFormatted(DATA_DIRECTORY) || listOf(given, name).some(isFormatted)) return new Map();
+  const warning = `${name} (${origin}) is ignored: ${DATA_DIRECTORY} has data and those directories are not formatted. Set KAFKA_LOG_DIRS to use them anyway`;
+  return new Map([['log.dirs', { text: DATA_DIRECTORY, origin: ORIGIN, warning }]]);
 }
 
 function listenerDefaults(given: Settings): Record<string, string> {
@@ -60,11 +63,15 @@ function listenerDefaults(given: Settings): Record<string, string> {
       : advertised.map((endpoint) => ({ ...endpoint, host: DEFAULT_LISTENER.host }));
   const defaults: Record<string, string> = { listeners: fallback.map(formatEndpoint).join() };
   const listeners = brokerEndpoints(given, 'listeners') ?? fallback;
-  const [first] = listeners;
-  if (first === undefined || !isSinglePlaintext(listeners) || !isWildcard(first.host)) return defaults;
+  // Kafka's default, the listeners themselves, is invalid for 0.0.0.0.
+  const needsHost = isSinglePlaintext(listeners)
+    ? listeners.some(({ host }) => isWildcard(host))
+    : listeners.some(({ host }) => host === DEFAULT_LISTENER.host);
+  if (!needsHost) return defaults;
   // Other nodes cannot reach localhost. An empty host stands for the container's host name.
   const host = namesOtherControllers(given) ? '' : 'localhost';
-  return { ...defaults, 'advertised.listeners': formatEndpoint({ ...first, host }) };
+  const reachable = listeners.map((each) => (isWildcard(each.host) ? { ...each, host } : each));
+  return { ...defaults, 'advertised.listeners': reachable.map(formatEndpoint).join() };
 }
 
 /** The endpoints of a setting without the controller listeners; null if it is not set. */

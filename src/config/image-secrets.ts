@@ -7,6 +7,7 @@ import type { ProviderSources } from './providers.ts';
 import { configError, type Setting, type Settings } from './settings.ts';
 
 const SECRETS_DIRECTORY = '/etc/kafka/secrets';
+const PROTOCOL_SETTINGS = ['listeners', 'advertised.listeners', 'listener.security.protocol.map'];
 
 /** The setting that each variable stands for. */
 export const SECRET_VARIABLES: ReadonlyMap<string, string> = new Map([
@@ -20,9 +21,16 @@ export const SECRET_VARIABLES: ReadonlyMap<string, string> = new Map([
 /**
  * The settings that these variables stand for.
  * @param explicit settings that take precedence; no file is read for them
- * @throws BrokerError `CONFIG_INVALID` if a password file cannot be read
+ * @throws BrokerError `CONFIG_INVALID` if a password file cannot be read and a listener may use TLS
  */
-export function secretSettings({ environment, readFile }: ProviderSources, explicit: Settings): Settings {
+export function secretSettings(
+  { environment, readFile }: ProviderSources,
+  explicit: Settings,
+  inFile: Settings,
+): Settings {
+  const mayUseTls = PROTOCOL_SETTINGS.some((name) =>
+    /SSL/i.test((explicit.get(name) ?? inFile.get(name))?.text ?? ''),
+  );
   const settings = new Map<string, Setting>();
   for (const [variable, name] of SECRET_VARIABLES) {
     const fileName = environment[variable];
@@ -32,7 +40,7 @@ export function secretSettings({ environment, readFile }: ProviderSources, expli
       const text = name.endsWith('.location') ? path : decodePropertiesFile(readFile(path)).trim();
       settings.set(name, { text, origin: variable, isVariable: true });
     } catch (error) {
-      throw configError([`Cannot read ${path} (${variable}): ${(error as Error).message}`]);
+      if (mayUseTls) throw configError([`Cannot read ${path} (${variable}): ${(error as Error).message}`]);
     }
   }
   return settings;

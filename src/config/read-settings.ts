@@ -64,6 +64,7 @@ export function readSettings(settings: Settings): ReadSettings {
       continue;
     }
     values.set(name, typed);
+    if (setting.warning !== undefined) warnings.push(setting.warning);
     const odd = oddText(name, definition, setting);
     if (odd !== null) warnings.push(odd);
     for (const variable of unresolvedVariables(settings, setting))

@@ -11,6 +11,8 @@ export interface Setting {
   readonly isVariable?: boolean;
   /** True for a dynamic config, which is stored in the cluster metadata. */
   readonly isDynamic?: boolean;
+  /** What to tell the operator about a value that they did not choose. */
+  readonly warning?: string;
   /** Where the same source set the name before, to another value. */
   readonly earlierOrigin?: string;
   /**

@@ -1,5 +1,5 @@
 /** The layers of settings, lowest first: development profile, container image, file, environment, flags. */
-import { containerSettings } from './container.ts';
+import { containerSettings, volumeInUse } from './container.ts';
 import { environmentSettings } from './environment.ts';
 import { developmentSettings } from './development.ts';
 import { secretSettings } from './image-secrets.ts';
@@ -40,14 +40,16 @@ export interface ConfigFlags {
 export function gatherSettings(sources: ConfigSources): Settings {
   const { file, environment, flags, providers } = sources;
   const explicit = overlay(environmentSettings(environment), flagSettings(flags));
+  const inFile = file === null ? new Map() : fileSettings(file.name, file.content);
   const given = overlay(
-    file === null ? new Map() : fileSettings(file.name, file.content),
-    providers === undefined ? new Map() : secretSettings(providers, explicit),
+    inFile,
+    providers === undefined ? new Map() : secretSettings(providers, explicit, inFile),
     explicit,
   );
   const settings = providers === undefined ? given : resolveVariables(given, providers);
   const profile = file === null ? developmentSettings(settings) : new Map();
-  const all = overlay(profile, containerSettings(environment, settings, providers?.kindOf), settings);
+  const volume = providers === undefined ? new Map() : volumeInUse(providers, settings);
+  const all = overlay(profile, containerSettings(environment, settings), settings, volume);
   return flags.port === undefined ? all : withPort(all, flags.port);
 }
 
