@@ -94,6 +94,40 @@ suite('an imported log whose leader epochs decrease', () => {
     harness.crash('power');
     assert.equal(harness.open().log().logEndOffset, 6);
   });
+
+  test('keeps flushed records above the recovery point after a power loss', () => {
+    const harness = imported();
+    const records = readAll(harness.log());
+    harness.flush(harness.log());
+    harness.crash('power');
+    assert.deepEqual(readAll(harness.open().log()), records);
+  });
+
+  test('keeps records that only the operating system wrote back before a power loss', () => {
+    const harness = new LogHarness().open();
+    const log = harness.log();
+    harness.produce(log, harness.batch(1), { leaderEpoch: 6 });
+    harness.flush(log);
+    log.assignEpoch(2, log.logEndOffset);
+    harness.produce(log, harness.batch(1), { leaderEpoch: 2 });
+    log.segments[0]?.file.flush(assert.ifError);
+    harness.clock.runFor(500);
+    harness.crash('power');
+    assert.equal(harness.open().log().logEndOffset, 2);
+  });
+
+  test('keeps its records after a clean shutdown without checkpoints', () => {
+    const harness = imported();
+    harness.close();
+    for (const { name } of harness.disk.list(DIRECTORY))
+      if (name.endsWith('-checkpoint')) harness.disk.remove(`${DIRECTORY}/${name}`);
+    harness.disk.remove('/data/recovery-point-offset-checkpoint');
+    assert.equal(harness.open().log().logEndOffset, 5);
+  });
+
+  test('needs no repair', () => {
+    assert.equal(repair(imported(), new Map()), 0);
+  });
 });
 
 suite('offset gaps with cleanup.policy=delete', () => {
@@ -119,6 +153,16 @@ suite('offset gaps with cleanup.policy=delete', () => {
     }
   });
 
+  test('survive a crash if the last batch follows the only gap', () => {
+    for (const kind of ['process', 'power'] as const) {
+      const harness = new LogHarness().open();
+      replicate(harness, [batchAt(harness, 0), batchAt(harness, 9)]);
+      harness.flush(harness.log());
+      harness.crash(kind);
+      assert.deepEqual(offsetsOf(harness.open().log()), [0, 9], kind);
+    }
+  });
+
   test('need no repair', () => {
     assert.equal(repair(gapped(), new Map()), 0);
   });
@@ -139,6 +183,10 @@ suite('offset gaps with cleanup.policy=delete', () => {
     assert.equal(repair(harness, new Map([[8, batchAt(harness, 8)]])), 1);
     assert.deepEqual(offsetsOf(harness.log()), [0, 1, 8, 9]);
     assert.deepEqual(reported, [2]);
+    harness.close();
+    const afterRestart = watchCorruption(harness.open());
+    assert.deepEqual(offsetsOf(harness.log()), [0, 1, 8, 9]);
+    assert.deepEqual(afterRestart, []);
   });
 
   test('are corruption if a base offset is out of order', () => {

@@ -7,6 +7,8 @@ import type { EpochEnd } from './log-read.ts';
  * `onChange` is called after every change, so that the checkpoint follows.
  */
 export class LeaderEpochCache {
+  /** Called when an epoch begins after records of a higher one, as in an imported log. */
+  onDecrease: (() => void) | null = null;
   readonly #entries: EpochEntry[] = [];
   #onChange: () => void = () => {};
 
@@ -43,6 +45,7 @@ export class LeaderEpochCache {
         return;
       }
       if (last.epoch < epoch && last.startOffset < startOffset) break;
+      if (last.epoch > epoch && last.startOffset < startOffset) this.onDecrease?.();
       this.#entries.pop();
     }
     this.#entries.push({ epoch, startOffset });

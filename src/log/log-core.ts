@@ -4,6 +4,7 @@ import type { Uuid } from '../base/uuid.ts';
 import type { ProduceRules } from '../records/validate.ts';
 import { BackgroundWork } from './background-work.ts';
 import type { IndexOwner } from './entry-table.ts';
+import type { Irregularities } from './irregularities.ts';
 import type { LaneEntry } from './lane-entry.ts';
 import type { LeaderEpochCache } from './leader-epoch-cache.ts';
 import type { LogConfig } from './log-config.ts';
@@ -31,6 +32,7 @@ export interface LogParts {
   readonly config: LogConfig;
   readonly segments: SegmentList;
   readonly epochs: LeaderEpochCache;
+  readonly irregularities: Irregularities;
   readonly producers: ProducerState<LaneEntry>;
   readonly snapshots: SnapshotStore;
   readonly offsets: LogOffsets;
@@ -61,6 +63,7 @@ export class LogCore implements IndexOwner {
   readonly segments: SegmentList;
   readonly tail = new TailPositions();
   readonly epochs: LeaderEpochCache;
+  readonly irregularities: Irregularities;
   readonly producers: ProducerState<LaneEntry>;
   readonly snapshots: SnapshotStore;
   readonly offsets: LogOffsets;
@@ -103,6 +106,8 @@ export class LogCore implements IndexOwner {
     this.place = parts.place;
     this.segments = parts.segments;
     this.epochs = parts.epochs;
+    this.irregularities = parts.irregularities;
+    this.epochs.onDecrease = () => this.irregularities.add('epoch-decrease');
     this.producers = parts.producers;
     this.snapshots = parts.snapshots;
     this.offsets = parts.offsets;
@@ -128,6 +133,7 @@ export class LogCore implements IndexOwner {
   /** The segment is the log's now. */
   adopt(segment: Segment): void {
     segment.indexes.attach(this.resources.indexMemory, this);
+    if (this.irregularities.has(`gap-after ${segment.baseOffset}`)) segment.mayEndEarly = true;
   }
 
   spillBegan(): void {

@@ -3,6 +3,7 @@ import { ABORTED_CHECKSUM_FILE, formatAbortedChecksums } from './aborted-checksu
 import { formatEpochCheckpoint } from './checkpoint-file.ts';
 import { LEADER_EPOCH_FILE, PARTITION_METADATA_FILE } from './file-names.ts';
 import { Flusher, type FlushHost } from './flusher.ts';
+import { IRREGULARITIES_FILE } from './irregularities.ts';
 import type { LogCore } from './log-core.ts';
 import { formatPartitionMetadata } from './partition-metadata.ts';
 import type { Segment } from './segment.ts';
@@ -24,6 +25,7 @@ export class LogFlushing implements FlushHost {
   readonly #abortedFile: SmallFileWriter;
   /** The same of the checksums of the indexes of aborted transactions. */
   #abortedText: string | null;
+  readonly #irregularitiesFile: SmallFileWriter;
   #isClosing = false;
   /** Called when the durable end has grown. */
   onFlushed: (() => void) | null = null;
@@ -54,6 +56,14 @@ export class LogFlushing implements FlushHost {
     this.#abortedText = dirty.aborted ? null : formatAbortedChecksums(core.segments.all());
     this.#epochText = dirty.epochs ? null : this.#epochContent();
     this.#metadataDirty = dirty.metadata;
+    this.#irregularitiesFile = new SmallFileWriter(
+      disk,
+      () => `${core.place.path}/${IRREGULARITIES_FILE}`,
+      () => core.irregularities.text,
+    );
+    // Not left to the next flush: the operating system writes the batches back long before that.
+    core.irregularities.onChange = () => this.#irregularitiesFile.save();
+    if (core.irregularities.hasChanged) this.#irregularitiesFile.save();
   }
 
   /** Makes everything published before the call durable. */
@@ -113,6 +123,7 @@ export class LogFlushing implements FlushHost {
     this.cancelTimer();
     this.#epochFile.close();
     this.#abortedFile.close();
+    this.#irregularitiesFile.close();
     this.#metadataFile.close();
   }
 
@@ -155,7 +166,7 @@ export class LogFlushing implements FlushHost {
     if (core.parentDirty) paths.push(core.directory.path);
     core.directoryDirty = false;
     core.parentDirty = false;
-    let left = paths.length + 3;
+    let left = paths.length + 4;
     let failed: DiskError | null = null;
     const one: DiskCallback = (error) => {
       failed ??= error;
@@ -174,6 +185,7 @@ export class LogFlushing implements FlushHost {
     this.#epochFile.whenSaved(one);
     this.saveAborted();
     this.#abortedFile.whenSaved(one);
+    this.#irregularitiesFile.whenSaved(one);
     this.#metadataFile.whenSaved(one);
   }
 

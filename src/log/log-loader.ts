@@ -12,6 +12,7 @@ import {
   PARTITION_METADATA_FILE,
   SNAPSHOT_SUFFIX,
 } from './file-names.ts';
+import { IRREGULARITIES_FILE, Irregularities } from './irregularities.ts';
 import type { LaneEntry } from './lane-entry.ts';
 import { LeaderEpochCache } from './leader-epoch-cache.ts';
 import { clearLeftovers, removeSegmentFiles } from './leftovers.ts';
@@ -52,6 +53,7 @@ export function* loadLog(
 
 function* load(loading: Loading): Steps<PartitionLog> {
   const { resources, request, epochs, producers, snapshots, path } = loading;
+  epochs.onDecrease = () => loading.irregularities.add('epoch-decrease');
   const found = yield* loadSegments(loading);
   const { disk, clock } = resources.environment;
   let { segments, logEndOffset } = found;
@@ -88,6 +90,7 @@ function* load(loading: Loading): Steps<PartitionLog> {
     config: request.config,
     segments: new SegmentList(segments),
     epochs,
+    irregularities: loading.irregularities,
     producers,
     snapshots,
     offsets: new LogOffsets(
@@ -164,6 +167,7 @@ function* prepare(resources: LogResources, scanner: BatchScanner, request: LoadR
     checkpointedEpochs: checkpointedEpochs ?? new LeaderEpochCache(),
     epochText: epochText ?? formatEpochCheckpoint([]),
     epochsLost: epochs === null,
+    irregularities: new Irregularities(textOf(IRREGULARITIES_FILE) ?? ''),
   };
 }
 

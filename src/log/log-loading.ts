@@ -9,6 +9,7 @@ import {
   offsetFileName,
   TIME_INDEX_SUFFIX,
 } from './file-names.ts';
+import type { Irregularities } from './irregularities.ts';
 import type { LaneEntry } from './lane-entry.ts';
 import type { LeaderEpochCache } from './leader-epoch-cache.ts';
 import type { LogConfig } from './log-config.ts';
@@ -91,6 +92,7 @@ export interface Loading {
   readonly epochText: string;
   /** True if the epochs must be found by going through all headers. */
   readonly epochsLost: boolean;
+  readonly irregularities: Irregularities;
 }
 
 /** What a log is made of, as far as it has been gone through. */
@@ -101,16 +103,19 @@ export interface Found {
 }
 
 /** A last batch that follows a gap is trusted if it ends at or below this offset. */
-export function trustedEndOffset({ request }: Loading): number {
+export function trustedEndOffset({ request, irregularities }: Loading): number {
   const { config, checkpointed } = request;
-  if (isCompacted({ config, offsets: checkpointed })) return Number.POSITIVE_INFINITY;
+  if (isCompacted({ config, offsets: checkpointed }) || irregularities.has('offset-gap'))
+    return Number.POSITIVE_INFINITY;
   return Math.max(checkpointed.recoveryPoint, checkpointed.highWatermark);
 }
 
 /** See `RecoveryContext.staleFromOffset`. */
-function staleFromOffset({ request }: Loading): number {
+function staleFromOffset({ request, irregularities }: Loading): number {
   if (request.topic === METADATA_TOPIC) return 0;
-  return request.keepsBehindGaps === 'all' ? Number.POSITIVE_INFINITY : request.checkpointed.recoveryPoint;
+  const keepsAll =
+    request.trusted || request.keepsBehindGaps === 'all' || irregularities.has('epoch-decrease');
+  return keepsAll ? Number.POSITIVE_INFINITY : request.checkpointed.recoveryPoint;
 }
 
 /** How segment `i` is gone through, where the last batch before it ends at `previousEndOffset`. */

@@ -2,6 +2,7 @@ import { BrokerError } from '../base/broker-error.ts';
 import type { Uuid } from '../base/uuid.ts';
 import { DiskError } from '../io/disk.ts';
 import { futureDirectoryName, LOG_SUFFIX, partitionDirectoryName } from './file-names.ts';
+import { Irregularities } from './irregularities.ts';
 import { LeaderEpochCache } from './leader-epoch-cache.ts';
 import type { LogConfig } from './log-config.ts';
 import type { LogDirectory } from './log-directory.ts';
@@ -189,6 +190,7 @@ export class LogMaker {
       config,
       segments: new SegmentList([createSegment(disk, place.path, baseOffset, clock.wallMs())]),
       epochs: new LeaderEpochCache(),
+      irregularities: new Irregularities(),
       producers: new ProducerState(producerExpiration),
       snapshots: new SnapshotStore(disk, compute, place, []),
       offsets: new LogOffsets(

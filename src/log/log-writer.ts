@@ -127,6 +127,8 @@ export class LogWriter implements LaneHost {
     const { offsets, config, tail, epochs } = this.#core;
     const { baseOffset, endOffset, sizeBytes } = batch;
     assert(baseOffset >= offsets.end, 'a batch is published at or above the log end');
+    if (baseOffset > offsets.end && !config.cleanupPolicy.includes('compact'))
+      this.#core.irregularities.add('offset-gap');
     const position = segment.sizeBytes;
     segment.add(
       {

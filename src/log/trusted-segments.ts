@@ -28,11 +28,12 @@ export function tellOfHole(
   endOffset: number | null,
   nextOffset: number,
 ): void {
-  const { request, logger } = loading;
+  const { request, logger, irregularities } = loading;
   const { config, checkpointed } = request;
   const end = segment.sizeBytes === 0 ? segment.baseOffset : endOffset;
   if (end === null || end >= nextOffset || isCompacted({ config, offsets: checkpointed })) return;
-  if (showsCompaction(segment, loading.scanner)) return;
+  if (irregularities.has(`gap-after ${segment.baseOffset}`) || showsCompaction(segment, loading.scanner))
+    return;
   logger.error('Records are missing before the next segment', { segment: segment.file.path, offset: end });
 }
 

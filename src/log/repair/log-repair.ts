@@ -356,6 +356,7 @@ export class LogRepair {
       // The leader has the same gap at the end of the segment.
       rewrite.source.mayEndEarly = true;
       rewrite.into.segment.mayEndEarly = true;
+      this.#core.irregularities.add(`gap-after ${rewrite.source.baseOffset}`);
     }
     if (isComplete) this.#goOn(rewrite, rewrite.nextOffset);
     else this.wantedOffset = Math.max(rewrite.nextOffset, this.wantedOffset);

@@ -44,8 +44,10 @@ export function isSoundBatch(
 }
 
 /** True if a batch can have that epoch, as far as those of the log are known. */
-function isEpochRight({ epochs }: LogCore, baseOffset: number, leaderEpoch: number): boolean {
+function isEpochRight({ epochs, irregularities }: LogCore, baseOffset: number, leaderEpoch: number): boolean {
   const epoch = epochs.epochOf(baseOffset);
+  // The cache drops the epochs of imported batches when a lower one begins.
+  if (leaderEpoch > epoch && irregularities.has('epoch-decrease')) return true;
   return epoch < 0 || leaderEpoch === NONE || epoch === leaderEpoch;
 }
 
