@@ -122,7 +122,11 @@ suite('an imported log whose leader epochs decrease', () => {
     for (const { name } of harness.disk.list(DIRECTORY))
       if (name.endsWith('-checkpoint')) harness.disk.remove(`${DIRECTORY}/${name}`);
     harness.disk.remove('/data/recovery-point-offset-checkpoint');
-    assert.equal(harness.open().log().logEndOffset, 5);
+    harness.managerOptions = { leavesSleeping: true };
+    let isLoaded = false;
+    harness.open().manager?.wake('t', 0, () => void (isLoaded = true));
+    assert.ok(harness.clock.runUntilTrue(() => isLoaded));
+    assert.equal(harness.log().logEndOffset, 5);
   });
 
   test('needs no repair', () => {
@@ -161,6 +165,17 @@ suite('offset gaps with cleanup.policy=delete', () => {
       harness.crash(kind);
       assert.deepEqual(offsetsOf(harness.open().log()), [0, 9], kind);
     }
+  });
+
+  test('are not corruption where a truncation leaves the log end offset in one', () => {
+    const harness = gapped();
+    const reported = watchCorruption(harness);
+    let isTruncated = false;
+    harness.log().truncateTo(12, () => void (isTruncated = true));
+    assert.ok(harness.clock.runUntilTrue(() => isTruncated));
+    assert.deepEqual(offsetsOf(harness.log()), [2, 3, 7, 9]);
+    assert.deepEqual(reported, []);
+    assert.equal(repair(harness, new Map()), 0);
   });
 
   test('need no repair', () => {

@@ -1,10 +1,10 @@
-/** In a partition's directory: one `Irregularity` per line. Most logs have none, and Apache Kafka ignores it. */
+/** In a partition's directory: one `Irregularity` per line. Apache Kafka ignores the file. */
 export const IRREGULARITIES_FILE = 'irregularities-checkpoint';
 
 /**
  * - `epoch-decrease`: batches were imported with a higher leader epoch than later ones have.
- * - `offset-gap`: the log was replicated with offset gaps although its topic is not compacted.
- * - `gap-after N`: the leader confirmed the gap after the segment with base offset N.
+ * - `offset-gap`: the log has offset gaps although its topic is not compacted.
+ * - `gap-after N`: the segment with base offset N ends early, by truncation or like the leader's.
  */
 export type Irregularity = 'epoch-decrease' | 'offset-gap' | `gap-after ${number}`;
 

@@ -80,8 +80,8 @@ function checkSegmentEnd(
 ): void {
   const { scanner } = log;
   if (next === undefined) {
-    // The last batch of the active segment ends at the log end offset.
-    if (segment.sizeBytes > 0 && (scanner.stopped === 'malformed' || !isCompacted(log)))
+    const mayLackEnd = segment.mayEndEarly || isCompacted(log);
+    if (segment.sizeBytes > 0 && (scanner.stopped === 'malformed' || !mayLackEnd))
       log.recordsMissing(segment, offset);
     return;
   }

@@ -135,8 +135,20 @@ export class LogTruncation {
     active.indexes.holdLast();
     const position = findOffset(active, scanner, offset) ? scanner.position : active.sizeBytes;
     active.truncate(position, offset, scanner);
+    this.#recordGapBelow(offset);
     snapshots.removeAbove(offset);
     return producers.dependsOn(offset);
+  }
+
+  /** Truncating into a gap or a batch leaves the log end offset beyond the last batch. @throws DiskError */
+  #recordGapBelow(endOffset: number): void {
+    const { config, irregularities, scanner } = this.#core;
+    const { active } = this.#core.segments;
+    if (config.cleanupPolicy.includes('compact') || endOffset === active.baseOffset) return;
+    if (findOffset(active, scanner, endOffset - 1)) return;
+    active.mayEndEarly = true;
+    irregularities.add('offset-gap');
+    irregularities.add(`gap-after ${active.baseOffset}`);
   }
 
   /**

@@ -127,8 +127,6 @@ export class LogWriter implements LaneHost {
     const { offsets, config, tail, epochs } = this.#core;
     const { baseOffset, endOffset, sizeBytes } = batch;
     assert(baseOffset >= offsets.end, 'a batch is published at or above the log end');
-    if (baseOffset > offsets.end && !config.cleanupPolicy.includes('compact'))
-      this.#core.irregularities.add('offset-gap');
     const position = segment.sizeBytes;
     segment.add(
       {
@@ -145,6 +143,8 @@ export class LogWriter implements LaneHost {
     if (batch.partitionLeaderEpoch !== epochs.latestEpoch)
       epochs.assign(batch.partitionLeaderEpoch, baseOffset);
     if (batch.hasProducerId) this.#publishProducer(segment, batch, reserved);
+    if (baseOffset > offsets.end && !config.cleanupPolicy.includes('compact'))
+      this.#core.irregularities.add('offset-gap');
     offsets.end = endOffset;
   }
 

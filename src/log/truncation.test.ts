@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SSD_LATENCY } from '../../sim/virtual/disk.ts';
+import { expectErrors } from '../../test/harness/error-guard.ts';
 import { errorName } from '../base/errors.ts';
 import type { DiskError } from '../io/disk.ts';
 import { LogHarness, readAll } from './log-harness.test.ts';
@@ -167,6 +168,7 @@ test('a cut whose checkpoints cannot be taken back is not made', () => {
 });
 
 test('a cut that fails half way takes the log offline, and the start after it finds a log that is right', () => {
+  expectErrors(/Log is offline until the broker restarts/);
   const harness = new LogHarness({ config: CONFIG }).open();
   const log = harness.log();
   for (let i = 0; i < 32; i++) harness.produce(log, harness.batch(2));

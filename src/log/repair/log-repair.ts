@@ -417,7 +417,7 @@ function mayLackItsEnd(core: LogCore, segment: Segment): boolean {
   const { config, offsets, segments, scanner } = core;
   if (config.cleanupPolicy.includes('compact') || offsets.cleaned > segment.baseOffset) return true;
   const next = segments.at(segments.floor(segment.baseOffset) + 1);
-  return next !== undefined && mayEndEarly(segment, next, scanner);
+  return next === undefined ? segment.mayEndEarly : mayEndEarly(segment, next, scanner);
 }
 
 /** Offset after a batch of any format. */
