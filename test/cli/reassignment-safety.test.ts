@@ -50,6 +50,7 @@ test('a dry run cancels nothing, an earlier move is awaited, and throttles of an
   await untilHolds(async () => assert.equal(await throttleOf(cli, 'topic', 'orders'), ''));
 
   const remove = ['topics', 'reassign', '--remove-throttle'];
+  assert.match((await cli.failure([...remove, '--brokers', '2'])).stderr, /applies to the whole cluster/);
   assert.equal(await cli.text([...remove, '--dry-run']), 'Would remove the throttle of broker 3.\n');
   assert.equal(await cli.text(remove), 'Removed the throttle of broker 3.\n');
   await untilHolds(async () => assert.equal(await throttleOf(cli, 'broker', '3'), ''));

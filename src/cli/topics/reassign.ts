@@ -38,7 +38,8 @@ const POLL_MS = 500;
 export async function reassignTopics(texts: readonly string[], flags: ReassignFlags): Promise<void> {
   const { all = false, internal = false, status = false, cancel = false, dryRun = false } = flags;
   if (flags.removeThrottle === true) {
-    if (all || internal || status || cancel || texts.length > 0 || flags.throttle !== undefined)
+    const values = [flags.throttle, flags.brokers, flags.awayFrom, flags.replicationFactor, ...texts];
+    if (all || internal || status || cancel || values.some((value) => value !== undefined))
       throw new UsageError('--remove-throttle applies to the whole cluster: give it alone');
     return await inSession(flags, (session) => removeThrottle(session, dryRun));
   }
