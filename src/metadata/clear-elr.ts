@@ -1,4 +1,4 @@
-import type { ControllerRegistration } from './cluster-image.ts';
+import type { ClusterImage, ControllerRegistration } from './cluster-image.ts';
 import { METADATA_VERSION_FEATURE } from './metadata-version.ts';
 import { ELR_FEATURE } from './supported-features.ts';
 
@@ -11,6 +11,16 @@ import { ELR_FEATURE } from './supported-features.ts';
  */
 export function clearElrEpochBump(controllers: Iterable<ControllerRegistration>): number {
   return [...controllers].every(isOdradek) ? 0 : 1;
+}
+
+/**
+ * True if the active controller is Apache Kafka's, whose AssignReplicasToDirs ignores eligible leader
+ * replicas: it clears the partition's ELR and elects nobody from it.
+ * @param activeId -1 while it is unknown; every registered controller counts then
+ */
+export function directoryReportClearsElr({ controllers }: ClusterImage, activeId: number): boolean {
+  const active = controllers.get(activeId);
+  return !(active === undefined ? [...controllers.values()] : [active]).every(isOdradek);
 }
 
 /** A registration has no product name. Odradek lists these features first, Kafka lists them in hash order. */

@@ -26,6 +26,7 @@ import type { Gauges } from './metrics/metric.ts';
 import { MetricsPage } from './metrics/metrics-page.ts';
 import { Partitions } from '../broker/replicas/partitions.ts';
 import { Replication } from '../broker/replicas/replication.ts';
+import { cleanShutdownEpoch } from '../broker/replicas/replica-logs.ts';
 import { ReplicaMoves } from '../broker/replicas/replica-moves.ts';
 import { BrokerApis } from '../broker/api/broker-apis.ts';
 import type { Faults } from '../server/faults/faults.ts';
@@ -337,7 +338,7 @@ export class Broker {
     });
   }
 
-  #followMetadata({ source, channel }: QuorumMember): Partitions {
+  #followMetadata({ source, channel, quorum }: QuorumMember): Partitions {
     const ways = {
       brokerEpoch: () => this.#parts.lifecycle?.brokerEpoch ?? -1,
       channel,
@@ -347,6 +348,7 @@ export class Broker {
     const logs = this.#parts.logs as LogManager;
     const replication = new Replication({
       ...ways,
+      controllerId: () => quorum.leaderId,
       logs,
       config: this.#config,
       view: this.#view,
@@ -439,7 +441,7 @@ export class Broker {
       rack: config.rack,
       endpoints: this.#endpoints(),
       directoryIds: this.#directoryIds(({ offline }) => !offline),
-      previousBrokerEpoch: (this.#parts.logs as LogManager).previousBrokerEpoch,
+      previousBrokerEpoch: cleanShutdownEpoch(this.#parts.logs as LogManager, this.#view.image, this.nodeId),
       heartbeatIntervalMs: config.get('broker.heartbeat.interval.ms'),
       sessionTimeoutMs: config.get('broker.session.timeout.ms'),
       isQuorumDown: () => member.isQuorumDown,

@@ -1,7 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Admin } from '../../src/client/admin.ts';
+import { callOf } from '../../src/client/apis.ts';
+import { unregisterBroker } from '../../src/client/quorum-admin.ts';
 import { LOST_DIRECTORY } from '../../src/metadata/directory-id.ts';
 import { directoryOf, NO_LEADER } from '../../src/metadata/partition-registration.ts';
+import {
+  ControllerRegistrationRequest,
+  ControllerRegistrationResponse,
+} from '../../src/protocol/messages/controller-registration.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 import { LOG_DIR, VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 
@@ -223,3 +230,61 @@ for (const topic of ['__transaction_state', '__consumer_offsets'])
     );
     assert.notEqual(cluster.partition(topic).leader, leader);
   });
+
+test('a replica that stepped aside and is deleted while its broker is down is not an eligible leader', async () => {
+  const { cluster, send, isLost, healed } = await withTopic([1, 2], 2);
+  cluster.disk(1).faults.add({ operation: 'append', pathPrefix: `${LOG_DIR}/t-0`, code: 'ENOSPC', times: 1 });
+  await cluster.wait(send());
+  await cluster.stopNode(1);
+  assert.ok(isLost(1));
+  await cluster.stopNode(2);
+  assert.deepEqual(cluster.partition('t').elr, [1, 2]);
+  // As when the full disk is dropped from log.dirs: what remains was shut down cleanly.
+  cluster.disk(1).removeTree(`${LOG_DIR}/t-0`);
+  for (const name of ['recovery-point', 'replication'])
+    cluster.disk(1).remove(`${LOG_DIR}/${name}-offset-checkpoint`);
+  await cluster.startNode(1);
+  await cluster.pass(3000);
+  assert.equal(cluster.partition('t').leader, NO_LEADER);
+  await cluster.startNode(2);
+  await healed();
+  assert.equal((await cluster.wait(send())).offset, 2);
+});
+
+/** Makes the brokers take the controller for Apache Kafka's, which lists its features in another order. */
+async function registerAsKafka(cluster: VirtualBrokers): Promise<void> {
+  const [controller] = cluster.image.cluster.controllers.values();
+  const { id, incarnationId, endpoints, features } = controller ?? assert.fail('no controller');
+  const admin = new Admin(cluster.clientPorts, { bootstrap: [`n${id}:9093`], ofControllers: true });
+  const call = callOf(ControllerRegistrationRequest, ControllerRegistrationResponse);
+  const request = {
+    controllerId: id,
+    zkMigrationReady: false,
+    incarnationId,
+    listeners: [...endpoints],
+    features: features.toReversed(),
+  };
+  assert.equal((await cluster.wait(admin.request(call, () => request))).errorCode, 0);
+  await cluster.pass(1000);
+}
+
+test("under Apache Kafka's controller a lost replica waits for the eligible leaders that are registered", async () => {
+  const { cluster, send, isLost } = await withTopic([1, 2], 1);
+  await registerAsKafka(cluster);
+  failWrites(cluster, 1);
+  await cluster.wait(send(), FAILOVER_MS);
+  await cluster.stopNode(2);
+  await cluster.pass(5000);
+  assert.ok(isLost(1));
+  await cluster.wait(unregisterBroker(cluster.admin, 2));
+  await cluster.until('an unclean election is possible', () => !isLost(1), 5000);
+});
+
+test("under Apache Kafka's controller only a leader steps aside, so that the ISR cannot become empty", async () => {
+  const { cluster, send, isr, isLost } = await withTopic([1, 2, 3], 2);
+  await registerAsKafka(cluster);
+  failWrites(cluster, 3);
+  await cluster.wait(send());
+  assert.deepEqual(isr(), [1, 2]);
+  assert.ok(!isLost(3));
+});

@@ -9,6 +9,9 @@
  *     online        LOST, not in the ISR                 follow the leader
  *     online        LOST, in the ISR                     report its directory after a backoff, given free space
  *     online        LOST, no leader                      report its directory: it may be needed for reads
+ *
+ * Apache Kafka's controller clears a partition's ELR at each report. Under it only a leader steps aside, so
+ * that concurrent reports cannot empty the ISR, and a replica stays LOST while another one is eligible.
  */
 import type { Logger } from '../../base/logger.ts';
 import type { Uuid } from '../../base/uuid.ts';
@@ -17,10 +20,12 @@ import { DiskError } from '../../io/disk.ts';
 import type { LogDirectory } from '../../log/log-directory.ts';
 import type { LogManager } from '../../log/log-manager.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
+import { directoryReportClearsElr } from '../../metadata/clear-elr.ts';
 import { LOST_DIRECTORY } from '../../metadata/directory-id.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { hasDirectoryAssignment } from '../../metadata/metadata-version.ts';
 import { directoryOf, NO_LEADER, type PartitionRegistration } from '../../metadata/partition-registration.ts';
+import { ELR_FEATURE } from '../../metadata/supported-features.ts';
 import { isLost } from '../../replication/damaged-replica.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ReplicaPlace } from './directory-assignments.ts';
@@ -40,6 +45,8 @@ export interface FailedReplicasOptions {
   readonly brokerId: number;
   readonly logs: LogManager;
   readonly image: () => MetadataImage;
+  /** The active controller, -1 while it is unknown. */
+  readonly controllerId: () => number;
   /** Reports a replica's directory to the controller. */
   readonly assign: (place: ReplicaPlace) => void;
   /** True for a corrupt replica, which returns only when it has been repaired. */
@@ -133,6 +140,7 @@ export class FailedReplicas {
     const successors = partition.log === null ? [...isr, ...elr] : isr;
     const hasSuccessor = successors.some((id) => id !== brokerId && !isLost(directoryOf(registration, id)));
     if (!isr.includes(brokerId) || !hasSuccessor) return;
+    if (registration.leader !== brokerId && !this.#isLost(registration) && this.#reportClearsElr) return;
     if (!this.#steppedAside.has(partition)) {
       history.backoffMs = Math.min(Math.max(2 * history.backoffMs, FIRST_BACKOFF_MS), MAX_BACKOFF_MS);
       const { topic, partition: index } = partition;
@@ -144,8 +152,11 @@ export class FailedReplicas {
 
   #tryToReturn(partition: Partition, log: PartitionLog, registration: PartitionRegistration): void {
     const { brokerId, clock, logger } = this.#options;
-    // Also when it is no longer LOST: Apache Kafka's controller elects it only on the second report.
-    if (registration.leader === NO_LEADER) return this.#report(partition, registration, log.directoryId);
+    if (registration.leader === NO_LEADER) {
+      // Also when it is no longer LOST: Apache Kafka's controller elects it only on the second report.
+      if (!this.#awaitsEligibleLeader(registration)) this.#report(partition, registration, log.directoryId);
+      return;
+    }
     const { failedAtMs, backoffMs } = this.#history(partition);
     if (clock.monotonicMs() < failedAtMs + backoffMs) return;
     if (directoryOf(registration, brokerId) === log.directoryId) {
@@ -153,6 +164,16 @@ export class FailedReplicas {
       logger.info('Replica is back in service', { topic: partition.topic, partition: partition.partition });
     } else if (registration.isr.includes(brokerId) && this.#hasFreeSpace(log.directory))
       this.#report(partition, registration, log.directoryId);
+  }
+
+  /** True if a report would cost another replica its clean election. Unregistering its broker ends that. */
+  #awaitsEligibleLeader(registration: PartitionRegistration): boolean {
+    if (registration.isr.length > 0 || !this.#reportClearsElr) return false;
+    const { brokerId, image } = this.#options;
+    return registration.elr.some(
+      (id) =>
+        id !== brokerId && image().cluster.broker(id) !== undefined && !isLost(directoryOf(registration, id)),
+    );
   }
 
   #track(partition: Partition): void {
@@ -220,6 +241,11 @@ export class FailedReplicas {
 
   #isLost(registration: PartitionRegistration): boolean {
     return isLost(directoryOf(registration, this.#options.brokerId));
+  }
+
+  get #reportClearsElr(): boolean {
+    const { features, cluster } = this.#options.image();
+    return features.level(ELR_FEATURE) > 0 && directoryReportClearsElr(cluster, this.#options.controllerId());
   }
 
   get #canReport(): boolean {

@@ -5,6 +5,7 @@ import type { LogConfig } from '../../log/log-config.ts';
 import type { LogManager } from '../../log/log-manager.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { isOnlineDirectory, LOST_DIRECTORY, UNASSIGNED_DIRECTORY } from '../../metadata/directory-id.ts';
+import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { ChangedPartitions } from '../../metadata/topics-delta.ts';
 import { directoryOf, type PartitionRegistration } from '../../metadata/partition-registration.ts';
 
@@ -30,6 +31,21 @@ export function* placementOrder(
   if (directories.length === 1) return yield* changed;
   for (const entry of changed) if (entry[1].leader === localId) yield entry;
   for (const entry of changed) if (entry[1].leader !== localId) yield entry;
+}
+
+/**
+ * The epoch with which the broker registers as cleanly shut down, or -1. The controller cannot tell that the
+ * directory of a LOST replica is gone, and would elect its empty replacement from the ELR.
+ */
+export function cleanShutdownEpoch(logs: LogManager, { topics }: MetadataImage, localId: number): number {
+  for (const { name, partitions } of topics.all())
+    for (const [index, registration] of partitions) {
+      if (!registration.directories.includes(LOST_DIRECTORY)) continue;
+      const isEligible = registration.isr.includes(localId) || registration.elr.includes(localId);
+      if (!isEligible || directoryOf(registration, localId) !== LOST_DIRECTORY) continue;
+      if (logs.get(name, index) === null && !logs.isSleeping(name, index)) return -1;
+    }
+  return logs.previousBrokerEpoch;
 }
 
 /**

@@ -27,6 +27,8 @@ export interface ReplicationOptions {
   readonly view: MetadataCache;
   readonly logs: LogManager;
   readonly channel: ControllerChannel;
+  /** The active controller, -1 while it is unknown. */
+  readonly controllerId: () => number;
   /** -1 while the broker is not registered. */
   readonly brokerEpoch: () => number;
   readonly network: Network;
