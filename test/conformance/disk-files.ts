@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { ColdRead, type DiskError } from '../../src/io/disk.ts';
+import { ColdRead, type DiskCallback, type DiskError } from '../../src/io/disk.ts';
 import { append, contentOf, type DiskFactory, withDisk } from './disk.ts';
 import { called, pattern } from './world.ts';
 
@@ -8,6 +8,7 @@ import { called, pattern } from './world.ts';
 export function diskFilesSuite(name: string, factory: DiskFactory): void {
   openSuite(name, factory);
   coldSuite(name, factory);
+  optionalSuite(name, factory);
   appendSuite(name, factory);
   flushSuite(name, factory);
   failureSuite(name, factory);
@@ -60,6 +61,61 @@ function coldSuite(name: string, factory: DiskFactory): void {
       assert.deepEqual(target, pattern(500_000).subarray(300_000, 308_000));
       world.evict(path);
       assert.equal(file.read(0, target, 0, 8000), 8000, 'outside of it reads wait');
+    }));
+}
+
+/** What an implementation may omit. */
+function optionalSuite(name: string, factory: DiskFactory): void {
+  test(`${name} disk: a lease is read without waiting, at the latest once it was loaded`, (context) =>
+    withDisk(context, factory, {}, async (world) => {
+      const path = `${world.root}/f`;
+      const file = world.disk.open(path, 'create');
+      await append(world, file, pattern(500_000));
+      assert.equal(await called<DiskError | null>(world, (done) => file.flush(done)), null);
+      const range = file.lease(100_000, 300_000);
+      const target = Buffer.alloc(8002);
+      const read = (offset: number): void =>
+        range.readWithoutWaiting === undefined
+          ? range.read(target, 2, offset, 8000)
+          : range.readWithoutWaiting(target, 2, offset, 8000);
+      world.evict(path);
+      try {
+        read(50_000);
+      } catch (error) {
+        assert.ok(error instanceof ColdRead, String(error));
+        await called<null>(world, (done) => error.warm(() => done(null)));
+        // A miss loads the rest of the lease too.
+        read(292_000);
+        read(50_000);
+      }
+      assert.deepEqual(target.subarray(2), pattern(500_000).subarray(150_000, 158_000));
+      assert.throws(() => read(292_001), /past the end/);
+      range.release();
+    }));
+
+  test(`${name} disk: files in a prioritized directory are written, flushed and replaced`, (context) =>
+    withDisk(context, factory, { maxDescriptors: 2 }, async (world) => {
+      const { disk } = world;
+      const directory = `${world.root}/metadata`;
+      disk.prioritize?.(directory);
+      disk.makeDirectory(directory);
+      const files = ['a', 'b', 'c'].map((one) => disk.open(`${directory}/${one}`, 'create'));
+      for (const file of files) await append(world, file, pattern(1000));
+      const steps: ((done: DiskCallback) => void)[] = [
+        ...files.map((file) => (done: DiskCallback) => file.flush(done)),
+        (done) => disk.replaceFile(`${directory}/state`, pattern(10), done),
+        (done) => disk.flushDirectory(directory, done),
+      ];
+      const errors = await called<(DiskError | null)[]>(world, (done) => {
+        const results: (DiskError | null)[] = [];
+        for (const step of steps)
+          step((error) => {
+            if (results.push(error) === steps.length) done(results);
+          });
+      });
+      assert.deepEqual(errors, [null, null, null, null, null]);
+      for (const { path } of files) assert.deepEqual(disk.readFile(path), pattern(1000));
+      assert.deepEqual(disk.readFile(`${directory}/state`), pattern(10));
     }));
 }
 
