@@ -136,7 +136,7 @@ export class ConfigRules {
       if (!isTopicConfig(name) || (definition.internal && !own.has(name))) continue;
       described.push({
         name,
-        value: topicConfigValue(broker, own, name).text,
+        value: own.get(name) ?? topicConfigValue(broker, own, name).text,
         configSource: this.#sourceOf(configs, own, name),
         readOnly: false,
         isSensitive: definition.type === 'PASSWORD',

@@ -32,7 +32,6 @@ const SETTINGS = {
  * about.
  */
 const DEVIATIONS: Readonly<Record<string, string>> = {
-  'AddPartitionsToTxn by a broker | allowed | missing': 'leaders ask about partitions that they have',
   'DescribeUserScramCredentials | denied | missing':
     'the error stands once, not also for a user without a name',
   'DescribeUserScramCredentials | denied | there':
