@@ -9,6 +9,7 @@ import { eventually } from '../../../../test/harness/wait.ts';
 import type { TlsClientSettings, TlsServerSettings, TlsStore } from '../../tls.ts';
 import { createPorts } from '../ports.ts';
 import type { KeyPair } from './authority.ts';
+import { hasStrongKey } from './trust-anchors.ts';
 
 const HOST = '127.0.0.1';
 const DAY_MS = 86_400_000;
@@ -107,10 +108,13 @@ test('clients of two CAs with one name are accepted, and all other checks still 
   assert.equal(await acceptsClient(t, store, issue('app', untrustedCa)), false);
   for (const ca of [oldCa, newCa]) {
     assert.equal(await acceptsClient(t, store, issue('app', ca)), true);
+    const extensions = [{ name: 'nsCertType', client: true }];
+    assert.equal(await acceptsClient(t, store, issue('app', ca, { extensions })), true);
     for (const invalid of [
       { days: -1 },
       { extensions: [{ name: 'extKeyUsage', serverAuth: true }] },
       { extensions: [{ name: 'keyUsage', dataEncipherment: true }] },
+      { extensions: [{ name: 'nsCertType', server: true }] },
       { extensions: [{ id: '1.2.3.4', critical: true, value: '\x05\x00' }] },
     ])
       assert.equal(await acceptsClient(t, store, issue('app', ca, invalid)), false, JSON.stringify(invalid));
@@ -131,4 +135,10 @@ test('servers of two CAs with one name are accepted under their host name only',
     assert.equal(await accepts(issue('node', ca)), true);
     assert.equal(await accepts(issue('elsewhere', ca, { extensions: [] })), false);
   }
+});
+
+test('keys on small curves are too weak for a recheck', () => {
+  const isStrong = (namedCurve: string) => hasStrongKey(generateKeyPairSync('ec', { namedCurve }));
+  assert.deepEqual(['P-192', 'P-224', 'P-256', 'P-521'].map(isStrong), [false, true, true, true]);
+  assert.equal(hasStrongKey(generateKeyPairSync('ed25519')), true);
 });

@@ -11,6 +11,8 @@ const EXPLICIT_TRUST = Buffer.from('3016301406082b0601050507030106082b0601050507
 
 const PURPOSES = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2' } as const;
 const KEY_USAGE = '2.5.29.15';
+const NETSCAPE_TYPE = '2.16.840.1.113730.1.1';
+const NETSCAPE_TYPE_BITS = { client: 0x80, server: 0x40 } as const;
 const NAME_CONSTRAINTS = '2.5.29.30';
 /** Key usage, subject alternative name, basic constraints, extended key usage. */
 const UNDERSTOOD_EXTENSIONS: ReadonlySet<string> = new Set([
@@ -22,6 +24,7 @@ const UNDERSTOOD_EXTENSIONS: ReadonlySet<string> = new Set([
 /** RSA-PSS, RSA and ECDSA with SHA-2, Ed25519 and Ed448. */
 const STRONG_SIGNATURE = /^(1\.2\.840\.113549\.1\.1\.1[0-4]|1\.2\.840\.10045\.4\.3\.\d|1\.3\.101\.11[23])$/;
 const MIN_RSA_BITS = 2048;
+const MIN_CURVE_BITS = 224;
 const DIGITAL_SIGNATURE_BIT = 0x80;
 const EXTENSIONS_TAG = 0xa3;
 
@@ -74,7 +77,7 @@ export class TrustAnchors {
   recheck(peer: X509Certificate, role: keyof typeof PURPOSES): boolean {
     const isPinned = this.#pinned.some(({ raw }) => raw.equals(peer.raw));
     const isTrusted = isPinned || this.#ambiguous.some((ca) => isSignedBy(peer, ca) && isUsable(ca, role));
-    return isTrusted && isUsable(peer, role) && canAuthenticate(peer);
+    return isTrusted && isUsable(peer, role) && canAuthenticate(peer, role);
   }
 }
 
@@ -90,22 +93,32 @@ function isUsable(certificate: X509Certificate, role: keyof typeof PURPOSES): bo
   // Node's `keyUsage` is the extended key usage, and is missing without that extension.
   const purposes: readonly string[] | undefined = certificate.keyUsage;
   if (purposes !== undefined && !purposes.includes(PURPOSES[role])) return false;
-  if ((certificate.publicKey.asymmetricKeyDetails?.modulusLength ?? MIN_RSA_BITS) < MIN_RSA_BITS)
-    return false;
+  if (!hasStrongKey(certificate)) return false;
   return extensionsOf(certificate).every(
     ({ id, isCritical }) => id !== NAME_CONSTRAINTS && (!isCritical || UNDERSTOOD_EXTENSIONS.has(id)),
   );
 }
 
-/** Checks the signature algorithm, and that the key may sign a handshake. */
-function canAuthenticate(certificate: X509Certificate): boolean {
+/** False for a short modulus or a small curve. A curve's name contains its size. */
+export function hasStrongKey({ publicKey }: Pick<X509Certificate, 'publicKey'>): boolean {
+  const { modulusLength = MIN_RSA_BITS, namedCurve = '' } = publicKey.asymmetricKeyDetails ?? {};
+  if (publicKey.asymmetricKeyType === 'ec') return Number(/\d{3}/.exec(namedCurve)?.[0]) >= MIN_CURVE_BITS;
+  return modulusLength >= MIN_RSA_BITS;
+}
+
+/** Checks the signature algorithm, and that the key may sign a handshake in this role. */
+function canAuthenticate(certificate: X509Certificate, role: keyof typeof PURPOSES): boolean {
   const { raw } = certificate;
   const [, algorithm] = derChildren(raw, derAt(raw, 0));
   if (algorithm === undefined || !STRONG_SIGNATURE.test(objectId(raw, derAt(raw, algorithm.contentStart))))
     return false;
-  const usage = extensionsOf(certificate).find(({ id }) => id === KEY_USAGE)?.value;
-  // A bit string: tag, length, count of unused bits, then the bits.
-  return usage === undefined || ((usage[3] ?? 0) & DIGITAL_SIGNATURE_BIT) !== 0;
+  const extensions = extensionsOf(certificate);
+  const allows = (extension: string, bit: number): boolean => {
+    const usage = extensions.find(({ id }) => id === extension)?.value;
+    // A bit string: tag, length, count of unused bits, then the bits.
+    return usage === undefined || ((usage[3] ?? 0) & bit) !== 0;
+  };
+  return allows(KEY_USAGE, DIGITAL_SIGNATURE_BIT) && allows(NETSCAPE_TYPE, NETSCAPE_TYPE_BITS[role]);
 }
 
 interface Extension {
