@@ -1,9 +1,10 @@
 // Proves that the simulator can find errors: applies each patch of sim/mutants/ to a copy of the sources,
 // runs the simulator there and expects it to fail with the invariant the patch names, from outside alone
 // (what the broker asserts of itself would be found by its own tests). `--search N` looks for a seed among
-// the first N instead of replaying the pinned one.
+// the first N instead of replaying the pinned one, `--pin` writes a newly found seed into the patch, and
+// `--only TEXT`, which may be repeated, selects mutants by name.
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -28,7 +29,9 @@ interface Mutant {
   readonly command: readonly string[];
 }
 
-const { values } = parseArgs({ options: { search: { type: 'string' }, only: { type: 'string' } } });
+const { values } = parseArgs({
+  options: { search: { type: 'string' }, only: { type: 'string', multiple: true }, pin: { type: 'boolean' } },
+});
 
 /** Reads `Invariant:`, `Seed:` and, where they stand, `Scenario:` and `Simulator:` above the diff. */
 function readMutant(path: string): Mutant {
@@ -88,11 +91,16 @@ function isFoundBy(mutant: Mutant, copy: string, seeds: readonly string[]): bool
   const failed =
     failures.find((text) => text.includes(mutant.invariant)) ?? failures[0] ?? `exit code ${run.status}`;
   console.log(`${found ? 'found ' : 'MISSED'} ${mutant.path}: ${failed}`);
+  const seed = /seed (\d+)/.exec(failed)?.[1];
+  if (found && values.pin === true && seed !== undefined) {
+    const path = join(ROOT, mutant.path);
+    writeFileSync(path, readFileSync(path, 'utf8').replace(/^Seed: \d+$/m, `Seed: ${seed}`));
+  }
   return found;
 }
 
 const mutants = list('sim/mutants/*.patch')
-  .filter((path) => path.includes(values.only ?? ''))
+  .filter((path) => values.only?.some((text) => path.includes(text)) ?? true)
   .map(readMutant);
 if (mutants.length === 0) throw new Error('no mutants were found');
 let missed = 0;

@@ -13,7 +13,11 @@ export interface Suite {
 }
 
 /** Tests that start processes or whole clusters, and replays of long simulations. */
-const SYSTEM = ['test/{cli,cluster}/**/*.test.ts', 'sim/{determinism,regressions}.test.ts'];
+const SYSTEM = [
+  'test/{cli,cluster}/**/*.test.ts',
+  'test/released/{cluster,commands}.test.ts',
+  'sim/{determinism,regressions}.test.ts',
+];
 const INTEROP = ['test/interop/**/*.test.ts'];
 
 /** Interop tests that also make sense against three nodes; the others inspect or compare single processes. */

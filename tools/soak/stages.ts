@@ -18,6 +18,8 @@ const SIMULATED_SEEDS: Readonly<Record<string, number>> = {
   directories: 250,
   damage: 250,
   transactions: 500,
+  availability: 500,
+  'default-timeouts': 250,
 };
 /** Bounds the work that an interruption loses. */
 const SEEDS_PER_STAGE = 250;
@@ -72,7 +74,18 @@ export function soakStages(seed: number): Stage[] {
       name: 'upgrade-9546be5',
       args: ['test/chaos/main.ts', ...seeded, '--from', '9546be5', '--minutes', '2'],
     },
-    { name: 'chaos', args: ['test/chaos/main.ts', ...seeded, '--minutes', '30'] },
+    { name: 'chaos-combined', args: ['test/chaos/main.ts', ...seeded, '--minutes=15', '--sasl'] },
+    {
+      name: 'chaos-dedicated',
+      args: [
+        'test/chaos/main.ts',
+        ...seeded,
+        '--minutes=15',
+        '--nodes=4',
+        '--controllers=3',
+        '--default-timeouts',
+      ],
+    },
     { name: 'reference-protocol', args: ['tools/compare-protocol.ts'] },
     { name: 'reference-configs', args: ['tools/compare-configs.ts'] },
   ];
