@@ -21,6 +21,9 @@ export function withBrokerPermissions(authorizer: Authorizer): Authorizer {
     authorizer.permits(requester, AclOperation.CLUSTER_ACTION, ResourceType.CLUSTER, CLUSTER_RESOURCE);
   return {
     isConfigured: authorizer.isConfigured,
+    get isLoading() {
+      return authorizer.isLoading;
+    },
     authorize: (...check) => isImplied(...check) || authorizer.authorize(...check),
     permits: (...check) => isImplied(...check) || authorizer.permits(...check),
     permitsAny: (...check) => authorizer.permitsAny(...check),

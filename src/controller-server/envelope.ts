@@ -31,7 +31,7 @@ export function envelopeApi(table: DispatchTable, authorizer: Authorizer, logger
     handle(context, { requestData, requestPrincipal, clientHostAddress }) {
       const refuse = (errorCode: ErrorCode) => context.respond({ responseData: null, errorCode });
       // A denial would be final for the client, whereas the broker retries this.
-      if (authorizer.isLoading === true) return refuse(ErrorCode.NOT_CONTROLLER);
+      if (authorizer.isLoading) return refuse(ErrorCode.NOT_CONTROLLER);
       const isAllowed = authorizer.authorize(
         context,
         AclOperation.CLUSTER_ACTION,

@@ -60,7 +60,7 @@ export function nodeApis(services: NodeApisServices): ApiHandler[] {
       response,
       handle(context, body) {
         const refuse = (errorCode: ErrorCode) => context.respond({ throttleTimeMs: 0, errorCode } as never);
-        if (services.authorizer.isLoading === true) return refuse(ErrorCode.NOT_CONTROLLER);
+        if (services.authorizer.isLoading) return refuse(ErrorCode.NOT_CONTROLLER);
         const isAllowed = services.authorizer.authorize(
           context,
           AclOperation.CLUSTER_ACTION,

@@ -49,7 +49,7 @@ export interface Authorizer {
   /** False where everything is allowed to everyone, because no authorizer is configured. */
   readonly isConfigured: boolean;
   /** True until the ACLs have been loaded. Only super users are allowed meanwhile. */
-  readonly isLoading?: boolean;
+  readonly isLoading: boolean;
   /**
    * True if the principal may do `operation` on the resource. For what a client asks for: the audit log tells
    * of refusals, and of permissions to change something.
@@ -106,6 +106,7 @@ export function operationBits(resourceType: number, allows: (operation: number) 
 /** Allows everything: a broker without an authorizer. */
 export const allowAll: Authorizer = {
   isConfigured: false,
+  isLoading: false,
   authorize: () => true,
   permits: () => true,
   permitsAny: () => true,
