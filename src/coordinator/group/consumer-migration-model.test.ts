@@ -435,3 +435,41 @@ test('a group goes back and forth between the protocols, whatever members, disks
 test('the same while assignments are made in many small steps beside the heartbeats', () => {
   checkModels(2);
 });
+
+test('a member whose join is uncommitted and whose leave is rolled back after its session timeout still expires', () => {
+  const model = new Model(0, 2_000);
+  const actions: Action[] = [
+    { kind: 'fate', fate: 'write' },
+    { kind: 'come', client: 2 },
+    { kind: 'round' },
+    { kind: 'round' },
+    { kind: 'fate', fate: 'hold' },
+    { kind: 'leave', client: 0 },
+    { kind: 'advance', ms: 11_000 },
+    { kind: 'fate', fate: 'fail' },
+  ];
+  for (const each of actions) model.run(each);
+  assert.ok(model.group instanceof ConsumerGroup);
+  assert.equal(model.group.members.size, 3, 'the rollback restores the member');
+  model.settle();
+});
+
+test('a classic member whose session ends during an upgrade that is rolled back still expires', () => {
+  const model = new Model(0, 2_000);
+  model.settle();
+  const [crashed, survivor] = model.members as [Member, Member];
+  crashed.isAway = true;
+  model.run({ kind: 'advance', ms: 9_000 });
+  survivor.step();
+  const actions: Action[] = [
+    { kind: 'fate', fate: 'hold' },
+    { kind: 'come', client: 2 },
+    { kind: 'step', client: 2 },
+    { kind: 'advance', ms: 2_000 },
+    { kind: 'fate', fate: 'fail' },
+    { kind: 'leave', client: 2 },
+  ];
+  for (const each of actions) model.run(each);
+  assert.equal(model.group?.type, 'classic', 'the rollback restores the classic group');
+  model.settle();
+});

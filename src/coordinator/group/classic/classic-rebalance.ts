@@ -197,12 +197,19 @@ export class ClassicRebalance {
     this.#state.context.cancel(this.#syncTimer(group));
   }
 
-  /** A timer that does nothing after the group was replaced or deleted. */
+  /**
+   * A timer that does nothing after the group was replaced or deleted. It fires again unless that change is
+   * committed, because a rollback restores the group.
+   */
   #timer(group: ClassicGroup, work: () => ClassicResult): CallbackTimer {
     const { context, groups } = this.#state;
-    return new CallbackTimer(() =>
-      context.perform(() => (groups.get(group.groupId) === group ? work() : NOTHING)),
+    const onSettled = (errorCode: ErrorCode): void => {
+      if (errorCode !== ErrorCode.NONE && !timer.scheduled) context.schedule(timer, 0);
+    };
+    const timer: CallbackTimer = new CallbackTimer(() =>
+      context.perform(() => (groups.get(group.groupId) === group ? work() : { ...NOTHING, onSettled })),
     );
+    return timer;
   }
 }
 

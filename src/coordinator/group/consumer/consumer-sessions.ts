@@ -1,3 +1,4 @@
+import { ErrorCode } from '../../../base/errors.ts';
 import { CallbackTimer } from '../../../base/timer-wheel.ts';
 import { ConfigResourceType } from '../../../metadata/configurations-image.ts';
 import { type CoordinatorResult, NOTHING } from '../../runtime/coordinator-result.ts';
@@ -103,13 +104,17 @@ export class ConsumerSessions {
   }
 
   /**
-   * An uncommitted record may have removed the member. If that record fails, the member returns and needs a
-   * session timeout.
+   * An uncommitted record may have removed the member, and a rollback would restore it without a timer. Waits
+   * for the pending records, and restarts the session timeout unless they are committed.
    */
-  #keepIfCommitted(groupId: string, memberId: string): void {
-    const { context, groups } = this.#state;
-    const group = context.committed(groups).get(groupId);
-    if (group instanceof ConsumerGroup && group.members.has(memberId)) this.keep(groupId, memberId);
+  #awaitRemoval(groupId: string, memberId: string): CoordinatorResult<unknown> {
+    return {
+      ...NOTHING,
+      onSettled: (errorCode) => {
+        const isRunning = this.#members.get(keyOf(groupId, memberId))?.session?.scheduled === true;
+        if (errorCode !== ErrorCode.NONE && !isRunning) this.keep(groupId, memberId);
+      },
+    };
   }
 
   #set(
@@ -136,8 +141,8 @@ export class ConsumerSessions {
       context.perform(() => {
         const group = groups.get(groupId);
         const member = group instanceof ConsumerGroup ? group.members.get(memberId) : undefined;
-        if (member === undefined) this.#keepIfCommitted(groupId, memberId);
-        if (member === undefined || !holds(member)) return NOTHING;
+        if (member === undefined) return this.#awaitRemoval(groupId, memberId);
+        if (!holds(member)) return NOTHING;
         // If the record cannot be written, the member gets another session timeout.
         this.keep(groupId, memberId);
         return this.#fence(group as ConsumerGroup, member);
