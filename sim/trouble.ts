@@ -53,6 +53,7 @@ export function troubleDisk(
   world.note(`disk trouble: ${kind}`);
   node.spoiled = true;
   node.logCheck.injected('storage');
+  if (kind === 'reads') node.logCheck.injected('corruption');
   const lifts: (() => void)[] = [];
   if (kind === 'full') {
     disk.capacityBytes = 0;

@@ -204,6 +204,8 @@ export class ClusterMachines {
     this.#world.note(`${node.host}: ${SECOND_DIRECTORY} fails`);
     machine.spoiled = true;
     machine.logCheck.injected('storage');
+    // Reads fail too, which the broker treats as corruption.
+    machine.logCheck.injected('corruption');
     const lift = machine.disk.faults.add({ pathPrefix: SECOND_DIRECTORY });
     const { clock } = this.#world;
     clock.schedule(clock.monotonicMs() + random.below(LIMP_MS), () => {

@@ -131,6 +131,8 @@ function failDisk(target: FaultTarget, matches: (path: string) => boolean): Node
   const operation = random.pick(FAILING_OPERATIONS);
   world.note(`${node.host} gets EIO from ${operation.join(' ')}`);
   node.machine.logCheck.injected('storage');
+  // The broker treats a batch that it cannot read as corrupt.
+  if (operation.includes('read')) node.machine.logCheck.injected('corruption');
   const lift = node.machine.disk.faults.add({ operation, matches });
   const end = (): void => {
     lift();
