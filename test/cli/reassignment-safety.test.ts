@@ -66,3 +66,14 @@ test('the broker with the only replica of a partition is unregistered only with 
   });
   assert.equal(await cli.text(['cluster', 'unregister', '3', '--force']), 'Unregistered broker 3.\n');
 });
+
+test('a command fails if the move that it waits for is cancelled', async (t) => {
+  const { cli } = await start(t);
+  const move = ['topics', 'reassign', 'orders', '--brokers', '2', '--throttle', '1', '--timeout', '5s'];
+  const waiting = cli.failure(move);
+  await untilHolds(async () => assert.match(await cli.text(['topics', 'reassign', '--status']), /^orders/m));
+  await cli.text(['topics', 'reassign', '--cancel']);
+  const { code, stderr } = await waiting;
+  assert.match(stderr, /the reassignment of orders:0 was cancelled or replaced/);
+  assert.equal(code, 1);
+});

@@ -1,3 +1,4 @@
+import { BrokerError } from '../../base/broker-error.ts';
 import { describeBrokers } from '../../client/cluster-description.ts';
 import { byPartition, type TopicPartition } from '../../client/consumer-protocol.ts';
 import { type PlacedPartition, type PlannedBroker, planPlacement } from '../../client/placement-plan.ts';
@@ -117,14 +118,19 @@ async function move(
   const plan = await planned(session, wanted, flags);
   if (flags.dryRun !== true) {
     const journal = rate === null ? undefined : await startThrottle(session, plan, rate);
-    await begin(session, plan);
     // The plan counts earlier moves as complete, so they have to be awaited too.
-    const moving = (await movesOf(session, wanted)).filter(
+    const earlier = (await movesOf(session, wanted)).filter(
       ({ topic }) => flags.internal !== true || isInternalTopic(topic),
     );
+    const begun = new Set((await begin(session, plan)).map(nameOf));
+    const moving = [
+      ...earlier.filter((one) => !begun.has(nameOf(one))),
+      ...plan.filter((one) => begun.has(nameOf(one))),
+    ];
     const isMoved = flags.wait !== false && (await untilMoved(session, moving));
     if (journal !== undefined) await endThrottle(session, journal);
     if (flags.wait !== false && !isMoved) return;
+    if (isMoved) await verifyMoved(session, moving);
   }
   if (session.json) return session.out(JSON.stringify(plan, null, 2));
   if (plan.length === 0) {
@@ -232,9 +238,36 @@ async function untilMoved(session: Session, moving: readonly TopicPartition[]): 
       session.note(`${counted(left, 'partition')} still to be moved: the brokers go on.`);
       return false;
     }
-    await new Promise<void>((resolve) => {
-      const { clock } = session.ports;
-      clock.schedule(clock.monotonicMs() + POLL_MS, resolve);
-    });
+    await pause(session);
   }
+}
+
+/**
+ * A reassignment also ends when it is cancelled. The broker that is asked may lag behind the controller.
+ * @throws BrokerError `REASSIGNMENT_CANCELLED` if partitions are not on their targets within `--timeout`
+ */
+async function verifyMoved(session: Session, moves: readonly PlacedPartition[]): Promise<void> {
+  if (moves.length === 0) return;
+  const brokersOf = ({ replicas }: PlacedPartition): string => replicas.toSorted((a, b) => a - b).join();
+  const targets = new Map(moves.map((one) => [nameOf(one), brokersOf(one)]));
+  const { clock } = session.ports;
+  const deadlineMs = clock.monotonicMs() + session.timeoutMs;
+  for (;;) {
+    const misplaced = (await placedPartitions(session, moves)).filter(
+      (one) => targets.get(nameOf(one)) !== brokersOf(one),
+    );
+    if (misplaced.length === 0) return;
+    if (clock.monotonicMs() >= deadlineMs)
+      throw new BrokerError(
+        'REASSIGNMENT_CANCELLED',
+        `the reassignment of ${placesText(misplaced)} was cancelled or replaced`,
+      );
+    await pause(session);
+  }
+}
+
+function pause({ ports: { clock } }: Session): Promise<void> {
+  return new Promise((resolve) => {
+    clock.schedule(clock.monotonicMs() + POLL_MS, resolve);
+  });
 }
