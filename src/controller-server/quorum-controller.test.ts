@@ -146,6 +146,22 @@ test('brokers are fenced when their session ends though nobody asks anything', (
   assert.equal(machine.follower.image.topics.byName('a')?.partition(0)?.leader, -1);
 });
 
+test('a heartbeat that waits behind a large request still extends the session', () => {
+  const machine = new Machine();
+  const driver = machine.start();
+  const { clock } = machine;
+  const brokerEpoch = machine.joinBroker();
+  const heartbeat = { brokerId: 1, brokerEpoch, currentMetadataOffset: brokerEpoch, offlineLogDirs: [] };
+  // In the queue: the large request, the check for expired sessions, the heartbeat.
+  const expiryMs = clock.monotonicMs() + 3000;
+  const large = createTopics([{ name: 'large', numPartitions: 5000, replicationFactor: 1 }]);
+  clock.schedule(expiryMs, () => machine.ask(19, large, 7));
+  driver.brokerLost(1, brokerEpoch);
+  clock.schedule(expiryMs, () => machine.ask(63, { ...heartbeat, wantFence: false, wantShutDown: false }, 1));
+  clock.runFor(4000);
+  assert.equal(driver.timedOutHeartbeats, 0);
+});
+
 test('a broker of this very process need not wait for the end of its former session', () => {
   const machine = new Machine();
   machine.start();

@@ -3,7 +3,11 @@ import { BrokerError } from '../base/broker-error.ts';
 import { ErrorCode } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
 import { ConfigRules } from '../controller/config-rules.ts';
-import type { ControllerApiKey } from '../metadata/channel/controller-apis.ts';
+import {
+  ControllerApi,
+  type ControllerApiKey,
+  type ControllerApis,
+} from '../metadata/channel/controller-apis.ts';
 import { Controller } from '../controller/controller.ts';
 import { DiskError } from '../io/disk.ts';
 import type { LogDirectory } from '../log/log-directory.ts';
@@ -273,6 +277,10 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     done: ControllerAnswer<K>,
   ): void {
     const { clock } = this.#environment;
+    if (apiKey === ControllerApi.BROKER_HEARTBEAT) {
+      const { brokerId, brokerEpoch } = body as ControllerApis[63]['request'];
+      this.#controller.heartbeatArrived(brokerId, brokerEpoch, clock.monotonicMs());
+    }
     if (!this.#mayAppend() || this.#commits.isFull || this.#work.isFull) {
       const errorCode = this.#state === 'offline' ? ErrorCode.KAFKA_STORAGE_ERROR : ErrorCode.NOT_CONTROLLER;
       return clock.defer(() => done(errorCode, null));

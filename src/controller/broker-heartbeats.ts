@@ -74,6 +74,13 @@ export class BrokerHeartbeats {
     contact.metadataOffset = metadataOffset;
   }
 
+  /** Extends a running session when a heartbeat arrives; it may wait in the queue for a long time. */
+  arrived(brokerId: number, epoch: number, nowMs: number): void {
+    const contact = this.#contacts.get(brokerId);
+    if (contact?.epoch === epoch && contact.lastMs !== null)
+      this.touch(brokerId, epoch, contact.metadataOffset, nowMs);
+  }
+
   /**
    * The connection of that incarnation is gone, as that of a process that has ended: it is not waited for as
    * long as for one that only is silent.

@@ -189,6 +189,11 @@ export class Controller {
     this.#context.heartbeats.lost(brokerId, brokerEpoch, nowMs);
   }
 
+  /** See `BrokerHeartbeats.arrived`. May be called while another request is being handled. */
+  heartbeatArrived(brokerId: number, brokerEpoch: number, nowMs: number): void {
+    this.#context.heartbeats.arrived(brokerId, brokerEpoch, nowMs);
+  }
+
   /** Stops leading. */
   deactivate(): void {
     this.#active = false;
