@@ -139,8 +139,14 @@ export class RaftClient {
       failed: (error, isShortage) =>
         isShortage ? cannotWrite('quorum-state', error.message) : options.onDiskError(error),
     });
-    this.#downloads = new RaftDownloads(environment, store, (frozen) =>
-      this.on((nowMs) => this.machine.snapshotFrozen(frozen, nowMs)),
+    this.#downloads = new RaftDownloads(
+      environment,
+      store,
+      (frozen) => {
+        if (frozen !== null) outage.written('log');
+        this.on((nowMs) => this.machine.snapshotFrozen(frozen, nowMs));
+      },
+      (error) => outage.failed('log', error.message),
     );
     this.machine = new RaftMachine(options.raft, options.start, clock.monotonicMs());
   }

@@ -24,7 +24,7 @@ test('a snapshot that is given up while it is frozen, and fetched once more, is 
     const store = MetadataSnapshotStore.open(disk, '/log', random.fork());
     const told: (FrozenSnapshot | null)[] = [];
     const environment = { clock, disk, compute, logger: nullLogger, random: random.fork() };
-    const downloads = new RaftDownloads(environment, store, (frozen) => told.push(frozen));
+    const downloads = new RaftDownloads(environment, store, (frozen) => told.push(frozen), assert.ifError);
     const fetch = (): void => {
       downloads.begin(ID);
       downloads.write(BYTES.subarray(0, 50));

@@ -33,19 +33,25 @@ export class RaftDownloads {
   readonly #store: MetadataSnapshotStore;
   readonly #logger: Logger;
   readonly #frozen: (frozen: FrozenSnapshot | null) => void;
+  readonly #writeFailed: (error: DiskError) => void;
   #download: Download | null = null;
   #isFreezing = false;
 
-  /** `frozen` is told what `freeze` came to; null when the file could not be written or is not a snapshot. */
+  /**
+   * `frozen` is told what `freeze` came to; null when the file could not be written or is not a snapshot.
+   * `writeFailed` gets every disk error.
+   */
   constructor(
     environment: LogEnvironment,
     store: MetadataSnapshotStore,
     frozen: (frozen: FrozenSnapshot | null) => void,
+    writeFailed: (error: DiskError) => void,
   ) {
     this.#environment = environment;
     this.#store = store;
     this.#logger = environment.logger.child({ component: 'snapshots' });
     this.#frozen = frozen;
+    this.#writeFailed = writeFailed;
   }
 
   begin(id: SnapshotId): void {
@@ -152,5 +158,6 @@ export class RaftDownloads {
 
   #failed(error: Error): void {
     this.#logger.warn('A snapshot of the metadata could not be fetched; it is tried again', { error });
+    if (error instanceof DiskError) this.#writeFailed(error);
   }
 }

@@ -1,7 +1,7 @@
 import { BrokerError } from '../base/broker-error.ts';
 import type { QuorumOptions } from './raft-start.ts';
 
-/** The files that a member of the quorum must write to follow the leader. */
+/** What a quorum member must write to follow the leader; `log` includes fetched snapshots. */
 export type QuorumFile = 'log' | 'quorum-state';
 
 /**

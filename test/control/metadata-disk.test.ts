@@ -63,6 +63,24 @@ for (const [role, topology] of Object.entries(TOPOLOGIES)) {
   });
 }
 
+test('a node stops serving when the snapshot that it needs does not fit its disk', async () => {
+  const settings = {
+    'metadata.log.max.record.bytes.between.snapshots': '1',
+    'metadata.max.retention.bytes': '1',
+    'broker.heartbeat.interval.ms': '100',
+    'broker.session.timeout.ms': '450',
+  };
+  const cluster = await VirtualNodes.start({ ...TOPOLOGIES['an observer'], settings });
+  const follower = cluster.node(1);
+  follower.freeze();
+  await cluster.pass(3000);
+  const matches = (path: string): boolean => path.endsWith('.part');
+  follower.disk.faults.add({ operation: 'append', matches, code: 'ENOSPC' });
+  follower.thaw();
+  await cluster.until(() => follower.failure !== null, 2000);
+  assert.match(follower.failure?.message ?? '', /metadata log in \/data has not been writable/);
+});
+
 test('the only voter waits out a full metadata disk', async () => {
   const cluster = await VirtualNodes.start({ brokers: [1], controllers: [9] });
   const controller = cluster.node(9);
