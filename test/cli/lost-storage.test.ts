@@ -4,10 +4,13 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Broker } from '../../src/index.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 import { prepareOdradek } from '../harness/odradek-broker.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 
 const END_TIMEOUT_MS = 20_000;
+
+expectErrors(/look for \S+: ENOENT/);
 
 test('the process ends with status 1 and says why when its data directory is removed', async (t) => {
   const directory = temporaryDirectory('lost');

@@ -7,6 +7,7 @@ import process from 'node:process';
 import { test, type TestContext } from 'node:test';
 import { BrokerProcess } from '../harness/broker-process.ts';
 import { Cli } from '../harness/cli.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 import { ODRADEK_PROGRAM } from '../harness/odradek-broker.ts';
 import { run } from '../harness/run.ts';
 import { MIXED, MOSTLY_SMALL, sizedValue } from '../harness/sized-records.ts';
@@ -16,6 +17,9 @@ import { temporaryDirectory } from '../harness/temporary.ts';
 import { eventually, sleep } from '../harness/wait.ts';
 
 const WAIT = { timeoutMs: 15_000, intervalMs: 25 };
+
+// The cleanup of a test kills the command, which its nodes log after that test has ended.
+expectErrors(/the process that started this node has ended/);
 
 interface Line {
   readonly message: string;
@@ -196,6 +200,7 @@ test('no node outlives the command, and a second signal ends all at once', async
 });
 
 test('a node that cannot start ends the others, and the command says why', async (t) => {
+  expectErrors(/A node did not start/);
   const cluster = await StartedNodes.prepare(t);
   const other = createServer();
   await new Promise<void>((resolve) => other.listen(cluster.ports[1], '127.0.0.1', resolve));
