@@ -26,7 +26,7 @@ export interface RunningBroker {
   }[];
   /** Where other nodes reach its controller; empty on a node without one. */
   readonly controllerAddresses: readonly { readonly host: string; readonly port: number }[];
-  /** Where /metrics and /healthz are; null if they are not served. */
+  /** Where /metrics, /healthz and /readyz are; null if they are not served. */
   readonly adminAddress: { readonly host: string; readonly port: number } | null;
   /** Resolves when the broker cannot go on for want of its disks. */
   readonly storageLost: Promise<Error>;

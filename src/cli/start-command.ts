@@ -23,7 +23,7 @@ export function startCommand(): Command {
       collect,
       [],
     )
-    .option('--admin-port <port>', 'serve /metrics and /healthz over HTTP on this port')
+    .option('--admin-port <port>', 'serve /metrics, /healthz and /readyz over HTTP on this port')
     .option(
       '--nodes <number>',
       'a cluster of so many nodes for development, on ports from --port on, with data in ./odradek-cluster',

@@ -13,7 +13,7 @@ export const odradekConfigs = {
     default: -1,
     rule: orExactly(-1, between(0, 65535)),
     importance: 'MEDIUM',
-    doc: 'Port for /metrics and /healthz over HTTP; -1 opens none, 0 takes any free one.',
+    doc: 'Port for /metrics, /healthz and /readyz over HTTP; -1 opens none, 0 takes any free one.',
   }),
   'odradek.auto.format': boolean({
     default: false,
