@@ -13,7 +13,7 @@ const url = (path: string) => pathToFileURL(join(ROOT_DIRECTORY, path)).href;
 
 const GUARDED_TESTS = `
   import nodeAssert from 'node:assert/strict';
-  import { test } from 'node:test';
+  import { after, test } from 'node:test';
   import { assert } from '${url('src/base/assert.ts')}';
   import { nullLogger } from '${url('src/base/logger.ts')}';
   import { expectErrors, reportOutputLine } from '${url('test/harness/error-guard.ts')}';
@@ -26,6 +26,7 @@ const GUARDED_TESTS = `
   test('asserted assertion', () => nodeAssert.throws(() => assert(false, 'bug'), /bug/));
   test('broker process', () => reportOutputLine('node 1', '{"level":"error","message":"x"}'));
   test('warning', () => nullLogger.warn('slow'));
+  after(() => nullLogger.error('shutdown failed'));
 `;
 
 test('an undeclared error log or a swallowed assertion failure fails its test', async (t) => {
@@ -38,7 +39,7 @@ test('an undeclared error log or a swallowed assertion failure fails its test', 
     [`--import=${url('tools/test-setup.mjs')}`, '--test', '--test-reporter=tap', file],
     { timeoutMs: 30_000, expectCodes: [1], env: { NODE_TEST_CONTEXT: undefined } },
   );
-  assert.deepEqual(stdout.match(/^(not )?ok .*/gm), [
+  assert.deepEqual(stdout.match(/^(not )?ok [1-6] .*/gm), [
     'ok 1 - declared',
     'not ok 2 - declared by another test',
     'not ok 3 - swallowed assertion',
@@ -46,6 +47,7 @@ test('an undeclared error log or a swallowed assertion failure fails its test', 
     'not ok 5 - broker process',
     'ok 6 - warning',
   ]);
+  assert.match(stdout, /^not ok 7 [^]*Error log: shutdown failed/m);
 });
 
 test('eventually retries an error, but not a failed assertion', async () => {

@@ -3,7 +3,7 @@
  * something catches it. The test runner installs the guard in every test process.
  */
 import assert from 'node:assert/strict';
-import { after, afterEach, beforeEach } from 'node:test';
+import { afterEach, before, beforeEach, type TestContext } from 'node:test';
 import { AssertionFailure } from '../../src/base/assert.ts';
 import { type LogFields, nullLogger } from '../../src/base/logger.ts';
 
@@ -47,14 +47,20 @@ export function installErrorGuard(): void {
   nullLogger.error = reportErrorLog;
   observeAssertionFailures();
   let running = 0;
+  let file: TestContext | null = null;
+  before((context) => {
+    if ('after' in context) file = context;
+  });
   beforeEach(() => {
+    // Hooks run in the order of registration, and those of the file may stop brokers.
+    file?.after(check);
+    file = null;
     if (running++ === 0) expectedInTest = [];
   });
   afterEach(() => {
     running--;
     check();
   });
-  after(check);
 }
 
 function report(key: unknown, description: string): void {
