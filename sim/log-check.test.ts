@@ -40,6 +40,16 @@ suite('a simulation', () => {
     assert.match(failure, /^no assertion fails/);
   });
 
+  test('does not let a file name in a stack trace explain an error', () => {
+    const error = new Error('unexpected state');
+    error.stack = 'Error: unexpected state\n    at complete (sim/virtual/disk.ts:1:1)';
+    const failure = failureAfter((check) => {
+      check.injected('storage');
+      check.logger().error('A request handler failed', { error });
+    });
+    assert.match(failure, /no injected fault explains/);
+  });
+
   test('accepts an error log only if a fault of the same kind was injected on that node', () => {
     const logAfter = (inject: (check: LogCheck) => void): string =>
       failureAfter((check) => {

@@ -19,6 +19,9 @@ const EXPLAINED: Readonly<Record<ErrorCause, RegExp>> = {
 /** How the logger prints an exception that is a programming error. */
 const BUG = /\b(AssertionFailure|TypeError|RangeError|ReferenceError): /;
 
+/** A stack trace in a JSON line. Its file names say nothing about the cause. */
+const STACK_FIELD = /"\w+Stack":"(?:[^"\\]|\\.)*"/g;
+
 /**
  * Fails the run when a node logs a programming error, at any level, or an error that no fault injected on
  * that node explains. Request handlers catch what is thrown in them, so only the log shows it.
@@ -74,7 +77,8 @@ export class LogCheck {
   }
 
   #isExplained(text: string): boolean {
-    return [...this.#causes].some((cause) => EXPLAINED[cause].test(text));
+    const withoutStacks = text.replaceAll(STACK_FIELD, '');
+    return [...this.#causes].some((cause) => EXPLAINED[cause].test(withoutStacks));
   }
 
   #fail(invariant: string, text: string): void {
