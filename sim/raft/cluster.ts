@@ -278,13 +278,8 @@ export class Cluster implements Facts, SimWorld {
     this.#happens(member, event);
   }
 
-  fatal(member: SimProcess, message: string): void {
-    // A write that failed below the high watermark: the node rightly stops.
-    if (!member.hasFailedWrite) throw new Violation('no node loses what is committed', message);
-    this.note(member.id, `stops: ${message}`);
-    this.schedule(0, () => {
-      if (member.node.member === member) this.crash(member.id, false);
-    });
+  fatal(message: string): void {
+    throw new Violation('no node loses what is committed', message);
   }
 
   // Messages.

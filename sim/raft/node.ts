@@ -35,6 +35,8 @@ export interface Hooks {
   /** A follower takes a batch from its leader. */
   fetched?(node: SimNode, batch: Batch): void;
   truncates?(node: SimNode, endOffset: number): void;
+  /** The records from `endOffset` on never reached the disk. */
+  writeFailed?(node: SimNode, endOffset: number): void;
   /** The high watermark rose. */
   committed?(node: SimNode, offset: number): void;
   voted?(node: SimNode, vote: CastVote): void;
@@ -59,7 +61,7 @@ export interface SimWorld {
   tell(call: (hooks: Hooks) => void): void;
   note(nodeId: number, what: string): void;
   nextValue(): number;
-  fatal(member: SimProcess, message: string): void;
+  fatal(message: string): void;
 }
 
 /** A node: what outlives its processes. */
@@ -129,8 +131,6 @@ export class SimProcess {
   image: number;
   /** What it has heard of its leader. */
   readonly heard = new Heard();
-  /** An injected failure of a write: the machine may stop for it. */
-  hasFailedWrite = false;
   /** It was told to shut down, and will be gone soon. */
   isShuttingDown = false;
   /** Virtual time of the next tick that is scheduled. */
@@ -264,9 +264,9 @@ export class SimProcess {
 
   /** A write failed, with `hasEnd` the log's end. */
   writeFailed(): void {
-    this.hasFailedWrite = true;
     const { endOffset } = this.disk.written;
     this.#world.note(this.id, `a write failed at ${endOffset}`);
+    this.#world.tell((one) => one.writeFailed?.(this.node, endOffset));
     this.on((machine, nowMs) => machine.writeFailed(endOffset, nowMs));
   }
 
@@ -388,7 +388,7 @@ export class SimProcess {
       case 'warn':
         return world.note(this.id, `warns: ${effect.message}`);
       case 'fatal':
-        return world.fatal(this, effect.message);
+        return world.fatal(effect.message);
     }
   }
 }

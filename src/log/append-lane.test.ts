@@ -186,6 +186,7 @@ suite('the lane of a log', () => {
   });
 
   test('a log whose failed write could not be cut back goes offline, and says so', () => {
+    expectErrors(/Log is offline until the broker restarts/);
     const harness = new LogHarness({ disk: { ...SLOW, shortWrites: 1 } }).open();
     const log = harness.log();
     const other = harness.log('other');
@@ -325,6 +326,7 @@ suite('batches of a leader', () => {
   });
 
   test('a bug met while a batch is published takes the log offline, and the append fails', () => {
+    expectErrors(/Log is offline until the broker restarts/);
     const harness = new LogHarness().open();
     const log = harness.log();
     harness.produce(log, harness.batch(1));

@@ -5,7 +5,6 @@ import type { PartitionLog } from './partition-log.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 
 const KAFKA_STORAGE_ERROR = 56;
-const OUT_OF_ORDER_SEQUENCE_NUMBER = 45;
 const SLOW = { appendMs: [1, 1], flushMs: [2, 2], flushDirectoryMs: [2, 2], inlineAppends: 0 } as const;
 const METADATA = '/data/t-0/partition.metadata';
 
@@ -73,7 +72,7 @@ suite('a log, its name and what the checkpoints say of it', () => {
     ) as [Buffer, Buffer];
     assert.equal(harness.append(log, first).errorCode, KAFKA_STORAGE_ERROR);
     lift();
-    assert.equal(harness.append(log, second).errorCode, OUT_OF_ORDER_SEQUENCE_NUMBER);
+    assert.equal(harness.append(log, second).errorCode, KAFKA_STORAGE_ERROR);
     harness.produce(log, first);
     harness.produce(log, second);
   });

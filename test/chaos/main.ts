@@ -67,6 +67,7 @@ async function runInside(options: Options, directory: string): Promise<boolean> 
     logs.check();
     if (history.violations.length === 0) {
       await arena.stop();
+      logs.check();
       workloads.compareReplicas();
     }
   } finally {

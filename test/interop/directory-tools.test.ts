@@ -12,6 +12,7 @@ import { realPorts } from '../harness/own-client.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 import { differenceOf, ONLY_LOOKS, printed } from '../harness/tool-output.ts';
 import { eventually } from '../harness/wait.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 
 const WAIT = { timeoutMs: 90_000, intervalMs: 250 };
 const NODES = [1, 2, 3];
@@ -80,6 +81,7 @@ const FAILED: readonly Step[] = [
 ];
 
 test('tools for log directories print the same against nodes of both kinds', async (t) => {
+  expectErrors(/A log directory goes offline/, /A log directory failed and is offline/);
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const directory = temporaryDirectory('directory-tools');

@@ -32,6 +32,11 @@ export class LogsMatch implements Invariant {
     throw new RaftViolation(this, detail, [node.id]);
   }
 
+  /** A follower drops committed records that it could not write. They are checked again when refetched. */
+  writeFailed({ member }: SimNode, endOffset: number): void {
+    if (member !== null) this.#checked.set(member, Math.min(this.#checked.get(member) ?? 0, endOffset));
+  }
+
   truncates(node: SimNode, endOffset: number): void {
     const { member } = node;
     const checked = (member && this.#checked.get(member)) ?? 0;

@@ -23,6 +23,13 @@ export class NeverBack implements Invariant {
     if (epoch > (this.#told.get(directoryId) ?? 0)) this.#told.set(directoryId, epoch);
   }
 
+  /** The high watermark of a follower may have been above the records that it could write. */
+  writeFailed({ member }: SimNode, endOffset: number): void {
+    const last = member && this.#last.get(member);
+    if (last && member.machine.role !== 'leader')
+      last.highWatermark = Math.min(last.highWatermark, endOffset);
+  }
+
   after(node: SimNode): void {
     const { member } = node;
     if (member === null) return;
