@@ -12,11 +12,12 @@ export interface Suite {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** Tests that start processes or whole clusters, and replays of long simulations. */
+/** Tests that start processes or whole clusters, open released data, or replay many simulations. */
 const SYSTEM = [
-  'test/{cli,cluster}/**/*.test.ts',
-  'test/released/{cluster,commands}.test.ts',
-  'sim/{determinism,regressions}.test.ts',
+  'test/{cli,cluster,damage,released}/**/*.test.ts',
+  'test/embedded/{cluster,manual,types}.test.ts',
+  'test/broker/replica-moves.test.ts',
+  'sim/**/{coverage,determinism,regressions}.test.ts',
 ];
 const INTEROP = ['test/interop/**/*.test.ts'];
 

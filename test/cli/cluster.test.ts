@@ -9,6 +9,7 @@ import { prepareOdradek } from '../harness/odradek-broker.ts';
 import { startTarget } from '../harness/target.ts';
 import { freePort, temporaryDirectory } from '../harness/temporary.ts';
 import { clusterCases } from './cluster-cases.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 
 test('odradek cluster and log-dirs', async (t) => {
   const target = await startTarget(t);
@@ -17,6 +18,7 @@ test('odradek cluster and log-dirs', async (t) => {
 });
 
 test('a log directory that cannot be used is told to be offline', async (t) => {
+  expectErrors(/A log directory cannot be used and is offline/);
   const directory = temporaryDirectory('offline');
   const good = join(directory.path, 'good');
   writeFileSync(join(directory.path, 'file'), '');

@@ -113,9 +113,9 @@ async function throttleByCommand(cli: Cli): Promise<void> {
   await untilHolds(async () => assert.equal(await settings('broker', '4'), ''));
   assert.match(await cli.text(['topics', 'reassign', '--status']), /^heavy +0 +3 +3 +2$/m);
 
-  await cli.text([...move, '500000000']);
+  const faster = await cli.call([...move, '500000000', '--no-wait'], { expectCodes: [0] });
   // The move may end while a command that has still shown it goes on.
-  let told = '';
+  let told = faster.stderr;
   await eventually(
     'the move has ended',
     async () => {

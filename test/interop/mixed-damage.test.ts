@@ -7,10 +7,12 @@ import { kafkaProgram, ODRADEK_NODE } from '../harness/cluster/node-program.ts';
 import { areEqual, damage } from '../harness/cluster/replica-files.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
 import { eventually } from '../harness/wait.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 
 const TOPIC = 'orders';
 
 test("Apache Kafka's controller moves the lead away from a damaged replica, and back once it is whole", async (t) => {
+  expectErrors(/A replica has a damaged batch/);
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const cluster = await NodeCluster.prepare(t, {

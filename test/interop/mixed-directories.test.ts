@@ -10,12 +10,14 @@ import { kafkaProgram, ODRADEK_NODE } from '../harness/cluster/node-program.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
 import { withClient } from '../harness/node-content.ts';
 import { eventually } from '../harness/wait.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 
 const WAIT = { timeoutMs: 60_000, intervalMs: 250 };
 const BROKERS = [2, 3];
 const PARTITIONS = 4;
 
 test('a controller of Apache Kafka moves leaders out of a directory that fails, also after replicas were moved', async (t) => {
+  expectErrors(/A log directory goes offline/, /A log directory failed and is offline/);
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const cluster = await DirectoryCluster.prepare(t, {
