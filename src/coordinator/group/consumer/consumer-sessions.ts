@@ -9,6 +9,9 @@ import { type ConsumerMember, MemberState } from './consumer-member.ts';
 /** Removes a member whose timeout has expired. */
 export type Fence = (group: ConsumerGroup, member: ConsumerMember) => CoordinatorResult<unknown>;
 
+/** Delay before a revocation timeout is handled again after a failed write. */
+const FENCE_RETRY_MS = 500;
+
 /** The timeouts of a member. */
 type Kind = 'session' | 'rebalance' | 'join' | 'sync';
 
@@ -117,6 +120,36 @@ export class ConsumerSessions {
     };
   }
 
+  #expire(
+    groupId: string,
+    memberId: string,
+    holds: (member: ConsumerMember) => boolean,
+  ): CoordinatorResult<unknown> {
+    const group = this.#state.groups.get(groupId);
+    const member = group instanceof ConsumerGroup ? group.members.get(memberId) : undefined;
+    if (member === undefined) return this.#awaitRemoval(groupId, memberId);
+    if (!holds(member)) return NOTHING;
+    // If the record cannot be written, the member gets another session timeout.
+    this.keep(groupId, memberId);
+    return this.#fence(group as ConsumerGroup, member);
+  }
+
+  /** Heartbeats extend the session but never restart the revocation timeout, so it must outlive a rollback. */
+  #retryOnFailure(
+    key: string,
+    timer: CallbackTimer,
+    result: CoordinatorResult<unknown>,
+  ): CoordinatorResult<unknown> {
+    return {
+      ...result,
+      onSettled: (errorCode) => {
+        result.onSettled?.(errorCode);
+        if (errorCode !== ErrorCode.NONE && this.#members.get(key)?.rebalance === timer)
+          this.#state.context.schedule(timer, FENCE_RETRY_MS);
+      },
+    };
+  }
+
   #set(
     groupId: string,
     memberId: string,
@@ -129,23 +162,18 @@ export class ConsumerSessions {
     if (deadlines === undefined) {
       this.#members.set(key, (deadlines = { session: null, rebalance: null, join: null, sync: null }));
     }
-    const { context, groups } = this.#state;
+    const { context } = this.#state;
     const reusable = kind === 'session' ? deadlines.session : null;
     if (reusable !== null) {
       context.schedule(reusable, delayMs);
       return;
     }
     if (deadlines[kind] !== null) context.cancel(deadlines[kind]);
-    const timer = new CallbackTimer(() => {
+    const timer: CallbackTimer = new CallbackTimer(() => {
       if (kind === 'session') this.forget(groupId, memberId);
       context.perform(() => {
-        const group = groups.get(groupId);
-        const member = group instanceof ConsumerGroup ? group.members.get(memberId) : undefined;
-        if (member === undefined) return this.#awaitRemoval(groupId, memberId);
-        if (!holds(member)) return NOTHING;
-        // If the record cannot be written, the member gets another session timeout.
-        this.keep(groupId, memberId);
-        return this.#fence(group as ConsumerGroup, member);
+        const result = this.#expire(groupId, memberId, holds);
+        return kind === 'rebalance' ? this.#retryOnFailure(key, timer, result) : result;
       });
     });
     deadlines[kind] = timer;

@@ -1,0 +1,29 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ConsumerScript } from '../consumer-script.test.ts';
+
+/** A group in which A has 10 s to revoke a partition, and a function that runs commands on it. */
+function revokingGroup(): (...commands: string[]) => string {
+  const script = new ConsumerScript({});
+  const run = (...commands: string[]): string => commands.flatMap((each) => script.run(each)).join('\n');
+  run('topics t=2', 'join A rebalance=10000', 'join B', 'beat A');
+  return run;
+}
+
+test('a member that misses its revocation timeout is fenced even if the first write fails', () => {
+  const run = revokingGroup();
+  run('fate fail', 'advance 12000', 'fate commit', 'advance 1000');
+  assert.match(run('beat A'), /UNKNOWN_MEMBER_ID/);
+});
+
+test('a revocation timeout that expires during a leave that is rolled back still fences the member', () => {
+  const run = revokingGroup();
+  run('fate hold', 'advance 9000', 'leave A', 'advance 2000', 'fate fail', 'fate commit', 'advance 1000');
+  assert.match(run('beat A epoch=1'), /UNKNOWN_MEMBER_ID/);
+});
+
+test('a member that revokes its partitions before the failed fencing is retried stays in the group', () => {
+  const run = revokingGroup();
+  run('fate fail', 'advance 10100', 'fate commit', 'beat A owns=nothing', 'advance 1000');
+  assert.doesNotMatch(run('beat A'), /UNKNOWN_MEMBER_ID/);
+});
