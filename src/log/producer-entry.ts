@@ -136,6 +136,12 @@ export class ProducerEntry {
   }
 }
 
+/** True if `sequence` comes after `other`, allowing for wraparound. */
+export function isLaterSequence(sequence: number, other: number): boolean {
+  const distance = (sequence - other + SEQUENCES) % SEQUENCES;
+  return distance > 0 && distance < SEQUENCES / 2;
+}
+
 /** Never written to. */
 const NO_BATCHES: number[] = [];
 

@@ -61,6 +61,26 @@ test('a producer that is not known may begin with any sequence', () => {
   assert.equal(verdict(published(), batch(17)), 'accepted');
 });
 
+test('an unknown producer must not skip the earliest of its rejected batches', () => {
+  for (const [first, second] of [
+    [0, 1],
+    [2147483647, 0],
+  ] as const) {
+    const state = published();
+    for (const sequence of [second, first, second]) state.appendRefused(batch(sequence));
+    assert.equal(verdict(state, batch(second)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
+    assert.equal(verdict(state, batch(first)), 'accepted');
+  }
+});
+
+test('a rejected batch is forgotten once its producer appears in the log', () => {
+  const state = published();
+  state.appendRefused(batch(0));
+  state.apply(batch(0), null);
+  finishSteps(state.expire(NOW + 86_400_000));
+  assert.equal(verdict(state, batch(1)), 'accepted');
+});
+
 test('sequences follow on, also past their end', () => {
   const state = published(batch(0, 3));
   assert.equal(verdict(state, batch(3)), 'accepted');

@@ -3,7 +3,13 @@ import { ErrorCode } from '../base/errors.ts';
 import { type BatchView, NONE } from '../records/batch.ts';
 import type { TransactionMarker } from '../records/transaction-marker.ts';
 import { FailedWrites } from './failed-writes.ts';
-import { firstSequenceOf, isNextSequence, type ProducerBatch, ProducerEntry } from './producer-entry.ts';
+import {
+  firstSequenceOf,
+  isLaterSequence,
+  isNextSequence,
+  type ProducerBatch,
+  ProducerEntry,
+} from './producer-entry.ts';
 import type { Steps } from '../base/steps.ts';
 import type { AbortedTransaction } from './transaction-index.ts';
 import { UnstableTransactions } from './unstable-transactions.ts';
@@ -208,7 +214,8 @@ export class ProducerState<Ticket> {
     const { producerId, producerEpoch: epoch, baseSequence } = batch;
     if (outlook.epoch !== NONE) return judgeSequence(batch, outlook.epoch, outlook.lastSequence);
     const expected = this.#expected.get(producerId);
-    if (expected?.epoch !== epoch || baseSequence === expected.sequence) return ACCEPTED;
+    // An earlier batch may have been sent to the previous leader, so that it arrives here second.
+    if (expected?.epoch !== epoch || !isLaterSequence(baseSequence, expected.sequence)) return ACCEPTED;
     return outOfOrder(batch, `${expected.sequence} (not written)`);
   }
 
@@ -281,8 +288,9 @@ export class ProducerState<Ticket> {
    */
   appendRefused(batch: BatchView): void {
     const { producerId, producerEpoch: epoch } = batch;
-    const isFirst = !this.#pending.has(producerId) && this.#expected.get(producerId)?.epoch !== epoch;
-    if (isFirst) this.#expect(producerId, epoch, batch.baseSequence);
+    const expected = this.#expected.get(producerId);
+    const isFirst = expected?.epoch !== epoch || isLaterSequence(expected.sequence, batch.baseSequence);
+    if (isFirst && !this.#pending.has(producerId)) this.#expect(producerId, epoch, batch.baseSequence);
   }
 
   /** `appendRefused` for a batch that failed with KAFKA_STORAGE_ERROR. */
@@ -330,6 +338,7 @@ export class ProducerState<Ticket> {
     let entry = this.#entries.get(producerId);
     if (entry === undefined) {
       entry = new ProducerEntry(producerId, this.#generation);
+      this.#expected.delete(producerId);
       if (this.#entries === NO_ENTRIES) this.#entries = new Map();
       this.#entries.set(producerId, entry);
     } else if (this.#frozen > 0 && entry.generation < this.#generation) {

@@ -128,6 +128,26 @@ brokerTest(
   },
 );
 
+brokerTest(
+  'a batch that fails verification does not block the earlier batches of its producer',
+  async ({ world, client, producer }) => {
+    const write = (sequence: number) => world.wait(produce(client, 9, producer, [{ topic: 'a', sequence }]));
+    // Sequence 0 went to the previous leader, so this one sees sequence 1 first.
+    assert.equal(await write(1), 'INVALID_TXN_STATE');
+    await world.wait(add(client, producer, [['a', 0]]));
+    assert.deepEqual([await write(0), await write(1)], ['NONE', 'NONE']);
+  },
+);
+
+brokerTest(
+  'a transactional batch without a producer id is appended but opens no transaction',
+  async ({ world, client, producer }) => {
+    const anonymous = { ...producer, producerId: -1 };
+    assert.equal(await world.wait(produce(client, 12, anonymous, [{ topic: 'a', sequence: 0 }])), 'NONE');
+    assert.equal(await world.wait(openTransactions(client, 'a')), 0);
+  },
+);
+
 brokerTest('a Produce request with two producer ids is rejected', async ({ world, client, producer }) => {
   const second = await world.wait(init(client, 'second'));
   const writes = [

@@ -107,7 +107,7 @@ export function verifyTransaction(
     for (const { index, records } of topic.partitionData) {
       if (records === null || !isTransactional(records)) continue;
       producer ??= producerOf(records);
-      // No coordinator issues such ids, and the log rejects the batches.
+      // The log rejects such ids, except -1: as in Kafka, that batch is appended outside any transaction.
       if (!Number.isSafeInteger(producer.producerId) || producer.producerId < 0) return done(null);
       const partition = partitions.find(name, index);
       if (partition === null || !partition.isLeader || verifications.has(partition)) continue;
