@@ -134,7 +134,7 @@ export class ConsumerSessions {
     return this.#fence(group as ConsumerGroup, member);
   }
 
-  /** Heartbeats extend the session but never restart the revocation timeout, so it must outlive a rollback. */
+  /** Heartbeats never restart the revocation timeout, so it must outlive a rollback. */
   #retryOnFailure(
     key: string,
     timer: CallbackTimer,
