@@ -51,6 +51,10 @@ class Reader {
     else assert.fail(`a block of ${language} cannot be followed`);
   }
 
+  async stopBroker(): Promise<void> {
+    await this.#broker?.stop();
+  }
+
   async #runLines(lines: readonly string[]): Promise<void> {
     for (const line of lines) {
       const command = line.replace(/\s+#.*$/, '');
@@ -74,7 +78,7 @@ class Reader {
 
   /** Ctrl-C for the broker of before, and another in its place. */
   async #start(command: string): Promise<void> {
-    await this.#broker?.stop();
+    await this.stopBroker();
     const broker = new BrokerProcess({
       name: command,
       command: 'bash',
@@ -122,4 +126,5 @@ test('the examples of the README work in their order', async (t) => {
   assert.ok(blocks.length >= 7, 'the README has its examples');
   const reader = new Reader(t, checkout);
   for (const block of blocks) await reader.follow(block);
+  await reader.stopBroker();
 });
