@@ -109,7 +109,7 @@ export class BrokerProcess {
     for (const stream of [child.stdout, child.stderr]) {
       createInterface({ input: stream }).on('line', (line) => {
         this.#lines.push(line);
-        reportOutputLine(this.#command.name, line);
+        if (!discarded.has(child)) reportOutputLine(this.#command.name, line);
         this.#log?.write(`${line}\n`);
         if (this.#lines.length > MAX_KEPT_LINES) this.#lines.shift();
       });
@@ -177,6 +177,8 @@ function text(end: ProcessEnd): string {
 }
 
 const children = new Set<ChildProcess>();
+/** Killed after their test; nodes that they started may still complain about it. */
+const discarded = new WeakSet<ChildProcess>();
 
 /** A test that dies must not leave a broker behind. */
 function killAtExit(child: ChildProcess): void {
@@ -194,6 +196,9 @@ function killAll(): void {
 
 /** Kills the brokers of this process whose arguments name a path inside `directory`. */
 export function killBrokersIn(directory: string): void {
-  for (const child of children)
-    if (child.spawnargs.some((arg) => arg.includes(directory))) child.kill('SIGKILL');
+  for (const child of children) {
+    if (!child.spawnargs.some((arg) => arg.includes(directory))) continue;
+    discarded.add(child);
+    child.kill('SIGKILL');
+  }
 }

@@ -87,19 +87,22 @@ function verify(
   done: (errorCode: ErrorCode) => void,
 ): void {
   if (groupId === '') return done(ErrorCode.INVALID_GROUP_ID);
-  if (producerId < 0 || producerEpoch < 0) return done(ErrorCode.INVALID_PRODUCER_ID_MAPPING);
+  if (producerId < 0) return done(ErrorCode.INVALID_PRODUCER_ID_MAPPING);
   const index = groups.partitionFor(groupId);
   const partition = services.partitions.find(GROUP_METADATA_TOPIC, index);
   if (partition === null || !partition.isLeader) return done(ErrorCode.NOT_COORDINATOR);
   const adds = context.apiVersion >= FIRST_VERSION_THAT_ADDS;
-  if (!adds && !verification.isEnabled()) return done(ErrorCode.NONE);
+  // As in Kafka, an error of the transaction coordinator takes precedence over this one.
+  const epochCode = producerEpoch < 0 ? ErrorCode.INVALID_PRODUCER_EPOCH : ErrorCode.NONE;
+  if (!adds && !verification.isEnabled()) return done(epochCode);
   const producer = { producerId, producerEpoch };
   const started = new PartitionVerification(partition, producer, adds);
   // A batch that the log rejects would roll back the writes of other clients that are queued behind it.
-  const admit = (): void =>
-    done(
-      groups.hasUnwrittenMarker(index, producerId) ? ErrorCode.COORDINATOR_LOAD_IN_PROGRESS : started.check(),
-    );
+  const admit = (): void => {
+    if (epochCode !== ErrorCode.NONE) done(epochCode);
+    else if (groups.hasUnwrittenMarker(index, producerId)) done(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
+    else done(started.check());
+  };
   if (!started.needsCoordinator) return admit();
   const topics = new Map([[GROUP_METADATA_TOPIC, [index]]]);
   return verification.verifier.verify({ transactionalId, producer, topics, adds }, (codes) =>
