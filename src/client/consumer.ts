@@ -15,6 +15,7 @@ import { FETCH } from './apis.ts';
 import { brokerAnswer, ClientError, type Done, promised } from './client-error.ts';
 import { type ClientOptions, type ClientPorts, Cluster } from './cluster.ts';
 import { decodeFetched } from './fetch-decoder.ts';
+import { FetchError } from './fetch-error.ts';
 import { ClientFetchSession, type FetchTarget } from './fetch-session.ts';
 import { ReadSource } from './read-source.ts';
 import { type FoundOffset, IsolationLevel, listOffsets, OffsetSpec } from './list-offsets.ts';
@@ -80,6 +81,8 @@ interface Reading {
   fetchOffset: number;
   /** Leader epoch of the record before that, -1 while it is not known. */
   lastEpoch: number;
+  /** Leader epoch that the latest fetch named. */
+  fetchEpoch: number;
   /** Offset after the last record that `poll` handed over; -1 before the place is known. */
   position: number;
   highWatermark: number;
@@ -144,6 +147,7 @@ export class Consumer {
           place: typeof offset === 'number' ? 'earliest' : offset,
           fetchOffset: known,
           lastEpoch: leaderEpoch,
+          fetchEpoch: -1,
           position: known,
           highWatermark: -1,
           source: new ReadSource(this.#options.metadataMaxAgeMs),
@@ -356,6 +360,7 @@ export class Consumer {
     this.#fetching.add(node);
     for (const reading of readings) {
       reading.busy = true;
+      reading.fetchEpoch = this.#cluster.metadata.leaderEpoch(reading.topic, reading.partition);
       reading.source.fetches(nowMs);
     }
     this.#cluster.send(node, FETCH, prepare, options, (answer) => {
@@ -407,7 +412,7 @@ export class Consumer {
   #onPartition(reading: Reading, answer: PartitionAnswer): void {
     const { topic, partition } = reading;
     if (answer.errorCode !== ErrorCode.NONE) {
-      this.#onError(reading, brokerAnswer(`fetch of ${topic}-${partition}`, answer.errorCode));
+      this.#onError(reading, new FetchError(reading, reading.fetchEpoch, answer.errorCode));
       return;
     }
     reading.highWatermark = answer.highWatermark;

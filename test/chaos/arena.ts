@@ -173,8 +173,10 @@ export class Arena {
   }
 
   /** Has an admin client of its own ask the cluster. */
-  async ask<T>(question: (admin: Admin) => Promise<T>): Promise<T> {
-    const bootstrap = this.cluster.bootstrap.split(',');
+  async ask<T>(
+    question: (admin: Admin) => Promise<T>,
+    bootstrap = this.cluster.bootstrap.split(','),
+  ): Promise<T> {
     const admin = new Admin(this.#ports.ports, {
       bootstrap,
       timeoutMs: ADMIN_TIMEOUT_MS,
@@ -193,11 +195,21 @@ export class Arena {
       if (error !== null && error.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) throw error;
   }
 
-  /** The partitions, of all topics, that have no leader or miss a replica; null when no node tells. */
+  /**
+   * The partitions that have no leader or miss a replica; null if a broker does not respond. Every broker is
+   * asked, because one that was cut off still reports the state from before its fault.
+   */
   async troubledPartitions(): Promise<string[] | null> {
+    const views = await Promise.all(
+      this.cluster.bootstrap.split(',').map((address) => this.#troubledAt(address)),
+    );
+    return views.includes(null) ? null : [...new Set(views.flatMap((view) => view ?? []))];
+  }
+
+  async #troubledAt(address: string): Promise<string[] | null> {
     try {
-      const { brokers } = await this.ask((admin) => admin.describeCluster());
-      const topics = await this.ask((admin) => admin.describeTopics(null));
+      const { brokers } = await this.ask((admin) => admin.describeCluster(), [address]);
+      const topics = await this.ask((admin) => admin.describeTopics(null), [address]);
       if (brokers.length < this.plan.nodes) return [`${this.plan.nodes - brokers.length} nodes are away`];
       return topics.flatMap(({ name, partitions }) =>
         partitions

@@ -79,7 +79,7 @@ export class Load {
     const { ports, close } = realPorts();
     this.partitions = partitions;
     this.#closePorts = close;
-    this.#world = { ports, bootstrap, history, partitions };
+    this.#world = { ports, bootstrap, history, partitions, epochsRead: new Map() };
     this.#producers = PRODUCERS.map(
       (plan) => new OwnProducer({ ...plan, everyMs: plan.everyMs / pace }, this.#world, history, this.clock),
     );

@@ -1,5 +1,7 @@
 import { parseRecordKey, type RecordIdentity } from '../../sim/events.ts';
 import type { Random } from '../../src/base/random.ts';
+import { ErrorCode } from '../../src/base/errors.ts';
+import { FetchError } from '../../src/client/fetch-error.ts';
 import { ClientError } from '../../src/client/client-error.ts';
 import type { ClientPorts } from '../../src/client/cluster.ts';
 import { type Assignment, Consumer, type FetchedRecords } from '../../src/client/consumer.ts';
@@ -27,6 +29,8 @@ export interface ReaderWorld {
   readonly bootstrap: readonly string[];
   readonly history: History;
   readonly partitions: readonly LoadedPartition[];
+  /** The highest leader epoch of a record that any reader has read, by partition. */
+  readonly epochsRead: Map<string, number>;
 }
 
 /** Name of a partition in a history. */
@@ -80,7 +84,8 @@ export class PartitionReader {
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
       if (error.reason === 'CLOSED') return;
-      if (!error.retriable) this.#world.history.report('what is written can be read', error.message);
+      if (!error.retriable && !this.#isFromDeposedLeader(error))
+        this.#world.history.report('what is written can be read', error.message);
       await sleep(PAUSE_MS);
     }
     for (const chunk of chunks) this.#take(chunk);
@@ -90,11 +95,21 @@ export class PartitionReader {
     this.#consumer.close();
   }
 
-  #take({ topic, partition, records }: FetchedRecords): void {
-    const { history, partitions } = this.#world;
+  /**
+   * A new consumer that gets its metadata from a deposed leader may seek past that leader's log end, as with
+   * Kafka. The same error from the leader of the latest epoch that was read is a violation.
+   */
+  #isFromDeposedLeader(error: ClientError): boolean {
+    if (!(error instanceof FetchError) || error.errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) return false;
+    return error.leaderEpoch >= 0 && error.leaderEpoch < (this.#world.epochsRead.get(nameOf(error)) ?? -1);
+  }
+
+  #take({ topic, partition, records, leaderEpoch }: FetchedRecords): void {
+    const { history, partitions, epochsRead } = this.#world;
     const loaded = partitions.find((one) => one.topic === topic && one.partition === partition);
     const name = nameOf({ topic, partition });
     if (loaded === undefined) throw new Error(`${name} is read and not written to`);
+    epochsRead.set(name, Math.max(epochsRead.get(name) ?? -1, leaderEpoch));
     for (const view of records) {
       const due = this.#due.get(name) ?? 0;
       if (view.offset !== due)
