@@ -13,7 +13,7 @@ const EXPLAINED: Readonly<Record<ErrorCause, RegExp>> = {
   storage: /\b(EIO|ENOSPC|EDQUOT|ENOENT|disk)\b|offline|log director|cannot be written/i,
   corruption: /damaged|corrupt/i,
   'lost-writes': /records are missing|missing records/i,
-  'no-quorum': /quorum is unavailable/,
+  'no-quorum': /quorum is unavailable|register this broker: (NOT_CONTROLLER|REQUEST_TIMED_OUT)/,
 };
 
 /** How the logger prints an exception that is a programming error. */

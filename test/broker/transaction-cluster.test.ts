@@ -173,3 +173,17 @@ test('a verification in flight to a hung coordinator follows the leadership', as
   await cluster.pass(100);
   assert.equal(await cluster.write(leader, producer, 'a'), 'NONE');
 });
+
+test('a deposed coordinator does not fail a producer from its stale state', async () => {
+  const cluster = await Cluster.start({ 'transaction.state.log.min.isr': '1' });
+  const [successor, deposed] = [await cluster.connect(1), await cluster.connect(2)];
+  await cluster.createTopic(successor, STATE_TOPIC, [2, 1]);
+  await cluster.createTopic(successor, 'a', [1]);
+  const producer = await cluster.init(deposed, 'app');
+  assert.equal(await cluster.wait(end(deposed, 5, producer, true)), 'INVALID_TXN_STATE');
+  cluster.machines.internet.block(hostOf(CONTROLLER), hostOf(2));
+  await cluster.pass(12_000);
+  assert.equal(await cluster.write(successor, producer, 'a'), 'NONE');
+  assert.equal(await cluster.wait(end(deposed, 5, producer, true)), 'COORDINATOR_NOT_AVAILABLE');
+  assert.equal(await cluster.wait(end(successor, 5, producer, true)), 'NONE');
+});

@@ -153,6 +153,7 @@ export class BrokerApis {
       random: random.fork(),
       producerIds: this.#producerIds,
       links: this.#markerLinks,
+      isInTouch: options.isInTouch,
       addressOf: this.#addressOf,
     });
     this.#add(server.table, services);

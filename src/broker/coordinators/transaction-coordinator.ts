@@ -26,6 +26,14 @@ import { MarkerSender } from './marker-sender.ts';
 /** Pause before the end of a transaction is noted again. */
 const COMPLETION_RETRY_MS = 100;
 
+/** Verdicts that end a producer. They need no write, so a deposed coordinator would give them too. */
+const FATAL_VERDICTS: ReadonlySet<unknown> = new Set([
+  ErrorCode.INVALID_TXN_STATE,
+  ErrorCode.INVALID_PRODUCER_ID_MAPPING,
+  ErrorCode.INVALID_PRODUCER_EPOCH,
+  ErrorCode.PRODUCER_FENCED,
+]);
+
 /** Services of the broker that it runs on. */
 export type TransactionCoordinatorServices = Pick<
   CoordinatorHostOptions<TransactionShard>,
@@ -41,6 +49,8 @@ export interface TransactionCoordinatorOptions {
   /** For markers alone, whose responses wait for replication. */
   readonly links: PeerLinks;
   readonly addressOf: (brokerId: number) => PeerAddress | null;
+  /** False once other brokers may lead the partitions of this one without its knowledge. */
+  readonly isInTouch: () => boolean;
 }
 
 /** What a broker coordinates, for the metrics. */
@@ -61,12 +71,14 @@ export class TransactionCoordinator {
   readonly #producerIds: ProducerIds;
   readonly #markers: MarkerSender;
   readonly #ending: EndingTransactions;
+  readonly #isInTouch: () => boolean;
 
   constructor(services: TransactionCoordinatorServices, options: TransactionCoordinatorOptions) {
     const { config, compute, random, producerIds } = options;
     this.#view = services.view;
     this.#clock = services.clock;
     this.#producerIds = producerIds;
+    this.#isInTouch = options.isInTouch;
     this.#ending = new EndingTransactions(services.clock);
     this.#markers = new MarkerSender({
       ...services,
@@ -133,9 +145,17 @@ export class TransactionCoordinator {
     operation: (shard: TransactionShard) => CoordinatorResult<R>,
     done: OperationCallback<R>,
   ): void {
-    this.#host.write(this.partitionFor(transactionalId), operation, (errorCode, response) =>
-      done(appendErrorToAnswer(errorCode), response),
-    );
+    const partition = this.partitionFor(transactionalId);
+    this.#host.write(partition, operation, (errorCode, response) => {
+      if (isFatal(response) && this.#mayBeDeposed(partition)) done(ErrorCode.COORDINATOR_NOT_AVAILABLE, null);
+      else done(appendErrorToAnswer(errorCode), response);
+    });
+  }
+
+  #mayBeDeposed(partition: number): boolean {
+    if (this.#isInTouch()) return false;
+    const state = this.#view.image.topics.byName(TRANSACTION_STATE_TOPIC)?.partitions.get(partition);
+    return state?.replicas.length !== 1;
   }
 
   /**
@@ -225,4 +245,10 @@ export class TransactionCoordinator {
   checkInvariants(): void {
     this.#host.checkInvariants();
   }
+}
+
+/** @param response of an operation: an error code, or an object with one */
+function isFatal(response: unknown): boolean {
+  const hasCode = typeof response === 'object' && response !== null && 'errorCode' in response;
+  return FATAL_VERDICTS.has(hasCode ? response.errorCode : response);
 }
