@@ -8,6 +8,8 @@ const BUG = /AssertionFailure|"\w+Stack":|^\s+at /;
 const ERROR = /"level":"error"/;
 /** What a node reports when it has lost contact with the quorum or has no in-sync replica to turn to. */
 const CONSEQUENCE_OF_OUTAGE = /"message":"[^"]*(quorum|controller)/i;
+/** Counts repeats of a line that has been checked. It may be written long after the fault. */
+const REPEAT_SUMMARY = /"suppressed":\d/;
 const MAX_SHOWN_CHARACTERS = 1_500;
 
 /** What has happened to a node. */
@@ -23,7 +25,7 @@ export const HEALTHY: Circumstances = { hasBrokenStorage: false, mayHaveLostQuor
 /** True if a log line is an anomaly. */
 export function isUnexplained(line: string, { hasBrokenStorage, mayHaveLostQuorum }: Circumstances): boolean {
   if (BUG.test(line)) return true;
-  if (!ERROR.test(line) || hasBrokenStorage) return false;
+  if (!ERROR.test(line) || REPEAT_SUMMARY.test(line) || hasBrokenStorage) return false;
   return !(mayHaveLostQuorum && CONSEQUENCE_OF_OUTAGE.test(line));
 }
 
