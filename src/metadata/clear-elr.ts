@@ -4,7 +4,7 @@ import { ELR_FEATURE } from './supported-features.ts';
 
 /**
  * What a ClearElrRecord adds to the epoch of a partition that it changes. A node must derive the same epoch
- * as the controller that wrote the record, or the controller rejects its AlterPartition requests for good.
+ * as the controller that wrote the record, or the controller rejects its AlterPartition requests forever.
  *
  * Kafka's controller adds 1. Released versions of Odradek add 0, and the current one never writes the record.
  * The result depends only on the log up to the record, so every node agrees, whenever it replays it.
@@ -15,7 +15,7 @@ export function clearElrEpochBump(controllers: Iterable<ControllerRegistration>)
 
 /**
  * True if the active controller is Apache Kafka's, whose AssignReplicasToDirs ignores eligible leader
- * replicas: it clears the partition's ELR and elects nobody from it.
+ * replicas: it clears the partition's ELR and elects no leader from it.
  * @param activeId -1 while it is unknown; every registered controller counts then
  */
 export function directoryReportClearsElr({ controllers }: ClusterImage, activeId: number): boolean {

@@ -8,7 +8,7 @@ const DOWN_MS = 1000;
 
 interface Trouble {
   readonly sinceMs: number;
-  /** When its last request failed, if that was for want of a connection. */
+  /** When its last request failed because there was no connection. */
   refusedMs: number;
   /** The last failure. */
   why: string;

@@ -47,7 +47,7 @@ export function forward<K extends ControllerApiKey>(
   services.channel.forward(apiKey, apiVersion, request, clientOf(context, deadlineMs), answer);
 }
 
-/** The client of a request, as the controller is told about it. */
+/** The client of a request, as it is forwarded to the controller. */
 export function clientOf({ connection }: RequestContext, deadlineMs: number): ForwardContext {
   const { principal, peerHost: clientHost, isTokenAuthenticated = false } = connection;
   return { principal, clientHost, isTokenAuthenticated, deadlineMs };

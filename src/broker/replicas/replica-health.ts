@@ -8,7 +8,7 @@ import { FailedReplicas, type FailedReplicasOptions } from './failed-replicas.ts
 type ReplicaHealthOptions = DamagedReplicasOptions & Omit<FailedReplicasOptions, 'isCorrupt'>;
 
 /**
- * Decides which directory the controller is told for each replica: LOST while the replica is offline,
+ * Decides which directory is reported for each replica: LOST while the replica is offline,
  * corrupt or unable to write (in that order of precedence), otherwise the directory that holds it.
  */
 export class ReplicaHealth {
