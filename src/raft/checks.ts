@@ -177,20 +177,27 @@ export function readLeader(
   });
 }
 
-/** Reads error, epoch and leader of an answer, as all answers of the quorum carry them. */
+/**
+ * Reads error, epoch and leader of an answer, as all answers of the quorum carry them. A rejection counts as
+ * failed unless it changes this node's role, because an immediate retry would be rejected again.
+ */
 export function readCommon(quorum: Quorum, errorCode: ErrorCode, told: ToldLeader): Reading {
-  if (told.epoch < quorum.epoch || errorCode === ErrorCode.UNKNOWN_LEADER_EPOCH) return 'done';
+  if (told.epoch < quorum.epoch || errorCode === ErrorCode.UNKNOWN_LEADER_EPOCH) return 'failed';
+  const { role } = quorum;
   const isRefused =
     errorCode === ErrorCode.FENCED_LEADER_EPOCH || errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER;
-  if (told.epoch > quorum.epoch || isRefused) return adopt(quorum, told) ? 'done' : 'failed';
-  const { role } = quorum;
+  if (told.epoch > quorum.epoch || isRefused) {
+    adopt(quorum, told);
+    return quorum.role === role ? 'failed' : 'done';
+  }
   const couldFollow = told.leaderId !== NO_NODE && told.leaderId !== quorum.options.nodeId;
   if (couldFollow && (quorum.leaderId === NO_NODE || role.name === 'unattached')) {
     if (!adopt(quorum, told)) return 'failed';
-    return errorCode === ErrorCode.NONE ? 'read' : 'done';
+    if (errorCode === ErrorCode.NONE) return 'read';
+    return quorum.role === role ? 'failed' : 'done';
   }
-  if (errorCode === ErrorCode.BROKER_NOT_AVAILABLE) return 'failed';
-  if (errorCode === ErrorCode.INVALID_VOTER_KEY) return 'done';
+  if (errorCode === ErrorCode.BROKER_NOT_AVAILABLE || errorCode === ErrorCode.INVALID_VOTER_KEY)
+    return 'failed';
   if (errorCode === ErrorCode.INVALID_REQUEST) {
     quorum.warn('a peer refuses a request of this node as invalid');
     return 'failed';

@@ -90,7 +90,9 @@ export function readFetchAnswer(
   if (!isCurrent || role.download !== null) return 'done';
   if (!take(quorum, role, partition, { correlationId: sent.correlationId, batches })) return 'failed';
   heardOfLeader(quorum, role);
-  return 'done';
+  // The leader would send the same corrupt or misplaced batch again.
+  const hasRecords = batches.length > 0 || (partition.records?.length ?? 0) > 0;
+  return hasRecords && log.endOffset === sent.logEndOffset ? 'failed' : 'done';
 }
 
 /** The leader has answered in full. */

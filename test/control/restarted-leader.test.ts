@@ -1,0 +1,24 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualNodes } from './virtual-nodes.ts';
+
+/** The default of `controller.quorum.retry.backoff.ms`. */
+const RETRY_BACKOFF_MS = 20;
+const LEADERLESS_MS = 900;
+
+test('observers back off from a restarted quorum leader that no longer leads', async () => {
+  const controllers = [7, 8, 9];
+  const cluster = await VirtualNodes.start({ brokers: [1], controllers });
+  const former = await cluster.activeController();
+  const others = controllers.filter((id) => id !== former.id).map((id) => cluster.node(id));
+  // Without a majority there is no successor, so the broker keeps fetching from the former leader.
+  for (const node of [...others, former]) node.kill();
+  const restarted = former.start();
+  await cluster.pass(LEADERLESS_MS);
+  const { body } = await cluster.wait(former.http('/metrics'));
+  const fetches = Number(/requests_total\{api="Fetch"\} (\d+)/.exec(String(body))?.[1]);
+  // The broker has two backoffs for this node: one as its leader and one as a bootstrap server.
+  assert.ok(fetches <= (2 * LEADERLESS_MS) / RETRY_BACKOFF_MS, `${fetches} Fetch requests`);
+  await cluster.wait(Promise.all([restarted, ...others.map((node) => node.start())]));
+  await cluster.createTopic('t', [1]);
+});
