@@ -388,7 +388,8 @@ export class Broker {
     return partitions;
   }
 
-  #openServer({ source, channel, quorum }: QuorumMember, partitions: Partitions): RequestServer {
+  #openServer(member: QuorumMember, partitions: Partitions): RequestServer {
+    const { source, channel, quorum } = member;
     const { clock, compute, network, random } = this.#ports;
     const logs = this.#parts.logs as LogManager;
     const shared = {
@@ -421,7 +422,7 @@ export class Broker {
       channel,
       quorum,
       brokerEpoch: () => this.#parts.lifecycle?.brokerEpoch ?? -1,
-      isInTouch: () => this.#parts.lifecycle?.isInTouch === true,
+      isInTouch: () => this.#parts.lifecycle?.isInTouch === true && member.hasLeaderContact,
       groupAssignmentWork: this.#groupAssignmentWork,
     });
     source.subscribe(this.#parts.apis.groups);

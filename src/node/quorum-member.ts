@@ -124,6 +124,11 @@ export class QuorumMember {
     return this.#watch?.problem ?? null;
   }
 
+  /** False while this node receives no metadata. */
+  get hasLeaderContact(): boolean {
+    return this.#replica?.quorum.hasLeaderContact === true;
+  }
+
   /** True if so many voters refuse connections that the others are no majority. */
   get isQuorumDown(): boolean {
     const voters = this.#replica?.quorum.voters ?? [];

@@ -104,6 +104,8 @@ test('a broker is in touch with the controller for one and a half intervals afte
   assert.equal(lifecycle.isInTouch, false);
   clock.advance(101);
   controller.answerHeartbeat();
+  assert.equal(lifecycle.isInTouch, false, 'it may have been fenced, and its metadata may not say so yet');
+  clock.advance(2000);
   assert.equal(lifecycle.isInTouch, true);
 });
 

@@ -1,17 +1,19 @@
-// Transactions in a virtual cluster with default timeouts, where a broker hangs or its metadata lags.
+// Coordinators in a virtual cluster with default timeouts, where a broker hangs or its metadata lags.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ClusterMachines } from '../../sim/cluster/cluster-machines.ts';
 import { BROKER_PORT, hostOf } from '../../sim/cluster/cluster-node.ts';
 import type { ClusterFaults } from '../../sim/cluster/cluster-scenario.ts';
 import { World } from '../../sim/world.ts';
+import { errorName } from '../../src/base/errors.ts';
 import { Random } from '../../src/base/random.ts';
-import { CreateTopics } from './apis.ts';
+import { CreateTopics, OffsetCommit, OffsetFetch } from './apis.ts';
 import { TestClient } from './test-client.ts';
-import { end, init, openTransactions, type Producer, produce, stateOf } from './transaction-requests.ts';
+import { add, end, init, openTransactions, type Producer, produce, stateOf } from './transaction-requests.ts';
 
 const CONTROLLER = 9;
 const STATE_TOPIC = '__transaction_state';
+const OFFSETS_TOPIC = '__consumer_offsets';
 const NO_FAULTS: ClusterFaults = {
   stopEveryMs: 0,
   powerShare: 0,
@@ -174,16 +176,74 @@ test('a verification in flight to a hung coordinator follows the leadership', as
   assert.equal(await cluster.write(leader, producer, 'a'), 'NONE');
 });
 
-test('a deposed coordinator does not fail a producer from its stale state', async () => {
+/**
+ * Broker 2 leads the coordinators' partitions and topic `a`, until it is fenced behind a network partition.
+ * @param prepare runs while it is still the coordinator
+ */
+async function deposeBroker2<T>(prepare: (cluster: Cluster, client: TestClient) => Promise<T>) {
   const cluster = await Cluster.start({ 'transaction.state.log.min.isr': '1' });
   const [successor, deposed] = [await cluster.connect(1), await cluster.connect(2)];
-  await cluster.createTopic(successor, STATE_TOPIC, [2, 1]);
-  await cluster.createTopic(successor, 'a', [1]);
-  const producer = await cluster.init(deposed, 'app');
-  assert.equal(await cluster.wait(end(deposed, 5, producer, true)), 'INVALID_TXN_STATE');
+  for (const topic of [STATE_TOPIC, OFFSETS_TOPIC, 'a']) await cluster.createTopic(successor, topic, [2, 1]);
+  const prepared = await prepare(cluster, deposed);
   cluster.machines.internet.block(hostOf(CONTROLLER), hostOf(2));
   await cluster.pass(12_000);
-  assert.equal(await cluster.write(successor, producer, 'a'), 'NONE');
-  assert.equal(await cluster.wait(end(deposed, 5, producer, true)), 'COORDINATOR_NOT_AVAILABLE');
-  assert.equal(await cluster.wait(end(successor, 5, producer, true)), 'NONE');
+  return { cluster, successor, deposed, prepared };
+}
+
+/** Heartbeats of broker 2 succeed again, but it has not received the metadata that deposed it. */
+async function healBeforeMetadata(cluster: Cluster, forMs: number): Promise<void> {
+  cluster.machines.internet.heal();
+  cluster.machines.internet.stallResponses('raft-2');
+  await cluster.pass(forMs);
+}
+
+for (const heartbeats of ['fail', 'succeed'])
+  test(`a deposed coordinator whose heartbeats ${heartbeats} does not fail a producer from stale state`, async () => {
+    const { cluster, successor, deposed, prepared } = await deposeBroker2(async (cluster, client) => {
+      const producer = await cluster.init(client, 'app');
+      assert.equal(await cluster.wait(end(client, 5, producer, true)), 'INVALID_TXN_STATE');
+      return producer;
+    });
+    assert.equal(await cluster.write(successor, prepared, 'a'), 'NONE');
+    if (heartbeats === 'succeed') await healBeforeMetadata(cluster, 3_000);
+    const write = [{ topic: 'a', sequence: 0 }];
+    assert.equal(await cluster.wait(produce(deposed, 11, prepared, write)), 'NOT_ENOUGH_REPLICAS');
+    assert.equal(await cluster.wait(end(successor, 5, prepared, true)), 'NONE');
+    const next = { ...prepared, producerEpoch: prepared.producerEpoch + 1 };
+    assert.equal(await cluster.write(deposed, next, 'a'), 'NOT_ENOUGH_REPLICAS');
+    assert.equal(await cluster.wait(end(deposed, 5, prepared, true)), 'COORDINATOR_NOT_AVAILABLE');
+    assert.equal(await cluster.write(successor, next, 'a'), 'NONE');
+  });
+
+test('a deposed coordinator does not take a commit for a retry of the previous one', async () => {
+  const { cluster, successor, deposed, prepared } = await deposeBroker2(async (cluster, client) => {
+    const producer = await cluster.init(client, 'app');
+    assert.equal(await cluster.wait(add(client, producer, [['a', 0]])), 'NONE');
+    assert.equal(await cluster.wait(end(client, 4, producer, true)), 'NONE');
+    await cluster.pass(100);
+    assert.equal(await cluster.wait(end(client, 4, producer, true)), 'NONE');
+    return producer;
+  });
+  assert.equal(await cluster.wait(add(successor, prepared, [['a', 0]])), 'NONE');
+  assert.equal(await cluster.wait(end(deposed, 4, prepared, true)), 'COORDINATOR_NOT_AVAILABLE');
+});
+
+test('a deposed group coordinator whose heartbeats succeed does not return stale offsets', async () => {
+  const commit = async (client: TestClient, committedOffset: number) => {
+    const topics = [
+      { name: 'a', partitions: [{ partitionIndex: 0, committedOffset, committedMetadata: '' }] },
+    ];
+    const response = await client.call(OffsetCommit, 8, { groupId: 'g', topics });
+    assert.equal(response.topics[0]?.partitions[0]?.errorCode, 0);
+  };
+  const { cluster, successor, deposed } = await deposeBroker2((cluster, client) =>
+    cluster.wait(commit(client, 1)),
+  );
+  await cluster.wait(commit(successor, 2));
+  await healBeforeMetadata(cluster, 6_000);
+  const { groups } = await cluster.wait(
+    deposed.call(OffsetFetch, 8, { groups: [{ groupId: 'g', topics: null }] }),
+  );
+  assert.deepEqual(groups[0]?.topics, []);
+  assert.equal(errorName(groups[0]?.errorCode ?? -1), 'NOT_COORDINATOR');
 });

@@ -102,7 +102,7 @@ export interface BrokerApisOptions {
   readonly channel: ControllerChannel;
   readonly quorum: QuorumChannel;
   readonly brokerEpoch: () => number;
-  /** See `Lifecycle`. */
+  /** False while this broker's heartbeats fail or it receives no metadata. */
   readonly isInTouch: () => boolean;
   /** See `BrokerOptions`. */
   readonly groupAssignmentWork: number | undefined;
@@ -153,7 +153,6 @@ export class BrokerApis {
       random: random.fork(),
       producerIds: this.#producerIds,
       links: this.#markerLinks,
-      isInTouch: options.isInTouch,
       addressOf: this.#addressOf,
     });
     this.#add(server.table, services);

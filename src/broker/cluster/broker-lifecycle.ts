@@ -79,6 +79,8 @@ export class Lifecycle implements MetadataPublisher {
   #isHurried = false;
   /** When the last heartbeat was sent that was answered, by the monotonic clock. */
   #heardMs = Number.NEGATIVE_INFINITY;
+  /** Until then metadata that was written while heartbeats failed may still be on its way. */
+  #catchingUpUntilMs = Number.NEGATIVE_INFINITY;
   #isRefreshing = false;
   /** What the last registration or heartbeat was refused with. */
   #refusal: ErrorCode = ErrorCode.NONE;
@@ -100,8 +102,12 @@ export class Lifecycle implements MetadataPublisher {
     return this.#brokerEpoch;
   }
 
-  /** False once the controller may have taken this broker for dead, which the broker would not know. */
+  /** False while the controller may have fenced this broker without the broker's knowledge. */
   get isInTouch(): boolean {
+    return this.#hasRecentHeartbeat && this.#options.monotonicMs() >= this.#catchingUpUntilMs;
+  }
+
+  get #hasRecentHeartbeat(): boolean {
     const { monotonicMs, heartbeatIntervalMs } = this.#options;
     return monotonicMs() - this.#heardMs < TOUCH_INTERVALS * heartbeatIntervalMs;
   }
@@ -318,6 +324,8 @@ export class Lifecycle implements MetadataPublisher {
         return;
       }
       this.#refusal = ErrorCode.NONE;
+      if (this.#onActive === null && !this.#hasRecentHeartbeat)
+        this.#catchingUpUntilMs = this.#options.monotonicMs() + this.#options.heartbeatIntervalMs;
       this.#heardMs = sentMs;
       this.#toldOffline = request.offlineLogDirs;
       if (this.#state === 'leaving') {

@@ -26,14 +26,6 @@ import { MarkerSender } from './marker-sender.ts';
 /** Pause before the end of a transaction is noted again. */
 const COMPLETION_RETRY_MS = 100;
 
-/** Verdicts that end a producer. They need no write, so a deposed coordinator would give them too. */
-const FATAL_VERDICTS: ReadonlySet<unknown> = new Set([
-  ErrorCode.INVALID_TXN_STATE,
-  ErrorCode.INVALID_PRODUCER_ID_MAPPING,
-  ErrorCode.INVALID_PRODUCER_EPOCH,
-  ErrorCode.PRODUCER_FENCED,
-]);
-
 /** Services of the broker that it runs on. */
 export type TransactionCoordinatorServices = Pick<
   CoordinatorHostOptions<TransactionShard>,
@@ -49,8 +41,6 @@ export interface TransactionCoordinatorOptions {
   /** For markers alone, whose responses wait for replication. */
   readonly links: PeerLinks;
   readonly addressOf: (brokerId: number) => PeerAddress | null;
-  /** False once other brokers may lead the partitions of this one without its knowledge. */
-  readonly isInTouch: () => boolean;
 }
 
 /** What a broker coordinates, for the metrics. */
@@ -71,14 +61,12 @@ export class TransactionCoordinator {
   readonly #producerIds: ProducerIds;
   readonly #markers: MarkerSender;
   readonly #ending: EndingTransactions;
-  readonly #isInTouch: () => boolean;
 
   constructor(services: TransactionCoordinatorServices, options: TransactionCoordinatorOptions) {
     const { config, compute, random, producerIds } = options;
     this.#view = services.view;
     this.#clock = services.clock;
     this.#producerIds = producerIds;
-    this.#isInTouch = options.isInTouch;
     this.#ending = new EndingTransactions(services.clock);
     this.#markers = new MarkerSender({
       ...services,
@@ -98,6 +86,7 @@ export class TransactionCoordinator {
       create: (context, { partition, leaderEpoch }) =>
         new TransactionShard(context, shardConfig, {
           version: () => this.version,
+          hasOtherReplicas: () => this.#hasOtherReplicas(partition),
           writeMarkers: (ended) => this.#markers.send(partition, leaderEpoch, ended),
           stopMarkers: () => this.#markers.forget(partition),
         }),
@@ -145,15 +134,12 @@ export class TransactionCoordinator {
     operation: (shard: TransactionShard) => CoordinatorResult<R>,
     done: OperationCallback<R>,
   ): void {
-    const partition = this.partitionFor(transactionalId);
-    this.#host.write(partition, operation, (errorCode, response) => {
-      if (isFatal(response) && this.#mayBeDeposed(partition)) done(ErrorCode.COORDINATOR_NOT_AVAILABLE, null);
-      else done(appendErrorToAnswer(errorCode), response);
-    });
+    this.#host.write(this.partitionFor(transactionalId), operation, (errorCode, response) =>
+      done(appendErrorToAnswer(errorCode), response),
+    );
   }
 
-  #mayBeDeposed(partition: number): boolean {
-    if (this.#isInTouch()) return false;
+  #hasOtherReplicas(partition: number): boolean {
     const state = this.#view.image.topics.byName(TRANSACTION_STATE_TOPIC)?.partitions.get(partition);
     return state?.replicas.length !== 1;
   }
@@ -245,10 +231,4 @@ export class TransactionCoordinator {
   checkInvariants(): void {
     this.#host.checkInvariants();
   }
-}
-
-/** @param response of an operation: an error code, or an object with one */
-function isFatal(response: unknown): boolean {
-  const hasCode = typeof response === 'object' && response !== null && 'errorCode' in response;
-  return FATAL_VERDICTS.has(hasCode ? response.errorCode : response);
 }

@@ -130,6 +130,7 @@ export class TransactionBench {
             { abortIntervalMs: 10_000, expiryIntervalMs: 3_600_000, idExpirationMs: 7 * DAY_MS },
             {
               version: () => this.version,
+              hasOtherReplicas: () => false,
               writeMarkers: (ended) => this.markers.push(ended),
               stopMarkers: () => this.markers.splice(0),
             },

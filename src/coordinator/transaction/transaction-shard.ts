@@ -40,6 +40,8 @@ export interface TransactionConfig {
 export interface TransactionHost {
   /** The finalized `transaction.version`. */
   readonly version: () => number;
+  /** True if another broker could be the coordinator. */
+  readonly hasOtherReplicas: () => boolean;
   /** Has the markers of a transaction written; `markersWritten` is called when all are there. */
   readonly writeMarkers: (ended: EndedTransaction) => void;
   /** Another broker writes what markers are still missing. */
@@ -90,6 +92,9 @@ export const NEEDS_PRODUCER_ID: ProducerAnswer = {
  * versions and of Apache Kafka may still hold a transaction that is open in this epoch.
  */
 const MAX_EPOCH = 0x7fff;
+
+/** No producer can use this transactional id, so its tombstone changes nothing. */
+const UNUSED_ID = '';
 
 /** See the head of the file. */
 export class TransactionShard implements Coordinator {
@@ -147,8 +152,8 @@ export class TransactionShard implements Coordinator {
       if (newProducerId === null) return answered(NEEDS_PRODUCER_ID);
       return this.#initialized(transactionalId, { ...this.#blank(timeoutMs), producerId: newProducerId });
     }
-    if (isEnding(known)) return failed(ErrorCode.CONCURRENT_TRANSACTIONS);
-    if (expected !== null && !isSuccessor(known, expected)) return failed(ErrorCode.PRODUCER_FENCED);
+    if (isEnding(known)) return this.#failed(ErrorCode.CONCURRENT_TRANSACTIONS);
+    if (expected !== null && !isSuccessor(known, expected)) return this.#failed(ErrorCode.PRODUCER_FENCED);
     if (known.state === TransactionState.ONGOING)
       return this.#fence(transactionalId, known, ErrorCode.CONCURRENT_TRANSACTIONS);
     const begun = { ...this.#blank(timeoutMs), producerId: known.producerId, version: known.version };
@@ -181,7 +186,7 @@ export class TransactionShard implements Coordinator {
         producerEpoch,
         lastProducerEpoch: known.lastProducerEpoch,
       });
-    return failed(ErrorCode.PRODUCER_FENCED);
+    return this.#failed(ErrorCode.PRODUCER_FENCED);
   }
 
   /** Adds partitions to the transaction of a producer, which begins with the first. */
@@ -193,9 +198,9 @@ export class TransactionShard implements Coordinator {
   ): CoordinatorResult<ErrorCode> {
     const known = this.#transactions.get(transactionalId);
     const problem = problemOf(known, producer);
-    if (known === undefined || problem !== ErrorCode.NONE) return answered(problem);
+    if (known === undefined || problem !== ErrorCode.NONE) return this.#rejected(problem, problem);
     const isOngoing = known.state === TransactionState.ONGOING;
-    if (!isOngoing && known.producerEpoch === MAX_EPOCH) return answered(ErrorCode.PRODUCER_FENCED);
+    if (!isOngoing && known.producerEpoch === MAX_EPOCH) return this.#confirmed(ErrorCode.PRODUCER_FENCED);
     if (isOngoing && hasAll(known.partitions, partitions)) return answered(ErrorCode.NONE);
     const { wallMs } = this.#context;
     const changed: Transaction = {
@@ -214,11 +219,14 @@ export class TransactionShard implements Coordinator {
   verifyPartitions(
     transactionalId: string,
     producer: ProducerIdentity,
+    wanted: TransactionPartitions,
   ): CoordinatorResult<{ readonly errorCode: ErrorCode; readonly partitions: TransactionPartitions }> {
     const known = this.#transactions.get(transactionalId);
     const errorCode = problemOf(known, producer);
-    const isOngoing = known?.state === TransactionState.ONGOING;
-    return answered({ errorCode, partitions: isOngoing ? known.partitions : NO_PARTITIONS });
+    const partitions = known?.state === TransactionState.ONGOING ? known.partitions : NO_PARTITIONS;
+    const found = { errorCode, partitions };
+    if (errorCode !== ErrorCode.NONE) return this.#rejected(errorCode, found);
+    return hasAll(partitions, wanted) ? answered(found) : this.#confirmed(found);
   }
 
   /**
@@ -234,7 +242,7 @@ export class TransactionShard implements Coordinator {
     newProducerId: number | null,
   ): CoordinatorResult<ProducerAnswer> {
     const known = this.#transactions.get(transactionalId);
-    if (known === undefined) return failed(ErrorCode.INVALID_PRODUCER_ID_MAPPING);
+    if (known === undefined) return this.#failed(ErrorCode.INVALID_PRODUCER_ID_MAPPING);
     const bumps = version >= VERSION_WITH_NEW_EPOCHS;
     const verdict = bumps
       ? verdictOnEndWithNewEpoch(known, producer, isCommitted)
@@ -243,9 +251,9 @@ export class TransactionShard implements Coordinator {
       return this.#rotate(transactionalId, known, newProducerId);
     if (verdict === 'done') {
       const { producerId, producerEpoch } = bumps ? known : { producerId: NONE, producerEpoch: NONE };
-      return answered({ errorCode: ErrorCode.NONE, producerId, producerEpoch });
+      return this.#confirmed({ errorCode: ErrorCode.NONE, producerId, producerEpoch });
     }
-    if (verdict !== 'end') return failed(verdict);
+    if (verdict !== 'end') return this.#failed(verdict);
     const needsId = bumps && isExhausted(known.producerEpoch);
     if (needsId && newProducerId === null) return answered(NEEDS_PRODUCER_ID);
     const nextProducerId = needsId ? (newProducerId as number) : NONE;
@@ -270,6 +278,26 @@ export class TransactionShard implements Coordinator {
     if (known === undefined || known !== this.#decisions.get(ended)) return answered(null);
     const done = { ...completed(known), updatedMs: this.#context.wallMs };
     return written([this.#record(transactionalId, done)], null);
+  }
+
+  // Responses that change nothing.
+
+  /**
+   * A response that the client acts on for good. A deposed coordinator may not know that it is, and would
+   * respond from stale state; it cannot commit a record, so the response waits for one.
+   */
+  #confirmed<R>(response: R): CoordinatorResult<R> {
+    return this.#host.hasOtherReplicas()
+      ? written([this.#record(UNUSED_ID, null)], response)
+      : answered(response);
+  }
+
+  #rejected<R>(errorCode: ErrorCode, response: R): CoordinatorResult<R> {
+    return errorCode === ErrorCode.CONCURRENT_TRANSACTIONS ? answered(response) : this.#confirmed(response);
+  }
+
+  #failed(errorCode: ErrorCode): CoordinatorResult<ProducerAnswer> {
+    return this.#rejected(errorCode, { errorCode, producerId: NONE, producerEpoch: NONE });
   }
 
   // Ends.
@@ -504,8 +532,4 @@ function problemOf(known: Transaction | undefined, producer: ProducerIdentity): 
   if (isEnding(known)) return ErrorCode.CONCURRENT_TRANSACTIONS;
   if (known.producerId !== producer.producerId) return ErrorCode.INVALID_PRODUCER_ID_MAPPING;
   return known.producerEpoch === producer.producerEpoch ? ErrorCode.NONE : ErrorCode.PRODUCER_FENCED;
-}
-
-function failed(errorCode: ErrorCode): CoordinatorResult<ProducerAnswer> {
-  return answered({ errorCode, producerId: NONE, producerEpoch: NONE });
 }

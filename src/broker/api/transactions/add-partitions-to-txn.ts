@@ -113,7 +113,7 @@ function addForBroker(
     const rejection = rejectionOf(topics, (topic, partition) => existence(view, topic, partition));
     if (rejection !== null) done(rejection);
     else if (transactionalId === '') done(() => ErrorCode.INVALID_REQUEST);
-    else if (verifyOnly) verify(transactions, transactionalId, producer, done);
+    else if (verifyOnly) verify(transactions, transactionalId, producer, topics, done);
     else
       transactions.write(
         transactionalId,
@@ -145,11 +145,12 @@ function verify(
   transactions: TransactionCoordinator,
   transactionalId: string,
   producer: ProducerIdentity,
+  topics: Topics,
   done: (codeOf: CodeOf) => void,
 ): void {
   transactions.write(
     transactionalId,
-    (shard) => shard.verifyPartitions(transactionalId, producer),
+    (shard) => shard.verifyPartitions(transactionalId, producer, partitionsOf(topics)),
     (errorCode, found) =>
       done((topic, partition) => {
         if (found === null || found.errorCode !== ErrorCode.NONE) return found?.errorCode ?? errorCode;
