@@ -92,10 +92,16 @@ export interface FileRange {
    */
   read(target: Buffer, targetStart: number, offset: number, lengthBytes: number): void;
   /**
-   * Like `read`, but throws `ColdRead` instead of waiting for the device. Omitted by disks whose reads never
-   * block. @throws DiskError, ColdRead
+   * Like `read`, but throws `ColdRead` instead of waiting for the device. Only on disks that can detect a
+   * page cache miss. @throws DiskError, ColdRead
    */
   readWithoutWaiting?(target: Buffer, targetStart: number, offset: number, lengthBytes: number): void;
+  /**
+   * Fills `target` from `offset` within the range, off the event loop. Only on disks that cannot detect a
+   * page cache miss. `target` belongs to the disk until `done`, which is never called before this returns and
+   * gets the errors of `read`. The caller may release its reference meanwhile.
+   */
+  readAsync?(target: Buffer, offset: number, done: DiskCallback): void;
 }
 
 /**

@@ -1,5 +1,6 @@
 import { ColdRead, type FileRange } from './disk.ts';
 import type { SendPart } from './network.ts';
+import { isAsyncRange, ReadAhead, type RangeSlice } from './read-ahead.ts';
 
 /**
  * What one connection has still to send, in order. Each file range holds the reference that was given over
@@ -10,6 +11,8 @@ export class SendQueue {
   readonly #loaded: (() => void) | null;
   /** Whether a thread is loading the next bytes from disk, or has just done so. */
   #load: 'none' | 'loading' | 'loaded' = 'none';
+  /** Exists while ranges that are read asynchronously may be queued. */
+  #readAhead: ReadAhead | null = null;
   #parts: SendPart[] = [];
   #head = 0;
   /** Bytes of the first part that were taken. */
@@ -19,7 +22,7 @@ export class SendQueue {
 
   /**
    * @param revoked told when a range in the queue is revoked
-   * @param loaded called when `take` can continue after a page cache miss; without it, `take` blocks
+   * @param loaded called when `take` can continue after a read in a thread; without it, `take` blocks
    */
   constructor(revoked: (range: FileRange) => void, loaded: (() => void) | null = null) {
     this.#loaded = loaded;
@@ -58,10 +61,18 @@ export class SendQueue {
     const part = this.#parts[this.#head];
     if (part === undefined || this.#load === 'loading') return null;
     const partBytes = isBytes(part) ? part.length : part.lengthBytes;
-    const count = Math.min(maxBytes, partBytes - this.#taken);
+    let count = Math.min(maxBytes, partBytes - this.#taken);
     let bytes: Buffer;
     if (isBytes(part)) {
       bytes = part.subarray(this.#taken, this.#taken + count);
+    } else if (this.#loaded !== null && isAsyncRange(part)) {
+      const readAhead = (this.#readAhead ??= new ReadAhead(this.#loaded));
+      if (readAhead.isEmpty) readAhead.load(this.#asyncSlices());
+      const loaded = readAhead.take(count);
+      if (loaded === null) return null;
+      count = loaded.length;
+      bytes = scratch(count).subarray(0, count);
+      loaded.copy(bytes);
     } else {
       bytes = scratch(count).subarray(0, count);
       if (!this.#read(part, bytes)) return null;
@@ -70,6 +81,16 @@ export class SendQueue {
     this.#unsentBytes -= count;
     if (this.#taken === partBytes) this.#dropHead(part);
     return bytes;
+  }
+
+  /** The unsent bytes of the ranges that are read asynchronously, in order. */
+  *#asyncSlices(): Generator<RangeSlice> {
+    for (let i = this.#head; i < this.#parts.length; i++) {
+      const range = this.#parts[i] as SendPart;
+      if (isBytes(range) || !isAsyncRange(range)) continue;
+      const offset = i === this.#head ? this.#taken : 0;
+      yield { range, offset, lengthBytes: range.lengthBytes - offset };
+    }
   }
 
   /** False if the bytes are not in the page cache; `#loaded` is called later. */
@@ -106,6 +127,8 @@ export class SendQueue {
   /** Drops everything, now and from now on: the connection is gone. */
   close(): void {
     this.#closed = true;
+    this.#readAhead?.cancel();
+    this.#readAhead = null;
     const parts = this.#parts.slice(this.#head);
     this.#parts = [];
     this.#head = 0;
@@ -118,6 +141,7 @@ export class SendQueue {
     this.#taken = 0;
     this.#head++;
     if (this.#head === this.#parts.length) {
+      this.#readAhead = null;
       this.#parts.length = 0;
       this.#head = 0;
     } else if (this.#head >= 64) {

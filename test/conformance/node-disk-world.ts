@@ -73,6 +73,7 @@ class FaultyOperations {
       writeNow: (descriptor, data, position) => real.writeNow(descriptor, data, position),
       read: (descriptor, ...rest) => real.read(descriptor, ...rest),
       readCached: (descriptor, ...rest) => real.readCached(descriptor, ...rest),
+      ...(real.readAsync === undefined ? {} : { readAsync: real.readAsync.bind(real) }),
       warm: (descriptor, ...rest) => real.warm(descriptor, ...rest),
       list: (path) => real.list(path),
       listInside: (path, done) => real.listInside(path, done),

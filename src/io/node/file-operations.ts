@@ -56,6 +56,17 @@ export interface FileOperations {
     position: number,
   ): number;
 
+  /**
+   * Reads into `target` in a thread: `readBytes` is 0 at the end of the file. Only where `readCached` cannot
+   * detect a page cache miss. `done` is never called before this returns.
+   */
+  readAsync?(
+    descriptor: number,
+    target: Buffer,
+    position: number,
+    done: (code: string | null, readBytes: number) => void,
+  ): void;
+
   /** Brings a range into memory, never on the JS thread; `done` in any case, also when that failed. */
   warm(descriptor: number, position: number, lengthBytes: number, lane: number, done: () => void): void;
 

@@ -49,11 +49,28 @@ class NodeRange extends Lease implements DescriptorRange {
   get lane(): number {
     return (this.file as NodeFile).lane;
   }
+}
 
+/** A range on a system that can detect a page cache miss. */
+class CacheAwareRange extends NodeRange {
   readWithoutWaiting(target: Buffer, targetStart: number, offset: number, lengthBytes: number): void {
     const windowBytes = Math.min(Math.max(lengthBytes, WARM_WINDOW_BYTES), this.lengthBytes - offset);
     const read = (): void => this.read(target, targetStart, offset, lengthBytes);
     (this.file as NodeFile).readWindow(read, this.position + offset, windowBytes);
+  }
+}
+
+/** A range on a system where any read may block. */
+class AsyncRange extends NodeRange {
+  readAsync(target: Buffer, offset: number, done: DiskCallback): void {
+    assert(offset >= 0 && offset + target.length <= this.lengthBytes, 'read past the end of a lease');
+    // The extra reference keeps the descriptor open, and lets a truncation during the read revoke the lease.
+    this.retain();
+    (this.file as NodeFile).readLeasedAsync(target, this.position + offset, (code) => {
+      const failure = this.revoked ? 'EREVOKED' : code;
+      this.release();
+      done(failure === null ? null : new DiskError(failure, this.path, 'read lease on'));
+    });
   }
 }
 
@@ -170,7 +187,8 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     assert(position + lengthBytes <= this.sizeBytes, 'a lease lies inside the file');
     this.#acquire('open');
     this.#owner.descriptors.pin(this);
-    const range = new NodeRange(this.#owner.leases, this, position, lengthBytes);
+    const Range = this.#owner.operations.readAsync === undefined ? CacheAwareRange : AsyncRange;
+    const range = new Range(this.#owner.leases, this, position, lengthBytes);
     range.place = this.#leases.push(range) - 1;
     return range;
   }
@@ -220,6 +238,17 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
 
   readLeased(position: number, target: Buffer, targetStart: number, lengthBytes: number): number {
     return this.#read(position, target, targetStart, lengthBytes);
+  }
+
+  /** Fills `target` in a thread. The caller holds a lease until `done`, which gets an error code or null. */
+  readLeasedAsync(target: Buffer, position: number, done: (code: string | null) => void): void {
+    const { operations } = this.#owner;
+    assert(operations.readAsync !== undefined && this.pins > 0, 'an asynchronous read needs a lease');
+    operations.readAsync(this.descriptor, target, position, (code, readBytes) => {
+      if (code !== null || readBytes === target.length) done(code);
+      else if (readBytes === 0) done('ESHORT');
+      else this.readLeasedAsync(target.subarray(readBytes), position + readBytes, done);
+    });
   }
 
   /** Runs `read` without waiting. On a miss, the `ColdRead` loads the whole window. */

@@ -7,7 +7,7 @@ import type { DiskError } from '../disk.ts';
 import { AddonFileOperations } from './addon/file-operations.ts';
 import { addonOrSkip } from './addon/network-fixture.ts';
 import { NodeClock } from './clock.ts';
-import type { FileOperations } from './file-operations.ts';
+import { type FileOperations, PRIORITY_LANE } from './file-operations.ts';
 import { NodeDisk } from './node-disk.ts';
 import { PortableFileOperations } from './portable/file-operations.ts';
 
@@ -65,6 +65,16 @@ test('the addon flushes a prioritized directory while all other flushes hang', {
 test('the addon does not queue a flush behind a slow one while a thread is free', { skip }, (t) =>
   flushBehindSegments(t, stuckAddon(), { segments: 1, isPrioritized: false }),
 );
+
+test("portable flushes and reads together leave a thread of libuv's pool free", (t) => {
+  const started: string[] = [];
+  t.mock.method(fs, 'fdatasync', () => void started.push('sync'));
+  t.mock.method(fs, 'read', () => void started.push('read'));
+  const operations = new PortableFileOperations();
+  for (let i = 0; i < SEGMENTS; i++) operations.sync(-1, PRIORITY_LANE + 1, () => {});
+  for (let i = 0; i < SEGMENTS; i++) operations.readAsync(-1, Buffer.alloc(1), 0, () => {});
+  assert.deepEqual(started, ['sync', 'sync', 'read']);
+});
 
 test("portable flushes leave a thread of libuv's pool to a prioritized directory", { skip }, (t) => {
   const { fdatasync } = fs;

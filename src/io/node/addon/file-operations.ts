@@ -1,7 +1,7 @@
 import type { DirectoryEntry, ListedDirectories, OpenMode } from '../../disk.ts';
 import type { FileLock, FileOperations } from '../file-operations.ts';
 import { monotonicMs } from '../monotonic.ts';
-import { SyncQueue } from '../sync-queue.ts';
+import { JobQueue } from '../job-queue.ts';
 import type { FilesBinding, NativeHandle } from './binding.ts';
 import { directoriesIn, entriesIn } from './directory-text.ts';
 import { errorName, systemError } from './system-error.ts';
@@ -65,7 +65,7 @@ export class AddonFileOperations implements FileOperations {
   readonly #slowUntilMs: number[] = [];
   readonly #lastSlowMs: number[] = [];
   /** By lane. */
-  readonly #syncs: SyncQueue[] = [];
+  readonly #syncs: JobQueue[] = [];
   #threads: NativeHandle | null = null;
 
   constructor(binding: FilesBinding) {
@@ -161,7 +161,7 @@ export class AddonFileOperations implements FileOperations {
   }
 
   sync(descriptor: number, lane: number, done: (code: string | null) => void): void {
-    const queue = (this.#syncs[lane] ??= new SyncQueue(SYNC_THREADS));
+    const queue = (this.#syncs[lane] ??= new JobQueue(SYNC_THREADS));
     queue.run((slot, ended) => {
       const id = this.#begin({ parts: null, done: ended, lane });
       // Native lanes have one sync thread each.

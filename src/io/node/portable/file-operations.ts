@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import type { DirectoryEntry, ListedDirectories, OpenMode } from '../../disk.ts';
 import { type FileLock, type FileOperations, PRIORITY_LANE } from '../file-operations.ts';
-import { type SyncCallback, SyncQueue } from '../sync-queue.ts';
+import { type JobCallback, JobQueue, type StartJob } from '../job-queue.ts';
 import { systemCode } from '../system-code.ts';
 import { lockWithSqlite } from './sqlite-lock.ts';
 
@@ -17,11 +17,13 @@ const FLAGS: Record<OpenMode, number> = {
 /** Size of libuv's thread pool unless `UV_THREADPOOL_SIZE` is set. */
 const DEFAULT_POOL_THREADS = 4;
 
-/** `node:fs`: writes and reads inline, as for warm data they take microseconds; syncs in libuv's threads. */
+/** `node:fs`: writes and lookups run inline; syncs and reads of data to send run in libuv's threads. */
 export class PortableFileOperations implements FileOperations {
   readonly name = 'portable';
   /** Leaves one thread of the pool to the priority lane. */
-  readonly #syncs = new SyncQueue(Math.max(1, poolThreads() - 1));
+  readonly #pool = new JobQueue(Math.max(1, poolThreads() - 1));
+  /** Leaves another one to reads, so that slow syncs do not stall consumers and followers. */
+  readonly #syncs = new JobQueue(Math.max(1, poolThreads() - 2));
 
   open(path: string, mode: OpenMode): number {
     return fs.openSync(path, FLAGS[mode], 0o666);
@@ -83,6 +85,23 @@ export class PortableFileOperations implements FileOperations {
     return fs.readSync(descriptor, target, targetStart, lengthBytes, position);
   }
 
+  readAsync(
+    descriptor: number,
+    target: Buffer,
+    position: number,
+    done: (code: string | null, readBytes: number) => void,
+  ): void {
+    let readBytes = 0;
+    this.#pool.run(
+      (_slot, ended) =>
+        fs.read(descriptor, target, 0, target.length, position, (error, count) => {
+          readBytes = count;
+          ended(error === null ? null : systemCode(error));
+        }),
+      (code) => done(code, readBytes),
+    );
+  }
+
   warm(_descriptor: number, _position: number, _lengthBytes: number, _lane: number, done: () => void): void {
     done();
   }
@@ -120,9 +139,10 @@ export class PortableFileOperations implements FileOperations {
     fs.ftruncateSync(descriptor, sizeBytes);
   }
 
-  sync(descriptor: number, lane: number, done: SyncCallback): void {
+  sync(descriptor: number, lane: number, done: JobCallback): void {
+    const start: StartJob = (_slot, ended) => syncInPool(descriptor, ended);
     if (lane === PRIORITY_LANE) syncInPool(descriptor, done);
-    else this.#syncs.run((_slot, ended) => syncInPool(descriptor, ended), done);
+    else this.#syncs.run((_slot, ended) => this.#pool.run(start, ended), done);
   }
 
   lock(path: string): FileLock | null {
@@ -132,7 +152,7 @@ export class PortableFileOperations implements FileOperations {
   shutdown(): void {}
 }
 
-function syncInPool(descriptor: number, done: SyncCallback): void {
+function syncInPool(descriptor: number, done: JobCallback): void {
   fs.fdatasync(descriptor, (error) => done(error === null ? null : systemCode(error)));
 }
 

@@ -4,16 +4,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { overTls, tlsClient, tlsServer } from '../../../../test/harness/tls.ts';
-import { framed, limits, pattern, Recorder, until } from '../addon/network-fixture.ts';
+import { AddonFileOperations } from '../addon/file-operations.ts';
+import { addonOrSkip, framed, limits, pattern, Recorder, until } from '../addon/network-fixture.ts';
 import { NodeClock } from '../clock.ts';
 import { NodeDisk } from '../node-disk.ts';
-import { PortableFileOperations } from '../portable/file-operations.ts';
 import { PortableNetwork } from '../portable/network.ts';
 
-type ReadArguments = Parameters<PortableFileOperations['read']>;
+const { binding, skip } = addonOrSkip();
+
+type ReadArguments = Parameters<AddonFileOperations['read']>;
 
 /** A file of which only the prefix that `warm` has loaded is in the page cache. */
-class ColdOperations extends PortableFileOperations {
+class ColdOperations extends AddonFileOperations {
   cachedBytes = 0;
   blockingReads = 0;
 
@@ -34,12 +36,13 @@ class ColdOperations extends PortableFileOperations {
   }
 }
 
-test('a range outside the page cache is sent over TLS without a blocking read', async (t) => {
+test('a range outside the page cache is sent over TLS without a blocking read', { skip }, async (t) => {
+  assert.ok(binding);
   const root = fs.mkdtempSync(join(tmpdir(), 'odradek-cold-'));
   const content = pattern(3_000_000, 1);
   fs.writeFileSync(`${root}/log`, content);
   const clock = new NodeClock();
-  const operations = new ColdOperations();
+  const operations = new ColdOperations(binding);
   const disk = new NodeDisk({ clock, operations });
   const network = overTls(new PortableNetwork({ clock }), tlsServer(), tlsClient());
   t.after(async () => {

@@ -1,20 +1,20 @@
-/** Receives the system's error code of a sync, or null. */
-export type SyncCallback = (code: string | null) => void;
+/** Receives the system's error code of a job, or null. */
+export type JobCallback = (code: string | null) => void;
 
-/** Starts a sync in a free slot and calls `ended` once. */
-export type StartSync = (slot: number, ended: SyncCallback) => void;
+/** Starts a job in a free slot and calls `ended` once. */
+export type StartJob = (slot: number, ended: JobCallback) => void;
 
-/** Runs a limited number of syncs concurrently. The others wait, in order, for the first free slot. */
-export class SyncQueue {
+/** Runs a limited number of disk jobs concurrently. The others wait, in order, for the first free slot. */
+export class JobQueue {
   readonly #busy: boolean[];
-  readonly #waiting = new Set<{ readonly start: StartSync; readonly done: SyncCallback }>();
+  readonly #waiting = new Set<{ readonly start: StartJob; readonly done: JobCallback }>();
 
   constructor(slots: number) {
     this.#busy = Array.from({ length: slots }, () => false);
   }
 
   /** Uses the lowest free slot, so that threads for the others are started only when needed. */
-  run(start: StartSync, done: SyncCallback): void {
+  run(start: StartJob, done: JobCallback): void {
     this.#waiting.add({ start, done });
     this.#startNext();
   }

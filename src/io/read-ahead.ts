@@ -1,0 +1,96 @@
+import { assert } from '../base/assert.ts';
+import type { DiskError, FileRange } from './disk.ts';
+
+/** Maximum bytes that are read ahead for one connection. */
+export const READ_AHEAD_BYTES = 256 * 1024;
+
+/** A range whose disk cannot detect a page cache miss, so that all of it is read in a thread. */
+export type AsyncRange = FileRange & Required<Pick<FileRange, 'readAsync'>>;
+
+/** Part of a range; `offset` is relative to the range. */
+export interface RangeSlice {
+  readonly range: AsyncRange;
+  readonly offset: number;
+  readonly lengthBytes: number;
+}
+
+/** True if the range has to be read with `readAsync`. */
+export function isAsyncRange(range: FileRange): range is AsyncRange {
+  return range.readAsync !== undefined;
+}
+
+/**
+ * The next bytes of a connection's file ranges, concatenated. One window spans many small ranges, so that a
+ * response for many partitions needs few socket writes. The reads are sequential: a connection occupies at
+ * most one thread, and waits behind at most one read of each other connection.
+ */
+export class ReadAhead {
+  readonly #loaded: () => void;
+  #window: Buffer = Buffer.alloc(0);
+  #start = 0;
+  #end = 0;
+  #state: 'idle' | 'loading' | 'cancelled' = 'idle';
+  #error: DiskError | null = null;
+
+  /** @param loaded called when a `load` has completed or failed */
+  constructor(loaded: () => void) {
+    this.#loaded = loaded;
+  }
+
+  /** True if all loaded bytes were taken and no read is in flight. */
+  get isEmpty(): boolean {
+    return this.#state === 'idle' && this.#start === this.#end;
+  }
+
+  /** Reads as many of the slices as fit. The caller keeps the ranges until it takes them or cancels. */
+  load(slices: Iterable<RangeSlice>): void {
+    assert(this.isEmpty, 'a window is loaded after the previous one was taken');
+    const reads: RangeSlice[] = [];
+    let totalBytes = 0;
+    for (const slice of slices) {
+      const lengthBytes = Math.min(slice.lengthBytes, READ_AHEAD_BYTES - totalBytes);
+      reads.push({ ...slice, lengthBytes });
+      totalBytes += lengthBytes;
+      if (totalBytes === READ_AHEAD_BYTES) break;
+    }
+    if (this.#window.length < totalBytes) this.#window = Buffer.allocUnsafeSlow(totalBytes);
+    this.#start = 0;
+    this.#end = 0;
+    this.#state = 'loading';
+    this.#readNext(reads.values());
+  }
+
+  /**
+   * Up to `maxBytes` of the window, valid until the next `load`; null while it is loading.
+   * @throws DiskError if a read failed
+   */
+  take(maxBytes: number): Buffer | null {
+    if (this.#error !== null) throw this.#error;
+    if (this.#state !== 'idle') return null;
+    const bytes = this.#window.subarray(this.#start, Math.min(this.#start + maxBytes, this.#end));
+    this.#start += bytes.length;
+    return bytes;
+  }
+
+  /** Starts no further read and calls nothing back. */
+  cancel(): void {
+    this.#state = 'cancelled';
+  }
+
+  #readNext(reads: Iterator<RangeSlice>): void {
+    const next = reads.next();
+    if (next.done === true) {
+      this.#state = 'idle';
+      this.#loaded();
+      return;
+    }
+    const { range, offset, lengthBytes } = next.value;
+    range.readAsync(this.#window.subarray(this.#end, this.#end + lengthBytes), offset, (error) => {
+      if (this.#state === 'cancelled') return;
+      this.#end += lengthBytes;
+      this.#error = error;
+      if (error === null) this.#readNext(reads);
+      else this.#loaded();
+    });
+  }
+}
