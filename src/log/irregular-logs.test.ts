@@ -4,6 +4,7 @@ import { suite, test } from 'node:test';
 import { crc32 } from 'node:zlib';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 import { errorName } from '../base/errors.ts';
+import { nullLogger } from '../base/logger.ts';
 import { assignOffsetAndEpoch } from '../records/batch.ts';
 import type { AppendOutcome } from './append-request.ts';
 import { LogHarness, readAll } from './log-harness.test.ts';
@@ -190,19 +191,24 @@ suite('offset gaps with cleanup.policy=delete', () => {
     assert.equal(repair(harness, new Map()), 0);
   });
 
-  test('between dense segments are reported once, until the leader confirms them', () => {
-    expectErrors(/Records are missing/);
-    const harness = openSegments({ 0: [0, 1], 8: [8, 9] });
-    const reported = watchCorruption(harness);
-    offsetsOf(harness.log());
-    assert.equal(repair(harness, new Map([[8, batchAt(harness, 8)]])), 1);
-    assert.deepEqual(offsetsOf(harness.log()), [0, 1, 8, 9]);
-    assert.deepEqual(reported, [2]);
-    harness.close();
-    const afterRestart = watchCorruption(harness.open());
-    assert.deepEqual(offsetsOf(harness.log()), [0, 1, 8, 9]);
-    assert.deepEqual(afterRestart, []);
-  });
+  for (const [name, segments] of Object.entries({
+    'dense segments': { 0: [0, 1], 8: [8, 9] },
+    'a segment that the cleaner emptied and a dense one': { 0: [], 8: [8, 9] },
+  }))
+    test(`between ${name} are not corruption`, () => {
+      const harness = openSegments(segments);
+      const offsets = Object.values(segments).flat();
+      for (const stop of ['clean', 'kill', 'clean']) {
+        const reported = watchCorruption(harness);
+        assert.deepEqual(offsetsOf(harness.log()), offsets);
+        assert.equal(repair(harness, new Map()), 0);
+        assert.deepEqual(reported, []);
+        offsets.push(harness.produce(harness.log(), harness.batch(1)).baseOffset);
+        if (stop === 'clean') harness.close();
+        else harness.crash('process');
+        harness.open();
+      }
+    });
 
   test('are corruption if a base offset is out of order', () => {
     expectErrors(/Records are missing in a segment/);
@@ -217,6 +223,99 @@ suite('offset gaps with cleanup.policy=delete', () => {
       log.read(1, { maxBytes: 1, upperBoundOffset: log.logEndOffset, minOneBatch: true });
       assert.deepEqual(reported, [1], `base offset ${wrongOffset}`);
     }
+  });
+});
+
+suite('a gap before the next segment', () => {
+  const pathOf = (baseOffset: number): string => `${DIRECTORY}/${String(baseOffset).padStart(20, '0')}.log`;
+  const BATCH_BYTES = 300;
+
+  /** A stopped log with three batches per segment, and the batches by offset. */
+  function written(indexIntervalBytes: number): { harness: LogHarness; batches: Map<number, Buffer> } {
+    const harness = new LogHarness({ config: { segmentBytes: 3 * BATCH_BYTES, indexIntervalBytes } }).open();
+    const batches = new Map<number, Buffer>();
+    for (let offset = 0; offset < 9; offset++) {
+      harness.clock.runFor(1);
+      const batch = harness.batchOf(BATCH_BYTES);
+      assignOffsetAndEpoch(batch, 0, offset, 0);
+      batches.set(offset, batch);
+      replicate(harness, [batch]);
+    }
+    harness.close();
+    return { harness, batches };
+  }
+
+  function truncate({ disk }: LogHarness, sizeBytes: number): void {
+    disk.replaceFile(pathOf(3), Buffer.from(disk.readFile(pathOf(3)).subarray(0, sizeBytes)), assert.ifError);
+  }
+
+  const LOSSES: Record<string, [indexIntervalBytes: number, firstLost: number, (h: LogHarness) => void]> = {
+    'the offset index has entries in it': [1, 4, (harness) => truncate(harness, BATCH_BYTES)],
+    'only the time index has an entry in it': [4096, 5, (harness) => truncate(harness, 2 * BATCH_BYTES)],
+    'the segment was emptied': [4096, 3, (harness) => truncate(harness, 0)],
+    'the segment ends in a partial batch': [1, 4, (harness) => truncate(harness, BATCH_BYTES + 20)],
+    'indexes without a segment file lie in it': [4096, 3, (harness) => harness.disk.remove(pathOf(3))],
+  };
+
+  for (const [evidence, [indexIntervalBytes, firstLost, lose]] of Object.entries(LOSSES))
+    test(`is corruption, also after a restart, if ${evidence}`, () => {
+      expectErrors(/Records are missing/);
+      const { harness, batches } = written(indexIntervalBytes);
+      lose(harness);
+      harness.open().log();
+      harness.close();
+      const reported = watchCorruption(harness.open());
+      offsetsOf(harness.log());
+      assert.equal(repair(harness, batches), 1);
+      assert.deepEqual(offsetsOf(harness.log()), [...batches.keys()]);
+      assert.deepEqual(reported, [firstLost]);
+    });
+
+  test('is corruption if recovery finds index entries in it', () => {
+    expectErrors(/Records are missing/);
+    const { harness } = written(1);
+    truncate(harness, BATCH_BYTES);
+    for (const name of ['.kafka_cleanshutdown', 'recovery-point-offset-checkpoint'])
+      harness.disk.remove(`/data/${name}`);
+    const reported = watchCorruption(harness.open());
+    assert.deepEqual(offsetsOf(harness.log()), [0, 1, 2, 3, 6, 7, 8]);
+    assert.deepEqual(reported, [4]);
+  });
+
+  test('is only logged, once, if a segment was removed with its indexes', (t) => {
+    const warn = t.mock.method(nullLogger, 'warn');
+    const { harness } = written(1);
+    for (const suffix of ['.log', '.index', '.timeindex'])
+      harness.disk.remove(pathOf(3).replace('.log', suffix));
+    const reported = watchCorruption(harness.open());
+    for (let i = 0; i < 2; i++) assert.deepEqual(offsetsOf(harness.log()), [0, 1, 2, 6, 7, 8]);
+    assert.deepEqual(reported, []);
+    assert.equal(warn.mock.calls.filter((call) => call.arguments[0].startsWith('Offset gap')).length, 1);
+  });
+
+  test('is reported by a read that starts above the last index entry', () => {
+    expectErrors(/Records are missing/);
+    const { harness } = written(4096);
+    truncate(harness, BATCH_BYTES);
+    const timeIndex = pathOf(3).replace('.log', '.timeindex');
+    const entry = Buffer.from(harness.disk.readFile(timeIndex));
+    entry.writeInt32BE(1, 8);
+    harness.disk.replaceFile(timeIndex, entry, assert.ifError);
+    const reported = watchCorruption(harness.open());
+    harness.log().read(5, { maxBytes: 1, upperBoundOffset: 9, minOneBatch: true }).range?.release();
+    assert.deepEqual(reported, [5]);
+  });
+
+  test('is no longer reported once the leader has the same gap', () => {
+    expectErrors(/Records are missing/);
+    const { harness, batches } = written(1);
+    truncate(harness, BATCH_BYTES);
+    for (const offset of [4, 5]) batches.delete(offset);
+    assert.equal(repair(harness.open(), batches), 1);
+    harness.close();
+    const reported = watchCorruption(harness.open());
+    assert.deepEqual(offsetsOf(harness.log()), [...batches.keys()]);
+    assert.deepEqual(reported, []);
   });
 });
 

@@ -5,12 +5,13 @@ export const IRREGULARITIES_FILE = 'irregularities-checkpoint';
  * - `epoch-decrease`: batches were imported with a higher leader epoch than later ones have.
  * - `offset-gap`: the log has offset gaps although its topic is not compacted.
  * - `gap-after N`: the segment with base offset N ends early, by truncation or like the leader's.
+ * - `lost-after N`: records after that segment were lost; the indexes that showed it are gone.
  */
-export type Irregularity = 'epoch-decrease' | 'offset-gap' | `gap-after ${number}`;
+export type Irregularity = 'epoch-decrease' | 'offset-gap' | `${'gap' | 'lost'}-after ${number}`;
 
 /**
- * Legal features of a log that recovery and repair could not otherwise tell from corruption, because no CRC
- * covers offsets and leader epochs.
+ * What recovery and repair need to tell legal features of a log from corruption, because no CRC covers
+ * offsets and leader epochs.
  */
 export class Irregularities {
   /** Called when `text` has changed. */

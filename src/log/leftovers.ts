@@ -61,6 +61,14 @@ export function* clearLeftovers(
   return withoutOrphans(disk, path, disk.list(path));
 }
 
+/** Base offsets of the time indexes that have no segment file, under any suffix. */
+export function orphanedBases(entries: readonly DirectoryEntry[]): number[] {
+  const names = new Set(entries.map(({ name }) => name.replace(UNFINISHED, '')));
+  return entries
+    .map(({ name }) => offsetOfFileName(name, TIME_INDEX_SUFFIX))
+    .filter((base): base is number => base !== null && !names.has(offsetFileName(base, LOG_SUFFIX)));
+}
+
 /** Removes indexes without their log, and returns what else there is. */
 function withoutOrphans(
   disk: Disk,

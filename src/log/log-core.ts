@@ -134,6 +134,7 @@ export class LogCore implements IndexOwner {
   adopt(segment: Segment): void {
     segment.indexes.attach(this.resources.indexMemory, this);
     if (this.irregularities.has(`gap-after ${segment.baseOffset}`)) segment.mayEndEarly = true;
+    if (this.irregularities.has(`lost-after ${segment.baseOffset}`)) segment.isTruncated = true;
   }
 
   spillBegan(): void {
@@ -191,6 +192,15 @@ export class LogCore implements IndexOwner {
     this.#holed.add(segment);
     this.logger.error('Records are missing in a segment', { segment: segment.file.path, offset });
     this.damaged(offset, 'records are missing');
+  }
+
+  gapFound(segment: Segment, next: Segment): void {
+    if (segment.isGapLogged) return;
+    segment.isGapLogged = true;
+    this.logger.warn('Offset gap between segments; expected only if the topic was compacted earlier', {
+      segment: segment.file.path,
+      nextOffset: next.baseOffset,
+    });
   }
 
   /** A read at `offset` failed. Unless resources ran out, that is corruption, which a replica can repair. */

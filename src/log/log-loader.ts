@@ -15,7 +15,7 @@ import {
 import { IRREGULARITIES_FILE, Irregularities } from './irregularities.ts';
 import type { LaneEntry } from './lane-entry.ts';
 import { LeaderEpochCache } from './leader-epoch-cache.ts';
-import { clearLeftovers, removeSegmentFiles } from './leftovers.ts';
+import { clearLeftovers, orphanedBases, removeSegmentFiles } from './leftovers.ts';
 import type { Found, Loading, LoadRequest } from './log-loading.ts';
 import { LogOffsets } from './log-offsets.ts';
 import { recoverFrom } from './log-recovery.ts';
@@ -29,7 +29,13 @@ import { SnapshotStore } from './snapshot-store.ts';
 import { awaitDisk } from '../io/disk-steps.ts';
 import { type Steps } from '../base/steps.ts';
 import { suspectFrom } from './suspect-segments.ts';
-import { openSegment, openWhole, rebuildTransactions, tellOfHole } from './trusted-segments.ts';
+import {
+  checkSealedEnd,
+  openSegment,
+  openWhole,
+  rebuildTransactions,
+  storedIndexedOffset,
+} from './trusted-segments.ts';
 
 /**
  * Opens the log in a directory (formats §14). After a clean stop indexes are trusted and little is read;
@@ -122,12 +128,8 @@ function* makeNamesDurable({ resources, path }: Loading): Steps<void> {
 function* prepare(resources: LogResources, scanner: BatchScanner, request: LoadRequest): Steps<Loading> {
   const { disk, compute, logger } = resources.environment;
   const { path } = request.place;
-  const files = yield* clearLeftovers(
-    resources.environment,
-    path,
-    scanner,
-    request.entries?.() ?? disk.list(path),
-  );
+  const entries = request.entries?.() ?? disk.list(path);
+  const files = yield* clearLeftovers(resources.environment, path, scanner, entries);
   const offsetsOf = (suffix: string): number[] =>
     [...files.keys()]
       .map((name) => offsetOfFileName(name, suffix))
@@ -148,6 +150,12 @@ function* prepare(resources: LogResources, scanner: BatchScanner, request: LoadR
     logOf.info('A segment below the log start is removed', { baseOffset: bases[0], logStartOffset });
     removeSegmentFiles(disk, path, bases.shift() as number);
   }
+  const irregularities = new Irregularities(textOf(IRREGULARITIES_FILE) ?? '');
+  // Only a crash leaves indexes without their segment.
+  for (const orphan of request.trusted ? orphanedBases(entries) : []) {
+    const previous = bases.findLast((base) => base < orphan);
+    if (previous !== undefined) irregularities.add(`lost-after ${previous}`);
+  }
   return {
     resources,
     request,
@@ -167,7 +175,7 @@ function* prepare(resources: LogResources, scanner: BatchScanner, request: LoadR
     checkpointedEpochs: checkpointedEpochs ?? new LeaderEpochCache(),
     epochText: epochText ?? formatEpochCheckpoint([]),
     epochsLost: epochs === null,
-    irregularities: new Irregularities(textOf(IRREGULARITIES_FILE) ?? ''),
+    irregularities,
   };
 }
 
@@ -238,8 +246,9 @@ function* loadSegments(loading: Loading): Steps<Found> {
     const segment = openSegment(loading, bases[i] as number);
     // The next segment's base is the end of this one as far as anyone can tell without reading it.
     const isLast = i === bases.length - 1;
-    const end =
-      segment === null || isLast || epochsLost ? yield* openWhole(loading, i, segment, endOffset) : null;
+    const needsEnd = segment === null || segment.sizeBytes === 0 || epochsLost;
+    const indexedOffset = needsEnd && !isLast ? storedIndexedOffset(loading, bases[i] as number) : -1;
+    const end = needsEnd || isLast ? yield* openWhole(loading, i, segment, endOffset) : null;
     if (end !== null && end.torn) {
       // Not what a clean stop leaves behind.
       loading.logger.warn(
@@ -257,8 +266,7 @@ function* loadSegments(loading: Loading): Steps<Found> {
       end.segment.markChanged();
     }
     segments.push(end?.segment ?? (segment as Segment));
-    if (!isLast)
-      tellOfHole(loading, segments.at(-1) as Segment, end?.endOffset ?? null, bases[i + 1] as number);
+    if (!isLast && end !== null) checkSealedEnd(loading, end, indexedOffset, bases[i + 1] as number);
     endOffset = end?.endOffset ?? (bases[i + 1] as number);
     yield;
   }

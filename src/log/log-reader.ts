@@ -4,7 +4,7 @@ import { BATCH_HEADER_BYTES, CURRENT_MAGIC } from '../records/batch.ts';
 import type { BatchPlaces } from './batch-places.ts';
 import type { BatchScanner } from './batch-scanner.ts';
 import type { LogRead, ReadOptions } from './log-read.ts';
-import { type CompactionFacts, hasCorruptOffsets, isCompacted, mayEndEarly } from './offset-gaps.ts';
+import { type CompactionFacts, hasCorruptOffsets, hasLostEnd, isCompacted } from './offset-gaps.ts';
 import { findOffset } from './offset-lookup.ts';
 import type { Segment } from './segment.ts';
 import type { SegmentList } from './segment-list.ts';
@@ -22,6 +22,8 @@ export interface ReadableLog extends CompactionFacts {
   indexSuspect(segment: Segment): void;
   /** The segment has nothing at `offset`, and compaction does not explain it. */
   recordsMissing(segment: Segment, offset: number): void;
+  /** Offsets are missing between the segments, and nothing shows whether records were lost. */
+  gapFound(segment: Segment, next: Segment): void;
   readFailed(offset: number, error: DiskError): void;
 }
 
@@ -86,8 +88,9 @@ function checkSegmentEnd(
     return;
   }
   if (offset >= next.baseOffset || isCompacted(log)) return;
-  if (hasCorruptOffsets(segment, scanner, offset, next.baseOffset) || !mayEndEarly(segment, next, scanner))
+  if (hasCorruptOffsets(segment, scanner, offset, next.baseOffset) || hasLostEnd(segment, scanner))
     log.recordsMissing(segment, offset);
+  else if (!segment.mayEndEarly) log.gapFound(segment, next);
 }
 
 /** Reports a gap at `offset` inside a segment if a corrupt header causes it. */

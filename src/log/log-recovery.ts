@@ -16,6 +16,7 @@ import type { Segment } from './segment.ts';
 import { awaitDisk } from '../io/disk-steps.ts';
 import { type Steps } from '../base/steps.ts';
 import { recoveredTransactionIndex } from './transaction-index-loading.ts';
+import { checkSealedEnd, storedIndexedOffset } from './trusted-segments.ts';
 
 /** Checks segment `i` behind what ends at `logEndOffset`, and brings the producers up to its end. */
 function* recoverOne(
@@ -59,6 +60,7 @@ export function* recoverFrom(
   let { logEndOffset } = before;
   // Of a segment that is trusted nothing is known.
   let mayLackItsEnd = first > 0;
+  let indexedOffset = -1;
   yield* replayProducers(source, segments, logEndOffset);
   // The checkpoint may be newer or older than what the crash left of the log: the batches say which epoch
   // they are of.
@@ -75,13 +77,8 @@ export function* recoverFrom(
       removeSegments(loading, bases.slice(i));
       break;
     }
-    if (i > 0 && baseOffset > logEndOffset) {
-      logger.info('Offsets are missing between two segments, as after compaction', {
-        baseOffset,
-        logEndOffset,
-      });
-      request.onGap?.();
-    }
+    if (i > 0 && baseOffset > logEndOffset)
+      keepGap(loading, { segment: segments.at(-1) as Segment, endOffset: logEndOffset, indexedOffset }, i);
     const { segment, endOffset, tornBytes, hasGaps } = yield* recoverOne(loading, i, logEndOffset);
     mayLackItsEnd = hasGaps;
     segments.push(segment);
@@ -107,11 +104,27 @@ export function* recoverFrom(
       }
     }
     const next = bases[i + 1];
+    if (next !== undefined && next > logEndOffset) indexedOffset = storedIndexedOffset(loading, baseOffset);
     if (next !== undefined) yield* settleSealed(loading, segment, Math.max(next, logEndOffset));
   }
   if (first < bases.length)
     logger.debug('The log is recovered', { path, logEndOffset, segments: bases.length - first });
   return { segments, logEndOffset };
+}
+
+/** Segment `i` is kept although `previous` ends before it. */
+function keepGap(
+  loading: Loading,
+  previous: { readonly segment: Segment; readonly endOffset: number; readonly indexedOffset: number },
+  i: number,
+): void {
+  const baseOffset = loading.bases[i] as number;
+  loading.logger.info('Offsets are missing between two segments, as after compaction', {
+    baseOffset,
+    logEndOffset: previous.endOffset,
+  });
+  loading.request.onGap?.();
+  checkSealedEnd(loading, { ...previous, torn: false }, previous.indexedOffset, baseOffset);
 }
 
 /** @throws BrokerError `METADATA_CORRUPT` where the log must be whole */

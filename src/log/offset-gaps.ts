@@ -2,14 +2,12 @@
  * Tells offset gaps left by compaction from corruption. The cleanup policy cannot: it may have changed, and a
  * new replica copies its leader's gaps without ever running the cleaner.
  */
-import { CURRENT_MAGIC } from '../records/batch.ts';
 import type { BatchScanner } from './batch-scanner.ts';
 import type { LogConfig } from './log-config.ts';
-import { isOffsetEntryRight, LOOKUP_READ_BYTES } from './offset-lookup.ts';
+import type { OffsetIndex } from './offset-index.ts';
+import { findOffset, isOffsetEntryRight, LOOKUP_READ_BYTES } from './offset-lookup.ts';
 import type { Segment } from './segment.ts';
-
-/** Batches at the start of a segment that are inspected for traces of compaction. */
-const SAMPLED_BATCHES = 32;
+import type { TimeIndex } from './time-index.ts';
 
 /** What says whether this replica's cleaner has run or may run. */
 export interface CompactionFacts {
@@ -48,25 +46,20 @@ export function hasCorruptOffsets(
 }
 
 /**
- * True if `segment` may end before `next` begins. This broker's segments are contiguous, so such a gap means
- * a truncated file unless Apache Kafka wrote the segments from compacted records.
+ * True if a sealed segment once held more batches. A gap before the next segment proves nothing: Apache
+ * Kafka's cleaner and followers leave such gaps, but never index entries in them.
  * @throws DiskError
  */
-export function mayEndEarly(segment: Segment, next: Segment, scanner: BatchScanner): boolean {
-  segment.mayEndEarly ||= showsCompaction(segment, scanner) || showsCompaction(next, scanner);
-  return segment.mayEndEarly;
+export function hasLostEnd(segment: Segment, scanner: BatchScanner): boolean {
+  if (segment.mayEndEarly) return false;
+  const indexedOffset = lastIndexedOffset(segment.offsetIndex, segment.timeIndex);
+  segment.isTruncated ||= indexedOffset >= 0 && !findOffset(segment, scanner, indexedOffset);
+  return segment.isTruncated;
 }
 
-/** True if the first batches of the segment have offsets missing between or inside them. @throws DiskError */
-export function showsCompaction(segment: Segment, scanner: BatchScanner): boolean {
-  scanner.over(segment.file, 0, segment.sizeBytes, LOOKUP_READ_BYTES);
-  let nextOffset = segment.baseOffset;
-  for (let i = 0; i < SAMPLED_BATCHES && scanner.next(); i++) {
-    const { magic, baseOffset, lastOffset, view } = scanner;
-    const isSparse =
-      magic === CURRENT_MAGIC && (baseOffset > nextOffset || view.recordCount <= lastOffset - baseOffset);
-    if (isSparse) return true;
-    nextOffset = lastOffset + 1;
-  }
-  return false;
+/** The highest offset in the indexes of a segment; -1 if they are empty or missing. @throws DiskError */
+export function lastIndexedOffset(...indexes: readonly (OffsetIndex | TimeIndex | null)[]): number {
+  return Math.max(
+    ...indexes.map((index) => (index === null || index.count === 0 ? -1 : index.offsetAt(index.count - 1))),
+  );
 }

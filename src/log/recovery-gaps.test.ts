@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { expectErrors } from '../../test/harness/error-guard.ts';
 import { nullLogger } from '../base/logger.ts';
 import { LogHarness, type ReadRecord, readAll } from './log-harness.test.ts';
 import type { LogConfig } from './log-config.ts';
@@ -28,8 +27,6 @@ interface Gapped {
  * it; no checkpoint knows of any of them.
  */
 function gappedLog(cleanupPolicy: Policy): Gapped {
-  // Nothing else in this log shows compaction, so a read cannot tell the gap from a truncated file.
-  if (!cleanupPolicy.includes('compact')) expectErrors(/Records are missing in a segment/);
   const harness = new LogHarness({ config: { segmentBytes: 900, indexIntervalBytes: 200 } }).open();
   const log = harness.log();
   for (let i = 0; i < 32; i++) harness.produce(log, harness.batch(BATCH_RECORDS), { leaderEpoch: i >> 3 });
@@ -43,6 +40,8 @@ function gappedLog(cleanupPolicy: Policy): Gapped {
   harness.crash('process');
   const content = harness.disk.readFile(path);
   put(harness, path, content.subarray(0, content.length - batchBytes));
+  // The cleaner's indexes have no entries for what it removed.
+  for (const suffix of ['.index', '.timeindex']) put(harness, path.replace('.log', suffix), Buffer.alloc(0));
   for (const name of CHECKPOINTS)
     if (harness.disk.exists(`/data/${name}`)) harness.disk.remove(`/data/${name}`);
   harness.config = { ...harness.config, cleanupPolicy };

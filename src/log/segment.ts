@@ -77,8 +77,11 @@ export class Segment {
   #isPreallocated = false;
   /** True once an index was found to name a batch that is not there. */
   isSuspect = false;
-  /** True once a gap between its last batch and the next segment is known to come from compaction. */
+  /** True once a gap after its last batch is known to be legal. Overrides `isTruncated`. */
   mayEndEarly = false;
+  /** True once it is known that records after its last batch were lost. */
+  isTruncated = false;
+  isGapLogged = false;
   #timesUnchecked = false;
   #timesCheck: TimesCheck | null = null;
   /** Bytes since the batch that was indexed last. */

@@ -1,4 +1,4 @@
-import type { DirectoryEntry } from '../io/disk.ts';
+import type { DirectoryEntry, Disk } from '../io/disk.ts';
 import { LOG_SUFFIX, OFFSET_INDEX_SUFFIX, offsetFileName, TIME_INDEX_SUFFIX } from './file-names.ts';
 import {
   contextOf,
@@ -8,7 +8,7 @@ import {
   replaceIndexes,
   trustedEndOffset,
 } from './log-loading.ts';
-import { isCompacted, showsCompaction } from './offset-gaps.ts';
+import { isCompacted, lastIndexedOffset } from './offset-gaps.ts';
 import { OffsetIndex } from './offset-index.ts';
 import { findSegmentEnd, type SegmentEnd } from './segment-end.ts';
 import { recoverSegment } from './segment-recovery.ts';
@@ -19,22 +19,54 @@ import { openTransactionIndex, rebuildTransactionIndex } from './transaction-ind
 import type { TransactionIndex } from './transaction-index.ts';
 
 /**
- * Of a trusted segment that is seen to end before the next one begins. What is sound of it and what follows
- * is served.
+ * Reports a sealed segment that has lost its end. Its valid batches and the later segments are still served.
+ * @param indexedOffset the last offset in its index files before they were rebuilt
  */
-export function tellOfHole(
+export function checkSealedEnd(
   loading: Loading,
-  segment: Segment,
-  endOffset: number | null,
+  { segment, endOffset, torn }: WholeSegment,
+  indexedOffset: number,
   nextOffset: number,
 ): void {
   const { request, logger, irregularities } = loading;
   const { config, checkpointed } = request;
-  const end = segment.sizeBytes === 0 ? segment.baseOffset : endOffset;
-  if (end === null || end >= nextOffset || isCompacted({ config, offsets: checkpointed })) return;
-  if (irregularities.has(`gap-after ${segment.baseOffset}`) || showsCompaction(segment, loading.scanner))
-    return;
-  logger.error('Records are missing before the next segment', { segment: segment.file.path, offset: end });
+  const { baseOffset, file } = segment;
+  if (endOffset >= nextOffset || isCompacted({ config, offsets: checkpointed })) return;
+  if (irregularities.has(`gap-after ${baseOffset}`)) return;
+  if (torn || indexedOffset >= endOffset) irregularities.add(`lost-after ${baseOffset}`);
+  if (irregularities.has(`lost-after ${baseOffset}`))
+    logger.error('Records are missing before the next segment', { segment: file.path, offset: endOffset });
+}
+
+/** The last offset in the index files of a segment, before they may be rebuilt. @throws DiskError */
+export function storedIndexedOffset(loading: Loading, baseOffset: number): number {
+  const { offsetIndex, timeIndex } = openIndexes(loading, baseOffset);
+  const offset = lastIndexedOffset(offsetIndex, timeIndex);
+  offsetIndex?.table.close();
+  timeIndex?.table.close();
+  return offset;
+}
+
+/** Each index is null if its file is missing or invalid. @throws DiskError */
+function openIndexes(
+  { files, path, resources, opened }: Loading,
+  baseOffset: number,
+): { offsetIndex: OffsetIndex | null; timeIndex: TimeIndex | null } {
+  const { disk } = resources.environment;
+  const open = <Index extends OffsetIndex | TimeIndex>(
+    kind: { open(disk: Disk, path: string, baseOffset: number, sizeBytes: number): Index | null },
+    suffix: string,
+  ): Index | null => {
+    const entry = files.get(offsetFileName(baseOffset, suffix));
+    if (entry === undefined) return null;
+    const index = kind.open(disk, `${path}/${entry.name}`, baseOffset, entry.sizeBytes);
+    if (index !== null) opened.push(index.table);
+    return index;
+  };
+  return {
+    offsetIndex: open(OffsetIndex, OFFSET_INDEX_SUFFIX),
+    timeIndex: open(TimeIndex, TIME_INDEX_SUFFIX),
+  };
 }
 
 /** True if indexes may be those of a log of that size. */
@@ -50,17 +82,9 @@ function fit(offsetIndex: OffsetIndex, timeIndex: TimeIndex, logSizeBytes: numbe
 export function openSegment(loading: Loading, baseOffset: number): Segment | null {
   const { files, path, resources, opened } = loading;
   const { disk } = resources.environment;
-  const offsetName = offsetFileName(baseOffset, OFFSET_INDEX_SUFFIX);
-  const timeName = offsetFileName(baseOffset, TIME_INDEX_SUFFIX);
-  const offsetEntry = files.get(offsetName);
-  const timeEntry = files.get(timeName);
-  if (offsetEntry === undefined || timeEntry === undefined) return null;
   const logName = offsetFileName(baseOffset, LOG_SUFFIX);
   const logEntry = files.get(logName) as DirectoryEntry;
-  const offsetIndex = OffsetIndex.open(disk, `${path}/${offsetName}`, baseOffset, offsetEntry.sizeBytes);
-  if (offsetIndex !== null) opened.push(offsetIndex.table);
-  const timeIndex = TimeIndex.open(disk, `${path}/${timeName}`, baseOffset, timeEntry.sizeBytes);
-  if (timeIndex !== null) opened.push(timeIndex.table);
+  const { offsetIndex, timeIndex } = openIndexes(loading, baseOffset);
   if (offsetIndex === null || timeIndex === null || !fit(offsetIndex, timeIndex, logEntry.sizeBytes)) {
     offsetIndex?.table.close();
     timeIndex?.table.close();

@@ -14,6 +14,7 @@ const LASTING = [
   'A replica has a damaged batch',
   'A damaged batch cannot be repaired',
   'Records are missing',
+  'Offset gap between segments',
   'An index could not be rebuilt: its log is damaged',
   'A coordinator cannot be loaded',
 ];

@@ -9,7 +9,6 @@ import { parseOffsetCheckpoint } from '../../src/log/checkpoint-file.ts';
 import type { BrokerProcess } from '../harness/broker-process.ts';
 import { toolOrSkip } from '../harness/environment.ts';
 import { prepareKafka } from '../harness/kafka-broker.ts';
-import { expectErrors } from '../harness/error-guard.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
 import { createTopics, withClient } from '../harness/node-content.ts';
 import { prepareOdradek } from '../harness/odradek-broker.ts';
@@ -150,8 +149,6 @@ test('segments behind a gap that Kafka’s cleaner left are served after kills, 
   await kafka.process.kill();
 
   for (const policy of ['compact', 'delete']) {
-    // Without the cleaner's checkpoint nothing shows that the log was compacted, so the gap is reported.
-    if (policy === 'delete') expectErrors(/Records are missing|damaged batch/);
     const odradek = await prepareOdradek(join(directory.path, policy), {
       ...SETTINGS,
       'log.cleaner.enable': 'false',

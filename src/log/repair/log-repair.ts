@@ -9,7 +9,7 @@ import { CleaningAborted, UncleanableLog } from '../cleaner/cleaning-error.ts';
 import { swapSegments } from '../cleaner/segment-swap.ts';
 import type { LogCore } from '../log-core.ts';
 import { newScanner } from '../log-resources.ts';
-import { mayEndEarly } from '../offset-gaps.ts';
+import { hasLostEnd } from '../offset-gaps.ts';
 import type { Segment } from '../segment.ts';
 import type { SegmentDeleter } from '../segment-deleter.ts';
 import { isShortage } from '../shortage.ts';
@@ -417,7 +417,7 @@ function mayLackItsEnd(core: LogCore, segment: Segment): boolean {
   const { config, offsets, segments, scanner } = core;
   if (config.cleanupPolicy.includes('compact') || offsets.cleaned > segment.baseOffset) return true;
   const next = segments.at(segments.floor(segment.baseOffset) + 1);
-  return next === undefined ? segment.mayEndEarly : mayEndEarly(segment, next, scanner);
+  return next === undefined ? segment.mayEndEarly : !hasLostEnd(segment, scanner);
 }
 
 /** Offset after a batch of any format. */
