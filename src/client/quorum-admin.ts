@@ -14,7 +14,8 @@ const ADD_RAFT_VOTER = callOf(AddRaftVoterRequest, AddRaftVoterResponse);
 const REMOVE_RAFT_VOTER = callOf(RemoveRaftVoterRequest, RemoveRaftVoterResponse);
 const UNREGISTER_BROKER = callOf(UnregisterBrokerRequest, UnregisterBrokerResponse);
 
-const METADATA_TOPIC = '__cluster_metadata';
+/** The topic of the metadata log. */
+export const METADATA_TOPIC = '__cluster_metadata';
 /** How long the leader waits for a new voter before it answers that it is late. */
 const VOTER_TIMEOUT_MS = 10_000;
 

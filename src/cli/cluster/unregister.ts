@@ -1,3 +1,4 @@
+import { isOperatingError } from '../../base/printable.ts';
 import { type BrokerDescription, describeBrokers } from '../../client/cluster-description.ts';
 import { describeQuorum, unregisterBroker } from '../../client/quorum-admin.ts';
 import { type ConnectionFlags, wholeNumber } from '../command-options.ts';
@@ -9,6 +10,12 @@ import { Refusal } from './refusal.ts';
 /** Options of `cluster unregister`. */
 export interface UnregisterFlags extends ConnectionFlags {
   readonly force?: boolean;
+}
+
+/** A partition that might be left without a complete replica. */
+interface Stranded {
+  readonly topic: string;
+  readonly partition: number;
 }
 
 /** Brokers ask for metadata at least every 500 ms. */
@@ -43,23 +50,41 @@ export async function unregisterBrokers(brokers: readonly string[], flags: Unreg
 
 /** @throws Refusal if the brokers may hold the only complete replica of a partition. */
 async function rejectStranding(session: Session, ids: readonly number[]): Promise<void> {
-  if (session.ofControllers) {
-    session.note(
-      'Controllers do not list partitions; use --bootstrap-server to check for stranded replicas.',
-    );
-    return;
-  }
-  const stranded = (await session.admin.describeTopics(null)).flatMap(({ name: topic, partitions }) =>
-    partitions
-      .filter(({ leader }) => leader < 0 || ids.includes(leader))
-      .filter(({ replicas }) => replicas.some((id) => ids.includes(id)))
-      .map(({ partition }) => ({ topic, partition })),
-  );
+  const stranded = await (session.ofControllers ? strandedPerController : strandedPerBroker)(session, ids);
   if (stranded.length === 0) return;
   const more = stranded.length > MAX_LISTED ? ` and ${stranded.length - MAX_LISTED} more` : '';
   throw new Refusal(
     `broker ${ids.join(', ')} may have the only complete replica of ${placesText(stranded.slice(0, MAX_LISTED))}${more}: ` +
       `start it and run odradek topics reassign --all --away-from ${ids.join()}; --force leaves these partitions offline`,
+  );
+}
+
+/** Brokers report no eligible leader replicas in Metadata, so only another leader proves a second copy. */
+async function strandedPerBroker(session: Session, ids: readonly number[]): Promise<Stranded[]> {
+  return (await session.admin.describeTopics(null)).flatMap(({ name: topic, partitions }) =>
+    partitions
+      .filter(({ leader }) => leader < 0 || ids.includes(leader))
+      .filter(({ replicas }) => replicas.some((id) => ids.includes(id)))
+      .map(({ partition }) => ({ topic, partition })),
+  );
+}
+
+/** @throws Refusal if the metadata log cannot be read, which leaves the outcome unknown. */
+async function strandedPerController(session: Session, ids: readonly number[]): Promise<Stranded[]> {
+  const { readControllerMetadata } = await import('./controller-metadata.ts');
+  const { cluster, topics } = await readControllerMetadata(session).catch((error: unknown) => {
+    if (!(error instanceof Error && isOperatingError(error))) throw error;
+    throw new Refusal(
+      `cannot check whether broker ${ids.join(', ')} has the only replica of a partition (${error.message}): ` +
+        'use --bootstrap-server or a principal with ClusterAction; --force skips the check',
+    );
+  });
+  const leaves = (id: number): boolean => cluster.brokers.has(id) && ids.includes(id);
+  const stays = (id: number): boolean => cluster.brokers.has(id) && !ids.includes(id);
+  return [...topics.all()].flatMap((topic) =>
+    [...topic.inOrder()]
+      .filter(([, { replicas, isr, elr }]) => replicas.some(leaves) && !isr.some(stays) && !elr.some(stays))
+      .map(([partition]) => ({ topic: topic.name, partition })),
   );
 }
 
