@@ -43,6 +43,7 @@ export class LocalForwarding {
       principal,
       isTokenAuthenticated,
       isForwarded: true,
+      isLocal: true,
       clientSoftwareName: '',
       clientSoftwareVersion: '',
       onEnded: null,

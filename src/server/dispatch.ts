@@ -189,7 +189,7 @@ export class DispatchTable implements Dispatcher {
         this.#counters.trailingBytes += frame.end - codec.lastEnd;
       }
     }
-    this.#counters.api(handler.apiKey).requests++;
+    if (connection.isLocal !== true) this.#counters.api(handler.apiKey).requests++;
     return { context, body, keepsFrame };
   }
 

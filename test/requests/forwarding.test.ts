@@ -11,7 +11,14 @@ import { AclOperation, ResourceType } from '../../src/security/authorizer.ts';
 import { DeleteTopics, SaslHandshake } from '../broker/apis.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 import { envelope } from './examples.ts';
-import { BROKER_NODE, CLUSTER_ID, CONTROLLER_NODE, NODES, VirtualCluster } from './virtual-cluster.ts';
+import {
+  apiNamed,
+  BROKER_NODE,
+  CLUSTER_ID,
+  CONTROLLER_NODE,
+  NODES,
+  VirtualCluster,
+} from './virtual-cluster.ts';
 
 async function createTopics(cluster: VirtualCluster, names: readonly string[]): Promise<void> {
   const admin = await cluster.connect(BROKER_NODE, 'admin');
@@ -120,4 +127,21 @@ test('a controller without any SASL listener responds to SaslHandshake with ILLE
   const { errorCode } = await cluster.wait(client.call(SaslHandshake, 1, { mechanism: 'PLAIN' }));
   assert.equal(errorName(errorCode), 'ILLEGAL_SASL_STATE');
   await cluster.stop();
+});
+
+test('a forwarded request counts once on each node that receives it', async () => {
+  const cluster = await VirtualCluster.start();
+  const { key } = apiNamed('CreateTopics');
+  const requests = (): number[] => NODES.map((id) => cluster.broker(id).counters.api(key).requests);
+  const create = async (nodeId: number, name: string): Promise<void> => {
+    const topics = [{ name, numPartitions: 1, replicationFactor: 1 }];
+    await cluster.call(await cluster.connect(nodeId, 'admin'), 'CreateTopics', 7, {
+      topics,
+      timeoutMs: 5_000,
+    });
+  };
+  await create(CONTROLLER_NODE, 'local');
+  assert.deepEqual(requests(), [1, 0]);
+  await create(BROKER_NODE, 'remote');
+  assert.deepEqual(requests(), [2, 1]);
 });
