@@ -69,7 +69,6 @@ const BROKERS: readonly Ineffective<BrokerConfigName>[] = [
   {
     why: 'this version does not act on it',
     names: [
-      'controlled.shutdown.enable',
       'controller.socket.timeout.ms',
       'early.start.listeners',
       'internal.metadata.max.batch.size.in.bytes',

@@ -109,6 +109,7 @@ export class Broker {
       wheel: this.#wheel,
       logger: options.logger,
       view: this.#view,
+      isControlled: options.config.get('controlled.shutdown.enable'),
     });
     this.#configs = new DynamicBrokerConfigs(options.config);
     this.#settings = new TopicSettingsCache(this.#configs);

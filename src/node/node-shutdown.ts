@@ -15,6 +15,8 @@ export interface NodeShutdownOptions {
   readonly wheel: TimerWheel;
   readonly logger: Logger;
   readonly view: MetadataCache;
+  /** `controlled.shutdown.enable`. */
+  readonly isControlled: boolean;
 }
 
 /** Closes the components of a node in order. */
@@ -57,7 +59,10 @@ export class NodeShutdown {
 
   #controlledShutdown(): Promise<boolean> {
     const { lifecycle } = this.#parts;
-    return new Promise((resolve) => (lifecycle === null ? resolve(true) : lifecycle.leave(resolve)));
+    if (lifecycle === null) return Promise.resolve(true);
+    if (this.#options.isControlled) return new Promise((resolve) => lifecycle.leave(resolve));
+    lifecycle.stop();
+    return Promise.resolve(false);
   }
 
   async #close(): Promise<void> {

@@ -27,6 +27,31 @@ test('leadership moves at once although an acks=all write is waiting', async () 
   assert.ok((await cluster.timed(stopped)) < 500);
 });
 
+test('without controlled shutdown a broker stops as the leader, and is fenced later', async () => {
+  const settings = { 'controlled.shutdown.enable': 'false' };
+  const cluster = await VirtualNodes.start({ brokers: [1, 2], controllers: [9], settings });
+  await cluster.createTopic('t', [1, 2]);
+  await cluster.wait(cluster.node(1).stop());
+  await cluster.until(() => leaderSeenBy(cluster.node(2)) === 2, 12_000);
+  assert.ok(cluster.node(9).images.every((image) => image.cluster.broker(1)?.inControlledShutdown !== true));
+  assert.deepEqual(cluster.node(1).logged('warn'), []);
+
+  await cluster.wait(cluster.node(1).start());
+  await cluster.until(() => cluster.node(9).image.topics.byName('t')?.partition(0)?.isr.length === 2);
+  cluster.node(9).freeze();
+  assert.ok((await cluster.timed(cluster.node(2).stop())) < 500, 'shutdown does not wait for the controller');
+});
+
+test('a single node restarts promptly without controlled shutdown', async () => {
+  const settings = { 'controlled.shutdown.enable': 'false' };
+  const cluster = await VirtualNodes.start({ brokers: [1], controllers: [1], settings });
+  await cluster.createTopic('t', [1]);
+  await cluster.wait(cluster.node(1).stop());
+  assert.ok((await cluster.timed(cluster.node(1).start())) < 3000, 'it does not wait out its old session');
+  assert.equal(await cluster.wait(produce(await cluster.connect(1), 't')), ErrorCode.NONE);
+  assert.deepEqual(cluster.node(1).logged('warn'), []);
+});
+
 test('the active controller stops within a second and leaves a successor', async () => {
   const cluster = await VirtualNodes.start(COMBINED);
   const active = await cluster.activeController();

@@ -63,7 +63,7 @@ export const serverConfigs = {
   'controlled.shutdown.enable': boolean({
     default: true,
     importance: 'MEDIUM',
-    doc: 'Whether a broker hands its leaderships over before it stops.',
+    doc: 'Whether a broker has its partition leadership moved to other brokers before it shuts down.',
   }),
   'delete.topic.enable': boolean({
     default: true,
