@@ -8,7 +8,7 @@ import type { MetadataDelta } from '../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { hasControllerRegistration } from '../metadata/metadata-version.ts';
-import { ADVERTISED_FEATURES } from '../metadata/supported-features.ts';
+import { ADVERTISED_FEATURES, PRODUCT_MARKER } from '../metadata/supported-features.ts';
 
 /** Time between two attempts. */
 const RETRY_DELAY_MS = 1_000;
@@ -64,7 +64,7 @@ export class ControllerRegistrar implements MetadataPublisher {
       incarnationId,
       zkMigrationReady: false,
       listeners: endpoints.map((endpoint) => ({ ...endpoint })),
-      features: ADVERTISED_FEATURES.map(({ name, minLevel, maxLevel }) => ({
+      features: [...ADVERTISED_FEATURES, PRODUCT_MARKER].map(({ name, minLevel, maxLevel }) => ({
         name,
         minSupportedVersion: minLevel,
         maxSupportedVersion: maxLevel,

@@ -28,7 +28,7 @@ export const KRAFT_VERSION_FEATURE = 'kraft.version';
 
 /**
  * The features this version supports whose levels are metadata, `metadata.version` first; `kraft.version` is
- * not among them. `clearElrEpochBump` relies on the order of the first two.
+ * not among them.
  */
 export const SUPPORTED_FEATURES: readonly FeatureDescription[] = [
   {
@@ -58,6 +58,12 @@ export const ADVERTISED_FEATURES: readonly FeatureDescription[] = [
     neededMetadataVersion: MINIMUM_METADATA_VERSION,
   },
 ];
+
+/**
+ * Identifies a controller as Odradek in its registration, which has no product name. It is not a feature that
+ * can be finalized. Kafka stores unknown features of a controller and otherwise ignores them.
+ */
+export const PRODUCT_MARKER = { name: 'odradek.controller', minLevel: 0, maxLevel: 0 } as const;
 
 /** The description of a feature, `kraft.version` too, or undefined. */
 export function supportedFeature(name: string): FeatureDescription | undefined {
