@@ -1,35 +1,55 @@
 import assert from 'node:assert/strict';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
+import { VirtualCompute } from '../../sim/virtual/compute.ts';
 import type { VirtualDisk } from '../../sim/virtual/disk.ts';
 import { ErrorCode } from '../../src/base/errors.ts';
-import { callOf } from '../../src/client/apis.ts';
-import { ConfigRules } from '../../src/controller/config-rules.ts';
+import { Random } from '../../src/base/random.ts';
+import { randomUuid } from '../../src/base/uuid.ts';
 import { ConfigResourceType } from '../../src/metadata/configurations-image.ts';
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../src/protocol/messages/incremental-alter-configs.ts';
+import { encodeRecord, type MetadataRecord, metadataRecord } from '../../src/metadata/metadata-record.ts';
+import { batchesIn } from '../../src/quorum/raft-records.ts';
+import { buildBatch } from '../../src/records/builder.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 import { LOG_DIR, VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 
 expectErrors(/no tiered storage/);
 
 const PARTITION_DIR = `${LOG_DIR}/t-0`;
+const CONTROLLER_ID = 9;
+const METADATA_DIR = '/metadata/__cluster_metadata-0';
 
-/** A cluster whose controller accepts `remote.storage.enable`, as Apache Kafka's does. */
-function startCluster(t: TestContext): Promise<VirtualBrokers> {
-  t.mock.method(ConfigRules.prototype, 'validate', () => null);
-  return VirtualBrokers.start();
-}
+const ENABLE_TIERING = metadataRecord('ConfigRecord', {
+  resourceType: ConfigResourceType.TOPIC,
+  resourceName: 't',
+  name: 'remote.storage.enable',
+  value: 'true',
+});
 
-async function enableTiering(cluster: VirtualBrokers): Promise<void> {
-  const call = callOf(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse);
-  const configs = [{ name: 'remote.storage.enable', configOperation: 0, value: 'true' }];
-  const resources = [{ resourceType: ConfigResourceType.TOPIC, resourceName: 't', configs }];
-  const { responses } = await cluster.wait(
-    cluster.admin.request(call, () => ({ resources, validateOnly: false })),
+/**
+ * Commits records that only Apache Kafka's controller writes: they are appended to the metadata log of the
+ * stopped controller, as if Kafka had run on its directory.
+ */
+async function commitAsKafka(cluster: VirtualBrokers, records: readonly MetadataRecord[]): Promise<void> {
+  await cluster.stopNode(CONTROLLER_ID);
+  const disk = cluster.disk(CONTROLLER_ID);
+  const segment = disk.list(METADATA_DIR).findLast(({ name }) => name.endsWith('.log'));
+  const path = `${METADATA_DIR}/${segment?.name}`;
+  const compute = new VirtualCompute(cluster.clock);
+  const content = disk.readFile(path);
+  const last = batchesIn(content, compute).at(-1) ?? assert.fail('the metadata log is empty');
+  const timestampMs = cluster.clock.wallMs();
+  const batch = buildBatch(
+    {
+      baseOffset: last.endOffset,
+      partitionLeaderEpoch: last.epoch,
+      records: records.map((record) => ({ key: null, value: encodeRecord(record), timestampMs })),
+    },
+    compute,
   );
-  assert.equal(responses[0]?.errorCode, ErrorCode.NONE);
+  const written = new Promise((done) => disk.replaceFile(path, Buffer.concat([content, batch]), done));
+  assert.equal(await cluster.wait(written), null);
+  await cluster.startNode(CONTROLLER_ID);
+  await cluster.until('the records are committed', () => cluster.image.provenance.offset >= last.endOffset);
 }
 
 function filesOf(disk: VirtualDisk): Record<string, string> {
@@ -40,15 +60,15 @@ function filesOf(disk: VirtualDisk): Record<string, string> {
 }
 
 for (const wasClean of [true, false])
-  test(`a tiered log is not served or changed after ${wasClean ? 'a clean' : 'an unclean'} shutdown`, async (t) => {
-    const cluster = await startCluster(t);
+  test(`a tiered log is not served or changed after ${wasClean ? 'a clean' : 'an unclean'} shutdown`, async () => {
+    const cluster = await VirtualBrokers.start();
     const disk = cluster.disk(1);
     await cluster.createTopic('t', [[1]], { 'segment.ms': '1', 'file.delete.delay.ms': '0' });
     await cluster.createTopic('other', [[1]]);
     const producer = cluster.producer();
     for (let i = 0; i < 3; i++) await cluster.wait(producer.send({ topic: 't', value: 'value' }));
     await cluster.stopNode(1);
-    await enableTiering(cluster);
+    await commitAsKafka(cluster, [ENABLE_TIERING]);
     // The first segment is only in remote storage now.
     for (const name of Object.keys(filesOf(disk)))
       if (name.startsWith('0'.repeat(20))) disk.remove(`${PARTITION_DIR}/${name}`);
@@ -66,17 +86,39 @@ for (const wasClean of [true, false])
     assert.match(errors[0] ?? '', /tiered topic.*"topic":"t"/);
   });
 
-test('a new replica of a tiered topic is reported as lost and not created', async (t) => {
-  const cluster = await startCluster(t);
-  await cluster.createTopic('t', [[1, 2]], { 'remote.storage.enable': 'true' });
+test('a new replica of a tiered topic is reported as lost and not created', async () => {
+  const cluster = await VirtualBrokers.start();
+  await cluster.createTopic('other', [[1, 2]]);
+  const { replicas, isr, directories } = cluster.partition('other');
+  const topicId = randomUuid(new Random(7));
+  const partition = {
+    topicId,
+    partitionId: 0,
+    replicas: [...replicas],
+    isr: [...isr],
+    directories: [...directories],
+    removingReplicas: [],
+    addingReplicas: [],
+    leader: 1,
+    leaderRecoveryState: 0,
+    leaderEpoch: 0,
+    partitionEpoch: 0,
+    eligibleLeaderReplicas: null,
+    lastKnownElr: null,
+  };
+  await commitAsKafka(cluster, [
+    metadataRecord('TopicRecord', { name: 't', topicId }),
+    ENABLE_TIERING,
+    metadataRecord('PartitionRecord', partition, 2),
+  ]);
   await cluster.until('the partition has no leader', () => cluster.partition('t').leader < 0);
   assert.equal(cluster.disk(1).exists(PARTITION_DIR), false);
 });
 
-test('a hosted replica goes offline when tiered storage is enabled for its topic', async (t) => {
-  const cluster = await startCluster(t);
+test('a hosted replica goes offline when tiered storage is enabled for its topic', async () => {
+  const cluster = await VirtualBrokers.start();
   await cluster.createTopic('t', [[1, 3]]);
   await cluster.wait(cluster.producer().send({ topic: 't', value: 'value' }));
-  await enableTiering(cluster);
+  await commitAsKafka(cluster, [ENABLE_TIERING]);
   await cluster.until('the partition has no leader', () => cluster.partition('t').leader < 0);
 });
