@@ -10,7 +10,7 @@ import type { RequestContext } from '../../src/server/request-context.ts';
 import { encodeRequest } from '../../src/protocol/headers.ts';
 import { HeartbeatRequest, HeartbeatResponse } from '../../src/protocol/messages/heartbeat.ts';
 import { ProduceRequest, ProduceResponse } from '../../src/protocol/messages/produce.ts';
-import { expectErrors, reportErrorLog } from '../harness/error-guard.ts';
+import { expectErrors, reportLog } from '../harness/error-guard.ts';
 import { FakeNetwork } from './fake-network.ts';
 import { ManualClock } from './manual-clock.ts';
 
@@ -22,7 +22,7 @@ function listening() {
   const lines: { level: string; message: string; fields: LogFields | undefined }[] = [];
   const write = (level: string) => (message: string, fields?: LogFields) => {
     lines.push({ level, message, fields });
-    if (level === 'error') reportErrorLog(message, fields);
+    reportLog(level, message, fields);
   };
   const logger: Logger = {
     debug: write('debug'),

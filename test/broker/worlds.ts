@@ -18,7 +18,7 @@ import { developmentConfig } from '../../src/config/development.ts';
 import type { HttpHandler, HttpResponse, HttpServer } from '../../src/io/http.ts';
 import { createPorts } from '../../src/io/node/ports.ts';
 import { providerSources } from '../../src/io/node/provider-sources.ts';
-import { reportErrorLog } from '../harness/error-guard.ts';
+import { reportLog } from '../harness/error-guard.ts';
 import { TestClient } from './test-client.ts';
 
 /** A line that a broker logged. */
@@ -91,7 +91,7 @@ function collector(lines: LoggedLine[]): Logger {
     (level: string) =>
     (message: string, fields: LogFields = {}) => {
       lines.push({ level, message, fields });
-      if (level === 'error') reportErrorLog(message, fields);
+      reportLog(level, message, fields);
     };
   const logger: Logger = {
     debug: write('debug'),

@@ -19,7 +19,7 @@ import { CreateTopics, DescribeQuorum, Produce } from '../broker/apis.ts';
 import { batchOf } from '../broker/records.ts';
 import { TestClient } from '../broker/test-client.ts';
 import type { LoggedLine } from '../broker/worlds.ts';
-import { reportErrorLog } from '../harness/error-guard.ts';
+import { reportLog } from '../harness/error-guard.ts';
 
 const CLUSTER_ID = 'q1Sh-9_ISia_zwGINzRvyQ';
 
@@ -142,16 +142,15 @@ export class VirtualNode {
   #logger(): Logger {
     const at =
       (level: string) =>
-      (message: string, fields: LogFields = {}): void =>
-        void this.lines.push({ level, message, fields });
+      (message: string, fields: LogFields = {}): void => {
+        if (level !== 'debug') this.lines.push({ level, message, fields });
+        reportLog(level, message, fields);
+      };
     const logger: Logger = {
-      debug: () => undefined,
+      debug: at('debug'),
       info: at('info'),
       warn: at('warn'),
-      error: (message, fields) => {
-        at('error')(message, fields);
-        reportErrorLog(message, fields);
-      },
+      error: at('error'),
       child: () => logger,
     };
     return logger;

@@ -25,11 +25,16 @@ const GUARDED_TESTS = `
   test('swallowed assertion', () => { try { assert(false, 'bug'); } catch {} });
   test('asserted assertion', () => nodeAssert.throws(() => assert(false, 'bug'), /bug/));
   test('broker process', () => reportOutputLine('node 1', '{"level":"error","message":"x"}'));
-  test('warning', () => nullLogger.warn('slow'));
+  test('warning', () => nullLogger.warn('slow', { error: new Error('timed out') }));
+  test('bug in a warning', () => nullLogger.warn('retrying', { error: new TypeError('x') }));
+  test('bug as a cause', () =>
+    nullLogger.debug('closed', { error: new Error('failed', { cause: new RangeError('x') }) }));
+  test('bug as text', () => nullLogger.info('closed', { detail: String(new ReferenceError('x')) }));
+  test('bug in a process', () => reportOutputLine('node 1', '{"level":"warn","error":"TypeError: x"}'));
   after(() => nullLogger.error('shutdown failed'));
 `;
 
-test('an undeclared error log or a swallowed assertion failure fails its test', async (t) => {
+test('an undeclared error log, a logged bug or a swallowed assertion failure fails its test', async (t) => {
   const directory = temporaryDirectory('guard');
   t.after(directory.remove);
   const file = join(directory.path, 'guarded.test.mjs');
@@ -39,15 +44,19 @@ test('an undeclared error log or a swallowed assertion failure fails its test', 
     [`--import=${url('tools/test-setup.mjs')}`, '--test', '--test-reporter=tap', file],
     { timeoutMs: 30_000, expectCodes: [1], env: { NODE_TEST_CONTEXT: undefined } },
   );
-  assert.deepEqual(stdout.match(/^(not )?ok [1-6] .*/gm), [
+  assert.deepEqual(stdout.match(/^(not )?ok ([1-9]|10) .*/gm), [
     'ok 1 - declared',
     'not ok 2 - declared by another test',
     'not ok 3 - swallowed assertion',
     'ok 4 - asserted assertion',
     'not ok 5 - broker process',
     'ok 6 - warning',
+    'not ok 7 - bug in a warning',
+    'not ok 8 - bug as a cause',
+    'not ok 9 - bug as text',
+    'not ok 10 - bug in a process',
   ]);
-  assert.match(stdout, /^not ok 7 [^]*Error log: shutdown failed/m);
+  assert.match(stdout, /^not ok 11 [^]*Error log: shutdown failed/m);
 });
 
 test('eventually retries an error, but not a failed assertion', async () => {

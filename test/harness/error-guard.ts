@@ -1,11 +1,15 @@
 /**
- * Fails a test during which a broker logs an unexpected error or an assertion of the product fails, even if
- * something catches it. The test runner installs the guard in every test process.
+ * Fails a test during which a broker logs an unexpected error, logs a programming error at any level, or
+ * fails an assertion, even if something catches it. The test runner installs the guard in every test process.
  */
 import assert from 'node:assert/strict';
 import { afterEach, before, beforeEach, type TestContext } from 'node:test';
 import { AssertionFailure } from '../../src/base/assert.ts';
 import { type LogFields, nullLogger } from '../../src/base/logger.ts';
+import { describeError } from '../../src/base/printable.ts';
+
+/** How the logger and Node print an exception that is a programming error. */
+const BUG = /\b(TypeError|RangeError|ReferenceError)( \[\w+\])?: /;
 
 /** Descriptions by the error object or log line. */
 const unexpected = new Map<unknown, string>();
@@ -27,8 +31,9 @@ export function excuseFailure(error: unknown): void {
   unexpected.delete(error);
 }
 
-/** To be called by every test logger for the level `error`. */
-export function reportErrorLog(message: string, fields: LogFields = {}): void {
+/** To be called by every test logger for every line. */
+export function reportLog(level: string, message: string, fields: LogFields = {}): void {
+  if (level !== 'error' && ![message, ...Object.values(fields)].some(isBug)) return;
   const details = Object.entries(fields).map(([name, value]) =>
     value instanceof Error ? `${name}=${value.stack}` : `${name}=${String(value)}`,
   );
@@ -37,14 +42,15 @@ export function reportErrorLog(message: string, fields: LogFields = {}): void {
 
 /** To be called with every output line of a broker process. */
 export function reportOutputLine(processName: string, line: string): void {
-  if (line.includes('"level":"error"') || line.includes('AssertionFailure'))
+  if (line.includes('"level":"error"') || line.includes('AssertionFailure') || BUG.test(line))
     report({}, `Error log of ${processName}: ${line}`);
 }
 
 /** Installs the guard in this test process. */
 export function installErrorGuard(): void {
   isInstalled = true;
-  nullLogger.error = reportErrorLog;
+  for (const level of ['debug', 'info', 'warn', 'error'] as const)
+    nullLogger[level] = (message, fields) => reportLog(level, message, fields);
   observeAssertionFailures();
   let running = 0;
   let file: TestContext | null = null;
@@ -61,6 +67,11 @@ export function installErrorGuard(): void {
     running--;
     check();
   });
+}
+
+function isBug(value: unknown): boolean {
+  const text = value instanceof Error ? describeError(value) : value;
+  return typeof text === 'string' && BUG.test(text);
 }
 
 function report(key: unknown, description: string): void {
