@@ -5,6 +5,7 @@ import { callOf } from '../../src/client/apis.ts';
 import { unregisterBroker } from '../../src/client/quorum-admin.ts';
 import { LOST_DIRECTORY } from '../../src/metadata/directory-id.ts';
 import { directoryOf, NO_LEADER } from '../../src/metadata/partition-registration.ts';
+import { PRODUCT_MARKER } from '../../src/metadata/supported-features.ts';
 import {
   ControllerRegistrationRequest,
   ControllerRegistrationResponse,
@@ -251,7 +252,7 @@ test('a replica that stepped aside and is deleted while its broker is down is no
   assert.equal((await cluster.wait(send())).offset, 2);
 });
 
-/** Makes the brokers take the controller for Apache Kafka's, which lists its features in another order. */
+/** Makes the brokers take the controller for Apache Kafka's: no marker, and features in another order. */
 async function registerAsKafka(cluster: VirtualBrokers): Promise<void> {
   const [controller] = cluster.image.cluster.controllers.values();
   const { id, incarnationId, endpoints, features } = controller ?? assert.fail('no controller');
@@ -262,7 +263,7 @@ async function registerAsKafka(cluster: VirtualBrokers): Promise<void> {
     zkMigrationReady: false,
     incarnationId,
     listeners: [...endpoints],
-    features: features.toReversed(),
+    features: features.filter(({ name }) => name !== PRODUCT_MARKER.name).toReversed(),
   };
   assert.equal((await cluster.wait(admin.request(call, () => request))).errorCode, 0);
   await cluster.pass(1000);
