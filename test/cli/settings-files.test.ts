@@ -4,6 +4,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { test, type TestContext } from 'node:test';
+import { Broker } from '../../src/index.ts';
 import { ODRADEK_PROGRAM } from '../harness/odradek-broker.ts';
 import { run, type RunResult } from '../harness/run.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
@@ -148,4 +149,42 @@ test('--check reports everything that would prevent startup', async (t) => {
     /policy would not be enforced/,
   ])
     assert.match(stderr, problem);
+});
+
+test('a cluster member that is configured by variables starts without single-node defaults', async (t) => {
+  const single = /^transaction\.state\.log\.replication\.factor = 1 /m;
+  const alone = await check(t, null, { env: CONTAINER });
+  assert.match(alone.stdout, single);
+  const voters = '1@broker:29093,2@127.0.0.1:29094,3@127.0.0.1:29095';
+  const member = await check(t, null, { env: { ...CONTAINER, KAFKA_CONTROLLER_QUORUM_VOTERS: voters } });
+  assert.equal(member.code, 0, member.stderr);
+  assert.doesNotMatch(member.stdout, single);
+});
+
+test('commands apply config.providers and the JAAS file in KAFKA_OPTS to client properties', async (t) => {
+  const properties = `
+    security.protocol=\${env:PROTOCOL}
+    sasl.mechanism=PLAIN
+    config.providers=env
+    config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider`;
+  await using broker = await Broker.start();
+  const directory = temporaryDirectory('client');
+  t.after(directory.remove);
+  writeFileSync(join(directory.path, 'client.properties'), properties);
+  const args = [
+    'topics',
+    'list',
+    '--bootstrap-server',
+    broker.bootstrapServers,
+    '--command-config',
+    'client.properties',
+  ];
+  // The command stops at the JAAS file, which only the resolved protocol needs, before it connects.
+  const { stderr } = await run(process.execPath, [ODRADEK_PROGRAM, ...args], {
+    timeoutMs: 60_000,
+    cwd: directory.path,
+    env: { PROTOCOL: 'SASL_PLAINTEXT', KAFKA_OPTS: '-Djava.security.auth.login.config=missing.conf' },
+    expectCodes: [2],
+  });
+  assert.match(stderr, /Cannot use the JAAS file missing\.conf/);
 });

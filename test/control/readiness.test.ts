@@ -40,6 +40,18 @@ test('an election does not fail /readyz', async () => {
   }
 });
 
+test('a broker whose heartbeats get no response fails /readyz although it follows the quorum', async () => {
+  const cluster = await VirtualNodes.start({ brokers: [1], controllers: [9] });
+  const resume = cluster.internet.stallResponses('heartbeat-1');
+  await cluster.pass(10_000);
+  const { status, body } = await cluster.node(1).http('/readyz');
+  assert.equal(status, 503);
+  assert.match(String(body), /heartbeats to the controller fail/);
+  resume();
+  await cluster.pass(5000);
+  assert.equal((await cluster.node(1).http('/readyz')).status, 200);
+});
+
 test('controllers that deny each other name super.users', async () => {
   const settings = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' };
   const cluster = new VirtualNodes({ brokers: [], controllers: [1, 2], settings });

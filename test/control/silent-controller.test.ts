@@ -73,15 +73,17 @@ test('a forwarded request ends at its own timeout and is not retried afterwards'
   assert.equal(cluster.node(9).image.topics.byName('t'), undefined);
 });
 
-test('brokers find the successor of a frozen quorum leader as soon as it is elected', async () => {
-  const cluster = await VirtualNodes.start({ brokers: [1, 2, 3, 4, 5, 6], controllers: [7, 8, 9] });
-  const active = await cluster.activeController();
-  const epoch = active.image.provenance.epoch;
-  const follows = ({ image }: VirtualNode): boolean => image.provenance.epoch > epoch;
-  active.freeze();
-  await cluster.until(() => cluster.nodes.some(follows));
-  await cluster.until(() => cluster.nodes.every((node) => node === active || follows(node)), 300);
-});
+// The outcome depends on how the brokers' fetch timeouts and the election interleave.
+for (const seed of [1, 2, 3])
+  test(`brokers find the successor of a frozen quorum leader as soon as it is elected (seed ${seed})`, async () => {
+    const cluster = await VirtualNodes.start({ brokers: [1, 2, 3, 4, 5, 6], controllers: [7, 8, 9], seed });
+    const active = await cluster.activeController();
+    const epoch = active.image.provenance.epoch;
+    const follows = ({ image }: VirtualNode): boolean => image.provenance.epoch > epoch;
+    active.freeze();
+    await cluster.until(() => cluster.nodes.some(follows));
+    await cluster.until(() => cluster.nodes.every((node) => node === active || follows(node)), 300);
+  });
 
 test('a request that cannot be re-encoded fails alike, without retries, on every broker', async () => {
   const cluster = await VirtualNodes.start({ brokers: [1, 2], controllers: [1] });
