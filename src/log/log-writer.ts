@@ -152,6 +152,7 @@ export class LogWriter implements LaneHost {
   #publishLegacy(segment: Segment, { buffer, start }: BatchView): void {
     const { offsets, config, tail } = this.#core;
     const { lastOffset, sizeBytes, maxTimestampMs } = legacyEntryAt(buffer, start);
+    assert(lastOffset >= offsets.end, 'a batch is published at or above the log end');
     const position = segment.sizeBytes;
     const times = { maxTimestampHigh: highHalf(maxTimestampMs), maxTimestampLow: lowHalf(maxTimestampMs) };
     segment.add({ lastOffset, position, sizeBytes, ...times }, config.indexIntervalBytes);
