@@ -21,6 +21,7 @@ import { buildControlBatch } from '../src/records/control-records.ts';
 import { openRecords } from '../src/records/reader.ts';
 import { CompactionHistory, type FoundRecord } from './actors/compaction-history.ts';
 import { dropBareEnds } from './actors/foreign-cleaner.ts';
+import { drawLargeValueBytes, largeValue } from './batch-sizes.ts';
 import { Violation } from './checkers/checker.ts';
 import { MachineDisk } from './machine-disk.ts';
 import { MachineDown } from './virtual/machine-down.ts';
@@ -41,6 +42,15 @@ const AT_REST_MS = 3_000;
 const DELETE_RETENTION_MS = 400;
 /** Timestamps of records that are produced together. */
 const TIMES_APART_MS = 30;
+const LARGE_RUN_SHARE = 0.2;
+/** Of the batches in such a run. */
+const LARGE_BATCH_SHARE = 0.1;
+/** Large values have keys of their own, so that they outlive the records around them. */
+const LARGE_KEYS = 4;
+/** Above the scan buffer of recovery. */
+const MAX_LARGE_BATCH_BYTES = 300_000;
+/** Segments that hold large batches roll by time, or small batches would never fill one. */
+const LARGE_SEGMENTS = { segmentBytes: 1_000_000, segmentMs: 100 } as const;
 
 /** A run of one compacted log without a broker around it. */
 export class CompactionRun {
@@ -49,6 +59,7 @@ export class CompactionRun {
   readonly #disk: MachineDisk;
   readonly #compute: VirtualCompute;
   readonly #config: LogConfig;
+  readonly #hasLargeBatches: boolean;
   #policy: LogConfig['cleanupPolicy'] = ['compact'];
   readonly #options: Partial<LogManagerOptions>;
   readonly #topicId: Uuid;
@@ -77,6 +88,7 @@ export class CompactionRun {
     this.#disk = new MachineDisk({ clock: world.clock, random: random.fork(), latency });
     this.#host = world.clock.forHost();
     this.#topicId = randomUuid(random);
+    this.#hasLargeBatches = world.random.fork().chance(LARGE_RUN_SHARE);
     this.#config = {
       ...DEFAULT_LOG_CONFIG,
       cleanupPolicy: ['compact'],
@@ -87,6 +99,7 @@ export class CompactionRun {
       fileDeleteDelayMs: random.pick([0, 30, 60_000]),
       maxCompactionLagMs: random.pick([2 ** 63, 80]),
       minCompactionLagMs: random.pick([0, 0, 40]),
+      ...(this.#hasLargeBatches ? LARGE_SEGMENTS : {}),
     };
     this.#options = {
       initialTaskDelayMs: 20,
@@ -262,14 +275,12 @@ export class CompactionRun {
 
   #produce(log: PartitionLog, transactional: boolean): void {
     const random = this.#random;
-    const records: RecordInput[] = Array.from({ length: random.between(1, 5) }, () => ({
-      key: Buffer.from(`k${random.below(KEYS)}`),
-      value: random.chance(0.25) ? null : random.bytes(random.between(1, 60)),
-      timestampMs: this.#host.wallMs() - random.below(TIMES_APART_MS),
-    }));
+    const isLarge = this.#hasLargeBatches && random.chance(LARGE_BATCH_SHARE);
+    const records = isLarge ? [this.#largeRecord()] : this.#smallRecords();
     const producerId = transactional ? 1 + random.below(TRANSACTIONAL) : random.chance(0.3) ? IDEMPOTENT : -1;
     const sequence = producerId < 0 ? -1 : (this.#sequences.get(producerId) ?? 0);
-    const codec = random.pick([0, 0, 0, 1, 2, 3, 4] as CompressionCodec[]);
+    // `collect` reads inline, which a large compressed batch does not allow.
+    const codec = isLarge ? 0 : random.pick([0, 0, 0, 1, 2, 3, 4] as CompressionCodec[]);
     const input = {
       records,
       transactional,
@@ -293,6 +304,24 @@ export class CompactionRun {
       this.#history.write(baseOffset, written, transactional);
       this.#append(log, batch, { origin: 'client' });
     });
+  }
+
+  #smallRecords(): RecordInput[] {
+    const random = this.#random;
+    return Array.from({ length: random.between(1, 5) }, () => ({
+      key: Buffer.from(`k${random.below(KEYS)}`),
+      value: random.chance(0.25) ? null : random.bytes(random.between(1, 60)),
+      timestampMs: this.#host.wallMs() - random.below(TIMES_APART_MS),
+    }));
+  }
+
+  #largeRecord(): RecordInput {
+    const random = this.#random;
+    return {
+      key: Buffer.from(`large${random.below(LARGE_KEYS)}`),
+      value: largeValue(random, drawLargeValueBytes(random, MAX_LARGE_BATCH_BYTES)),
+      timestampMs: this.#host.wallMs(),
+    };
   }
 
   #endTransaction(log: PartitionLog): void {
