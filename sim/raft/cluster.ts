@@ -58,6 +58,12 @@ export interface ClusterPlan {
   readonly freezeMs: number;
 }
 
+/** A fault that waits for the next node to be in a role, or to install a snapshot. */
+interface Trap {
+  readonly state: RoleName | 'installing';
+  readonly strike: (member: SimProcess) => void;
+}
+
 /** A request under way to a node, and who waits for its answer. */
 interface Waiting {
   readonly body: object;
@@ -73,11 +79,7 @@ export class Cluster implements Facts, SimWorld {
   readonly disks = new Map<Uuid, Disk>();
   readonly committed: Committed;
   nowMs = 0;
-  /**
-   * The next node in this role, or on its way to replace its log by a snapshot, loses power after so long,
-   * and is back at once.
-   */
-  trap: { readonly state: RoleName | 'installing'; readonly delayMs: number } | null = null;
+  trap: Trap | null = null;
   /** Events so far. */
   events = 0;
   readonly #invariants: readonly Invariant[];
@@ -179,18 +181,12 @@ export class Cluster implements Facts, SimWorld {
     if (trap !== null) {
       const isIn =
         trap.state === 'installing' ? member.hasInstallUnderWay : trap.state === member.machine.role;
-      if (isIn) this.#springTrap(member, trap.delayMs);
+      if (isIn) {
+        this.trap = null;
+        trap.strike(member);
+      }
     }
     this.#wake(member);
-  }
-
-  #springTrap(member: SimProcess, delayMs: number): void {
-    this.trap = null;
-    this.schedule(delayMs, () => {
-      if (member.node.member !== member) return;
-      this.crash(member.id, true);
-      this.start(member.id);
-    });
   }
 
   /** Sees to it that the machine is ticked in time. */

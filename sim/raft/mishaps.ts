@@ -28,12 +28,7 @@ export const MISHAPS = {
     cluster.network.cut(a, b);
     if (random.chance(0.5)) cluster.network.cut(b, a);
   },
-  split: (cluster, random) => {
-    const side = new Set([...cluster.nodes.keys()].filter(() => random.chance(0.5)));
-    for (const a of cluster.nodes.keys()) {
-      for (const b of cluster.nodes.keys()) if (side.has(a) !== side.has(b)) cluster.network.cut(a, b);
-    }
-  },
+  split: (cluster, random) => split(cluster, () => random.chance(0.5)),
   'slow-link': (cluster, random) => {
     const id = anyId(cluster, random);
     const byMs = random.between(20, 1500);
@@ -56,16 +51,17 @@ export const MISHAPS = {
   },
   /** The next node that stands for election loses power meanwhile. */
   'trap-candidate': (cluster, random) => {
-    cluster.trap = { state: 'candidate', delayMs: random.below(60) };
+    cluster.trap = { state: 'candidate', strike: blinkAfter(cluster, random.below(60)) };
   },
   /** The next leader loses power soon after it was elected. */
   'trap-leader': (cluster, random) => {
-    cluster.trap = { state: 'leader', delayMs: random.below(100) };
+    cluster.trap = { state: 'leader', strike: blinkAfter(cluster, random.below(100)) };
   },
   /** The next node that has fetched a snapshot loses power before its log is replaced, or right after. */
   'trap-install': (cluster, random) => {
-    cluster.trap = { state: 'installing', delayMs: random.below(10) };
+    cluster.trap = { state: 'installing', strike: blinkAfter(cluster, random.below(10)) };
   },
+  'strand-candidate': (cluster, random) => strandCandidate(cluster, random),
   start: (cluster, random) => {
     for (const id of cluster.nodes.keys()) if (random.chance(0.6)) cluster.start(id);
   },
@@ -100,13 +96,7 @@ export const MISHAPS = {
   'mend-disks': (cluster) => {
     for (const { speed } of cluster.nodes.values()) speed.mend();
   },
-  'lose-disk': (cluster, random) => {
-    const id = anyId(cluster, random);
-    if (!isExpendable(cluster, id)) return;
-    cluster.crash(id, true);
-    cluster.loseDisk(id);
-    if (random.chance(0.7)) cluster.start(id);
-  },
+  'lose-disk': (cluster, random) => loseDisk(cluster, anyId(cluster, random), random),
   /** A confused peer. */
   nonsense: (cluster, random) => {
     const member = anyNode(cluster, random).member;
@@ -162,6 +152,64 @@ function anyNode(cluster: Cluster, random: Random): SimNode {
 
 function leaderOrAny(cluster: Cluster, random: Random): number {
   return cluster.leader?.id ?? anyId(cluster, random);
+}
+
+/** Partitions the network between the nodes that `isOnOneSide` selects and the rest. */
+function split(cluster: Cluster, isOnOneSide: (id: number) => boolean): void {
+  const side = new Set([...cluster.nodes.keys()].filter(isOnOneSide));
+  for (const a of cluster.nodes.keys()) {
+    for (const b of cluster.nodes.keys()) if (side.has(a) !== side.has(b)) cluster.network.cut(a, b);
+  }
+}
+
+function loseDisk(cluster: Cluster, id: number, random: Random): void {
+  if (!isExpendable(cluster, id)) return;
+  cluster.crash(id, true);
+  cluster.loseDisk(id);
+  if (random.chance(0.7)) cluster.start(id);
+}
+
+/** A trap's strike: the node loses power after `delayMs` and restarts immediately. */
+function blinkAfter(cluster: Cluster, delayMs: number): (member: SimProcess) => void {
+  return (member) =>
+    cluster.schedule(delayMs, () => {
+      if (member.node.member !== member) return;
+      cluster.crash(member.id, true);
+      cluster.start(member.id);
+    });
+}
+
+/**
+ * A follower loses its link to the leader. The other followers restart as it asks for pre-votes, so they
+ * grant them although the leader is alive. It is isolated before it can ask for votes.
+ */
+function strandCandidate(cluster: Cluster, random: Random): void {
+  const { leader, network } = cluster;
+  const followers = leader?.machine.voters?.ids.filter((id) => id !== leader.id) ?? [];
+  if (leader === null || followers.length === 0) return;
+  const chosen = random.pick(followers);
+  if (!isExpendable(cluster, chosen)) return;
+  network.heal();
+  network.isolate(chosen, [leader.id]);
+  const restartOthers = (prospective: SimProcess): void => {
+    for (const id of followers.filter((one) => one !== prospective.id)) {
+      cluster.crash(id, false);
+      cluster.start(id);
+    }
+    cluster.trap = { state: 'candidate', strike: (candidate) => loseInIsolation(cluster, candidate, random) };
+  };
+  cluster.trap = { state: 'prospective', strike: restartOthers };
+}
+
+/** Only brokers reach the node. It loses its disk and the partition ends, unless that heals first. */
+function loseInIsolation(cluster: Cluster, member: SimProcess, random: Random): void {
+  const { network } = cluster;
+  split(cluster, (id) => id === member.id || !cluster.canBecomeVoter(id));
+  cluster.later(member, random.between(2000, 6000), () => {
+    if (![...cluster.nodes.keys()].some((id) => network.isCut(member.id, id))) return;
+    loseDisk(cluster, member.id, random);
+    network.heal();
+  });
 }
 
 function onAny(cluster: Cluster, random: Random, event: (member: SimProcess) => void): void {

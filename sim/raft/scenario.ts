@@ -190,6 +190,14 @@ const RECIPES = {
     kraftVersion: 1,
     mishapEveryMs: 500,
   },
+  /** Only observers learn a candidate's epoch before it is lost, while the old leader keeps its majority. */
+  'lost-candidate': {
+    mishaps: { 'strand-candidate': 8, burst: 1, blink: 1, start: 1 },
+    kraftVersion: 1,
+    mishapEveryMs: 5000,
+    // A follower wins pre-votes only if it has missed no append.
+    appendEveryMs: 5000,
+  },
   /** The leader changes, and snapshots are replaced, while a follower fetches one. */
   'stale-snapshot': {
     mishaps: {
