@@ -135,6 +135,11 @@ export class ClusterMachines {
     this.every(stopEveryMs, () => this.#stop(this.#random.pick(this.nodes)));
     this.every(cutEveryMs, () => this.#trouble.cut());
     this.every(isolateEveryMs, () => this.#trouble.isolate());
+    this.every(this.#plan.faults.deposeEveryMs ?? 0, () => this.#trouble.deposeController());
+    this.every(this.#plan.faults.controllerOutageEveryMs ?? 0, () => {
+      for (const node of this.nodes)
+        if (node.plan.isController && node.machine.state !== 'down') this.#crash(node, 'kill');
+    });
     this.every(freezeEveryMs, () => this.#trouble.freeze());
     this.every(dropConnectionEveryMs, () => this.#trouble.dropConnections());
     this.every(diskTroubleEveryMs, () => {

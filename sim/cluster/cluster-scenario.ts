@@ -41,6 +41,10 @@ export interface ClusterFaults {
   readonly cutEveryMs: number;
   /** Mean time between periods in which a node reaches no other and clients reach it. */
   readonly isolateEveryMs?: number;
+  /** Mean time between partitions that isolate the active controller until another has replaced it. */
+  readonly deposeEveryMs?: number;
+  /** Mean time between outages that kill all controllers together. */
+  readonly controllerOutageEveryMs?: number;
   readonly freezeEveryMs: number;
   readonly dropConnectionEveryMs: number;
   readonly disk: DiskPace;
@@ -92,7 +96,7 @@ export function drawClusterScenario(
   const disk = random.pick(['fast', 'fast', 'busy', 'slow'] as const);
   // An election on a disk that flushes for longer than its timeout has no end.
   const electionTimeoutMs = disk === 'fast' ? random.pick([200, 1_000]) : 1_000;
-  return {
+  const scenario: ClusterScenario = {
     name,
     nodes: drawNodes(nodeCount, random),
     hasDynamicVoters: random.chance(0.5) || name === 'cluster-voters',
@@ -128,6 +132,9 @@ export function drawClusterScenario(
     },
     staleLeaderMs: 2 * fetchTimeoutMs + 1_000,
   };
+  const deposeEveryMs = random.pick([0, 0, 2_000]);
+  const controllerOutageEveryMs = random.pick([0, 0, 0, 0, 5_000]);
+  return { ...scenario, faults: { ...scenario.faults, deposeEveryMs, controllerOutageEveryMs } };
 }
 
 function drawDiskTrouble(

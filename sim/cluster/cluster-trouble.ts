@@ -4,6 +4,7 @@ import type { World } from '../world.ts';
 import type { ClusterNode } from './cluster-node.ts';
 
 const CUT_MS = [300, 1_500, 6_000] as const;
+const DEPOSED_MS = [3_000, 8_000] as const;
 const FROZEN_MS = [200, 1_000, 5_000] as const;
 const USUAL_LATENCY_MS = [0.05, 1.5] as const;
 const SLOW_LATENCY_MS = [1, 150] as const;
@@ -15,6 +16,7 @@ export class ClusterTrouble {
   readonly #nodes: readonly ClusterNode[];
   readonly #hosts: readonly string[];
   readonly #random: Random;
+  #isDeposing = false;
 
   /** @param machines the nodes, and the hosts of clients */
   constructor(
@@ -59,13 +61,31 @@ export class ClusterTrouble {
 
   /** For a while: cuts a node off from all other nodes, while clients reach it. */
   isolate(): void {
-    const { host } = this.#random.pick(this.#nodes);
+    this.#after(CUT_MS, this.#isolate(this.#random.pick(this.#nodes)));
+  }
+
+  /** Isolates the active controller, which goes on appending, for long enough to elect a successor. */
+  deposeController(): void {
+    const epoch = Math.max(...this.#nodes.map(({ controllerEpoch }) => controllerEpoch));
+    const active = this.#nodes.find(({ controllerEpoch }) => controllerEpoch === epoch);
+    if (active === undefined || epoch < 0 || this.#isDeposing) return;
+    this.#isDeposing = true;
+    const heal = this.#isolate(active);
+    const { clock } = this.#world;
+    clock.schedule(clock.monotonicMs() + this.#random.between(...DEPOSED_MS), () => {
+      this.#isDeposing = false;
+      heal();
+    });
+  }
+
+  /** @returns ends the partition */
+  #isolate({ host }: ClusterNode): () => void {
     const others = this.#nodes.filter((node) => node.host !== host);
     this.#world.note(`network trouble: ${host} is cut off from all nodes`);
     for (const other of others) this.#internet.block(host, other.host);
-    this.#after(CUT_MS, () => {
+    return () => {
       for (const other of others) this.#internet.heal(host, other.host);
-    });
+    };
   }
 
   /** A machine stands still for a while. */
