@@ -58,7 +58,7 @@ export interface Question<Request, Response> {
   readonly maxVersion: number;
   readonly codeOf: (response: Response) => number;
   /** How long it is asked again. */
-  readonly patienceMs?: number;
+  readonly patienceMs?: number | undefined;
 }
 
 /** Finds who answers, and asks again while that may help, as clients do. */

@@ -296,13 +296,14 @@ export class ProducerSession {
     };
   }
 
-  /** Commits or aborts what it has written since the last end. */
-  async end(committed: boolean): Promise<void> {
+  /** Commits or aborts what it has written since the last end. @param patienceMs see `Question` */
+  async end(committed: boolean, patienceMs?: number): Promise<void> {
     const answer = await this.#client.ask({
       of: this.#coordinator,
       call: END_TXN,
       request: { transactionalId: this.#transactionalId, ...this.#identity, committed },
       maxVersion: this.#versions.end,
+      patienceMs,
       codeOf: ({ errorCode }) => errorCode,
     });
     this.#added.clear();

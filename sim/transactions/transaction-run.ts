@@ -2,6 +2,7 @@ import type { ClientHost } from '../replication/client-host.ts';
 import { Reader } from '../replication/reader.ts';
 import { ReplicatedCluster } from '../replication/replicated-cluster.ts';
 import type { World } from '../world.ts';
+import { CommitFaults, type CommitStage } from './commit-faults.ts';
 import { ageProducers } from './old-producers.ts';
 import { PatientClient, Refusal } from './patient-client.ts';
 import { committedOffset, type GroupPlace, type Place } from './producer-session.ts';
@@ -25,6 +26,8 @@ export class TransactionRun {
   readonly #creator: TopicCreator;
   readonly #admin: ClientHost;
   readonly #auditor: ClientHost;
+  /** Null outside the period of faults, and in runs without these. */
+  #commitFaults: CommitFaults | null = null;
   #transactions = 0;
 
   constructor(world: World, scenario: TransactionScenario) {
@@ -45,6 +48,7 @@ export class TransactionRun {
         const topic = this.#creator.created.at(-1);
         return topic === undefined ? null : { topic: topic.name, partition: 0 };
       },
+      onCommit: (id: string, stage: CommitStage): void => this.#commitFaults?.onCommit(id, stage),
     };
     this.#transactors = scenario.transactors.map(
       (plan, i) => new Transactor(plan, cluster.host(transactors[i] as string), context),
@@ -64,6 +68,9 @@ export class TransactionRun {
       await machines.drive(() => this.#transactors.some(({ committed }) => committed > 0), WARM_UP_LIMIT_MS);
     this.#creator.start();
     machines.planFaults();
+    const { commitFault } = this.#scenario;
+    if (commitFault !== undefined)
+      this.#commitFaults = new CommitFaults(this.#world, this.#cluster, commitFault);
     const end = clock.eventsRun + events;
     await machines.drive(() => clock.eventsRun >= end, Number.POSITIVE_INFINITY);
     if (this.#world.failure === null) await this.#heal();
@@ -87,6 +94,8 @@ export class TransactionRun {
   async #heal(): Promise<void> {
     const { machines } = this.#cluster;
     this.#creator.stop();
+    this.#commitFaults?.stop();
+    this.#commitFaults = null;
     await machines.heal();
     const before = this.#committed();
     await machines.expect(() => {

@@ -11,6 +11,7 @@ import {
   type ReplicatedTopicPlan,
   REPLICATION_FACTOR,
 } from '../replication/replication-scenario.ts';
+import { COMMIT_FAULTS, type CommitFault } from './commit-faults.ts';
 import type { Place } from './producer-session.ts';
 import type { NewTopicsPlan } from './topic-creator.ts';
 import type { TransactorPlan } from './transactor.ts';
@@ -23,6 +24,8 @@ const OUTPUT = 'out';
 const STATE_TOPICS = ['__consumer_offsets', '__transaction_state'] as const;
 const VERSION_WITH_SECOND_PROTOCOL = 2;
 const GRAY_SHARE = 0.3;
+const COMMIT_FAULTS_SHARE = 0.25;
+const NO_OUTAGES = { stopEveryMs: 0, cutEveryMs: 0, isolateEveryMs: 0, freezeEveryMs: 0 } as const;
 const MOST_NEW_TOPICS = 20;
 /** The last epoch that a producer is given. */
 const LAST_EPOCH = 0x7ffe;
@@ -40,6 +43,7 @@ export interface TransactionScenario extends ReplicatedClusterPlan {
   readonly statePartitions: number;
   /** Transactional ids that start close to the last epoch. */
   readonly initialEpochs: ReadonlyMap<string, number>;
+  readonly commitFault?: CommitFault;
 }
 
 /**
@@ -112,7 +116,30 @@ export function drawTransactionScenario(brokers: number | undefined, random: Ran
       isCommitted: true,
     })),
   };
-  return drawRacks(scenario, random);
+  const racked = drawRacks(scenario, random);
+  return random.chance(COMMIT_FAULTS_SHARE) ? withCommitFaults(racked, random.pick(COMMIT_FAULTS)) : racked;
+}
+
+/** Faults strike during commits instead of at random times, and nodes lose nothing that they wrote. */
+function withCommitFaults(scenario: TransactionScenario, commitFault: CommitFault): TransactionScenario {
+  const calm: TransactionScenario = {
+    ...scenario,
+    commitFault,
+    losses: 'kills',
+    faults: { ...scenario.faults, ...NO_OUTAGES },
+    warmsUp: true,
+  };
+  if (commitFault === 'coordinator-dies') {
+    // A retry would reach the next coordinator before anything else could abort the transaction.
+    return { ...calm, transactors: calm.transactors.map((plan) => ({ ...plan, commitPatienceMs: 0 })) };
+  }
+  // One coordinator outlives all faults, and cannot append while any of its followers is out of sync.
+  const settings = {
+    ...calm.settings,
+    'transaction.state.log.num.partitions': '1',
+    'transaction.state.log.min.isr': String(REPLICATION_FACTOR),
+  };
+  return { ...calm, statePartitions: 1, settings };
 }
 
 /**
@@ -126,7 +153,7 @@ function withGrayFaults(faults: ClusterFaults, random: Random): ClusterFaults {
     everyMs: 200,
     durationsMs: [300, 1_000],
   };
-  return { ...faults, stopEveryMs: 0, cutEveryMs: 0, isolateEveryMs: 0, freezeEveryMs: 0, nodeFaults };
+  return { ...faults, ...NO_OUTAGES, nodeFaults };
 }
 
 function drawInitialEpochs(transactors: readonly TransactorPlan[], random: Random): Map<string, number> {

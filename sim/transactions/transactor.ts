@@ -3,6 +3,7 @@ import { Consumer } from '../../src/client/consumer.ts';
 import type { ProducerIdentity } from '../../src/coordinator/transaction/transaction-shard.ts';
 import { parseRecordKey, type RecordIdentity, recordKey } from '../events.ts';
 import type { ClientHost } from '../replication/client-host.ts';
+import type { CommitStage } from './commit-faults.ts';
 import { PatientClient, Refusal } from './patient-client.ts';
 import {
   type Batch,
@@ -39,6 +40,8 @@ export interface TransactorPlan extends ProducerPlan {
    * is timed out, or somebody starts it again at once.
    */
   readonly vanishShare: number;
+  /** How long it retries a commit before it restarts; by default as long as any other request. */
+  readonly commitPatienceMs?: number;
 }
 
 /** What the transactors of a run share. */
@@ -47,6 +50,8 @@ export interface TransactorContext {
   readonly nextId: () => number;
   /** A partition of the topic that was created last during the run; null before the first. */
   readonly newestPlace: () => Place | null;
+  /** Called before EndTxn is sent for a commit, and after it has succeeded. */
+  readonly onCommit: (transactionalId: string, stage: CommitStage) => void;
 }
 
 interface Written {
@@ -319,14 +324,17 @@ export class Transactor {
     const id = this.#context.nextId();
     const records = written.map(({ partition, record }) => ({ partition, key: recordKey(record) }));
     world.emit({ kind: 'commit-asked', transaction: { id, records, consumed } });
+    const { transactionalId, commitPatienceMs } = this.plan;
+    this.#context.onCommit(transactionalId, 'requested');
     try {
-      await session.end(true);
+      await session.end(true, commitPatienceMs);
     } catch (error) {
       if (error instanceof Refusal && error.isFirst)
         world.emit({ kind: 'commit-told', id, isCommitted: false });
       throw error;
     }
     world.emit({ kind: 'commit-told', id, isCommitted: true });
+    this.#context.onCommit(transactionalId, 'decided');
     this.committed++;
     this.#failures = 0;
     for (const { partition, offset, record } of written)

@@ -48,7 +48,7 @@ export class VirtualInternet implements PipeSurroundings {
   /** Machines that stand still. */
   readonly #frozen = new Set<string>();
   /** See `stallResponses`. */
-  readonly #stalledClientIds = new Set<string>();
+  readonly #stalls = new Set<(clientId: string, server: string) => boolean>();
   /** How long a host's name lookups take, by host; no time by default. */
   readonly lookupDelaysMs = new Map<string, number>();
 
@@ -101,18 +101,26 @@ export class VirtualInternet implements PipeSurroundings {
     this.#unblockAll();
   }
 
-  /** Holds back what arrives on the connections opened with this client id. @returns lifts the fault */
-  stallResponses(clientId: string): () => void {
-    this.#stalledClientIds.add(clientId);
+  /**
+   * Holds back what arrives on the connections opened with this client id, or on those that a predicate
+   * selects by client id and server host. @returns lifts the fault
+   */
+  stallResponses(selector: string | ((clientId: string, server: string) => boolean)): () => void {
+    const matches = (clientId: string, server: string): boolean =>
+      typeof selector === 'string' ? clientId === selector : selector(clientId, server);
+    this.#stalls.add(matches);
     return () => {
-      this.#stalledClientIds.delete(clientId);
+      this.#stalls.delete(matches);
       this.#unblockAll();
     };
   }
 
   /** Whether a fault of its own connection keeps packets from an endpoint. */
-  isStalled({ isBlackholed, clientId }: Endpoint): boolean {
-    return isBlackholed || (clientId !== null && this.#stalledClientIds.has(clientId));
+  isStalled({ isBlackholed, clientId, remote }: Endpoint): boolean {
+    if (isBlackholed) return true;
+    if (clientId === null) return false;
+    for (const matches of this.#stalls) if (matches(clientId, remote.host)) return true;
+    return false;
   }
 
   /** Resets all connections between two hosts. */
