@@ -1,6 +1,12 @@
 import { BATCH_HEADER_BYTES, BatchView } from '../../src/records/batch.ts';
 import type { Disk } from '../../src/io/disk.ts';
 
+/** `offsetPosition` is where an entry has its relative offset. */
+const INDEXES = [
+  { suffix: '.index', entryBytes: 8, offsetPosition: 0 },
+  { suffix: '.timeindex', entryBytes: 12, offsetPosition: 8 },
+] as const;
+
 /**
  * Makes the segments of a compacted log what Apache Kafka's cleaner leaves: without the bare header that this
  * broker's cleaner keeps at the end of a segment, so that offsets are missing before the next one. Headers
@@ -23,10 +29,27 @@ export function dropBareEnds(disk: Disk, directory: string): number {
     }
     const isBare = last > 0 && position === bytes.length && view.recordCount === 0 && !view.hasProducerId;
     if (!isBare) continue;
-    const file = disk.open(path, 'read-write');
-    file.truncate(last);
-    file.close();
+    truncate(disk, path, last);
+    dropIndexEntries(disk, path.slice(0, -'.log'.length), view.baseOffset - Number.parseInt(name, 10));
     cut++;
   }
   return cut;
+}
+
+/** Kafka never indexes a batch that it drops, and an entry for one is evidence of lost records. */
+function dropIndexEntries(disk: Disk, stem: string, fromRelativeOffset: number): void {
+  for (const { suffix, entryBytes, offsetPosition } of INDEXES) {
+    if (!disk.exists(stem + suffix)) continue;
+    const bytes = disk.readFile(stem + suffix);
+    let end = 0;
+    while (end + entryBytes <= bytes.length && bytes.readInt32BE(end + offsetPosition) < fromRelativeOffset)
+      end += entryBytes;
+    truncate(disk, stem + suffix, end);
+  }
+}
+
+function truncate(disk: Disk, path: string, sizeBytes: number): void {
+  const file = disk.open(path, 'read-write');
+  file.truncate(sizeBytes);
+  file.close();
 }
