@@ -1,5 +1,6 @@
 import { compareHalves } from '../records/int64.ts';
 import { newScanner } from './log-resources.ts';
+import { lastIndexedOffset } from './offset-gaps.ts';
 import type { Segment } from './segment.ts';
 import { awaitDisk } from '../io/disk-steps.ts';
 import { type Steps } from '../base/steps.ts';
@@ -16,12 +17,15 @@ interface IndexPoint {
 /**
  * Puts entries made from the batches themselves in the place of indexes that were found wrong, while the
  * segment is read and written. False if the batches do not follow on to the segment's end: then nothing is
- * changed. @throws DiskError
+ * changed.
+ * @param onEntriesPastEnd called before the old entries are dropped, if some lie at or above the end offset
+ * @throws DiskError
  */
 export function* rebuildIndexes(
   segment: Segment,
   indexIntervalBytes: number,
   isSealed: () => boolean,
+  onEntriesPastEnd: (endOffset: number) => void,
 ): Steps<boolean> {
   const scanner = newScanner();
   const points: IndexPoint[] = [];
@@ -55,6 +59,7 @@ export function* rebuildIndexes(
     }
     if (scanner.stopped !== 'end') return false;
   }
+  if (lastIndexedOffset(segment.offsetIndex, segment.timeIndex) >= nextOffset) onEntriesPastEnd(nextOffset);
   segment.offsetIndex.table.cut(0);
   segment.timeIndex.table.cut(0);
   for (const point of points) {

@@ -282,6 +282,40 @@ suite('a gap before the next segment', () => {
     assert.deepEqual(reported, [4]);
   });
 
+  for (const recoveryPoint of ['kept', 'lost'])
+    test(`is corruption after a kill if indexes lie in it, with the recovery point ${recoveryPoint}`, () => {
+      expectErrors(/Records are missing/);
+      const { harness, batches } = written(4096);
+      harness.open().crash('process');
+      harness.disk.remove(pathOf(3));
+      if (recoveryPoint === 'lost') harness.disk.remove('/data/recovery-point-offset-checkpoint');
+      const reported = watchCorruption(harness.open());
+      offsetsOf(harness.log());
+      assert.deepEqual(reported, [3]);
+      assert.equal(repair(harness, batches), 1);
+      assert.deepEqual(offsetsOf(harness.log()), [...batches.keys()]);
+    });
+
+  for (const when of ['at once', 'after a restart'])
+    test(`is corruption ${when} if a timestamp lookup rebuilt the index that had an entry in it`, () => {
+      expectErrors(/Records are missing/);
+      const { harness, batches } = written(4096);
+      truncate(harness, 2 * BATCH_BYTES);
+      const log = harness.open().log();
+      log.offsetForTimestamp(harness.clock.wallMs() + 1, () => {});
+      harness.clock.runFor(1_000);
+      assert.equal(log.segments[1]?.timeIndex.offsetAt(0), 4, 'the index was rebuilt');
+      if (when === 'after a restart') {
+        harness.close();
+        harness.open();
+      }
+      const reported = watchCorruption(harness);
+      offsetsOf(harness.log());
+      assert.deepEqual(reported, [5]);
+      assert.equal(repair(harness, batches), 1);
+      assert.deepEqual(offsetsOf(harness.log()), [...batches.keys()]);
+    });
+
   test('is only logged, once, if a segment was removed with its indexes', (t) => {
     const warn = t.mock.method(nullLogger, 'warn');
     const { harness } = written(1);

@@ -227,7 +227,10 @@ export class LogCore implements IndexOwner {
     this.#rebuilding.add(segment);
     const { clock } = this.resources.environment;
     this.background.begin();
-    runSteps(clock, rebuildIndexes(segment, this.config.indexIntervalBytes, isSealed), (error, isRebuilt) => {
+    const steps = rebuildIndexes(segment, this.config.indexIntervalBytes, isSealed, (endOffset) =>
+      this.#recordLostEnd(segment, endOffset),
+    );
+    runSteps(clock, steps, (error, isRebuilt) => {
       // A segment that could not be gone through stays among them: it is told of and tried once.
       if (error === null && isRebuilt === true) {
         this.#rebuilding.delete(segment);
@@ -243,6 +246,14 @@ export class LogCore implements IndexOwner {
       this.background.end();
       if (error !== null && !(error instanceof DiskError)) throw error;
     });
+  }
+
+  /** Keeps the evidence that the indexes had entries in a gap from `endOffset` to the next segment. */
+  #recordLostEnd(segment: Segment, endOffset: number): void {
+    const next = this.segments.at(this.segments.floor(segment.baseOffset) + 1);
+    if (next === undefined || endOffset >= next.baseOffset) return;
+    segment.isTruncated = true;
+    this.irregularities.add(`lost-after ${segment.baseOffset}`);
   }
 
   get scanner(): LogResources['scanner'] {

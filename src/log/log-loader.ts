@@ -151,10 +151,10 @@ function* prepare(resources: LogResources, scanner: BatchScanner, request: LoadR
     removeSegmentFiles(disk, path, bases.shift() as number);
   }
   const irregularities = new Irregularities(textOf(IRREGULARITIES_FILE) ?? '');
-  // Only a crash leaves indexes without their segment.
-  for (const orphan of request.trusted ? orphanedBases(entries) : []) {
-    const previous = bases.findLast((base) => base < orphan);
-    if (previous !== undefined) irregularities.add(`lost-after ${previous}`);
+  // A crash during a roll or a truncation also leaves such indexes, but only after the last segment.
+  for (const orphan of orphanedBases(entries)) {
+    const next = bases.findIndex((base) => base > orphan);
+    if (next > 0) irregularities.add(`lost-after ${bases[next - 1] as number}`);
   }
   return {
     resources,
