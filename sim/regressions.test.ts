@@ -64,6 +64,11 @@ const CLUSTER_SEEDS = [
     scenario: 'cluster-voters',
   },
   {
+    title: 'a broker waits for the high watermark of a new controller before it acknowledges a change',
+    seed: 24,
+    scenario: 'cluster-voters',
+  },
+  {
     title: 'a broker goes on when the log of a coordinator cannot be read from its disk',
     seed: 210,
     scenario: 'directories',

@@ -268,6 +268,7 @@ export class QuorumMember {
             lanes: this.#connections,
             local: controller,
             handlers: this.#listeners?.forwarding ?? null,
+            describeLocalQuorum: (apiVersion, body, done) => replica.quorum.ask(55, apiVersion, body, done),
             logger: this.#connections.logger,
             clock,
             whenPublished: config.isBroker ? (endOffset, act) => view.whenPublished(endOffset, act) : null,

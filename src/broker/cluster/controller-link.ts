@@ -10,6 +10,7 @@ import {
   type ControllerApis,
 } from '../../metadata/channel/controller-apis.ts';
 import type { ControllerAnswer, ControllerChannel } from '../../metadata/channel/controller-channel.ts';
+import type { QuorumAnswer } from '../../metadata/channel/quorum-channel.ts';
 import { type ControllerCall, RequestChannel } from '../../metadata/channel/request-channel.ts';
 import {
   AllocateProducerIdsRequest,
@@ -117,6 +118,7 @@ const SESSION_APIS: ReadonlySet<ControllerApiKey> = new Set([
 ]);
 /** Longest wait for what an answer speaks of to be in this node's metadata. */
 const CATCH_UP_MS = 5_000;
+const CATCH_UP_RETRY_MS = 50;
 
 /** The separate connections to the controller. */
 export interface ControllerLanes {
@@ -135,6 +137,12 @@ export interface ControllerLinkOptions {
   readonly local: ControllerChannel | null;
   /** Its request handlers; null on a broker alone. */
   readonly handlers: LocalHandlers | null;
+  /** Sends DescribeQuorum to the quorum member of this process. */
+  readonly describeLocalQuorum: (
+    apiVersion: number,
+    body: DescribeQuorumRequest,
+    done: QuorumAnswer<55>,
+  ) => void;
   readonly clock: Clock;
   readonly logger: Logger;
   /**
@@ -201,20 +209,34 @@ export class ControllerLink extends RequestChannel {
       done();
     };
     const timer = clock.schedule(clock.monotonicMs() + CATCH_UP_MS, finish);
-    // Another node may lead by now: it has all that was committed, too.
-    return requests.send(
+    const ask = (): void => {
+      if (isDone) return;
+      this.#describeQuorum(requests, (response) => {
+        const partition = response?.topics[0]?.partitions[0];
+        if (isDone || partition?.errorCode !== ErrorCode.NONE) finish();
+        else if (partition.highWatermark >= 0) whenPublished(partition.highWatermark, finish);
+        // A new leader has no high watermark until it has committed a record of its own epoch.
+        else clock.schedule(clock.monotonicMs() + CATCH_UP_RETRY_MS, ask);
+      });
+    };
+    return ask();
+  }
+
+  /** Another node may lead by now, or this one: it has all that was committed, too. */
+  #describeQuorum(requests: LeaderRequests, done: (response: DescribeQuorumResponse | null) => void): void {
+    const apiVersion = DESCRIBE_QUORUM.maxVersion;
+    requests.send(
       {
         call: DESCRIBE_QUORUM,
-        apiVersion: DESCRIBE_QUORUM.maxVersion,
+        apiVersion,
         body: METADATA_LOG,
-        locally: (answer) => answer(ErrorCode.NONE, null),
+        locally: (answer) =>
+          this.#options.describeLocalQuorum(apiVersion, METADATA_LOG, (errorCode, response) =>
+            answer(errorCode, response as DescribeQuorumResponse | null),
+          ),
         isRepeated: true,
       },
-      (_errorCode, response) => {
-        const endOffset = response?.topics[0]?.partitions[0]?.highWatermark ?? -1;
-        if (isDone || endOffset < 0) finish();
-        else whenPublished(endOffset, finish);
-      },
+      (_errorCode, response) => done(response),
     );
   }
 }
