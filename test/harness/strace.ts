@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { eventually } from './wait.ts';
 
@@ -12,6 +12,8 @@ export async function attachStrace(
   pid: number,
   args: readonly string[],
 ): Promise<ChildProcess> {
+  const threads = `/proc/${pid}/task`;
+  if (!existsSync(threads)) throw new Error(`process ${pid} is not running`);
   const child = spawn(strace, ['-f', '-qq', ...args, '-p', String(pid)], {
     stdio: ['ignore', 'ignore', 'pipe'],
   });
@@ -22,8 +24,9 @@ export async function attachStrace(
   await eventually(
     'strace is attached',
     () => {
+      // An injected error can end the process before the next poll.
+      if (!existsSync(threads)) return true;
       if (child.exitCode !== null) throw new Error(`strace ended: ${output}`);
-      const threads = `/proc/${pid}/task`;
       return readdirSync(threads).every((thread) =>
         /^TracerPid:\s*[1-9]/m.test(readFileSync(join(threads, thread, 'status'), 'latin1')),
       );
