@@ -10,7 +10,7 @@ export const IRREGULARITIES_FILE = 'irregularities-checkpoint';
 export type Irregularity = 'epoch-decrease' | 'offset-gap' | `${'gap' | 'lost'}-after ${number}`;
 
 /**
- * What recovery and repair need to tell legal features of a log from corruption, because no CRC covers
+ * Lets recovery and repair distinguish legal offset gaps and epoch decreases from corruption. No CRC covers
  * offsets and leader epochs.
  */
 export class Irregularities {

@@ -15,7 +15,7 @@ export interface ConnectionInfo {
   readonly isTokenAuthenticated?: boolean;
   /** True inside an Envelope: `principal` and `peerHost` are the client's, `listener` is the broker's. */
   readonly isForwarded?: boolean;
-  /** True if the broker of this process forwarded the request. It has already counted it in the metrics. */
+  /** True if this process's broker forwarded the request, which is therefore already in the metrics. */
   readonly isLocal?: boolean;
   /** The logins of a connection whose listener has SASL. */
   readonly sasl?: SaslExchange | null;

@@ -18,7 +18,7 @@ test('observers back off from a restarted quorum leader that no longer leads', a
   const { body } = await cluster.wait(former.http('/metrics'));
   const fetches = Number(/requests_total\{api="Fetch"\} (\d+)/.exec(String(body))?.[1]);
   // The broker has two backoffs for this node: one as its leader and one as a bootstrap server.
-  assert.ok(fetches <= (2 * LEADERLESS_MS) / RETRY_BACKOFF_MS, `${fetches} Fetch requests`);
+  assert.ok(fetches > 1 && fetches <= (2 * LEADERLESS_MS) / RETRY_BACKOFF_MS, `${fetches} Fetch requests`);
   await cluster.wait(Promise.all([restarted, ...others.map((node) => node.start())]));
   await cluster.createTopic('t', [1]);
 });

@@ -79,7 +79,7 @@ export class Lifecycle implements MetadataPublisher {
   #isHurried = false;
   /** When the last heartbeat was sent that was answered, by the monotonic clock. */
   #heardMs = Number.NEGATIVE_INFINITY;
-  /** Until then metadata that was written while heartbeats failed may still be on its way. */
+  /** After heartbeats resume, the local metadata counts as stale until this time. */
   #catchingUpUntilMs = Number.NEGATIVE_INFINITY;
   #isRefreshing = false;
   /** What the last registration or heartbeat was refused with. */

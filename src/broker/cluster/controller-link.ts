@@ -222,7 +222,7 @@ export class ControllerLink extends RequestChannel {
     return ask();
   }
 
-  /** Another node may lead by now, or this one: it has all that was committed, too. */
+  /** Asks the current quorum leader, which may be this node. Any leader has every committed record. */
   #describeQuorum(requests: LeaderRequests, done: (response: DescribeQuorumResponse | null) => void): void {
     const apiVersion = DESCRIBE_QUORUM.maxVersion;
     requests.send(

@@ -283,8 +283,8 @@ export class TransactionShard implements Coordinator {
   // Responses that change nothing.
 
   /**
-   * A response that the client acts on for good. A deposed coordinator may not know that it is, and would
-   * respond from stale state; it cannot commit a record, so the response waits for one.
+   * Delays a fatal error or a repeated EndTxn response until a no-op record is committed. A deposed
+   * coordinator cannot commit one, so it never sends such a response from stale state.
    */
   #confirmed<R>(response: R): CoordinatorResult<R> {
     return this.#host.hasOtherReplicas()
