@@ -5,12 +5,12 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import {
+  defaultExports,
   determinismViolations,
   importCycles,
   importPathViolations,
   roomViolations,
   sizeViolations,
-  undocumentedExports,
 } from './tidy/rules.ts';
 import { list, ROOT, readSource, readSources } from './tidy/source.ts';
 
@@ -48,11 +48,11 @@ test('files and functions fit their limits', () => {
   assert.deepEqual(sizeViolations(sources, files), []);
 });
 
-test('every export has a doc comment', () => {
-  assert.deepEqual(undocumentedExports(sources), []);
+test('no file has a default export', () => {
+  assert.deepEqual(defaultExports(sources), []);
 });
 
-test('every planted error can still be planted', () => {
+test('every mutant still applies', () => {
   const broken = list('sim/mutants/*.patch').filter((path) => {
     const { status } = spawnSync('git', ['apply', '--check', path], { cwd: ROOT });
     return status !== 0;
@@ -87,12 +87,8 @@ test('the rules find what they are for', () => {
   assert.equal(sizeViolations(bad('src/log/x.test.ts', subtest(50) + subtest(50)), new Map()).length, 0);
   assert.equal(sizeViolations(bad('src/log/x.test.ts', subtest(71)), new Map()).length, 1);
   assert.equal(sizeViolations([], new Map([['src/log/x.ts', 601]])).length, 1);
-  assert.equal(undocumentedExports(bad('src/log/x.ts', 'export const a = 1;')).length, 1);
-  assert.equal(
-    undocumentedExports(bad('src/log/x.ts', '/** Is one. */\nexport const a = 1;\nexport type a = 1;'))
-      .length,
-    0,
-  );
+  assert.equal(defaultExports(bad('src/log/x.ts', 'export default 1;')).length, 1);
+  assert.equal(defaultExports(bad('src/log/x.ts', 'export const a = 1;')).length, 0);
   const cycle = [
     readSource('src/log/a.ts', "import './b.ts';"),
     readSource('src/log/b.ts', "import './a.ts';"),

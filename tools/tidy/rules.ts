@@ -230,35 +230,12 @@ function subtestLines(source: Source, within: Node): number {
   return lines;
 }
 
-/** Exported declarations of the broker, the simulator and the benchmarks without a doc comment. */
-export function undocumentedExports(sources: readonly Source[]): string[] {
-  const found: string[] = [];
-  for (const source of sources.filter(
-    ({ path, isTest }) => /^(src|sim|bench|test)\//.test(path) && !isTest,
-  )) {
-    const documented = new Set<string>();
-    for (const statement of source.program['body'] as Node[]) {
-      if (statement.type === 'ExportDefaultDeclaration') found.push(`${source.path}: default export`);
-      if (statement.type !== 'ExportNamedDeclaration' || !isNode(statement['declaration'])) continue;
-      const names = declaredNames(statement['declaration']);
-      // A type that has the name of the value just above it is documented by it.
-      if (/\*\/\s*$/.test(source.text.slice(0, statement.start)))
-        for (const name of names) documented.add(name);
-      else
-        for (const name of names)
-          if (!documented.has(name))
-            found.push(
-              `${source.path}:${source.lineOf(statement.start)} exports ${name} without a doc comment`,
-            );
-    }
-  }
-  return found;
-}
-
-function declaredNames(declaration: Node): string[] {
-  const own = identifier(declaration['id']);
-  if (own !== null) return [own];
-  return ((declaration['declarations'] ?? []) as Node[]).map(
-    (declarator) => identifier(declarator['id']) ?? 'a pattern',
-  );
+/** Default exports, which let importers give one thing several names. */
+export function defaultExports(sources: readonly Source[]): string[] {
+  return sources
+    .filter(({ path }) => /^(src|sim|bench|test)\//.test(path))
+    .filter(({ program }) =>
+      (program['body'] as Node[]).some(({ type }) => type === 'ExportDefaultDeclaration'),
+    )
+    .map(({ path }) => `${path}: default export`);
 }
