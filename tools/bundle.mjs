@@ -54,7 +54,8 @@ function sourceHash(root, addons) {
   const add = (path) => hash.update(path.slice(root.length)).update(readFileSync(path));
   for (const entry of readdirSync(join(root, 'src'), { recursive: true }).sort((a, b) => (a < b ? -1 : 1))) {
     const path = join(root, 'src', entry);
-    if (path.endsWith('.ts') && !path.endsWith('.test.ts')) add(path);
+    const isTestCode = entry.endsWith('.test.ts') || entry.split(/[\\/]/).includes('testing');
+    if (entry.endsWith('.ts') && !isTestCode) add(path);
   }
   for (const path of ['package.json', 'tools/bundle.mjs', 'tools/declarations.mjs']) add(join(root, path));
   for (const path of addons) add(path);

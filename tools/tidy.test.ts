@@ -11,6 +11,7 @@ import {
   importPathViolations,
   roomViolations,
   sizeViolations,
+  testImportViolations,
 } from './tidy/rules.ts';
 import { list, ROOT, readSource, readSources } from './tidy/source.ts';
 
@@ -22,6 +23,23 @@ test('the tree has sources to look at', () => {
 
 test('a room imports only what the table allows', () => {
   assert.deepEqual(roomViolations(sources), []);
+});
+
+test('the product and the simulator import no test code', () => {
+  assert.deepEqual(testImportViolations(sources), []);
+});
+
+test('test code is a test file, a testing folder under src/, or test/', () => {
+  const count = (path: string, specifier: string) =>
+    testImportViolations([readSource(path, `import '${specifier}';`)]).length;
+  assert.equal(count('src/log/x.ts', './y.test.ts'), 1);
+  assert.equal(count('src/log/x.ts', './testing/y.ts'), 1);
+  assert.equal(count('src/index.ts', './broker/api/testing/y.ts'), 1);
+  assert.equal(count('sim/x.ts', '../test/harness/y.ts'), 1);
+  assert.equal(count('sim/x.ts', '../src/raft/y.test.ts'), 1);
+  assert.equal(count('sim/x.ts', '../src/raft/testing/y.ts'), 1);
+  assert.equal(count('src/log/x.test.ts', './testing/y.ts'), 0);
+  assert.equal(count('src/log/testing/x.ts', '../../../test/harness/y.ts'), 0);
 });
 
 test('every relative import names an existing file with its ending', () => {

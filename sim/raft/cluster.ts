@@ -17,7 +17,7 @@ import {
   VERSIONS_ANSWER,
   versionOf,
   voterOf,
-} from '../../src/raft/raft-harness.test.ts';
+} from './fixtures.ts';
 import { VoterSet, type Voter } from '../../src/raft/voter-set.ts';
 import type { RoleName } from '../../src/raft/role-states.ts';
 import { Violation } from '../checkers/checker.ts';

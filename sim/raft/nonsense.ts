@@ -2,7 +2,7 @@ import { assert } from '../../src/base/assert.ts';
 import type { Random } from '../../src/base/random.ts';
 import { METADATA_TOPIC_ID, ZERO_UUID } from '../../src/base/uuid.ts';
 import type { ServedApiKey } from '../../src/raft/raft-api.ts';
-import { CLUSTER_ID, directoryOf, endpointsOf } from '../../src/raft/raft-harness.test.ts';
+import { CLUSTER_ID, directoryOf, endpointsOf } from './fixtures.ts';
 import type { Cluster } from './cluster.ts';
 import type { SimProcess } from './node.ts';
 

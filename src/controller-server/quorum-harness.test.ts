@@ -13,7 +13,7 @@ import type { LogDirectory } from '../log/log-directory.ts';
 import { openLogDirectories } from '../log/open-directories.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { RequestToSend, ServedApiKey } from '../raft/raft-api.ts';
-import { endpointsOf, overTheWire, VERSIONS_ANSWER, versionOf, voterOf } from '../raft/raft-harness.test.ts';
+import { endpointsOf, overTheWire, VERSIONS_ANSWER, versionOf, voterOf } from '../../sim/raft/fixtures.ts';
 import { QuorumController } from './quorum-controller.ts';
 import type { PeerAnswer, PeerRequest, RaftReply } from '../quorum/raft-transport.ts';
 import { contentOf } from './controller-machine.test.ts';

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Random } from '../base/random.ts';
 import { FIRST_ELECTION_STATE } from './election-state.ts';
-import { emptyDisk, optionsOf, startOf, voterOf } from './raft-harness.test.ts';
+import { optionsOf, voterOf } from '../../sim/raft/fixtures.ts';
+import { emptyDisk, startOf } from './raft-harness.test.ts';
 import { RaftMachine } from './raft-machine.ts';
 
 test('a node that led alone and may be no voter any more does not stand for election', () => {

@@ -6,17 +6,14 @@ import { Random } from '../base/random.ts';
 import type { AnswerToSend, RaftEffect, RaftOptions, RequestToSend, ServedApiKey } from './raft-api.ts';
 import {
   directoryOf,
-  emptyDisk,
   endpointsOf,
-  HarnessNode,
-  type HarnessBatch,
-  type HarnessDisk,
   optionsOf,
   overTheWire,
   VERSIONS_ANSWER,
   versionOf,
   voterOf,
-} from './raft-harness.test.ts';
+} from '../../sim/raft/fixtures.ts';
+import { emptyDisk, HarnessNode, type HarnessBatch, type HarnessDisk } from './raft-harness.test.ts';
 
 /** Bytes of a snapshot in one answer. */
 const PIECE_BYTES = 16;

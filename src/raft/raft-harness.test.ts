@@ -1,92 +1,11 @@
 import { assert } from '../base/assert.ts';
-import { ErrorCode } from '../base/errors.ts';
 import type { Random } from '../base/random.ts';
-import { type Uuid, uuidFromBytes } from '../base/uuid.ts';
-import { codecOf } from '../protocol/codec.ts';
-import { AddRaftVoterRequest, AddRaftVoterResponse } from '../protocol/messages/add-raft-voter.ts';
-import {
-  BeginQuorumEpochRequest,
-  BeginQuorumEpochResponse,
-} from '../protocol/messages/begin-quorum-epoch.ts';
-import { DescribeQuorumRequest, DescribeQuorumResponse } from '../protocol/messages/describe-quorum.ts';
-import { EndQuorumEpochRequest, EndQuorumEpochResponse } from '../protocol/messages/end-quorum-epoch.ts';
-import { FetchSnapshotRequest, FetchSnapshotResponse } from '../protocol/messages/fetch-snapshot.ts';
-import { FetchRequest, FetchResponse } from '../protocol/messages/fetch.ts';
-import { RemoveRaftVoterRequest, RemoveRaftVoterResponse } from '../protocol/messages/remove-raft-voter.ts';
-import { UpdateRaftVoterRequest, UpdateRaftVoterResponse } from '../protocol/messages/update-raft-voter.ts';
-import { VoteRequest, VoteResponse } from '../protocol/messages/vote.ts';
-import type { MessageSpec } from '../protocol/schema.ts';
 import type { ElectionState } from './election-state.ts';
 import { compareSnapshots, type LogFacts, type SnapshotId } from './log-state.ts';
-import type {
-  FetchedBatch,
-  QuorumRecord,
-  RaftApis,
-  RaftEffect,
-  RaftOptions,
-  RaftStart,
-  ServedApiKey,
-} from './raft-api.ts';
+import type { FetchedBatch, QuorumRecord, RaftEffect, RaftOptions, RaftStart } from './raft-api.ts';
 import { RaftMachine } from './raft-machine.ts';
-import type { RaftTimeouts } from './timeouts.ts';
 import type { QuorumFacts } from './voter-history.ts';
-import { VoterSet, type Endpoint, type Voter } from './voter-set.ts';
-
-/** Cluster id of a harness. */
-export const CLUSTER_ID = 'raft-harness-cluster';
-/** Time limits of a harness; those of the configs' defaults. */
-export const TIMEOUTS: RaftTimeouts = {
-  electionTimeoutMs: 1000,
-  electionBackoffMaxMs: 1000,
-  fetchTimeoutMs: 2000,
-  requestTimeoutMs: 2000,
-  retryBackoffMs: 20,
-};
-
-/** Newest version of each API, request and response. */
-const APIS: Readonly<Record<ServedApiKey, readonly [MessageSpec, MessageSpec, number]>> = {
-  1: [FetchRequest, FetchResponse, 18],
-  52: [VoteRequest, VoteResponse, 2],
-  53: [BeginQuorumEpochRequest, BeginQuorumEpochResponse, 1],
-  54: [EndQuorumEpochRequest, EndQuorumEpochResponse, 1],
-  55: [DescribeQuorumRequest, DescribeQuorumResponse, 2],
-  59: [FetchSnapshotRequest, FetchSnapshotResponse, 1],
-  80: [AddRaftVoterRequest, AddRaftVoterResponse, 1],
-  81: [RemoveRaftVoterRequest, RemoveRaftVoterResponse, 0],
-  82: [UpdateRaftVoterRequest, UpdateRaftVoterResponse, 0],
-};
-
-/** Encodes a body and decodes it again, as the wire does. */
-export function overTheWire(apiKey: ServedApiKey, isRequest: boolean, body: object): never {
-  const [request, response, version] = APIS[apiKey];
-  const codec = codecOf(isRequest ? request : response, version);
-  return codec.decode(codec.encode(body as never)) as never;
-}
-
-export function versionOf(apiKey: ServedApiKey): number {
-  return APIS[apiKey][2];
-}
-
-/** The directory id of a node, of its n-th disk. */
-export function directoryOf(nodeId: number, disk = 0): Uuid {
-  const bytes = Buffer.alloc(16, nodeId);
-  bytes[0] = disk + 1;
-  return uuidFromBytes(bytes, 0);
-}
-
-export function endpointsOf(nodeId: number): readonly Endpoint[] {
-  return [{ name: 'CONTROLLER', host: `node${nodeId}`, port: 9093 }];
-}
-
-export function voterOf(nodeId: number, disk = 0): Voter {
-  return {
-    voterId: nodeId,
-    voterDirectoryId: directoryOf(nodeId, disk),
-    endpoints: endpointsOf(nodeId),
-    minSupportedVersion: 0,
-    maxSupportedVersion: 1,
-  };
-}
+import { VoterSet, type Voter } from './voter-set.ts';
 
 /** A batch as it lies in a log; `value` tells it from every other one. */
 export interface HarnessBatch extends FetchedBatch {
@@ -305,32 +224,6 @@ export class HarnessNode {
   }
 }
 
-/** A node's options. */
-export function optionsOf(
-  nodeId: number,
-  random: Random,
-  given: {
-    readonly configured?: readonly Voter[];
-    readonly disk?: number;
-    readonly over?: Partial<RaftOptions>;
-  } = {},
-): RaftOptions {
-  return {
-    nodeId,
-    directoryId: directoryOf(nodeId, given.disk),
-    clusterId: CLUSTER_ID,
-    canBecomeVoter: true,
-    autoJoin: false,
-    endpoints: endpointsOf(nodeId),
-    listenerName: 'CONTROLLER',
-    configuredVoters: new VoterSet(given.configured ?? []),
-    bootstrapServers: [],
-    timeouts: TIMEOUTS,
-    random,
-    ...given.over,
-  };
-}
-
 /** An empty disk; with dynamic voters, one that was formatted with these. */
 export function emptyDisk(voters: readonly Voter[] | null): HarnessDisk {
   const facts: QuorumFacts = { kraftVersion: 1, voters: voters === null ? null : new VoterSet(voters) };
@@ -362,14 +255,3 @@ export function startOf(disk: HarnessDisk): RaftStart {
     controlRecords,
   };
 }
-
-/** The answer to ApiVersions that a node of the harness gives. */
-export const VERSIONS_ANSWER = {
-  errorCode: ErrorCode.NONE,
-  apiKeys: [],
-  throttleTimeMs: 0,
-  supportedFeatures: [{ name: 'kraft.version', minVersion: 0, maxVersion: 1 }],
-  finalizedFeaturesEpoch: -1,
-  finalizedFeatures: [],
-  zkMigrationReady: false,
-} as unknown as RaftApis[18]['response'];

@@ -20,7 +20,7 @@ import {
   VERSIONS_ANSWER,
   versionOf,
   voterOf,
-} from './raft-harness.test.ts';
+} from '../../sim/raft/fixtures.ts';
 import { RaftMachine } from './raft-machine.ts';
 import { VoterSet } from './voter-set.ts';
 

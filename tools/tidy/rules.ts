@@ -15,7 +15,7 @@ import {
   ROOMS,
   SYSTEM_FOLDER,
 } from './rooms.ts';
-import { isNode, type Node, ROOT, resolveImport, type Source, walk } from './source.ts';
+import { isNode, isTestPath, type Node, ROOT, resolveImport, type Source, walk } from './source.ts';
 
 /** The room of a path under `src/`, null for the package entry and for all else. */
 function roomOf(path: string): string | null {
@@ -65,6 +65,19 @@ export function roomViolations(sources: readonly Source[]): string[] {
     }
   }
   return found;
+}
+
+/** Outside their tests, `src/` and `sim/` import no test file, no test helper and nothing from `test/`. */
+export function testImportViolations(sources: readonly Source[]): string[] {
+  return sources
+    .filter(({ path, isTest }) => !isTest && /^(src|sim)\//.test(path))
+    .flatMap(({ path, imports }) =>
+      imports
+        .filter((specifier) => specifier.startsWith('.'))
+        .map((specifier) => resolveImport(path, specifier))
+        .filter((target) => isTestPath(target) || target.startsWith('test/'))
+        .map((target) => `${path} imports ${target}: only tests may import test code`),
+    );
 }
 
 /** Every relative import names an existing file with its `.ts` (or `.mjs`) ending. */

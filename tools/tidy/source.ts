@@ -27,6 +27,11 @@ export interface Source {
   lineOf(at: number): number;
 }
 
+/** True for a test file and for the test helpers in a `testing/` folder under `src/`. */
+export function isTestPath(path: string): boolean {
+  return path.endsWith('.test.ts') || /^src\/(.+\/)?testing\//.test(path);
+}
+
 /** Paths of all files that match, below the checkout, sorted. */
 export function list(...patterns: string[]): string[] {
   return globSync(patterns, { cwd: ROOT })
@@ -52,7 +57,7 @@ export function readSource(path: string, text: string = readFileSync(join(ROOT, 
     path,
     text,
     program,
-    isTest: path.endsWith('.test.ts'),
+    isTest: isTestPath(path),
     imports: collectImports(program),
     lineOf: (at) => {
       let low = 0;

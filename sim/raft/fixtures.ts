@@ -1,0 +1,124 @@
+/** Node identities, options and message round trips shared by the Raft simulator and the Raft tests. */
+import { ErrorCode } from '../../src/base/errors.ts';
+import type { Random } from '../../src/base/random.ts';
+import { type Uuid, uuidFromBytes } from '../../src/base/uuid.ts';
+import { codecOf } from '../../src/protocol/codec.ts';
+import { AddRaftVoterRequest, AddRaftVoterResponse } from '../../src/protocol/messages/add-raft-voter.ts';
+import {
+  BeginQuorumEpochRequest,
+  BeginQuorumEpochResponse,
+} from '../../src/protocol/messages/begin-quorum-epoch.ts';
+import {
+  DescribeQuorumRequest,
+  DescribeQuorumResponse,
+} from '../../src/protocol/messages/describe-quorum.ts';
+import {
+  EndQuorumEpochRequest,
+  EndQuorumEpochResponse,
+} from '../../src/protocol/messages/end-quorum-epoch.ts';
+import { FetchSnapshotRequest, FetchSnapshotResponse } from '../../src/protocol/messages/fetch-snapshot.ts';
+import { FetchRequest, FetchResponse } from '../../src/protocol/messages/fetch.ts';
+import {
+  RemoveRaftVoterRequest,
+  RemoveRaftVoterResponse,
+} from '../../src/protocol/messages/remove-raft-voter.ts';
+import {
+  UpdateRaftVoterRequest,
+  UpdateRaftVoterResponse,
+} from '../../src/protocol/messages/update-raft-voter.ts';
+import { VoteRequest, VoteResponse } from '../../src/protocol/messages/vote.ts';
+import type { MessageSpec } from '../../src/protocol/schema.ts';
+import type { RaftApis, RaftOptions, ServedApiKey } from '../../src/raft/raft-api.ts';
+import type { RaftTimeouts } from '../../src/raft/timeouts.ts';
+import { VoterSet, type Endpoint, type Voter } from '../../src/raft/voter-set.ts';
+
+export const CLUSTER_ID = 'raft-harness-cluster';
+/** The defaults of the `controller.quorum.*` settings. */
+export const TIMEOUTS: RaftTimeouts = {
+  electionTimeoutMs: 1000,
+  electionBackoffMaxMs: 1000,
+  fetchTimeoutMs: 2000,
+  requestTimeoutMs: 2000,
+  retryBackoffMs: 20,
+};
+
+/** Newest version of each API, request and response. */
+const APIS: Readonly<Record<ServedApiKey, readonly [MessageSpec, MessageSpec, number]>> = {
+  1: [FetchRequest, FetchResponse, 18],
+  52: [VoteRequest, VoteResponse, 2],
+  53: [BeginQuorumEpochRequest, BeginQuorumEpochResponse, 1],
+  54: [EndQuorumEpochRequest, EndQuorumEpochResponse, 1],
+  55: [DescribeQuorumRequest, DescribeQuorumResponse, 2],
+  59: [FetchSnapshotRequest, FetchSnapshotResponse, 1],
+  80: [AddRaftVoterRequest, AddRaftVoterResponse, 1],
+  81: [RemoveRaftVoterRequest, RemoveRaftVoterResponse, 0],
+  82: [UpdateRaftVoterRequest, UpdateRaftVoterResponse, 0],
+};
+
+/** Encodes a body and decodes it again, as the wire does. */
+export function overTheWire(apiKey: ServedApiKey, isRequest: boolean, body: object): never {
+  const [request, response, version] = APIS[apiKey];
+  const codec = codecOf(isRequest ? request : response, version);
+  return codec.decode(codec.encode(body as never)) as never;
+}
+
+export function versionOf(apiKey: ServedApiKey): number {
+  return APIS[apiKey][2];
+}
+
+/** The directory id of a node's n-th disk. */
+export function directoryOf(nodeId: number, disk = 0): Uuid {
+  const bytes = Buffer.alloc(16, nodeId);
+  bytes[0] = disk + 1;
+  return uuidFromBytes(bytes, 0);
+}
+
+export function endpointsOf(nodeId: number): readonly Endpoint[] {
+  return [{ name: 'CONTROLLER', host: `node${nodeId}`, port: 9093 }];
+}
+
+export function voterOf(nodeId: number, disk = 0): Voter {
+  return {
+    voterId: nodeId,
+    voterDirectoryId: directoryOf(nodeId, disk),
+    endpoints: endpointsOf(nodeId),
+    minSupportedVersion: 0,
+    maxSupportedVersion: 1,
+  };
+}
+
+export function optionsOf(
+  nodeId: number,
+  random: Random,
+  given: {
+    readonly configured?: readonly Voter[];
+    readonly disk?: number;
+    readonly over?: Partial<RaftOptions>;
+  } = {},
+): RaftOptions {
+  return {
+    nodeId,
+    directoryId: directoryOf(nodeId, given.disk),
+    clusterId: CLUSTER_ID,
+    canBecomeVoter: true,
+    autoJoin: false,
+    endpoints: endpointsOf(nodeId),
+    listenerName: 'CONTROLLER',
+    configuredVoters: new VoterSet(given.configured ?? []),
+    bootstrapServers: [],
+    timeouts: TIMEOUTS,
+    random,
+    ...given.over,
+  };
+}
+
+/** The ApiVersions response of every simulated node. */
+export const VERSIONS_ANSWER = {
+  errorCode: ErrorCode.NONE,
+  apiKeys: [],
+  throttleTimeMs: 0,
+  supportedFeatures: [{ name: 'kraft.version', minVersion: 0, maxVersion: 1 }],
+  finalizedFeaturesEpoch: -1,
+  finalizedFeatures: [],
+  zkMigrationReady: false,
+} as unknown as RaftApis[18]['response'];
