@@ -6,7 +6,7 @@ import type { Replication } from '../broker/replicas/replication.ts';
 import type { HttpListener } from '../io/http.ts';
 import type { LogDirectory } from '../log/log-directory.ts';
 import type { LogManager } from '../log/log-manager.ts';
-import type { RequestServer } from '../server/request-server.ts';
+import type { BoundListener, RequestServer } from '../server/request-server.ts';
 import type { QuorumMember } from './quorum-member.ts';
 import type { StorageWatch } from './storage-watch.ts';
 
@@ -27,7 +27,13 @@ export class NodeParts {
   partitions: Partitions | null = null;
   moves: ReplicaMoves | null = null;
   server: RequestServer | null = null;
+  listeners: readonly BoundListener[] = [];
   apis: BrokerApis | null = null;
   lifecycle: Lifecycle | null = null;
   storageWatch: StorageWatch | null = null;
+
+  /** Empty until the directories are open. */
+  get clusterId(): string {
+    return this.directories[0]?.clusterId ?? '';
+  }
 }

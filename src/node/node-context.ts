@@ -1,0 +1,44 @@
+import type { Logger } from '../base/logger.ts';
+import { TimerWheel } from '../base/timer-wheel.ts';
+import { MetadataCache } from '../broker/cluster/metadata-cache.ts';
+import { TopicSettingsCache } from '../broker/replicas/topic-settings.ts';
+import type { PeerSecurity } from '../client/peer-security.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import { DynamicBrokerConfigs } from '../config/dynamic-broker-configs.ts';
+import type { LogEnvironment } from '../log/log-environment.ts';
+import { peerSecurity } from '../security/peer-security.ts';
+import { nodeTls } from '../security/tls/node-tls.ts';
+import { Counters } from '../server/counters.ts';
+import type { BrokerPorts } from './broker-ports.ts';
+
+/** The dependencies that a node's components share. Unlike `NodeParts`, they exist before startup. */
+export interface NodeContext {
+  readonly config: BrokerConfig;
+  readonly dynamicConfigs: DynamicBrokerConfigs;
+  readonly topicSettings: TopicSettingsCache;
+  readonly ports: BrokerPorts;
+  readonly logger: Logger;
+  readonly environment: LogEnvironment;
+  readonly wheel: TimerWheel;
+  readonly counters: Counters;
+  readonly view: MetadataCache;
+  readonly interBrokerSecurity: PeerSecurity;
+}
+
+export function createNodeContext(config: BrokerConfig, ports: BrokerPorts, logger: Logger): NodeContext {
+  const { clock, disk, compute, random } = ports;
+  const dynamicConfigs = new DynamicBrokerConfigs(config);
+  nodeTls(config).logTo(logger, () => clock.monotonicMs());
+  return {
+    config,
+    dynamicConfigs,
+    topicSettings: new TopicSettingsCache(dynamicConfigs),
+    ports,
+    logger,
+    environment: { clock, disk, compute, logger, random: random.fork() },
+    wheel: new TimerWheel(clock),
+    counters: new Counters(),
+    view: new MetadataCache(),
+    interBrokerSecurity: peerSecurity(config, config.listeners.interBrokerName ?? ''),
+  };
+}

@@ -1,0 +1,43 @@
+import type { HttpListener } from '../../io/http.ts';
+import { adminHandler } from '../admin-http.ts';
+import { brokerGauges } from '../metrics/broker-gauges.ts';
+import type { Gauges } from '../metrics/metric.ts';
+import { MetricsPage } from '../metrics/metrics-page.ts';
+import type { NodeContext } from '../node-context.ts';
+import { whyNotReady, whyUnhealthy } from '../node-health.ts';
+import type { NodeParts } from '../node-parts.ts';
+
+/** Binds the HTTP server for metrics and health checks. Resolves to null if none is configured. */
+export function openAdminServer(context: NodeContext, parts: NodeParts): Promise<HttpListener | null> {
+  const { config, counters, logger, ports } = context;
+  const { admin } = config;
+  if (admin === null) return Promise.resolve(null);
+  const handler = adminHandler({
+    metrics: new MetricsPage(counters, () => sampleGauges(context, parts)),
+    unhealthy: () => whyUnhealthy(parts),
+    notReady: () => whyNotReady(parts),
+    logger,
+  });
+  return new Promise((resolve, reject) => {
+    ports.http.listen({ ...admin, handler }, (error, listener) =>
+      error === null ? resolve(listener) : reject(error),
+    );
+  });
+}
+
+function sampleGauges({ config, ports, view, topicSettings }: NodeContext, parts: NodeParts): Gauges {
+  return brokerGauges({
+    nodeId: config.nodeId,
+    wallMs: ports.clock.wallMs(),
+    maxTransactionMs: config.get('transaction.max.timeout.ms'),
+    view,
+    settings: topicSettings,
+    directories: parts.directories,
+    logs: parts.logs,
+    partitions: parts.partitions,
+    replication: parts.replication,
+    server: parts.server,
+    apis: parts.apis,
+    quorum: parts.member?.gauges() ?? null,
+  });
+}

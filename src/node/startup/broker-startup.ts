@@ -1,0 +1,164 @@
+import { BrokerApis } from '../../broker/api/broker-apis.ts';
+import { metadataWarnings } from '../../broker/cluster/metadata-warnings.ts';
+import { DynamicLogConfigs } from '../../broker/replicas/dynamic-log-configs.ts';
+import type { LogDirectory } from '../../log/log-directory.ts';
+import type { LogManager } from '../../log/log-manager.ts';
+import { RequestServer } from '../../server/request-server.ts';
+import { unlessGivenUp } from '../given-up.ts';
+import type { NodeContext } from '../node-context.ts';
+import type { NodeParts } from '../node-parts.ts';
+import type { QuorumMember } from '../quorum-member.ts';
+import { openDataLogs } from './data-logs.ts';
+import { createLifecycle } from './registration.ts';
+import { createReplicas, type Replicas } from './replicas.ts';
+
+export interface BrokerStartupOptions {
+  /** Has published its first metadata image. */
+  readonly member: QuorumMember;
+  /** See `BrokerOptions`. */
+  readonly groupAssignmentWork: number | undefined;
+  readonly signal: AbortSignal | undefined;
+}
+
+/**
+ * Starts the broker role of a node: recover the data logs, bind the listeners, register and wait to be
+ * unfenced, serve requests, then take leadership, first of the partitions that clients request.
+ *
+ * Components are recorded in `NodeParts` as they are opened, so that a failed startup can close them.
+ */
+export class BrokerStartup {
+  readonly #context: NodeContext;
+  readonly #parts: NodeParts;
+  readonly #options: BrokerStartupOptions;
+  readonly #dataDirectories: readonly LogDirectory[];
+
+  constructor(context: NodeContext, parts: NodeParts, options: BrokerStartupOptions) {
+    this.#context = context;
+    this.#parts = parts;
+    this.#options = options;
+    this.#dataDirectories = parts.directories.filter(({ path }) => context.config.logDirs.includes(path));
+  }
+
+  /** Resolves when the broker serves clients. */
+  async run(): Promise<void> {
+    const { config, ports } = this.#context;
+    const { member, signal } = this.#options;
+    const parts = this.#parts;
+    const logs = await this.#openLogs();
+    const replicas = this.#startReplicas(logs);
+    const { partitions, replication, moves } = replicas;
+    const isClean = logs.directories.every(({ wasClean }) => wasClean);
+    // After a crash the tail of each log must be flushed before it counts again, so that starts immediately.
+    if (!isClean) {
+      await member.unlessFailed(this.#waitForMetadata(() => partitions.hasFollowed));
+      partitions.begin();
+    }
+    const server = this.#createServer(logs, replicas);
+    parts.listeners = server.listen(config.listeners.broker);
+    void this.#waitForMetadata(() => this.#isRegistered()).then(() => partitions.takeRoles());
+    await unlessGivenUp(member.unlessFailed(this.#register(logs)), ports.clock, signal);
+    replication.assignments.flush();
+    await member.unlessFailed(
+      this.#waitForMetadata(() => (isClean ? partitions.hasFollowed : partitions.settled)),
+    );
+    parts.state = 'serving';
+    server.connections.serve();
+    partitions.begin();
+    partitions.whenSettled(() => moves.resume());
+  }
+
+  async #openLogs(): Promise<LogManager> {
+    const parts = this.#parts;
+    parts.logs = await openDataLogs(this.#context, {
+      directories: this.#dataDirectories,
+      isRegistered: () => this.#isRegistered(),
+      onDirectoryOffline: (directory) => {
+        parts.partitions?.directoryFailed(directory);
+        parts.lifecycle?.hurry();
+      },
+    });
+    return parts.logs;
+  }
+
+  #startReplicas(logs: LogManager): Replicas {
+    const { config, dynamicConfigs, logger } = this.#context;
+    const { source, channel, quorum } = this.#options.member;
+    const replicas = createReplicas(this.#context, { logs, channel, quorum, brokerEpoch: this.#brokerEpoch });
+    this.#parts.replication = replicas.replication;
+    this.#parts.partitions = replicas.partitions;
+    this.#parts.moves = replicas.moves;
+    source.subscribe(replicas.partitions);
+    source.subscribe(replicas.replication);
+    for (const warning of metadataWarnings(config, logger)) source.subscribe(warning);
+    source.subscribe(new DynamicLogConfigs(dynamicConfigs, logs));
+    return replicas;
+  }
+
+  #createServer(logs: LogManager, { partitions, moves, replication }: Replicas): RequestServer {
+    const { config, wheel, logger, counters, view } = this.#context;
+    const { clock, compute, network, random } = this.#context.ports;
+    const { member, groupAssignmentWork } = this.#options;
+    const shared = { config, wheel, logger, counters, network };
+    const server = new RequestServer({
+      ...shared,
+      monotonicMs: () => clock.monotonicMs(),
+      cork: () => logs.cork(),
+      uncork: () => logs.uncork(),
+    });
+    this.#parts.server = server;
+    this.#parts.apis = new BrokerApis(server, {
+      ...shared,
+      clusterId: this.#parts.clusterId,
+      clock,
+      compute,
+      security: this.#context.interBrokerSecurity,
+      random: random.fork(),
+      logs,
+      view,
+      partitions,
+      moves,
+      replicationQuota: replication.quotas.leader,
+      channel: member.channel,
+      quorum: member.quorum,
+      brokerEpoch: this.#brokerEpoch,
+      isInTouch: () => this.#parts.lifecycle?.isInTouch === true && member.hasLeaderContact,
+      groupAssignmentWork,
+    });
+    member.source.subscribe(this.#parts.apis.groups);
+    member.source.subscribe(server.connectionConfigs);
+    return server;
+  }
+
+  /** Registers with the controller and waits until it has unfenced this broker. */
+  async #register(logs: LogManager): Promise<void> {
+    const { member } = this.#options;
+    const lifecycle = createLifecycle(this.#context, {
+      clusterId: this.#parts.clusterId,
+      directories: this.#dataDirectories,
+      logs,
+      listeners: this.#parts.listeners,
+      channel: member.channel,
+      isQuorumDown: () => member.isQuorumDown,
+    });
+    this.#parts.lifecycle = lifecycle;
+    member.source.subscribe(lifecycle);
+    await new Promise<void>((resolve, reject) => {
+      lifecycle.start((error) => (error === null ? resolve() : reject(error)));
+    });
+  }
+
+  readonly #brokerEpoch = (): number => this.#parts.lifecycle?.brokerEpoch ?? -1;
+
+  #isRegistered(): boolean {
+    return this.#parts.lifecycle?.isKnown === true;
+  }
+
+  #waitForMetadata(condition: () => boolean): Promise<void> {
+    return new Promise((resolve) => {
+      this.#context.view.wait(() => {
+        if (condition()) resolve();
+        return condition();
+      });
+    });
+  }
+}

@@ -1,0 +1,47 @@
+import { logManagerConfigs } from '../../broker/replicas/dynamic-log-configs.ts';
+import type { LogDirectory } from '../../log/log-directory.ts';
+import { LogManager } from '../../log/log-manager.ts';
+import type { NodeContext } from '../node-context.ts';
+
+export interface DataLogsOptions {
+  /** The directories in `log.dirs`. */
+  readonly directories: readonly LogDirectory[];
+  /** Whether the metadata image contains this broker's current registration. */
+  readonly isRegistered: () => boolean;
+  readonly onDirectoryOffline: (directory: LogDirectory) => void;
+}
+
+/** Opens the log manager and recovers the logs of this broker's partitions. */
+export function openDataLogs(context: NodeContext, options: DataLogsOptions): Promise<LogManager> {
+  const { config, dynamicConfigs, environment, logger, topicSettings, view } = context;
+  const isFullyReplicated = (topic: string, partition: number): boolean => {
+    // Metadata from before this broker's registration may be outdated.
+    if (!options.isRegistered()) return false;
+    const registration = view.image.topics.byName(topic)?.partition(partition);
+    return registration !== undefined && registration.isr.length === registration.replicas.length;
+  };
+  const managerOptions = {
+    directories: options.directories,
+    configOf: (topic: string) => topicSettings.of(topic, view.image).log,
+    topicIdOf: (topic: string) => view.image.topics.byName(topic)?.id,
+    isTiered: (topic: string) => topicSettings.of(topic, view.image).isTiered,
+    isFullyReplicated,
+    leavesSleeping: true,
+    ...logManagerConfigs(dynamicConfigs, view.image.configs),
+    producerIdExpirationCheckIntervalMs: config.get('producer.id.expiration.check.interval.ms'),
+    retentionCheckIntervalMs: config.get('log.retention.check.interval.ms'),
+    initialTaskDelayMs: config.get('log.initial.task.delay.ms'),
+    recoveryPointIntervalMs: config.get('log.flush.offset.checkpoint.interval.ms'),
+    logStartIntervalMs: config.get('log.flush.start.offset.checkpoint.interval.ms'),
+    highWatermarkCheckpointIntervalMs: config.get('replica.high.watermark.checkpoint.interval.ms'),
+    onDirectoryOffline: (directory: LogDirectory, cause: Error) => {
+      logger.error('A log directory failed and is offline', { path: directory.path, error: cause });
+      options.onDirectoryOffline(directory);
+    },
+  };
+  return new Promise((resolve, reject) => {
+    LogManager.open(environment, managerOptions, (error, logs) =>
+      logs === null ? reject(error) : resolve(logs),
+    );
+  });
+}
