@@ -155,8 +155,8 @@ export class Broker {
       partition.log?.checkInvariants();
     }
     this.#parts.apis?.sessions.checkInvariants();
-    this.#parts.apis?.groups.checkInvariants();
-    this.#parts.apis?.transactions.checkInvariants();
+    this.#parts.apis?.coordinators.groups.checkInvariants();
+    this.#parts.apis?.coordinators.transactions.checkInvariants();
     this.#parts.member?.checkInvariants();
   }
 

@@ -1,4 +1,3 @@
-import type { BrokerApis } from '../broker/api/broker-apis.ts';
 import type { Lifecycle } from '../broker/cluster/broker-lifecycle.ts';
 import type { Partitions } from '../broker/replicas/partitions.ts';
 import type { ReplicaMoves } from '../broker/replicas/replica-moves.ts';
@@ -8,6 +7,7 @@ import type { LogDirectory } from '../log/log-directory.ts';
 import type { LogManager } from '../log/log-manager.ts';
 import type { BoundListener, RequestServer } from '../server/request-server.ts';
 import type { QuorumMember } from './quorum-member.ts';
+import type { RequestHandling } from './startup/request-handling.ts';
 import type { StorageWatch } from './storage-watch.ts';
 
 /** The phase of a node's life. */
@@ -28,7 +28,7 @@ export class NodeParts {
   moves: ReplicaMoves | null = null;
   server: RequestServer | null = null;
   listeners: readonly BoundListener[] = [];
-  apis: BrokerApis | null = null;
+  apis: RequestHandling | null = null;
   lifecycle: Lifecycle | null = null;
   storageWatch: StorageWatch | null = null;
 

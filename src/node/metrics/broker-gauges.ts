@@ -1,4 +1,3 @@
-import type { BrokerApis } from '../../broker/api/broker-apis.ts';
 import type { MetadataCache } from '../../broker/cluster/metadata-cache.ts';
 import type { Partitions } from '../../broker/replicas/partitions.ts';
 import type { Replication } from '../../broker/replicas/replication.ts';
@@ -7,6 +6,7 @@ import { NO_CLEANING } from '../../log/cleaner/log-cleaner.ts';
 import type { LogDirectory } from '../../log/log-directory.ts';
 import type { LogManager } from '../../log/log-manager.ts';
 import type { RequestServer } from '../../server/request-server.ts';
+import type { RequestHandling } from '../startup/request-handling.ts';
 import type { Gauges, QuorumGauges } from './metric.ts';
 import { replicaGauges } from './replica-gauges.ts';
 
@@ -27,7 +27,7 @@ export interface MeasuredParts {
   readonly partitions: Partitions | null;
   readonly replication: Replication | null;
   readonly server: RequestServer | null;
-  readonly apis: BrokerApis | null;
+  readonly apis: RequestHandling | null;
   readonly quorum: QuorumGauges | null;
 }
 
@@ -45,8 +45,8 @@ export function brokerGauges(parts: MeasuredParts): Gauges {
     fetchSessions: apis?.sessions.size ?? 0,
     fetchSessionPartitions: apis?.sessions.partitionCount ?? 0,
     waitingFetches: apis?.waiters.size ?? 0,
-    coordinators: apis?.groups.counts() ?? { groups: 0, offsets: 0, shards: 0 },
-    transactions: apis?.transactions.counts() ?? { ids: 0, open: 0, ending: 0 },
+    coordinators: apis?.coordinators.groups.counts() ?? { groups: 0, offsets: 0, shards: 0 },
+    transactions: apis?.coordinators.transactions.counts() ?? { ids: 0, open: 0, ending: 0 },
     cleaner: logs?.cleaner?.gauges ?? NO_CLEANING,
     replicas: replicaGauges({
       brokerId: parts.nodeId,

@@ -1,4 +1,3 @@
-import { BrokerApis } from '../../broker/api/broker-apis.ts';
 import { metadataWarnings } from '../../broker/cluster/metadata-warnings.ts';
 import { DynamicLogConfigs } from '../../broker/replicas/dynamic-log-configs.ts';
 import type { LogDirectory } from '../../log/log-directory.ts';
@@ -11,6 +10,7 @@ import type { QuorumMember } from '../quorum-member.ts';
 import { openDataLogs } from './data-logs.ts';
 import { createLifecycle } from './registration.ts';
 import { createReplicas, type Replicas } from './replicas.ts';
+import { RequestHandling } from './request-handling.ts';
 
 export interface BrokerStartupOptions {
   /** Has published its first metadata image. */
@@ -94,37 +94,34 @@ export class BrokerStartup {
     return replicas;
   }
 
-  #createServer(logs: LogManager, { partitions, moves, replication }: Replicas): RequestServer {
-    const { config, wheel, logger, counters, view } = this.#context;
-    const { clock, compute, network, random } = this.#context.ports;
+  #createServer(logs: LogManager, replicas: Replicas): RequestServer {
+    const { config, wheel, logger, counters } = this.#context;
+    const { clock, network, random } = this.#context.ports;
     const { member, groupAssignmentWork } = this.#options;
-    const shared = { config, wheel, logger, counters, network };
     const server = new RequestServer({
-      ...shared,
+      config,
+      wheel,
+      logger,
+      counters,
+      network,
       monotonicMs: () => clock.monotonicMs(),
       cork: () => logs.cork(),
       uncork: () => logs.uncork(),
     });
     this.#parts.server = server;
-    this.#parts.apis = new BrokerApis(server, {
-      ...shared,
+    this.#parts.apis = new RequestHandling(this.#context, {
+      server,
       clusterId: this.#parts.clusterId,
-      clock,
-      compute,
-      security: this.#context.interBrokerSecurity,
       random: random.fork(),
       logs,
-      view,
-      partitions,
-      moves,
-      replicationQuota: replication.quotas.leader,
+      replicas,
       channel: member.channel,
       quorum: member.quorum,
       brokerEpoch: this.#brokerEpoch,
       isInTouch: () => this.#parts.lifecycle?.isInTouch === true && member.hasLeaderContact,
       groupAssignmentWork,
     });
-    member.source.subscribe(this.#parts.apis.groups);
+    member.source.subscribe(this.#parts.apis.coordinators.groups);
     member.source.subscribe(server.connectionConfigs);
     return server;
   }

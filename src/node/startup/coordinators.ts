@@ -1,0 +1,89 @@
+import type { Random } from '../../base/random.ts';
+import type { ProduceVerification } from '../../broker/api/records/produce-verification.ts';
+import type { Services } from '../../broker/api/services.ts';
+import { ProducerIds } from '../../broker/cluster/producer-ids.ts';
+import { GroupCoordinator } from '../../broker/coordinators/group-coordinator.ts';
+import { TransactionCoordinator } from '../../broker/coordinators/transaction-coordinator.ts';
+import { TransactionVerifier } from '../../broker/coordinators/transaction-verifier.ts';
+import { type PeerAddress, PeerLinks } from '../../client/peer-links.ts';
+import { DynamicBrokerConfigs } from '../../config/dynamic-broker-configs.ts';
+import { configInForce } from '../../metadata/config-in-force.ts';
+import type { NodeContext } from '../node-context.ts';
+
+export interface CoordinatorsOptions {
+  readonly random: Random;
+  readonly brokerEpoch: () => number;
+  /** False while this broker's heartbeats fail or it receives no metadata. */
+  readonly isInTouch: () => boolean;
+  /** See `BrokerOptions`. */
+  readonly groupAssignmentWork: number | undefined;
+}
+
+/** A broker's group and transaction coordinators, and the inter-broker connections that transactions use. */
+export class Coordinators {
+  readonly groups: GroupCoordinator;
+  readonly transactions: TransactionCoordinator;
+  readonly producerIds: ProducerIds;
+  readonly verification: ProduceVerification;
+  /** Separate connections: a marker waits for replication, and must not delay the start of transactions. */
+  readonly #markerLinks: PeerLinks;
+  readonly #verificationLinks: PeerLinks;
+
+  constructor(context: NodeContext, services: Services, options: CoordinatorsOptions) {
+    const { config, view } = context;
+    const { clock, compute } = context.ports;
+    const addressOf = (brokerId: number): PeerAddress | null =>
+      view.node(brokerId, config.listeners.interBrokerName ?? '');
+    this.groups = new GroupCoordinator(services, {
+      config,
+      compute,
+      random: options.random.fork(),
+      isInTouch: options.isInTouch,
+      assignmentWork: options.groupAssignmentWork,
+    });
+    this.producerIds = new ProducerIds(config.nodeId, options.brokerEpoch, services.channel);
+    this.#markerLinks = createLinks(context, 'markers');
+    this.#verificationLinks = createLinks(context, 'verification');
+    this.transactions = new TransactionCoordinator(services, {
+      config,
+      compute,
+      random: options.random.fork(),
+      producerIds: this.producerIds,
+      links: this.#markerLinks,
+      addressOf,
+    });
+    const configs = new DynamicBrokerConfigs(config);
+    this.verification = {
+      verifier: new TransactionVerifier({
+        view,
+        clock,
+        partitionFor: (transactionalId) => this.transactions.partitionFor(transactionalId),
+        addressOf,
+        links: this.#verificationLinks,
+        requestTimeoutMs: config.get('request.timeout.ms'),
+        retryMs: config.get('add.partitions.to.txn.retry.backoff.ms'),
+        maxRetryMs: config.get('add.partitions.to.txn.retry.backoff.max.ms'),
+      }),
+      isEnabled: () =>
+        configInForce(configs, view.image.configs).get('transaction.partition.verification.enable'),
+    };
+  }
+
+  /** Unloads the shards, which completes their pending requests, and closes the connections. */
+  close(): void {
+    this.groups.close();
+    this.transactions.close();
+    this.#markerLinks.close();
+    this.#verificationLinks.close();
+  }
+}
+
+function createLinks({ config, ports, interBrokerSecurity }: NodeContext, purpose: string): PeerLinks {
+  return new PeerLinks({
+    network: ports.network,
+    security: interBrokerSecurity,
+    clock: ports.clock,
+    clientId: `transaction-${purpose}-${config.nodeId}`,
+    requestTimeoutMs: config.get('request.timeout.ms'),
+  });
+}

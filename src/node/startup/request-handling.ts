@@ -1,0 +1,102 @@
+import type { Random } from '../../base/random.ts';
+import { brokerApis } from '../../broker/api/broker-apis.ts';
+import { FetchSessions } from '../../broker/api/records/fetch-session.ts';
+import { FetchWaiters } from '../../broker/api/records/fetch-waiters.ts';
+import { ReadReplicas } from '../../broker/api/records/read-replicas.ts';
+import type { Services } from '../../broker/api/services.ts';
+import { WakeQueue } from '../../broker/replicas/wake-queue.ts';
+import { DynamicBrokerConfigs } from '../../config/dynamic-broker-configs.ts';
+import { readsNearby } from '../../config/replica-selector.ts';
+import type { LogManager } from '../../log/log-manager.ts';
+import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
+import type { QuorumChannel } from '../../metadata/channel/quorum-channel.ts';
+import { configuredAuthorizer } from '../../security/acl/configured-authorizer.ts';
+import { AclOperation, CLUSTER_RESOURCE, type Requester, ResourceType } from '../../security/authorizer.ts';
+import { clientQuotas } from '../../security/quota/client-quotas.ts';
+import type { RequestServer } from '../../server/request-server.ts';
+import type { NodeContext } from '../node-context.ts';
+import { Coordinators, type CoordinatorsOptions } from './coordinators.ts';
+import type { Replicas } from './replicas.ts';
+
+export interface RequestHandlingOptions extends CoordinatorsOptions {
+  readonly server: RequestServer;
+  readonly clusterId: string;
+  readonly logs: LogManager;
+  readonly replicas: Replicas;
+  readonly channel: ControllerChannel;
+  readonly quorum: QuorumChannel;
+}
+
+/** The stateful components behind a broker's request handlers. */
+export class RequestHandling {
+  readonly sessions: FetchSessions;
+  readonly waiters = new FetchWaiters();
+  readonly coordinators: Coordinators;
+
+  /** Also registers the handlers with the server. */
+  constructor(context: NodeContext, options: RequestHandlingOptions) {
+    const { config } = context;
+    const { table } = options.server;
+    const services = createServices(context, options, options.random.fork());
+    table.quotas = services.quotas;
+    this.sessions = services.sessions;
+    this.coordinators = new Coordinators(context, services, options);
+    const handlers = brokerApis(services, {
+      config,
+      dynamicConfigs: new DynamicBrokerConfigs(config),
+      compute: context.ports.compute,
+      logs: options.logs,
+      moves: options.replicas.moves,
+      quorum: options.quorum,
+      waiters: this.waiters,
+      coordinators: this.coordinators,
+      servedHandlers: () => table.handlers(),
+    });
+    for (const handler of handlers) table.add(handler);
+  }
+
+  /** Completes delayed fetches and pending group requests, and unloads the coordinators. */
+  stopWaiting(): void {
+    this.waiters.stopWaiting();
+    this.coordinators.close();
+  }
+}
+
+function createServices(context: NodeContext, options: RequestHandlingOptions, random: Random): Services {
+  const { config, counters, logger, view, wheel } = context;
+  const { clock, network } = context.ports;
+  const { connections } = options.server;
+  const maxSessions = config.get('max.incremental.fetch.session.cache.slots');
+  const wakes: WakeQueue = new WakeQueue(
+    () => clock.defer(() => connections.inTurn(() => wakes.turn())),
+    () => connections.turning,
+  );
+  connections.onTurnEnd(() => wakes.run());
+  const authorizer = configuredAuthorizer(config, view, { logger, monotonicMs: () => clock.monotonicMs() });
+  const mayActAsBroker = (requester: Requester): boolean =>
+    authorizer.permits(requester, AclOperation.CLUSTER_ACTION, ResourceType.CLUSTER, CLUSTER_RESOURCE);
+  return {
+    nodeId: config.nodeId,
+    clusterId: options.clusterId,
+    limits: {
+      fetchMaxBytes: config.get('fetch.max.bytes'),
+      autoCreateTopics: config.get('auto.create.topics.enable'),
+      deleteTopics: config.get('delete.topic.enable'),
+      maxPartitionsPerAnswer: config.get('max.request.partition.size.limit'),
+    },
+    clock,
+    network,
+    wheel,
+    wakes,
+    view,
+    partitions: options.replicas.partitions,
+    sessions: new FetchSessions({ maxSessions }, random, counters),
+    readReplicas: readsNearby(config) ? new ReadReplicas(view) : null,
+    channel: options.channel,
+    authorizer,
+    quotas: clientQuotas(config, view, clock, mayActAsBroker),
+    replicationQuota: options.replicas.replication.quotas.leader,
+    counters,
+    logger,
+  };
+}
