@@ -1,4 +1,14 @@
-import { derAt, derChildren, DerTag, type DerValue, objectId } from './der.ts';
+import {
+  type Asn1,
+  childAt,
+  childrenOf,
+  contentOf,
+  encodeDer,
+  objectId,
+  parseDer,
+  Tag,
+  tagOf,
+} from './asn1.ts';
 
 /** Attributes that have a name in RFC 2253; others are written as their object identifier. */
 const NAMES: ReadonlyMap<string, string> = new Map([
@@ -18,44 +28,36 @@ const NAMES: ReadonlyMap<string, string> = new Map([
  * for `User:CN=…` mean the same clients as in Apache Kafka. @throws Error for what is no certificate
  */
 export function subjectOf(certificate: Buffer): string {
-  const [body] = derChildren(certificate, derAt(certificate, 0));
-  if (body === undefined) throw new Error('a certificate has no content');
-  const fields = derChildren(certificate, body);
+  const body = childAt(parseDer(certificate), 0);
   // [version], serial number, algorithm, issuer, validity, subject
-  const subject = fields[fields[0]?.tag === DerTag.CONTEXT_0 ? 5 : 4];
-  if (subject === undefined) throw new Error('a certificate has no subject');
-  return derChildren(certificate, subject)
+  const subject = childAt(body, tagOf(childAt(body, 0)) === Tag.CONTEXT_0 ? 5 : 4);
+  return childrenOf(subject)
     .toReversed()
-    .map((relative) =>
-      derChildren(certificate, relative)
-        .map((attribute) => attributeText(certificate, attribute))
-        .join('+'),
-    )
+    .map((relative) => childrenOf(relative).map(attributeText).join('+'))
     .join(',');
 }
 
-function attributeText(bytes: Buffer, attribute: DerValue): string {
-  const [type, value] = derChildren(bytes, attribute);
-  if (type === undefined || value === undefined) throw new Error('an attribute of a subject is not whole');
-  const id = objectId(bytes, type);
+function attributeText(attribute: Asn1): string {
+  const id = objectId(childAt(attribute, 0));
+  const value = childAt(attribute, 1);
   const name = NAMES.get(id);
-  const text = name === undefined ? null : stringOf(bytes, value);
-  if (text === null) return `${name ?? id}=#${bytes.toString('hex', value.start, value.end)}`;
+  const text = name === undefined ? null : stringOf(value);
+  if (text === null) return `${name ?? id}=#${encodeDer(value).toString('hex')}`;
   return `${name}=${escaped(text)}`;
 }
 
-function stringOf(bytes: Buffer, { tag, contentStart, end }: DerValue): string | null {
-  const content = bytes.subarray(contentStart, end);
-  switch (tag) {
-    case DerTag.UTF8_STRING:
+function stringOf(value: Asn1): string | null {
+  const content = contentOf(value);
+  switch (tagOf(value)) {
+    case Tag.UTF8_STRING:
       return content.toString('utf8');
-    case DerTag.PRINTABLE_STRING:
-    case DerTag.IA5_STRING:
-    case DerTag.T61_STRING:
-    case DerTag.GENERAL_STRING:
+    case Tag.PRINTABLE_STRING:
+    case Tag.IA5_STRING:
+    case Tag.T61_STRING:
+    case Tag.GENERAL_STRING:
       return content.toString('latin1');
-    case DerTag.BMP_STRING:
-      return Buffer.from(content).swap16().toString('utf16le');
+    case Tag.BMP_STRING:
+      return content.swap16().toString('utf16le');
     default:
       return null;
   }

@@ -1,5 +1,5 @@
 /** Key stores of the type JKS, as Java's keytool wrote them by default up to Java 8. */
-import { derAt, derChildren } from './der.ts';
+import { childAt, contentOf, parseDer } from './asn1.ts';
 import type { StoreEntries } from './store-entries.ts';
 
 /** The first bytes of such a file. */
@@ -90,9 +90,7 @@ function certificate(reader: Reader, version: number): Buffer {
  * over password and key. Null when the password is wrong.
  */
 function openKey(sealed: Buffer, password: string): Buffer | null {
-  const [, content] = derChildren(sealed, derAt(sealed, 0));
-  if (content === undefined) throw new Error('a private key of the key store is not whole');
-  const bytes = sealed.subarray(content.contentStart, content.end);
+  const bytes = contentOf(childAt(parseDer(sealed), 1));
   const secret = passwordBytes(password);
   const key = Buffer.from(bytes.subarray(SHA1_BYTES, -SHA1_BYTES));
   let stream = bytes.subarray(0, SHA1_BYTES);

@@ -1,6 +1,6 @@
 /** Encryption under a password as PKCS12 stores have it (RFC 7292 appendix B, RFC 8018). */
 import forge from 'node-forge';
-import { derAt, derChildren, type DerValue, objectId } from './der.ts';
+import { type Asn1, childAt, childrenOf, contentOf, objectId, parseDer, Tag, tagOf } from './asn1.ts';
 
 /** A cipher with the lengths of its key and its first block in bytes. */
 interface Cipher {
@@ -46,19 +46,14 @@ const OLD_CIPHERS: ReadonlyMap<string, Cipher> = new Map([
 ]);
 
 /**
- * Decrypts what `algorithm`, which lies in `bytes`, has encrypted. Null when the password is wrong.
+ * Decrypts data under the given AlgorithmIdentifier. Returns null if the password is wrong.
  * @throws Error for an unknown algorithm
  */
-export function decrypt(
-  bytes: Buffer,
-  algorithm: DerValue,
-  encrypted: Buffer,
-  password: string,
-): Buffer | null {
-  const [id, parameters] = derChildren(bytes, algorithm) as [DerValue, DerValue];
-  const name = objectId(bytes, id);
+export function decrypt(algorithm: Asn1, encrypted: Buffer, password: string): Buffer | null {
+  const name = objectId(childAt(algorithm, 0));
+  const parameters = childAt(algorithm, 1);
   const [cipher, key, iv] =
-    name === PBES2 ? newKey(bytes, parameters, password) : oldKey(name, bytes, parameters, password);
+    name === PBES2 ? newKey(parameters, password) : oldKey(name, parameters, password);
   return cipher.name === 'rc2'
     ? decryptRc2(key, iv, encrypted)
     : decryptWith(cipher.name, key, iv, encrypted);
@@ -69,15 +64,12 @@ export function decrypt(
  * @throws Error for a number that would take minutes
  */
 export function checkKeyIterations(bytes: Buffer): void {
-  const [algorithm] = derChildren(bytes, derAt(bytes, 0)) as [DerValue];
-  const [id, parameters] = derChildren(bytes, algorithm) as [DerValue, DerValue];
-  const [derivation] = derChildren(bytes, parameters) as [DerValue];
-  const isNew = objectId(bytes, id) === PBES2;
-  const [kind, hashing] = isNew ? derChildren(bytes, derivation) : [];
-  // Other ways to make a key are bound by their memory.
-  if (kind !== undefined && objectId(bytes, kind) !== PBKDF2) return;
-  const [, count] = derChildren(bytes, hashing ?? parameters) as [DerValue, DerValue];
-  iterationsOf(bytes, count);
+  const algorithm = childAt(parseDer(bytes), 0);
+  const parameters = childAt(algorithm, 1);
+  const isPbes2 = objectId(childAt(algorithm, 0)) === PBES2;
+  // Other key derivation functions are bounded by their memory limit.
+  if (isPbes2 && objectId(childAt(parameters, 0, 0)) !== PBKDF2) return;
+  iterationsOf(isPbes2 ? childAt(parameters, 0, 1, 1) : childAt(parameters, 1));
 }
 
 /** The digest that shows whether a store and its password are right. */
@@ -96,17 +88,11 @@ export function storeMac(
 }
 
 /** How often a password is hashed. @throws Error for a number that would take minutes */
-export function iterationsOf(bytes: Buffer, value: DerValue): number {
-  const content = bytes.subarray(value.contentStart, value.end);
+export function iterationsOf(value: Asn1): number {
+  const content = contentOf(value);
   const iterations = content.length < 1 || content.length > 4 ? 0 : content.readUIntBE(0, content.length);
   if (iterations >= 1 && iterations <= MAX_ITERATIONS) return iterations;
   throw new Error(`the password is not hashed between 1 and ${MAX_ITERATIONS} times`);
-}
-
-/** The content of a value. */
-export function derContent(bytes: Buffer, value: DerValue | undefined): Buffer {
-  if (value === undefined) throw new Error('a value is missing');
-  return bytes.subarray(value.contentStart, value.end);
 }
 
 function hashOf(id: string): string {
@@ -115,31 +101,27 @@ function hashOf(id: string): string {
   return hash;
 }
 
-function newKey(bytes: Buffer, parameters: DerValue, password: string): [Cipher, Buffer, Buffer] {
-  const [derivation, encryption] = derChildren(bytes, parameters) as [DerValue, DerValue];
-  const [salt, count, ...rest] = derChildren(bytes, derChildren(bytes, derivation)[1] as DerValue);
-  const prf = rest.find(({ tag }) => tag === 0x30);
-  const hash = prf === undefined ? 'sha1' : hashOf(objectId(bytes, derAt(bytes, prf.contentStart)));
-  const [cipherId, iv] = derChildren(bytes, encryption) as [DerValue, DerValue];
-  const name = objectId(bytes, cipherId);
+function newKey(parameters: Asn1, password: string): [Cipher, Buffer, Buffer] {
+  // salt, iteration count, [key length], [pseudorandom function]
+  const derivation = childAt(parameters, 0, 1);
+  const prf = childrenOf(derivation)
+    .slice(2)
+    .find((field) => tagOf(field) === Tag.SEQUENCE);
+  const hash = prf === undefined ? 'sha1' : hashOf(objectId(childAt(prf, 0)));
+  const encryption = childAt(parameters, 1);
+  const name = objectId(childAt(encryption, 0));
   const cipher = CIPHERS.get(name);
   if (cipher === undefined) throw new Error(`the cipher ${name} is not known`);
   const { pbkdf2Sync } = process.getBuiltinModule('node:crypto');
-  const iterations = iterationsOf(bytes, count as DerValue);
-  const key = pbkdf2Sync(password, derContent(bytes, salt), iterations, cipher.keyBytes, hash);
-  return [cipher, key, derContent(bytes, iv)];
+  const iterations = iterationsOf(childAt(derivation, 1));
+  const key = pbkdf2Sync(password, contentOf(childAt(derivation, 0)), iterations, cipher.keyBytes, hash);
+  return [cipher, key, contentOf(childAt(encryption, 1))];
 }
 
-function oldKey(
-  name: string,
-  bytes: Buffer,
-  parameters: DerValue,
-  password: string,
-): [Cipher, Buffer, Buffer] {
+function oldKey(name: string, parameters: Asn1, password: string): [Cipher, Buffer, Buffer] {
   const cipher = OLD_CIPHERS.get(name);
   if (cipher === undefined) throw new Error(`the encryption ${name} is not known`);
-  const [salt, count] = derChildren(bytes, parameters) as [DerValue, DerValue];
-  const from = { salt: derContent(bytes, salt), iterations: iterationsOf(bytes, count) };
+  const from = { salt: contentOf(childAt(parameters, 0)), iterations: iterationsOf(childAt(parameters, 1)) };
   const { keyBytes, ivBytes } = cipher;
   return [
     cipher,

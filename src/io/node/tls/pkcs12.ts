@@ -1,7 +1,17 @@
 /** Key stores of the type PKCS12 (RFC 7292), as OpenSSL and Java's keytool write them. */
-import { derAt, derChildren, DerTag, type DerValue, objectId } from './der.ts';
+import {
+  type Asn1,
+  childAt,
+  childrenOf,
+  contentOf,
+  encodeDer,
+  objectId,
+  parseDer,
+  Tag,
+  tagOf,
+} from './asn1.ts';
 import type { StoreEntries } from './store-entries.ts';
-import { decrypt, derContent, iterationsOf, storeMac } from './password-encryption.ts';
+import { decrypt, iterationsOf, storeMac } from './password-encryption.ts';
 
 const ENCRYPTED_DATA = '1.2.840.113549.1.7.6';
 const KEY_BAG = '1.2.840.113549.1.12.10.1.1';
@@ -31,16 +41,16 @@ export function readPkcs12(
   password: string | null,
   keyPasswords: readonly (string | null)[] | null = [password],
 ): StoreEntries | null {
-  const [, safe, mac] = derChildren(bytes, derAt(bytes, 0));
-  if (safe === undefined) throw new Error('it has no content');
-  const content = octets(bytes, dataOf(bytes, safe));
-  if (mac !== undefined && password !== null && !isRight(bytes, mac, content, password)) return null;
+  const store = parseDer(bytes);
+  const content = contentOf(dataOf(childAt(store, 1)));
+  const mac = childrenOf(store)[2];
+  if (mac !== undefined && password !== null && !isRight(mac, content, password)) return null;
   const bags: Bag[] = [];
-  for (const part of derChildren(content, derAt(content, 0))) {
-    const opened = openPart(content, part, password);
+  for (const part of childrenOf(parseDer(content))) {
+    const opened = openPart(part, password);
     if (opened === null) return null;
-    for (const bag of derChildren(opened, derAt(opened, 0))) {
-      const read = readBag(opened, bag, keyPasswords);
+    for (const bag of childrenOf(parseDer(opened))) {
+      const read = readBag(bag, keyPasswords);
       if (read === null) return null;
       bags.push(read);
     }
@@ -57,68 +67,55 @@ export function readPkcs12(
 }
 
 /** What a `ContentInfo` has behind its type. */
-function dataOf(bytes: Buffer, info: DerValue): DerValue {
-  const [, wrapped] = derChildren(bytes, info);
-  if (wrapped === undefined) throw new Error('a part of it is empty');
-  return derAt(bytes, wrapped.contentStart);
+function dataOf(info: Asn1): Asn1 {
+  return childAt(info, 1, 0);
 }
 
-/** The bytes of a string, which may be in pieces. */
-function octets(bytes: Buffer, value: DerValue): Buffer {
-  const isInPieces = (value.tag & 0x20) !== 0;
-  if (!isInPieces) return derContent(bytes, value);
-  return Buffer.concat(derChildren(bytes, value).map((piece) => octets(bytes, piece)));
-}
-
-function isRight(bytes: Buffer, mac: DerValue, content: Buffer, password: string): boolean {
-  const [info, salt, count] = derChildren(bytes, mac);
-  const [algorithm, digest] = derChildren(bytes, info as DerValue);
-  const hashId = objectId(bytes, derAt(bytes, (algorithm as DerValue).contentStart));
-  const iterations = count === undefined ? 1 : iterationsOf(bytes, count);
-  const expected = storeMac(hashId, password, derContent(bytes, salt), iterations, content);
-  return expected.equals(derContent(bytes, digest));
+function isRight(mac: Asn1, content: Buffer, password: string): boolean {
+  const digestInfo = childAt(mac, 0);
+  const hashId = objectId(childAt(digestInfo, 0, 0));
+  const count = childrenOf(mac)[2];
+  const iterations = count === undefined ? 1 : iterationsOf(count);
+  const expected = storeMac(hashId, password, contentOf(childAt(mac, 1)), iterations, content);
+  return expected.equals(contentOf(childAt(digestInfo, 1)));
 }
 
 /** The entries of one part of the store; null when the password is wrong. */
-function openPart(bytes: Buffer, part: DerValue, password: string | null): Buffer | null {
-  const data = dataOf(bytes, part);
-  const type = objectId(bytes, derAt(bytes, part.contentStart));
-  if (type !== ENCRYPTED_DATA) return octets(bytes, data);
-  const [, info] = derChildren(bytes, data);
-  const [, algorithm, encrypted] = derChildren(bytes, info as DerValue);
+function openPart(part: Asn1, password: string | null): Buffer | null {
+  const data = dataOf(part);
+  if (objectId(childAt(part, 0)) !== ENCRYPTED_DATA) return contentOf(data);
+  // content type, algorithm, encrypted content
+  const info = childAt(data, 1);
   if (password === null) return null;
-  return decrypt(bytes, algorithm as DerValue, octets(bytes, encrypted as DerValue), password);
+  return decrypt(childAt(info, 1), contentOf(childAt(info, 2)), password);
 }
 
-function readBag(bytes: Buffer, bag: DerValue, passwords: readonly (string | null)[] | null): Bag | null {
-  const [type, wrapped, attributes] = derChildren(bytes, bag);
-  const kind = objectId(bytes, type as DerValue);
-  const value = derAt(bytes, (wrapped as DerValue).contentStart);
+function readBag(bag: Asn1, passwords: readonly (string | null)[] | null): Bag | null {
+  const kind = objectId(childAt(bag, 0));
+  const value = childAt(bag, 1, 0);
+  const attributes = childrenOf(bag)[2];
   const marks = {
-    keyId: attributeOf(bytes, attributes, LOCAL_KEY_ID),
-    isTrusted: attributeOf(bytes, attributes, TRUSTED_KEY_USAGE) !== null,
+    keyId: attributeOf(attributes, LOCAL_KEY_ID),
+    isTrusted: attributeOf(attributes, TRUSTED_KEY_USAGE) !== null,
   };
-  if (kind === CERTIFICATE_BAG) {
-    const [, certificate] = derChildren(bytes, value);
-    return { kind, ...marks, value: octets(bytes, derAt(bytes, (certificate as DerValue).contentStart)) };
-  }
-  if (kind !== SEALED_KEY_BAG) return { kind, ...marks, value: bytes.subarray(value.start, value.end) };
-  const [algorithm, encrypted] = derChildren(bytes, value) as [DerValue, DerValue];
-  const sealed = octets(bytes, encrypted);
+  if (kind === CERTIFICATE_BAG) return { kind, ...marks, value: contentOf(childAt(value, 1, 0)) };
+  if (kind !== SEALED_KEY_BAG) return { kind, ...marks, value: encodeDer(value) };
+  const algorithm = childAt(value, 0);
+  const sealed = contentOf(childAt(value, 1));
   if (passwords === null) return { kind: KEY_BAG, ...marks, value: sealed };
   for (const password of new Set(passwords)) {
-    const key = password === null ? null : decrypt(bytes, algorithm, sealed, password);
+    const key = password === null ? null : decrypt(algorithm, sealed, password);
     if (key !== null) return { kind: KEY_BAG, ...marks, value: key };
   }
   return null;
 }
 
 /** The value of a bag attribute in hexadecimal; null if the bag does not have it. */
-function attributeOf(bytes: Buffer, attributes: DerValue | undefined, id: string): string | null {
-  for (const attribute of attributes === undefined ? [] : derChildren(bytes, attributes)) {
-    const [type, values] = derChildren(bytes, attribute);
-    if (type?.tag === DerTag.OBJECT_ID && objectId(bytes, type) === id)
-      return derContent(bytes, values).toString('hex');
+function attributeOf(attributes: Asn1 | undefined, id: string): string | null {
+  for (const attribute of attributes === undefined ? [] : childrenOf(attributes)) {
+    const [type] = childrenOf(attribute);
+    if (type !== undefined && tagOf(type) === Tag.OBJECT_ID && objectId(type) === id)
+      return encodeDer(childAt(attribute, 1)).toString('hex');
   }
   return null;
 }

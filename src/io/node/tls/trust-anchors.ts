@@ -4,7 +4,7 @@
  * with one name only the first is tried unless key identifiers tell them apart.
  */
 import type { X509Certificate } from 'node:crypto';
-import { derAt, derChildren, objectId } from './der.ts';
+import { childAt, childrenOf, contentOf, objectId, parseDer, Tag, tagOf } from './asn1.ts';
 
 /** OpenSSL's auxiliary trust settings in DER: trusted for serverAuth and clientAuth. */
 const EXPLICIT_TRUST = Buffer.from('3016301406082b0601050507030106082b06010505070302', 'hex');
@@ -26,7 +26,6 @@ const STRONG_SIGNATURE = /^(1\.2\.840\.113549\.1\.1\.1[0-4]|1\.2\.840\.10045\.4\
 const MIN_RSA_BITS = 2048;
 const MIN_CURVE_BITS = 224;
 const DIGITAL_SIGNATURE_BIT = 0x80;
-const EXTENSIONS_TAG = 0xa3;
 
 /** The certificates of a truststore. */
 export class TrustAnchors {
@@ -108,10 +107,8 @@ export function hasStrongKey({ publicKey }: Pick<X509Certificate, 'publicKey'>):
 
 /** Checks the signature algorithm, and that the key may sign a handshake in this role. */
 function canAuthenticate(certificate: X509Certificate, role: keyof typeof PURPOSES): boolean {
-  const { raw } = certificate;
-  const [, algorithm] = derChildren(raw, derAt(raw, 0));
-  if (algorithm === undefined || !STRONG_SIGNATURE.test(objectId(raw, derAt(raw, algorithm.contentStart))))
-    return false;
+  const algorithm = objectId(childAt(parseDer(certificate.raw), 1, 0));
+  if (!STRONG_SIGNATURE.test(algorithm)) return false;
   const extensions = extensionsOf(certificate);
   const allows = (extension: string, bit: number): boolean => {
     const usage = extensions.find(({ id }) => id === extension)?.value;
@@ -128,17 +125,15 @@ interface Extension {
 }
 
 function extensionsOf({ raw }: X509Certificate): Extension[] {
-  const body = derAt(raw, derAt(raw, 0).contentStart);
-  const wrapper = derChildren(raw, body).find(({ tag }) => tag === EXTENSIONS_TAG);
+  const wrapper = childrenOf(childAt(parseDer(raw), 0)).find((field) => tagOf(field) === Tag.CONTEXT_3);
   if (wrapper === undefined) return [];
-  return derChildren(raw, derAt(raw, wrapper.contentStart)).map((extension) => {
+  return childrenOf(childAt(wrapper, 0)).map((extension) => {
     // The identifier, the critical flag unless it is false, and the value.
-    const fields = derChildren(raw, extension);
-    const { contentStart, end } = fields.at(-1) ?? extension;
+    const fieldCount = childrenOf(extension).length;
     return {
-      id: objectId(raw, derAt(raw, extension.contentStart)),
-      isCritical: fields.length > 2,
-      value: raw.subarray(contentStart, end),
+      id: objectId(childAt(extension, 0)),
+      isCritical: fieldCount > 2,
+      value: contentOf(childAt(extension, fieldCount - 1)),
     };
   });
 }
