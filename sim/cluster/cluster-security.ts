@@ -1,5 +1,5 @@
 import { ZERO_UUID } from '../../src/base/uuid.ts';
-import type { PeerSecurity } from '../../src/client/peer-security.ts';
+import type { PeerSecurity } from '../../src/security/peer-security.ts';
 import { type MetadataRecord, metadataRecord } from '../../src/metadata/metadata-record.ts';
 import { PlainLogin } from '../../src/security/sasl/plain-login.ts';
 

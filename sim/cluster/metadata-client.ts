@@ -5,7 +5,7 @@ import { callOf, CREATE_PARTITIONS, CREATE_TOPICS, DELETE_TOPICS, METADATA } fro
 import type { Call } from '../../src/client/call.ts';
 import { ClientError } from '../../src/client/client-error.ts';
 import { PeerLinks } from '../../src/client/peer-links.ts';
-import { UNSECURED } from '../../src/client/peer-security.ts';
+import { UNSECURED } from '../../src/security/peer-security.ts';
 import type { Clock } from '../../src/io/clock.ts';
 import type { Network } from '../../src/io/network.ts';
 import { ConfigResourceType } from '../../src/metadata/configurations-image.ts';

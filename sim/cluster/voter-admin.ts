@@ -4,7 +4,7 @@ import { callOf } from '../../src/client/apis.ts';
 import type { Call } from '../../src/client/call.ts';
 import { ClientError } from '../../src/client/client-error.ts';
 import { PeerLinks } from '../../src/client/peer-links.ts';
-import { UNSECURED } from '../../src/client/peer-security.ts';
+import { UNSECURED } from '../../src/security/peer-security.ts';
 import type { InitialVoter } from '../../src/node/format/initial-voters.ts';
 import { AddRaftVoterRequest, AddRaftVoterResponse } from '../../src/protocol/messages/add-raft-voter.ts';
 import {

@@ -1,6 +1,6 @@
 import type { Random } from '../../src/base/random.ts';
 import type { ClientPorts } from '../../src/client/cluster.ts';
-import type { PeerSecurity } from '../../src/client/peer-security.ts';
+import type { PeerSecurity } from '../../src/security/peer-security.ts';
 import type { VirtualInternet } from '../virtual/network.ts';
 import { VirtualCompute } from '../virtual/compute.ts';
 import type { World } from '../world.ts';

@@ -1,5 +1,5 @@
 import { Admin } from '../../src/client/admin.ts';
-import { UNSECURED } from '../../src/client/peer-security.ts';
+import { UNSECURED } from '../../src/security/peer-security.ts';
 import { ClusterMachines, type UncleanStop } from '../cluster/cluster-machines.ts';
 import type { ClusterNode } from '../cluster/cluster-node.ts';
 import { securityOf } from '../cluster/cluster-security.ts';

@@ -2,7 +2,7 @@ import { ErrorCode } from '../base/errors.ts';
 import { Admin } from '../client/admin.ts';
 import { ClientError } from '../client/client-error.ts';
 import type { ClientPorts } from '../client/cluster.ts';
-import type { PeerSecurity } from '../client/peer-security.ts';
+import type { PeerSecurity } from '../security/peer-security.ts';
 import { createPorts, type Ports } from '../io/node/ports.ts';
 import { exit, lineSink } from '../io/node/process.ts';
 import { ask, canAsk } from '../io/node/terminal.ts';

@@ -16,7 +16,7 @@ import { Connection, type SendOptions } from './connection.ts';
 import { assertReadOnly } from './dry-run.ts';
 import { FinalizedFeatures } from './finalized-features.ts';
 import { MetadataCache } from './metadata.ts';
-import type { PeerSecurity } from './peer-security.ts';
+import type { PeerSecurity } from '../security/peer-security.ts';
 
 /** What a client needs of the world. */
 export interface ClientPorts {

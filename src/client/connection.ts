@@ -32,7 +32,7 @@ import { API_VERSIONS } from './apis.ts';
 import type { Call } from './call.ts';
 import { brokerAnswer, ClientError, type Done } from './client-error.ts';
 import { ApiVersionTable } from './negotiation.ts';
-import type { PeerSecurity } from './peer-security.ts';
+import type { PeerSecurity } from '../security/peer-security.ts';
 import { logIn } from './sasl-exchange.ts';
 
 /** Where and how to connect. */

@@ -6,7 +6,7 @@ import { Random } from '../base/random.ts';
 import { METADATA } from './apis.ts';
 import { ClientError } from './client-error.ts';
 import { PeerLinks } from './peer-links.ts';
-import { UNSECURED } from './peer-security.ts';
+import { UNSECURED } from '../security/peer-security.ts';
 
 test('connecting to a silent peer fails at the setup timeout, which doubles up to its maximum', () => {
   const clock = new VirtualClock();

@@ -4,7 +4,7 @@ import { CLIENT_VERSION } from './apis.ts';
 import type { Call } from './call.ts';
 import { ClientError, type Done } from './client-error.ts';
 import { Connection, type SendOptions } from './connection.ts';
-import type { PeerSecurity } from './peer-security.ts';
+import type { PeerSecurity } from '../security/peer-security.ts';
 
 /** Answers that are being received, over all links of one purpose, unless one alone may be larger. */
 const MAX_BYTES_IN_FLIGHT = 64 << 20;

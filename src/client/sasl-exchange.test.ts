@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { ErrorCode } from '../base/errors.ts';
 import { ClientError } from './client-error.ts';
 import { ApiVersionTable } from './negotiation.ts';
-import type { SaslLogin } from './peer-security.ts';
+import type { SaslLogin } from '../security/peer-security.ts';
 import { type LoggedIn, logIn } from './sasl-exchange.ts';
 
 const VERSIONS = [

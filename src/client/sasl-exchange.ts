@@ -6,7 +6,7 @@ import { callOf } from './apis.ts';
 import type { Call } from './call.ts';
 import { brokerAnswer, ClientError, type Done } from './client-error.ts';
 import type { ApiVersionTable } from './negotiation.ts';
-import type { SaslLogin } from './peer-security.ts';
+import type { SaslLogin } from '../security/peer-security.ts';
 
 const SASL_HANDSHAKE = callOf(SaslHandshakeRequest, SaslHandshakeResponse);
 const SASL_AUTHENTICATE = callOf(SaslAuthenticateRequest, SaslAuthenticateResponse);

@@ -11,7 +11,7 @@ import type { InputOf } from '../protocol/schema.ts';
 import type { Admin } from './admin.ts';
 import { callOf } from './apis.ts';
 import { brokerAnswer } from './client-error.ts';
-import { randomSalt, saltPassword, SCRAM_MECHANISMS, type ScramMechanism } from './scram.ts';
+import { randomSalt, saltPassword, SCRAM_MECHANISMS, type ScramMechanism } from '../security/sasl/scram.ts';
 
 const DESCRIBE = callOf(DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse);
 const ALTER = callOf(AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse);

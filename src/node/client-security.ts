@@ -1,5 +1,5 @@
 import { BrokerError } from '../base/broker-error.ts';
-import { type PeerSecurity, UNSECURED } from '../client/peer-security.ts';
+import { type PeerSecurity, UNSECURED } from '../security/peer-security.ts';
 import { jaasFileOf } from '../config/jaas-file.ts';
 import { SECURITY_PROTOCOLS } from '../config/listeners.ts';
 import { type ProviderSources, resolveProperties } from '../config/providers.ts';

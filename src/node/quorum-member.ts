@@ -18,7 +18,7 @@ import { MetadataObserver } from '../quorum/metadata-observer.ts';
 import { NetworkTransport } from '../quorum/network-transport.ts';
 import { PeerWatch } from '../quorum/peer-watch.ts';
 import type { QuorumMembership } from '../quorum/raft-start.ts';
-import { peerSecurity } from '../security/peer-security.ts';
+import { peerSecurity } from '../security/configured-peer-security.ts';
 import type { Counters } from '../server/counters.ts';
 import type { BoundListener } from '../server/request-server.ts';
 import type { BrokerPorts } from './broker-ports.ts';

@@ -7,7 +7,7 @@ import type { TlsSettings, TlsSide } from '../io/tls.ts';
 import { checkOwner, holdsLogs, lacksMeta, readMeta } from '../log/directory-owner.ts';
 import type { MetaProperties } from '../log/meta-properties.ts';
 import { MetadataImage } from '../metadata/metadata-image.ts';
-import { peerSecurity } from '../security/peer-security.ts';
+import { peerSecurity } from '../security/configured-peer-security.ts';
 import { listenerSasl } from '../security/sasl/listener-sasl.ts';
 import { listenerTls } from '../security/tls/listener-tls.ts';
 import { principalOf } from '../security/tls/principals.ts';

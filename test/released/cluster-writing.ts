@@ -10,7 +10,7 @@ import {
   CreateDelegationTokenRequest,
   CreateDelegationTokenResponse,
 } from '../../src/protocol/messages/create-delegation-token.ts';
-import { SCRAM_MECHANISMS } from '../../src/client/scram.ts';
+import { SCRAM_MECHANISMS } from '../../src/security/sasl/scram.ts';
 import { setScramPassword } from '../../src/client/scram-users.ts';
 import { odradekProgram } from '../harness/cluster/node-program.ts';
 import { type ScramCredentials, scramSecurity } from '../harness/cluster/sasl-listeners.ts';

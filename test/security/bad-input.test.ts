@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { callOf } from '../../src/client/apis.ts';
-import { SCRAM_MECHANISMS } from '../../src/client/scram.ts';
+import { SCRAM_MECHANISMS } from '../../src/security/sasl/scram.ts';
 import { STANDARD_AUTHORIZER } from '../../src/config/authorizers.ts';
 import { CONSUMER_GROUP_CURRENT } from '../../src/coordinator/group/consumer/consumer-records.ts';
 import {

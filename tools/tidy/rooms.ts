@@ -19,8 +19,8 @@ export const ROOMS: Readonly<Record<string, readonly string[]>> = {
   controller: ['protocol', 'config', 'metadata'],
   replication: ['io', 'protocol', 'records', 'log', 'metadata', 'config'],
   coordinator: ['protocol', 'records', 'metadata', 'config'],
-  security: ['io', 'protocol', 'metadata', 'config', 'client'],
-  client: ['io', 'protocol', 'records'],
+  security: ['io', 'protocol', 'metadata', 'config'],
+  client: ['io', 'protocol', 'records', 'security'],
   server: ['config', 'io', 'protocol', 'metadata', 'security'],
   quorum: ['config', 'io', 'protocol', 'records', 'log', 'raft', 'metadata', 'client'],
   'controller-server': [
@@ -45,6 +45,7 @@ export const ROOMS: Readonly<Record<string, readonly string[]>> = {
     'log',
     'metadata',
     'replication',
+    'security',
     'client',
     'server',
     'broker/cluster',
@@ -98,7 +99,7 @@ export const ROOMS: Readonly<Record<string, readonly string[]>> = {
     'broker/api',
   ],
   embedded: ['config', 'io', 'protocol', 'records', 'server', 'client', 'node'],
-  cli: ['config', 'io', 'protocol', 'records', 'log', 'metadata', 'client', 'node'],
+  cli: ['config', 'io', 'protocol', 'records', 'log', 'metadata', 'security', 'client', 'node'],
 };
 
 /** Rooms whose code is pure: no async, no clock, no I/O. */

@@ -5,7 +5,7 @@ import { VirtualInternet } from '../../../sim/virtual/network.ts';
 import { nullLogger } from '../../base/logger.ts';
 import { Random } from '../../base/random.ts';
 import { PeerLinks } from '../../client/peer-links.ts';
-import { UNSECURED } from '../../client/peer-security.ts';
+import { UNSECURED } from '../../security/peer-security.ts';
 import type { EndedTransaction } from '../../coordinator/transaction/transaction-shard.ts';
 import { GROUP_METADATA_TOPIC } from '../../metadata/internal-topics.ts';
 import { InternalPartition } from './internal-partition.test.ts';

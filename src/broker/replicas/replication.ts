@@ -1,5 +1,5 @@
 import type { Logger } from '../../base/logger.ts';
-import type { PeerSecurity } from '../../client/peer-security.ts';
+import type { PeerSecurity } from '../../security/peer-security.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { DynamicBrokerConfigs } from '../../config/dynamic-broker-configs.ts';
 import type { Clock, TimerHandle } from '../../io/clock.ts';

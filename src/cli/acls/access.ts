@@ -1,4 +1,9 @@
-import { operationByName, OPERATION_NAMES, operationName, resourceTypeName } from '../../client/acl-names.ts';
+import {
+  operationByName,
+  OPERATION_NAMES,
+  operationName,
+  resourceTypeName,
+} from '../../security/acl/acl-names.ts';
 import { type AccessFilter, type AccessRight, AclPattern, describeAcls } from '../../client/acls.ts';
 import type { Admin } from '../../client/admin.ts';
 import { nearestName } from '../../config/nearest.ts';

@@ -6,7 +6,7 @@ import {
   SCRAM_MECHANISMS,
   scramKeys,
   type ScramMechanism,
-} from '../../client/scram.ts';
+} from '../../security/sasl/scram.ts';
 import { type SecretHash, provideSecrets } from '../../io/compute.ts';
 import { nodeSecrets } from '../../io/node/node-secrets.ts';
 import { type MetadataRecord, metadataRecord } from '../../metadata/metadata-record.ts';

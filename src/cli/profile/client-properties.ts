@@ -1,6 +1,6 @@
 /** Properties of Apache Kafka's clients, as profiles and the files of `--command-config` have them. */
 import { BrokerError } from '../../base/broker-error.ts';
-import type { PeerSecurity } from '../../client/peer-security.ts';
+import type { PeerSecurity } from '../../security/peer-security.ts';
 import { decodePropertiesFile, parseProperties } from '../../config/properties.ts';
 import { lineSink, readSmallFile } from '../../io/node/process.ts';
 import { providerSources } from '../../io/node/provider-sources.ts';

@@ -1,4 +1,4 @@
-import { type PeerSecurity, UNSECURED } from '../../client/peer-security.ts';
+import { type PeerSecurity, UNSECURED } from '../../security/peer-security.ts';
 import { resolveProperties } from '../../config/providers.ts';
 import { environment } from '../../io/node/process.ts';
 import { providerSources } from '../../io/node/provider-sources.ts';

@@ -6,7 +6,12 @@ import {
   type ScramUserInfo,
   setScramPassword,
 } from '../../client/scram-users.ts';
-import { MAX_ITERATIONS, MIN_ITERATIONS, SCRAM_MECHANISMS, type ScramMechanism } from '../../client/scram.ts';
+import {
+  MAX_ITERATIONS,
+  MIN_ITERATIONS,
+  SCRAM_MECHANISMS,
+  type ScramMechanism,
+} from '../../security/sasl/scram.ts';
 import { secrets } from '../../io/compute.ts';
 import {
   collected,

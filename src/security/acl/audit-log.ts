@@ -2,7 +2,7 @@ import type { Logger } from '../../base/logger.ts';
 import { printable } from '../../base/printable.ts';
 import { apiByKey } from '../../protocol/api-keys.ts';
 import type { Requester } from '../authorizer.ts';
-import { operationName, resourceTypeName } from '../../client/acl-names.ts';
+import { operationName, resourceTypeName } from './acl-names.ts';
 
 /** For how long an equal line is held back. */
 const REPEAT_INTERVAL_MS = 60_000;

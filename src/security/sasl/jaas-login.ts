@@ -1,6 +1,6 @@
-import type { SaslLogin } from '../../client/peer-security.ts';
+import type { SaslLogin } from '../peer-security.ts';
 import { type JaasLogin, parseJaasLogin } from '../../config/jaas.ts';
-import { SCRAM_MECHANISMS } from '../../client/scram.ts';
+import { SCRAM_MECHANISMS } from './scram.ts';
 import { oauthLogins } from './oauth/client-logins.ts';
 import type { SettingsReader } from './oauth/settings-reader.ts';
 import { PlainLogin } from './plain-login.ts';

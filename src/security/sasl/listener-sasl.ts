@@ -1,6 +1,6 @@
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { ListenerEndpoint } from '../../config/listeners.ts';
-import { SCRAM_MECHANISMS } from '../../client/scram.ts';
+import { SCRAM_MECHANISMS } from './scram.ts';
 import { configError } from '../../config/settings.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { MechanismSettings } from './mechanism-settings.ts';

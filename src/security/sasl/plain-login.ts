@@ -1,4 +1,4 @@
-import type { LoginStep, SaslLogin } from '../../client/peer-security.ts';
+import type { LoginStep, SaslLogin } from '../peer-security.ts';
 
 /** PLAIN as the client speaks it (RFC 4616). */
 export class PlainLogin implements SaslLogin {

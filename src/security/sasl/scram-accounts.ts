@@ -1,4 +1,4 @@
-import { MIN_ITERATIONS, SCRAM_MECHANISMS, scramKeys, type ScramMechanism } from '../../client/scram.ts';
+import { MIN_ITERATIONS, SCRAM_MECHANISMS, scramKeys, type ScramMechanism } from './scram.ts';
 import { secrets } from '../../io/compute.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { scramKey } from '../../metadata/record-table.ts';

@@ -1,5 +1,5 @@
-import type { LoginStep, SaslLogin } from '../../client/peer-security.ts';
-import { MIN_ITERATIONS, type ScramMechanism, scramKeys } from '../../client/scram.ts';
+import type { LoginStep, SaslLogin } from '../peer-security.ts';
+import { MIN_ITERATIONS, type ScramMechanism, scramKeys } from './scram.ts';
 import { secrets } from '../../io/compute.ts';
 
 /** Who logs in. */

@@ -1,5 +1,5 @@
-import type { ScramMechanism } from '../../client/scram.ts';
-import { MIN_ITERATIONS } from '../../client/scram.ts';
+import type { ScramMechanism } from './scram.ts';
+import { MIN_ITERATIONS } from './scram.ts';
 import { secrets } from '../../io/compute.ts';
 import { type Identity, refused, type ServerMechanism, type ServerStep } from './server-mechanism.ts';
 

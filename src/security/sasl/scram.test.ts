@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { SaslLogin } from '../../client/peer-security.ts';
-import { SCRAM_MECHANISMS, saltPassword, type ScramMechanism, scramKeys } from '../../client/scram.ts';
+import type { SaslLogin } from '../peer-security.ts';
+import { SCRAM_MECHANISMS, saltPassword, type ScramMechanism, scramKeys } from './scram.ts';
 import { provideSecrets } from '../../io/compute.ts';
 import { nodeSecrets } from '../../io/node/node-secrets.ts';
 import { ScramLogin } from './scram-login.ts';

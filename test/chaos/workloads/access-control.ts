@@ -1,12 +1,12 @@
 /** The users of a cluster with SASL: one that the third-party clients run as, and one without ACLs. */
 import { ErrorCode } from '../../../src/base/errors.ts';
-import { operationByName } from '../../../src/client/acl-names.ts';
+import { operationByName } from '../../../src/security/acl/acl-names.ts';
 import { AclPattern, createAcls } from '../../../src/client/acls.ts';
 import { Admin } from '../../../src/client/admin.ts';
 import { METADATA } from '../../../src/client/apis.ts';
 import { ClientError } from '../../../src/client/client-error.ts';
 import type { ClientPorts } from '../../../src/client/cluster.ts';
-import { SCRAM_MECHANISMS, type ScramMechanism } from '../../../src/client/scram.ts';
+import { SCRAM_MECHANISMS, type ScramMechanism } from '../../../src/security/sasl/scram.ts';
 import { setScramPassword } from '../../../src/client/scram-users.ts';
 import { PLAIN_USER, type ScramCredentials, scramSecurity } from '../../harness/cluster/sasl-listeners.ts';
 import { sleep, untilHolds } from '../../harness/wait.ts';

@@ -1,5 +1,5 @@
 /** SASL and ACLs for the nodes of a `NodeCluster`. */
-import type { PeerSecurity } from '../../../src/client/peer-security.ts';
+import type { PeerSecurity } from '../../../src/security/peer-security.ts';
 import { clientLogin } from '../../../src/security/sasl/client-login.ts';
 import { freePort } from '../temporary.ts';
 import type { NodeCluster } from './node-cluster.ts';

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { clientWorld, MODEL_PORT } from '../../../../test/harness/client-world.ts';
 import { ErrorCode } from '../../../base/errors.ts';
 import { nullLogger } from '../../../base/logger.ts';
-import { UNSECURED } from '../../../client/peer-security.ts';
+import { UNSECURED } from '../../../security/peer-security.ts';
 import { LogHarness } from '../../../log/log-harness.test.ts';
 import type { FetchRequest } from '../../../protocol/messages/fetch.ts';
 import { Follower } from '../../../replication/follower.ts';

@@ -1,7 +1,7 @@
 import type { Logger } from '../../../base/logger.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import { PeerLinks, type PeerAddress } from '../../../client/peer-links.ts';
-import type { PeerSecurity } from '../../../client/peer-security.ts';
+import type { PeerSecurity } from '../../../security/peer-security.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { Network } from '../../../io/network.ts';
 import type { Follower } from '../../../replication/follower.ts';

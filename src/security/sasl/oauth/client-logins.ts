@@ -1,4 +1,4 @@
-import type { SaslLogin } from '../../../client/peer-security.ts';
+import type { SaslLogin } from '../../peer-security.ts';
 import { configError } from '../../../config/settings.ts';
 import { checkExtensions } from './client-message.ts';
 import { OAuthLogin } from './oauth-login.ts';

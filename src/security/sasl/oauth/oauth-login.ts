@@ -1,4 +1,4 @@
-import type { LoginStep, SaslLogin } from '../../../client/peer-security.ts';
+import type { LoginStep, SaslLogin } from '../../peer-security.ts';
 import { formatClientMessage } from './client-message.ts';
 
 const ACKNOWLEDGED = Buffer.from([1]);

@@ -8,7 +8,7 @@ import { test, type TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { exportPKCS8, generateKeyPair, jwtVerify } from 'jose';
 import { temporaryDirectory } from '../../../../test/harness/temporary.ts';
-import type { SaslLogin } from '../../../client/peer-security.ts';
+import type { SaslLogin } from '../../peer-security.ts';
 import { provideSecrets } from '../../../io/compute.ts';
 import { nodeResources } from '../../../io/node/resources.ts';
 import { nodeSecrets } from '../../../io/node/node-secrets.ts';

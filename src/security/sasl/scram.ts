@@ -1,5 +1,5 @@
 /** SCRAM (RFC 5802) as far as clients and servers share it. */
-import { type SecretHash, secrets } from '../io/compute.ts';
+import { type SecretHash, secrets } from '../../io/compute.ts';
 
 /** One of the two mechanisms. */
 export interface ScramMechanism {

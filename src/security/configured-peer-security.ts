@@ -1,0 +1,29 @@
+import { type PeerSecurity, UNSECURED } from './peer-security.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import { parseProtocolMap, type SecurityProtocol } from '../config/listeners.ts';
+import { peerLogin } from './sasl/peer-login.ts';
+import { isEncrypted, nodeTls } from './tls/node-tls.ts';
+
+/** How this node connects to listeners of that name on others. */
+export function peerSecurity(config: BrokerConfig, listenerName: string): PeerSecurity {
+  const protocol = protocolOf(config, listenerName);
+  const setupTimeout = {
+    initialMs: config.get('socket.connection.setup.timeout.ms'),
+    maxMs: config.get('socket.connection.setup.timeout.max.ms'),
+  };
+  if (protocol === 'PLAINTEXT') return { ...UNSECURED, setupTimeout };
+  return {
+    setupTimeout,
+    tls: isEncrypted(protocol) ? nodeTls(config).client(listenerName) : null,
+    login: protocol === 'SSL' ? null : peerLogin(config, listenerName),
+  };
+}
+
+/** Of a listener that this node need not have itself: a broker connects to controllers. */
+function protocolOf(config: BrokerConfig, listenerName: string): SecurityProtocol {
+  const { broker, controller } = config.listeners;
+  const own = [...broker, ...controller].find((endpoint) => endpoint.listenerName === listenerName);
+  if (own !== undefined) return own.securityProtocol;
+  const protocols = parseProtocolMap(config.get('listener.security.protocol.map'));
+  return (typeof protocols === 'string' ? undefined : protocols.get(listenerName)) ?? 'PLAINTEXT';
+}
