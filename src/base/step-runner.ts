@@ -1,11 +1,15 @@
-import { STEP_BUDGET_MS, type Steps, type TurnClock, type Wait } from './steps.ts';
-
-/** Most steps between two turns, so that others get theirs even where time stands still. */
-const MAX_STEPS_PER_TURN = 256;
+import {
+  MAX_STEPS_PER_SLICE,
+  runStep,
+  STEP_BUDGET_MS,
+  type Steps,
+  type StepsCallback,
+  type TurnClock,
+} from './steps.ts';
 
 interface Task {
   readonly steps: Steps<unknown>;
-  readonly done: (error: unknown, value: unknown) => void;
+  readonly done: StepsCallback<unknown>;
 }
 
 /**
@@ -26,7 +30,7 @@ export class StepRunner {
    * Begins now or in one of the next turns; `done` gets what was thrown, or what was returned, as with
    * `runSteps`.
    */
-  run<T>(steps: Steps<T>, done: (error: unknown, value: T | undefined) => void): void {
+  run<T>(steps: Steps<T>, done: StepsCallback<T>): void {
     this.#ready.push({ steps, done: done as Task['done'] });
     this.#wake();
   }
@@ -42,7 +46,7 @@ export class StepRunner {
     for (let task = this.#ready.shift(); task !== undefined; task = this.#ready.shift()) {
       this.#step(task);
       if (this.#ready.length === 0) continue;
-      if (++steps < MAX_STEPS_PER_TURN && this.#clock.monotonicMs() < deadlineMs) continue;
+      if (++steps < MAX_STEPS_PER_SLICE && this.#clock.monotonicMs() < deadlineMs) continue;
       this.#deferred = true;
       this.#clock.defer(() => {
         this.#deferred = false;
@@ -54,17 +58,10 @@ export class StepRunner {
   }
 
   #step(task: Task): void {
-    let step: IteratorResult<Wait | undefined, unknown>;
-    try {
-      step = task.steps.next();
-    } catch (error) {
-      task.done(error, undefined);
-      return;
-    }
-    if (step.done === true) task.done(null, step.value);
-    else if (step.value === undefined) this.#ready.push(task);
-    else {
-      step.value(() => {
+    const next = runStep(task.steps, task.done);
+    if (next === 'ready') this.#ready.push(task);
+    else if (next !== 'done') {
+      next(() => {
         this.#ready.push(task);
         this.#wake();
       });

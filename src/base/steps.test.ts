@@ -6,7 +6,7 @@ import { Random } from './random.ts';
 import type { DiskError } from '../io/disk.ts';
 import { SmallFileWriter } from '../log/small-file-writer.ts';
 import { awaitDisk } from '../io/disk-steps.ts';
-import { runSteps, type Steps } from './steps.ts';
+import { finishSteps, runSteps, runStepsDeferred, type Steps, stepsWhile } from './steps.ts';
 
 function* count(to: number, seen: number[]): Steps<string> {
   for (let i = 0; i < to; i++) {
@@ -127,4 +127,24 @@ test('a small file ends up with the last content, however often it was saved, an
     assert.equal(waiting, 0);
     assert.equal(disk.readFile('/f').toString(), String(content));
   }
+});
+
+test('runStepsDeferred runs one step per event loop iteration', () => {
+  const deferred: (() => void)[] = [];
+  const seen: number[] = [];
+  const outcomes: unknown[] = [];
+  const defer = (callback: () => void): void => void deferred.push(callback);
+  runStepsDeferred(defer, count(2, seen), (error, value) => outcomes.push(error, value));
+  assert.deepEqual(seen, [0]);
+  deferred.shift()?.();
+  assert.deepEqual([seen, outcomes], [[0, 1], []]);
+  deferred.shift()?.();
+  assert.deepEqual([outcomes, deferred], [[null, 'done'], []]);
+});
+
+test('stepsWhile abandons the steps once its condition is false', () => {
+  const seen: number[] = [];
+  assert.equal(finishSteps(stepsWhile(() => seen.length < 3, count(10, seen))), undefined);
+  assert.deepEqual(seen, [0, 1, 2]);
+  assert.equal(finishSteps(stepsWhile(() => true, count(10, []))), 'done');
 });

@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.ts';
 import { ErrorCode } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
-import { finishSteps, type Steps } from '../base/steps.ts';
+import { finishSteps, type Steps, stepsWhile } from '../base/steps.ts';
 import type { ControllerApiKey } from '../metadata/channel/controller-apis.ts';
 import type { ControllerRequest, ControllerResult } from '../controller/controller-request.ts';
 import type { Controller } from '../controller/controller.ts';
@@ -86,12 +86,8 @@ export class ControllerWork {
   *#whileLeading<T>(steps: Steps<T>): Steps<T | undefined> {
     const { node } = this.#options;
     const epoch = node()?.machine.epoch;
-    while (epoch !== undefined && node()?.machine.epoch === epoch) {
-      const step = steps.next();
-      if (step.done === true) return step.value;
-      yield step.value;
-    }
-    return undefined;
+    if (epoch === undefined) return undefined;
+    return yield* stepsWhile(() => node()?.machine.epoch === epoch, steps);
   }
 
   /**

@@ -1,4 +1,4 @@
-import type { Steps } from '../base/steps.ts';
+import { type Defer, runStepsDeferred, type Steps } from '../base/steps.ts';
 import { ErrorCode } from '../base/errors.ts';
 import { assert } from '../base/assert.ts';
 import type { Compute, ComputeError, CompressionCodec, RecordWalk } from '../io/compute.ts';
@@ -18,7 +18,6 @@ import { frameProblem } from './framing.ts';
 import { highHalf, lowHalf } from './int64.ts';
 import type { RecordError } from './record-error.ts';
 import { inspectRecords, resequence } from './record-inspection.ts';
-import { type Defer, runInTurns } from './turns.ts';
 
 /**
  * What a leader checks before it appends a produced batch, and the edits it makes in place (formats §9). One
@@ -280,11 +279,12 @@ export class ProduceValidator {
       if (walk.status === 'corrupt') return this.#refuseMalformed(rules);
     }
     this.#block = start === 0 && end === buffer.length ? buffer : buffer.subarray(start, end);
-    return runInTurns(this.#inspect(rules, this.#block), this.#defer, this.#onInspected);
+    return runStepsDeferred(this.#defer, this.#inspect(rules, this.#block), this.#onInspected);
   }
 
-  readonly #onInspected = (isRight: boolean): void => {
-    if (!isRight) return this.#refused();
+  readonly #onInspected = (error: unknown, isValid: boolean | undefined): void => {
+    if (isValid === undefined) throw error;
+    if (!isValid) return this.#refused();
     const block = this.#block;
     return this.#store(this.#rules as ProduceRules, block, 0, block.length);
   };
@@ -368,10 +368,15 @@ export class ProduceValidator {
 
   #rebuildAs(target: CompressionCodec): void {
     if (this.#sequential) return this.#recompress(target, this.#block);
-    return runInTurns(resequence(this.#block, this.#view.recordCount), this.#defer, (records) => {
-      this.#block = records;
-      this.#recompress(target, records);
-    });
+    return runStepsDeferred(
+      this.#defer,
+      resequence(this.#block, this.#view.recordCount),
+      (error, records) => {
+        if (records === undefined) throw error;
+        this.#block = records;
+        this.#recompress(target, records);
+      },
+    );
   }
 
   #recompress(codec: CompressionCodec, block: Buffer): void {

@@ -1,6 +1,6 @@
 /** Answers that may be too large for one turn of the loop. */
 import type { StepRunner } from '../base/step-runner.ts';
-import type { Steps } from '../base/steps.ts';
+import { type Steps, stepsWhile } from '../base/steps.ts';
 import { responseHead } from '../protocol/headers.ts';
 import type { MessageSpec } from '../protocol/schema.ts';
 import { elementSpec, SplitEncoding, type SplitSpec } from '../protocol/split-encoding.ts';
@@ -88,18 +88,9 @@ function send<R extends object>(
   context: RequestContext<R>,
   frame: Steps<Buffer[]>,
 ): void {
-  runner.run(whileWanted(context, frame), (error, parts) => {
+  const isWanted = (): boolean => !context.cancelled;
+  runner.run(stepsWhile(isWanted, frame), (error, parts) => {
     if (error !== null) context.fail(error);
-    else if (parts !== null && parts !== undefined) context.respondEncoded(parts);
+    else if (parts !== undefined) context.respondEncoded(parts);
   });
-}
-
-/** Gives up, with null, once nobody waits for it. */
-function* whileWanted<T, R extends object>(context: RequestContext<R>, steps: Steps<T>): Steps<T | null> {
-  for (;;) {
-    const step = steps.next();
-    if (step.done === true) return step.value;
-    yield step.value;
-    if (context.cancelled) return null;
-  }
 }

@@ -1,8 +1,16 @@
+import { runStep } from '../../base/steps.ts';
 import { type CompressionCodec, ComputeError, type ComputeCallback } from '../compute.ts';
 import { LargeJobs, MAX_LARGE_JOBS } from './codecs/large-jobs.ts';
 import { compressLz4, decompressLz4 } from './codecs/lz4-frame.ts';
 import { compressSnappy, decompressRaw, decompressSnappy, isRaw } from './codecs/snappy-xerial.ts';
-import { asComputeError, runInTurns, runNow, type CodecSteps, tooLarge } from './codecs/steps.ts';
+import {
+  asComputeError,
+  codecCallback,
+  runInTurns,
+  runNow,
+  type CodecSteps,
+  tooLarge,
+} from './codecs/steps.ts';
 import { gzipCodec, type ZlibCodec, zstdCodec } from './codecs/zlib-codecs.ts';
 
 /** Inputs up to this are worked on inline: a trip to a thread costs more. */
@@ -102,10 +110,7 @@ const largeJobs = new LargeJobs(MAX_LARGE_JOBS);
 
 /** The first step at once; what needs more waits for its turn among the large jobs. */
 function inTurns(steps: CodecSteps, done: ComputeCallback): void {
-  const first = attempt(() => steps.next());
-  if (first instanceof ComputeError) return done(first, null);
-  if (first.done === true) return done(null, first.value);
-  return large(done, (ended) => runInTurns(steps, ended));
+  if (runStep(steps, codecCallback(done)) !== 'done') large(done, (ended) => runInTurns(steps, ended));
 }
 
 function large(done: ComputeCallback, start: (ended: ComputeCallback) => void): void {

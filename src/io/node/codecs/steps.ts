@@ -1,4 +1,4 @@
-import type { Steps } from '../../../base/steps.ts';
+import { finishSteps, runStepsDeferred, type Steps, type StepsCallback } from '../../../base/steps.ts';
 import { ComputeError, type ComputeCallback } from '../../compute.ts';
 
 /** Bytes of output after which a codec that works on the JS thread lets others have a turn. */
@@ -10,30 +10,20 @@ export type CodecSteps = Steps<Buffer>;
 /** Runs all steps at once. @throws ComputeError */
 export function runNow(steps: CodecSteps): Buffer {
   try {
-    for (;;) {
-      const { done, value } = steps.next();
-      if (done === true) return value;
-    }
+    return finishSteps(steps);
   } catch (error) {
     throw asComputeError(error);
   }
 }
 
-/** Runs the first step now and each further one in a turn of its own. */
+/** Runs the first step now and each further one in its own event loop iteration. */
 export function runInTurns(steps: CodecSteps, done: ComputeCallback): void {
-  let output: Buffer;
-  try {
-    const result = steps.next();
-    if (result.done !== true) {
-      setImmediate(runInTurns, steps, done);
-      return;
-    }
-    output = result.value;
-  } catch (error) {
-    done(asComputeError(error), null);
-    return;
-  }
-  done(null, output);
+  runStepsDeferred(setImmediate, steps, codecCallback(done));
+}
+
+/** Adapts a callback of the compute port to the outcome of a codec's steps. */
+export function codecCallback(done: ComputeCallback): StepsCallback<Buffer> {
+  return (error, output) => (output === undefined ? done(asComputeError(error), null) : done(null, output));
 }
 
 /** What a codec threw, as the port has it: a failure of a library is corrupt input. */

@@ -1,8 +1,9 @@
 import type * as zlibModule from 'node:zlib';
+import { finishSteps, type Steps } from '../../../base/steps.ts';
 import { type ComputeCallback, ComputeError } from '../../compute.ts';
 import { deflatedStart, GZIP_TRAILER_BYTES } from './gzip-members.ts';
 import { Pieces } from './pieces.ts';
-import { asComputeError, tooLarge } from './steps.ts';
+import { asComputeError, type CodecSteps, runInTurns, tooLarge } from './steps.ts';
 
 /**
  * With `info: true` the functions of `node:zlib` also tell how much of the input they used; its types do not
@@ -23,14 +24,15 @@ type InflateLater = (
   done: (error: Error | null, result: Inflated) => void,
 ) => void;
 
-/** A call of `node:zlib` that a decompression needs next. */
-interface Call {
-  readonly format: 'gzip' | 'deflate' | 'zstd';
-  readonly input: Buffer;
-  readonly roomBytes: number;
+type Format = 'gzip' | 'deflate' | 'zstd';
+
+/** The limits of one decompression, and where its calls of `node:zlib` run. */
+interface Job {
+  readonly maxOutputBytes: number;
+  readonly maxFrames: number;
+  /** In the thread pool; otherwise the steps never yield. */
+  readonly isAsync: boolean;
 }
-/** A decompression: it is given the result of each call, or its failure. */
-type Calls = Generator<Call, Buffer, Inflated>;
 
 /** One codec of `node:zlib`. */
 export interface ZlibCodec {
@@ -61,9 +63,9 @@ function zlib(): typeof zlibModule {
 /** gzip streams, one or more, and whatever follows them. Levels -1 (default) and 1..9. */
 export const gzipCodec: ZlibCodec = {
   decompressNow: (input, maxOutputBytes, maxFrames = mostFrames(input)) =>
-    runNow(gunzip(input, maxOutputBytes, maxFrames), maxOutputBytes),
+    finishSteps(gunzip(input, { maxOutputBytes, maxFrames, isAsync: false })),
   decompress: (input, maxOutputBytes, done) =>
-    runLater(gunzip(input, maxOutputBytes, mostFrames(input)), maxOutputBytes, done),
+    runInTurns(gunzip(input, { maxOutputBytes, maxFrames: mostFrames(input), isAsync: true }), done),
   compressNow: (input, level) => zlib().gzipSync(input, { level: level ?? -1 }),
   compress: (input, level, done) => zlib().gzip(input, { level: level ?? -1 }, toCallback(done)),
 };
@@ -71,9 +73,9 @@ export const gzipCodec: ZlibCodec = {
 /** zstd frames, one or more; skippable ones are passed over. Levels -131072..22, 3 is the default. */
 export const zstdCodec: ZlibCodec = {
   decompressNow: (input, maxOutputBytes, maxFrames = mostFrames(input)) =>
-    runNow(unzstd(input, maxOutputBytes, maxFrames), maxOutputBytes),
+    finishSteps(unzstd(input, { maxOutputBytes, maxFrames, isAsync: false })),
   decompress: (input, maxOutputBytes, done) =>
-    runLater(unzstd(input, maxOutputBytes, mostFrames(input)), maxOutputBytes, done),
+    runInTurns(unzstd(input, { maxOutputBytes, maxFrames: mostFrames(input), isAsync: true }), done),
   compressNow: (input, level) => zlib().zstdCompressSync(input, zstdOptions(level)),
   compress: (input, level, done) => zlib().zstdCompress(input, zstdOptions(level), toCallback(done)),
 };
@@ -82,41 +84,37 @@ export const zstdCodec: ZlibCodec = {
  * One call takes all members, and fails where something else follows them: then it is given the members
  * alone.
  */
-function* gunzip(input: Buffer, maxOutputBytes: number, maxFrames: number): Calls {
+function* gunzip(input: Buffer, job: Job): CodecSteps {
   try {
-    return (yield { format: 'gzip', input, roomBytes: maxOutputBytes }).buffer;
+    return (yield* inflate('gzip', input, job)).buffer;
   } catch (error) {
     if (!(error instanceof ComputeError) || error.reason !== 'corrupt') throw error;
-    const endPosition = yield* endOfMembers(input, maxOutputBytes, maxFrames);
+    const endPosition = yield* endOfMembers(input, job);
     if (endPosition === 0 || endPosition >= input.length) throw error;
     const members = input.subarray(0, endPosition);
-    return (yield { format: 'gzip', input: members, roomBytes: maxOutputBytes }).buffer;
+    return (yield* inflate('gzip', members, job)).buffer;
   }
 }
 
-function* endOfMembers(
-  input: Buffer,
-  maxOutputBytes: number,
-  maxFrames: number,
-): Generator<Call, number, Inflated> {
+function* endOfMembers(input: Buffer, job: Job): Steps<number> {
   let endPosition = 0;
   for (let count = 0; ; count++) {
     const rest = input.subarray(endPosition);
     const start = deflatedStart(rest);
     if (start === null) return endPosition;
-    if (count >= maxFrames) throw tooManyFrames(maxFrames);
-    const { engine } = yield { format: 'deflate', input: rest.subarray(start), roomBytes: maxOutputBytes };
+    if (count >= job.maxFrames) throw tooManyFrames(job.maxFrames);
+    const { engine } = yield* inflate('deflate', rest.subarray(start), job);
     endPosition += start + engine.bytesWritten + GZIP_TRAILER_BYTES;
   }
 }
 
 /** A call ends with the first frame. */
-function* unzstd(input: Buffer, maxOutputBytes: number, maxFrames: number): Calls {
-  const output = new Pieces(maxOutputBytes);
+function* unzstd(input: Buffer, job: Job): CodecSteps {
+  const output = new Pieces(job.maxOutputBytes);
   let rest = input;
   for (let count = 0; count === 0 || rest.length > 0; count++) {
-    if (count >= maxFrames) throw tooManyFrames(maxFrames);
-    const { buffer, engine } = yield { format: 'zstd', input: rest, roomBytes: output.roomBytes };
+    if (count >= job.maxFrames) throw tooManyFrames(job.maxFrames);
+    const { buffer, engine } = yield* inflate('zstd', rest, job, output.roomBytes);
     output.add(buffer);
     // A call that used nothing would repeat for ever.
     if (engine.bytesWritten === 0) break;
@@ -125,47 +123,37 @@ function* unzstd(input: Buffer, maxOutputBytes: number, maxFrames: number): Call
   return output.joined();
 }
 
-function runNow(calls: Calls, maxOutputBytes: number): Buffer {
-  let step = calls.next();
-  while (step.done !== true) {
-    const { format, input, roomBytes } = step.value;
-    let result: Inflated;
-    try {
-      result = inflateNow(format)(input, optionsFor(roomBytes));
-    } catch (error) {
-      step = calls.throw(zlibError(error, maxOutputBytes));
-      continue;
-    }
-    step = calls.next(result);
+/** One call of `node:zlib`, which may output at most `roomBytes`. @throws ComputeError */
+function* inflate(format: Format, input: Buffer, job: Job, roomBytes = job.maxOutputBytes): Steps<Inflated> {
+  const options = optionsFor(roomBytes);
+  try {
+    return job.isAsync ? yield* inflateInPool(format, input, options) : inflateNow(format)(input, options);
+  } catch (error) {
+    throw zlibError(error, job.maxOutputBytes);
   }
-  return step.value;
 }
 
-function runLater(calls: Calls, maxOutputBytes: number, done: ComputeCallback): void {
-  const advance = (next: () => IteratorResult<Call, Buffer>): void => {
-    let step: IteratorResult<Call, Buffer>;
-    try {
-      step = next();
-    } catch (error) {
-      return done(asComputeError(error), null);
-    }
-    if (step.done === true) return done(null, step.value);
-    const { format, input, roomBytes } = step.value;
-    return inflateLater(format)(input, optionsFor(roomBytes), (error, result) =>
-      advance(() => (error === null ? calls.next(result) : calls.throw(zlibError(error, maxOutputBytes)))),
-    );
-  };
-  advance(() => calls.next());
+function* inflateInPool(format: Format, input: Buffer, options: InflateOptions): Steps<Inflated> {
+  let outcome!: Inflated | Error;
+  yield (resume) =>
+    inflateLater(format)(input, options, (error, result) => {
+      outcome = error ?? result;
+      resume();
+    });
+  if ('engine' in outcome) return outcome;
+  throw outcome;
 }
 
-function inflateNow(format: Call['format']): InflateNow {
+function inflateNow(format: Format): InflateNow {
   const { gunzipSync, inflateRawSync, zstdDecompressSync } = zlib();
   const functions = { gzip: gunzipSync, deflate: inflateRawSync, zstd: zstdDecompressSync };
+  // The types of node:zlib omit the result of `info: true`.
   return functions[format] as unknown as InflateNow;
 }
 
-function inflateLater(format: Call['format']): InflateLater {
+function inflateLater(format: Format): InflateLater {
   const { gunzip: gzip, inflateRaw: deflate, zstdDecompress: zstd } = zlib();
+  // The types of node:zlib omit the result of `info: true`.
   return { gzip, deflate, zstd }[format] as unknown as InflateLater;
 }
 
