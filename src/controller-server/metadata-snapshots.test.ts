@@ -8,13 +8,13 @@ import { createTopics } from '../controller/controller-harness.test.ts';
 import { RandomRequests } from '../controller/random-requests.test.ts';
 import { PortableCompute } from '../io/node/portable/compute.ts';
 import type { LogDirectory } from '../log/log-directory.ts';
-import { openMetadataLog } from '../log/metadata-log.ts';
+import { openMetadataLog } from '../quorum/open-metadata-log.ts';
 import {
   MetadataSnapshotStore,
   parseSnapshotFileName,
   type SnapshotId,
   snapshotFileName,
-} from '../log/metadata-snapshot-store.ts';
+} from '../quorum/metadata-snapshot-store.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { runSteps, type Steps } from '../base/steps.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';

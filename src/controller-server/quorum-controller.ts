@@ -12,7 +12,7 @@ import { Controller } from '../controller/controller.ts';
 import { DiskError } from '../io/disk.ts';
 import type { LogDirectory } from '../log/log-directory.ts';
 import type { LogEnvironment } from '../log/log-environment.ts';
-import { openMetadataLog } from '../log/metadata-log.ts';
+import { openMetadataLog } from '../quorum/open-metadata-log.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { isShortage } from '../log/shortage.ts';
 import { runSteps, type Steps } from '../base/steps.ts';

@@ -2,13 +2,10 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import type { BrokerError } from '../base/broker-error.ts';
 import { nullLogger } from '../base/logger.ts';
-import { METADATA_TOPIC_ID, ZERO_UUID } from '../base/uuid.ts';
-import { DEFAULT_LOG_CONFIG } from './log-config.ts';
-import { LogHarness, readAll, TOPIC_ID } from './log-harness.test.ts';
+import { ZERO_UUID } from '../base/uuid.ts';
+import { LogHarness, TOPIC_ID } from './log-harness.test.ts';
 import type { LogDirectory } from './log-directory.ts';
-import { openMetadataLog } from './metadata-log.ts';
 import { openLogDirectories, type OpenDirectoriesOptions } from './open-directories.ts';
-import type { PartitionLog } from './partition-log.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 
 const TWO = { paths: ['/a', '/b'] };
@@ -356,33 +353,5 @@ suite('the log manager', () => {
     harness.open();
     assert.equal(harness.manager?.count, 300);
     assert.ok(harness.clock.eventsRun - before > 1);
-  });
-});
-
-suite('the metadata log', () => {
-  function open(harness: LogHarness, directory: LogDirectory): PartitionLog {
-    let log: PartitionLog | null = null;
-    openMetadataLog(environmentOf(harness), directory, DEFAULT_LOG_CONFIG, (error, opened) => {
-      assert.equal(error, null);
-      log = opened;
-    });
-    harness.clock.runUntilTrue(() => log !== null);
-    assert.ok(log !== null);
-    return log;
-  }
-
-  test('is made, found again, and passed by by the manager', () => {
-    const harness = new LogHarness().open();
-    const directory = harness.directories[0] ?? assert.fail();
-    const log = open(harness, directory);
-    assert.equal(log.topicId, METADATA_TOPIC_ID);
-    harness.produce(log, harness.batch(3), { origin: 'raft', leaderEpoch: 1 });
-    harness.flush(log);
-    harness.crash('power');
-    harness.open();
-    assert.equal(harness.manager?.count, 0);
-    const again = open(harness, harness.directories[0] ?? assert.fail());
-    assert.equal(readAll(again).length, 3);
-    assert.equal(again.latestEpoch, 1);
   });
 });

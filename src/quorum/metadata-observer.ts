@@ -3,7 +3,7 @@ import { BrokerError } from '../base/broker-error.ts';
 import type { Logger } from '../base/logger.ts';
 import { runSteps, type Steps } from '../base/steps.ts';
 import { DiskError } from '../io/disk.ts';
-import { openMetadataLog } from '../log/metadata-log.ts';
+import { openMetadataLog } from './open-metadata-log.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { isShortage } from '../log/shortage.ts';
 import type { MetadataSource } from '../metadata/channel/controller-channel.ts';

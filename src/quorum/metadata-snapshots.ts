@@ -9,7 +9,7 @@ import {
   type SnapshotId,
   type SnapshotReader,
   snapshotFileName,
-} from '../log/metadata-snapshot-store.ts';
+} from './metadata-snapshot-store.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { awaitDisk } from '../io/disk-steps.ts';
 import { runSteps, type Steps } from '../base/steps.ts';

@@ -6,7 +6,7 @@ import { limitRepeats } from '../base/repeat-limiter.ts';
 import type { TimerHandle } from '../io/clock.ts';
 import { DiskError } from '../io/disk.ts';
 import type { LogEnvironment } from '../log/log-environment.ts';
-import type { MetadataSnapshotStore } from '../log/metadata-snapshot-store.ts';
+import type { MetadataSnapshotStore } from './metadata-snapshot-store.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type {
   AnswerToSend,

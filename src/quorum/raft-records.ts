@@ -1,6 +1,6 @@
 import { ErrorCode } from '../base/errors.ts';
 import type { Compute } from '../io/compute.ts';
-import type { MetadataSnapshotStore } from '../log/metadata-snapshot-store.ts';
+import type { MetadataSnapshotStore } from './metadata-snapshot-store.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { Steps } from '../base/steps.ts';
 import type { AnswerToSend, FetchedBatch, QuorumRecord, RaftApis, ServedApiKey } from '../raft/raft-api.ts';

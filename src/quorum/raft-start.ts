@@ -6,7 +6,7 @@ import { BOOTSTRAP_FILE } from '../log/file-names.ts';
 import { DEFAULT_LOG_CONFIG, type LogConfig } from '../log/log-config.ts';
 import type { LogDirectory } from '../log/log-directory.ts';
 import type { LogEnvironment } from '../log/log-environment.ts';
-import type { MetadataSnapshotStore, SnapshotId } from '../log/metadata-snapshot-store.ts';
+import type { MetadataSnapshotStore, SnapshotId } from './metadata-snapshot-store.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { ElectionState } from '../raft/election-state.ts';
 import type { RaftOptions, RaftStart } from '../raft/raft-api.ts';

@@ -5,7 +5,7 @@ import { SSD_LATENCY, VirtualDisk } from '../../sim/virtual/disk.ts';
 import { nullLogger } from '../base/logger.ts';
 import { Random } from '../base/random.ts';
 import { PortableCompute } from '../io/node/portable/compute.ts';
-import { MetadataSnapshotStore } from '../log/metadata-snapshot-store.ts';
+import { MetadataSnapshotStore } from './metadata-snapshot-store.ts';
 import type { FrozenSnapshot } from '../raft/raft-api.ts';
 import { snapshotBatches } from './snapshot-format.ts';
 import { RaftDownloads } from './snapshot-downloads.ts';

@@ -7,7 +7,7 @@ import {
   type MetadataSnapshotStore,
   type SnapshotId,
   type SnapshotWriter,
-} from '../log/metadata-snapshot-store.ts';
+} from './metadata-snapshot-store.ts';
 import { awaitDisk } from '../io/disk-steps.ts';
 import { runSteps, type Steps } from '../base/steps.ts';
 import type { FrozenSnapshot } from '../raft/raft-api.ts';

@@ -10,7 +10,7 @@ import type { Compute } from '../../io/compute.ts';
 import { formatBootstrap } from '../../controller-server/metadata-bootstrap.ts';
 import { BOOTSTRAP_FILE, META_PROPERTIES_FILE, METADATA_LOG_DIRECTORY } from '../../log/file-names.ts';
 import { formatMetaProperties } from '../../log/meta-properties.ts';
-import { snapshotFileName } from '../../log/metadata-snapshot-store.ts';
+import { snapshotFileName } from '../../quorum/metadata-snapshot-store.ts';
 import { featureLevelRecords, type FeatureLevels } from '../../metadata/initial-features.ts';
 import type { MetadataRecord } from '../../metadata/metadata-record.ts';
 import { KRAFT_VERSION_FEATURE } from '../../metadata/supported-features.ts';

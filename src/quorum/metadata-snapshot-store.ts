@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.ts';
 import type { Random } from '../base/random.ts';
 import { type Disk, type DiskCallback, DiskError, type DiskFile } from '../io/disk.ts';
-import { DELETED_SUFFIX } from './file-names.ts';
+import { DELETED_SUFFIX } from '../log/file-names.ts';
 
 /**
  * The files of the metadata log's snapshots (formats §16), which lie beside its segments:

@@ -1,0 +1,36 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { nullLogger } from '../base/logger.ts';
+import { METADATA_TOPIC_ID } from '../base/uuid.ts';
+import { DEFAULT_LOG_CONFIG } from '../log/log-config.ts';
+import { LogHarness, readAll } from '../log/log-harness.test.ts';
+import type { PartitionLog } from '../log/partition-log.ts';
+import { openMetadataLog } from './open-metadata-log.ts';
+
+function open(harness: LogHarness): PartitionLog {
+  const { clock, disk, compute, random } = harness;
+  const environment = { clock, disk, compute, random, logger: nullLogger };
+  const directory = harness.directories[0] ?? assert.fail();
+  let log: PartitionLog | null = null;
+  openMetadataLog(environment, directory, DEFAULT_LOG_CONFIG, (error, opened) => {
+    assert.equal(error, null);
+    log = opened;
+  });
+  clock.runUntilTrue(() => log !== null);
+  assert.ok(log !== null);
+  return log;
+}
+
+test('the metadata log is created, survives a crash, and is ignored by the log manager', () => {
+  const harness = new LogHarness().open();
+  const log = open(harness);
+  assert.equal(log.topicId, METADATA_TOPIC_ID);
+  harness.produce(log, harness.batch(3), { origin: 'raft', leaderEpoch: 1 });
+  harness.flush(log);
+  harness.crash('power');
+  harness.open();
+  assert.equal(harness.manager?.count, 0);
+  const again = open(harness);
+  assert.equal(readAll(again).length, 3);
+  assert.equal(again.latestEpoch, 1);
+});
