@@ -1,0 +1,79 @@
+import { type DiskCallback, DiskError } from '../io/disk.ts';
+import type { AppendLane } from './append-lane.ts';
+import type { LogCore } from './log-core.ts';
+import type { LogFlushing } from './log-flushing.ts';
+import type { SegmentDeleter } from './segment-deleter.ts';
+
+/** Takes a log out of service: on a clean close, on deletion, or when the log or its directory fails. */
+export class LogLifecycle {
+  readonly #core: LogCore;
+  readonly #flushing: LogFlushing;
+  readonly #lane: AppendLane;
+  readonly #deleter: SegmentDeleter;
+  readonly #removeOfflineListener: () => void;
+
+  constructor(core: LogCore, flushing: LogFlushing, lane: AppendLane, deleter: SegmentDeleter) {
+    this.#core = core;
+    this.#flushing = flushing;
+    this.#lane = lane;
+    this.#deleter = deleter;
+    this.#removeOfflineListener = core.directory.onOffline(() => this.#stopWrites());
+  }
+
+  /** Calls `done`, possibly synchronously, once no append or background write is queued or in flight. */
+  whenIdle(done: () => void): void {
+    this.#lane.whenIdle(() => {
+      if (this.#core.background.isQuiet) return done();
+      return this.#core.background.whenQuiet(() => this.whenIdle(done));
+    });
+  }
+
+  /** Drains in-flight work, snapshots the producer state, flushes, and closes the files even on an error. */
+  close(done: DiskCallback): void {
+    if (this.#core.offline) return this.closeFiles(null, done);
+    this.#lane.refuseHeld('The log is being closed');
+    return this.whenIdle(() => {
+      const { segments, snapshots, producers, offsets } = this.#core;
+      try {
+        segments.active.trim();
+      } catch (error) {
+        if (!(error instanceof DiskError)) throw error;
+        return this.closeFiles(error, done);
+      }
+      segments.active.seal();
+      this.#flushing.closing();
+      const finish = (): void => {
+        this.#flushing.flush((error) => {
+          if (error !== null) return this.closeFiles(error, done);
+          return segments.active.flush(true, (indexError) => this.closeFiles(indexError, done));
+        });
+      };
+      if ((snapshots.offsets.at(-1) ?? 0) >= offsets.end) return finish();
+      return snapshots.write(offsets.end, producers, this.#core.resources.environment.clock, finish);
+    });
+  }
+
+  /** Stops all writes without flushing, closes the files once idle, and passes `error` to `done`. */
+  closeFiles(error: DiskError | null, done: DiskCallback): void {
+    this.#core.closed = true;
+    this.#removeOfflineListener();
+    this.#flushing.close();
+    this.#lane.shut();
+    this.whenIdle(() => {
+      for (const segment of this.#core.segments.all()) segment.close();
+      this.#deleter.close();
+      done(error);
+    });
+  }
+
+  takeOffline(cause: Error): void {
+    if (this.#core.broken) return;
+    this.#core.markBroken(cause);
+    this.#stopWrites();
+  }
+
+  #stopWrites(): void {
+    this.#flushing.cancelTimer();
+    this.#lane.shut();
+  }
+}
