@@ -10,6 +10,7 @@ import { developmentConfig } from '../../src/config/development.ts';
 import type { ControllerApis } from '../../src/metadata/channel/controller-apis.ts';
 import { createPorts } from '../../src/io/node/ports.ts';
 import { openLogDirectories } from '../../src/log/open-directories.ts';
+import { ApiKey } from '../../src/protocol/api-keys.ts';
 import { median, type Row, withDirectory } from '../harness.ts';
 
 const ONE_BY_ONE = 300;
@@ -23,7 +24,7 @@ export async function quorumRows(): Promise<Row[]> {
 }
 
 /** A request that commits one record. */
-function change(number: number): ControllerApis[44]['request'] {
+function change(number: number): ControllerApis[typeof ApiKey.INCREMENTAL_ALTER_CONFIGS]['request'] {
   const configs = [{ name: 'log.retention.ms', configOperation: 0, value: String(1_000_000 + number) }];
   return { resources: [{ resourceType: 4, resourceName: '', configs }], validateOnly: false };
 }
@@ -44,7 +45,7 @@ async function singleVoterRows(): Promise<Row[]> {
     });
     const commit = (number: number): Promise<void> =>
       new Promise((resolve, reject) => {
-        driver.forward(44, 1, change(number), ANYONE, (errorCode) =>
+        driver.forward(ApiKey.INCREMENTAL_ALTER_CONFIGS, 1, change(number), ANYONE, (errorCode) =>
           errorCode === 0 ? resolve() : reject(new Error(`error ${errorCode}`)),
         );
       });
@@ -77,7 +78,7 @@ function simulatedRows(): Row[] {
   const latencies: number[] = [];
   for (let i = 0; i < ONE_BY_ONE; i++) {
     const started = clock.monotonicMs();
-    quorum.call(44, 1, change(i));
+    quorum.call(ApiKey.INCREMENTAL_ALTER_CONFIGS, 1, change(i));
     latencies.push(clock.monotonicMs() - started);
   }
   const startedMs = clock.monotonicMs();
@@ -86,7 +87,7 @@ function simulatedRows(): Row[] {
   let next = 0;
   const give = (): void => {
     if (next === TOGETHER) return;
-    quorum.leader?.forward(44, 1, change(next++), ANYONE, (errorCode) => {
+    quorum.leader?.forward(ApiKey.INCREMENTAL_ALTER_CONFIGS, 1, change(next++), ANYONE, (errorCode) => {
       if (errorCode !== 0) throw new Error(`error ${errorCode}`);
       done++;
       give();

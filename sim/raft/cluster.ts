@@ -8,6 +8,7 @@ import type {
   RequestToSend,
   ServedApiKey,
 } from '../../src/raft/raft-api.ts';
+import { ApiKey } from '../../src/protocol/api-keys.ts';
 import {
   directoryOf,
   endpointsOf,
@@ -300,7 +301,8 @@ export class Cluster implements Facts, SimWorld {
         const server = this.nodes.get(to)?.member ?? null;
         if (server === null) return this.#fail(from, correlationId);
         this.#happens(server, () => {
-          if (apiKey === 18) return this.#respond(server, from, correlationId, VERSIONS_ANSWER);
+          if (apiKey === ApiKey.API_VERSIONS)
+            return this.#respond(server, from, correlationId, VERSIONS_ANSWER);
           this.#request(server, apiKey, body, (answer) =>
             this.#answerTo(server, from, correlationId, answer),
           );
@@ -315,8 +317,8 @@ export class Cluster implements Facts, SimWorld {
     this.#waiting.delete(effect.requestId);
     const epoch = toldEpoch(effect.apiKey, effect.body);
     if (epoch !== null) this.tell((one) => one.told?.(member.node, epoch));
-    if (effect.apiKey === 52 && effect.body.topics[0]?.partitions[0]?.voteGranted === true) {
-      const vote = castVote(52, waiting.body);
+    if (effect.apiKey === ApiKey.VOTE && effect.body.topics[0]?.partitions[0]?.voteGranted === true) {
+      const vote = castVote(ApiKey.VOTE, waiting.body);
       if (vote !== null) this.tell((one) => one.voted?.(member.node, vote));
     }
     waiting.answered(effect, member);
@@ -351,7 +353,7 @@ export class Cluster implements Facts, SimWorld {
       batches = view.batches
         .slice(first, first + this.random.between(1, 6))
         .filter((batch) => batch.endOffset <= endOffset);
-    } else if (effect.snapshot !== null && apiKey === 59) {
+    } else if (effect.snapshot !== null && apiKey === ApiKey.FETCH_SNAPSHOT) {
       const { id, maxBytes } = effect.snapshot;
       snapshot =
         server.disk.snapshots.find((one) => one.id.endOffset === id.endOffset && one.id.epoch === id.epoch) ??

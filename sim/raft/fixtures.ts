@@ -2,6 +2,7 @@
 import { ErrorCode } from '../../src/base/errors.ts';
 import type { Random } from '../../src/base/random.ts';
 import { type Uuid, uuidFromBytes } from '../../src/base/uuid.ts';
+import { ApiKey } from '../../src/protocol/api-keys.ts';
 import { codecOf } from '../../src/protocol/codec.ts';
 import { AddRaftVoterRequest, AddRaftVoterResponse } from '../../src/protocol/messages/add-raft-voter.ts';
 import {
@@ -44,15 +45,15 @@ export const TIMEOUTS: RaftTimeouts = {
 
 /** Newest version of each API, request and response. */
 const APIS: Readonly<Record<ServedApiKey, readonly [MessageSpec, MessageSpec, number]>> = {
-  1: [FetchRequest, FetchResponse, 18],
-  52: [VoteRequest, VoteResponse, 2],
-  53: [BeginQuorumEpochRequest, BeginQuorumEpochResponse, 1],
-  54: [EndQuorumEpochRequest, EndQuorumEpochResponse, 1],
-  55: [DescribeQuorumRequest, DescribeQuorumResponse, 2],
-  59: [FetchSnapshotRequest, FetchSnapshotResponse, 1],
-  80: [AddRaftVoterRequest, AddRaftVoterResponse, 1],
-  81: [RemoveRaftVoterRequest, RemoveRaftVoterResponse, 0],
-  82: [UpdateRaftVoterRequest, UpdateRaftVoterResponse, 0],
+  [ApiKey.FETCH]: [FetchRequest, FetchResponse, 18],
+  [ApiKey.VOTE]: [VoteRequest, VoteResponse, 2],
+  [ApiKey.BEGIN_QUORUM_EPOCH]: [BeginQuorumEpochRequest, BeginQuorumEpochResponse, 1],
+  [ApiKey.END_QUORUM_EPOCH]: [EndQuorumEpochRequest, EndQuorumEpochResponse, 1],
+  [ApiKey.DESCRIBE_QUORUM]: [DescribeQuorumRequest, DescribeQuorumResponse, 2],
+  [ApiKey.FETCH_SNAPSHOT]: [FetchSnapshotRequest, FetchSnapshotResponse, 1],
+  [ApiKey.ADD_RAFT_VOTER]: [AddRaftVoterRequest, AddRaftVoterResponse, 1],
+  [ApiKey.REMOVE_RAFT_VOTER]: [RemoveRaftVoterRequest, RemoveRaftVoterResponse, 0],
+  [ApiKey.UPDATE_RAFT_VOTER]: [UpdateRaftVoterRequest, UpdateRaftVoterResponse, 0],
 };
 
 /** Encodes a body and decodes it again, as the wire does. */
@@ -121,4 +122,4 @@ export const VERSIONS_ANSWER = {
   finalizedFeaturesEpoch: -1,
   finalizedFeatures: [],
   zkMigrationReady: false,
-} as unknown as RaftApis[18]['response'];
+} as unknown as RaftApis[typeof ApiKey.API_VERSIONS]['response'];

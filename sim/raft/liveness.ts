@@ -1,5 +1,6 @@
 import { ErrorCode } from '../../src/base/errors.ts';
 import { keyOf } from '../../src/raft/voter-set.ts';
+import { ApiKey } from '../../src/protocol/api-keys.ts';
 import { Violation } from '../checkers/checker.ts';
 import type { Cluster } from './cluster.ts';
 import { FAIR } from './network.ts';
@@ -122,7 +123,7 @@ function changeVoters(cluster: Cluster): void {
 
 interface Change {
   readonly what: string;
-  readonly apiKey: 80 | 81;
+  readonly apiKey: typeof ApiKey.ADD_RAFT_VOTER | typeof ApiKey.REMOVE_RAFT_VOTER;
   readonly body: object;
   /** Answer of a leader where it is done already. */
   readonly done: ErrorCode;
@@ -138,7 +139,12 @@ function chooseChange(cluster: Cluster): Change | null {
   if (gone !== undefined && voters.size > 1) {
     const { id: voterId, directoryId: voterDirectoryId } = keyOf(gone);
     const body = { clusterId: null, voterId, voterDirectoryId };
-    return { what: `removing ${voterId}`, apiKey: 81, body, done: ErrorCode.VOTER_NOT_FOUND };
+    return {
+      what: `removing ${voterId}`,
+      apiKey: ApiKey.REMOVE_RAFT_VOTER,
+      body,
+      done: ErrorCode.VOTER_NOT_FOUND,
+    };
   }
   const spare = cluster.processes.find(({ id }) => cluster.canBecomeVoter(id) && voters.get(id) === null);
   if (spare === undefined) return null;
@@ -151,7 +157,7 @@ function chooseChange(cluster: Cluster): Change | null {
     timeoutMs: 1000,
     ackWhenCommitted: true,
   };
-  return { what: `adding ${spare.id}`, apiKey: 80, body, done: ErrorCode.DUPLICATE_VOTER };
+  return { what: `adding ${spare.id}`, apiKey: ApiKey.ADD_RAFT_VOTER, body, done: ErrorCode.DUPLICATE_VOTER };
 }
 
 /** The leader, if its epoch has begun to commit. */

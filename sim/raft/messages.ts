@@ -1,4 +1,5 @@
 import type { RaftApiKey } from '../../src/raft/raft-api.ts';
+import { ApiKey } from '../../src/protocol/api-keys.ts';
 import type { CastVote } from './node.ts';
 
 interface Loose {
@@ -10,7 +11,7 @@ interface Loose {
 export function toldEpoch(apiKey: RaftApiKey, body: object): number | null {
   const partition = partitionOf(body);
   if (partition === null) return null;
-  if (apiKey === 52 && 'replicaEpoch' in partition) return numberOf(partition['replicaEpoch']);
+  if (apiKey === ApiKey.VOTE && 'replicaEpoch' in partition) return numberOf(partition['replicaEpoch']);
   if ('currentLeader' in partition) {
     return numberOf((partition['currentLeader'] as { readonly leaderEpoch: number }).leaderEpoch);
   }
@@ -20,7 +21,7 @@ export function toldEpoch(apiKey: RaftApiKey, body: object): number | null {
 /** The vote a request is about; null for other requests. */
 export function castVote(apiKey: RaftApiKey, body: object): CastVote | null {
   const partition = partitionOf(body);
-  if (apiKey !== 52 || partition === null || !('replicaEpoch' in partition)) return null;
+  if (apiKey !== ApiKey.VOTE || partition === null || !('replicaEpoch' in partition)) return null;
   return {
     epoch: Number(partition['replicaEpoch']),
     candidateId: Number(partition['replicaId']),

@@ -1,6 +1,7 @@
 import type { Random } from '../../src/base/random.ts';
 import { ZERO_UUID } from '../../src/base/uuid.ts';
 import { keyOf, VoterSet } from '../../src/raft/voter-set.ts';
+import { ApiKey } from '../../src/protocol/api-keys.ts';
 import type { Cluster } from './cluster.ts';
 import type { SimNode, SimProcess } from './node.ts';
 import { sendNonsense } from './nonsense.ts';
@@ -238,7 +239,7 @@ function addVoter(cluster: Cluster, random: Random): void {
   cluster.note(leader.id, `is asked to add voter ${id}`);
   cluster.ask(
     leader,
-    80,
+    ApiKey.ADD_RAFT_VOTER,
     {
       clusterId: null,
       voterId: id,
@@ -261,5 +262,5 @@ function removeVoter(cluster: Cluster, random: Random, chosen?: number): void {
   if (key.directoryId === ZERO_UUID || !isRemovable(cluster, new VoterSet(voters), key.id)) return;
   cluster.note(leader.id, `is asked to remove voter ${key.id}`);
   const body = { clusterId: null, voterId: key.id, voterDirectoryId: key.directoryId };
-  cluster.ask(leader, 81, body, () => undefined);
+  cluster.ask(leader, ApiKey.REMOVE_RAFT_VOTER, body, () => undefined);
 }

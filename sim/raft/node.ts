@@ -10,6 +10,7 @@ import type {
 } from '../../src/raft/raft-api.ts';
 import { RaftMachine } from '../../src/raft/raft-machine.ts';
 import { VoterSet } from '../../src/raft/voter-set.ts';
+import { ApiKey } from '../../src/protocol/api-keys.ts';
 import { type Batch, EMPTY_IMAGE, replayed, type Snapshot } from './batch.ts';
 import type { Disk } from './disk.ts';
 import type { LogCopy } from './log-copy.ts';
@@ -340,7 +341,7 @@ export class SimProcess {
     const world = this.#world;
     switch (effect.type) {
       case 'send':
-        if (effect.apiKey === 1) {
+        if (effect.apiKey === ApiKey.FETCH) {
           const untilMs = this.localMs + this.options.timeouts.requestTimeoutMs;
           this.heard.fetching(effect.correlationId, this.view.endOffset, untilMs);
         }

@@ -2,6 +2,7 @@ import { assert } from '../../src/base/assert.ts';
 import type { Random } from '../../src/base/random.ts';
 import { METADATA_TOPIC_ID, ZERO_UUID } from '../../src/base/uuid.ts';
 import type { ServedApiKey } from '../../src/raft/raft-api.ts';
+import { ApiKey } from '../../src/protocol/api-keys.ts';
 import { CLUSTER_ID, directoryOf, endpointsOf } from './fixtures.ts';
 import type { Cluster } from './cluster.ts';
 import type { SimProcess } from './node.ts';
@@ -91,14 +92,17 @@ function vote(
     preVote: false,
   };
   const topics = [{ topicName: TOPIC, partitions: [partition] }];
-  return { apiKey: 52, body: { clusterId: given.clusterId, voterId: member.id, topics } };
+  return { apiKey: ApiKey.VOTE, body: { clusterId: given.clusterId, voterId: member.id, topics } };
 }
 
 function begin(member: SimProcess, clusterId: string, leaderEpoch: number): Request {
   const partition = { partitionIndex: 0, voterDirectoryId: ZERO_UUID, leaderId: STRANGER, leaderEpoch };
   const topics = [{ topicName: TOPIC, partitions: [partition] }];
   const leaderEndpoints = endpointsOf(STRANGER);
-  return { apiKey: 53, body: { clusterId, voterId: member.id, topics, leaderEndpoints } };
+  return {
+    apiKey: ApiKey.BEGIN_QUORUM_EPOCH,
+    body: { clusterId, voterId: member.id, topics, leaderEndpoints },
+  };
 }
 
 function fetching(
@@ -120,7 +124,7 @@ function fetching(
     highWatermark: member.machine.highWatermark,
   };
   return {
-    apiKey: 1,
+    apiKey: ApiKey.FETCH,
     body: {
       clusterId: given.clusterId,
       replicaState: { replicaId: STRANGER, replicaEpoch: -1 },

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { clientWorld, type ClientWorld, MODEL_PORT } from '../../test/harness/client-world.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { INIT_PRODUCER_ID, METADATA, PRODUCE } from './apis.ts';
 import { ClientError } from './client-error.ts';
 import { Connection } from './connection.ts';
@@ -41,13 +42,13 @@ test('requests given before the connection is ready are sent after the negotiati
   assert.deepEqual(ids, [100, 101, 102, 103]);
   assert.deepEqual(
     world.broker.seen.map(({ apiKey }) => apiKey),
-    [18, 22, 22, 22, 22],
+    [ApiKey.API_VERSIONS, ...Array<number>(4).fill(ApiKey.INIT_PRODUCER_ID)],
   );
   assert.equal(connection.unansweredCount, 0);
 });
 
 test('the highest version that both sides speak is used, and a request can ask for a lower one', () => {
-  const world = clientWorld({ 3: 9 });
+  const world = clientWorld({ [ApiKey.METADATA]: 9 });
   const { connection } = connect(world);
   const versions: number[] = [];
   const prepare = (version: number) => {
@@ -65,7 +66,7 @@ test('the highest version that both sides speak is used, and a request can ask f
 });
 
 test('a broker that does not know our ApiVersions version is asked again in one that it knows', () => {
-  const world = clientWorld({ 18: 2 });
+  const world = clientWorld({ [ApiKey.API_VERSIONS]: 2 });
   const { connection } = connect(world);
   world.clock.runUntilIdle();
   assert.deepEqual(
@@ -76,7 +77,7 @@ test('a broker that does not know our ApiVersions version is asked again in one 
 });
 
 test('an API without a common version is an error of that request alone', () => {
-  const world = clientWorld({ 3: -1 });
+  const world = clientWorld({ [ApiKey.METADATA]: -1 });
   const { connection } = connect(world);
   const outcomes: unknown[] = [];
   connection.send(
@@ -111,7 +112,7 @@ test('a value that cannot be written is an error of that request alone, also if 
 test('a request without an answer ends the connection at its deadline, and all that waited fail', () => {
   const world = clientWorld();
   const { connection, closed } = connect(world);
-  world.broker.meddle = ({ apiKey }) => (apiKey === 18 ? null : 'silence');
+  world.broker.meddle = ({ apiKey }) => (apiKey === ApiKey.API_VERSIONS ? null : 'silence');
   const outcomes: unknown[] = [];
   connection.send(INIT_PRODUCER_ID, initProducerId, { timeoutMs: 300 }, (outcome) => outcomes.push(outcome));
   connection.send(
@@ -133,7 +134,7 @@ test('a request without an answer ends the connection at its deadline, and all t
 test('a broker that hangs up, one that is not there and one that talks nonsense are told apart', () => {
   const world = clientWorld();
   const hungUp = connect(world);
-  world.broker.meddle = ({ apiKey }) => (apiKey === 22 ? 'lose-request' : null);
+  world.broker.meddle = ({ apiKey }) => (apiKey === ApiKey.INIT_PRODUCER_ID ? 'lose-request' : null);
   let outcome: unknown;
   hungUp.connection.send(INIT_PRODUCER_ID, initProducerId, {}, (given) => {
     outcome = given;
@@ -181,7 +182,7 @@ test('a request that is not answered is done when it was sent', () => {
   assert.equal(outcome, 'none yet');
   world.clock.runUntilIdle();
   assert.equal(outcome, undefined);
-  assert.equal(world.broker.seen.at(-1)?.apiKey, 0);
+  assert.equal(world.broker.seen.at(-1)?.apiKey, ApiKey.PRODUCE);
 });
 
 test('closing tells every request, once, and the owner after them', () => {

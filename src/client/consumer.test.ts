@@ -9,6 +9,7 @@ import {
 import type { Meddling } from '../../test/harness/model-broker.ts';
 import { ErrorCode } from '../base/errors.ts';
 import type { CompressionCodec } from '../io/compute.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import type { FetchRequest } from '../protocol/messages/fetch.ts';
 import { ClientError } from './client-error.ts';
 import { Consumer, type ConsumerOptions, type FetchedRecords } from './consumer.ts';
@@ -102,7 +103,7 @@ test('several partitions are read side by side in one fetch session that names o
     assert.deepEqual(perPartition.get(partition), numbers(0, 50));
   assert.deepEqual(await poll(world, consumer, 200), []);
   const fetches = world.broker.seen
-    .filter(({ apiKey }) => apiKey === 1)
+    .filter(({ apiKey }) => apiKey === ApiKey.FETCH)
     .map(({ body }) => body as FetchRequest);
   assert.equal(fetches[0]?.sessionEpoch, 0);
   assert.equal(fetches[1]?.sessionEpoch, 1);
@@ -125,7 +126,7 @@ test('lost connections, lost sessions and passing errors neither lose nor repeat
   ];
   let fetches = 0;
   world.broker.meddle = ({ apiKey }) => {
-    if (apiKey !== 1) return null;
+    if (apiKey !== ApiKey.FETCH) return null;
     if (++fetches % 7 === 0) world.broker.forgetSessions();
     return script[fetches % script.length] ?? null;
   };
@@ -221,7 +222,7 @@ test('records that do not match their checksum fail the poll', async () => {
 });
 
 test('an older broker is fetched from by topic name', async () => {
-  const world = clientWorld({ 1: 12, 0: 12, 3: 9 });
+  const world = clientWorld({ [ApiKey.FETCH]: 12, [ApiKey.PRODUCE]: 12, [ApiKey.METADATA]: 9 });
   await writeNumbers(world, 30);
   const consumer = newConsumer(world);
   consumer.assign([{ topic: 't', partition: 0, offset: 0 }]);

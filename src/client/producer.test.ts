@@ -9,6 +9,7 @@ import {
 } from '../../test/harness/client-world.ts';
 import type { Meddling } from '../../test/harness/model-broker.ts';
 import { ErrorCode } from '../base/errors.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import type { InitProducerIdRequest } from '../protocol/messages/init-producer-id.ts';
 import type { ProduceRequest } from '../protocol/messages/produce.ts';
 import { BatchView } from '../records/batch.ts';
@@ -156,7 +157,7 @@ test('a batch that is refused for good fails alone; those behind it are written 
 test('records that were not acknowledged in time fail, and a new producer id is taken before more is sent', () => {
   const world = clientWorld();
   const producer = newProducer(world, { deliveryTimeoutMs: 2_000, requestTimeoutMs: 500 });
-  world.broker.meddle = ({ apiKey }) => (apiKey === 0 ? 'lose-answer' : null);
+  world.broker.meddle = ({ apiKey }) => (apiKey === ApiKey.PRODUCE ? 'lose-answer' : null);
   const outcomes = produceNumbers(producer, 5);
   world.clock.runUntilTrue(() => producer.outstandingCount === 0);
   assert.deepEqual(
@@ -179,7 +180,7 @@ test('a batch may be in the log of a leader that is none any more, and what foll
   const world = clientWorld();
   const producer = newProducer(world, { deliveryTimeoutMs: 2_000 });
   const moved = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, isAppended: true };
-  world.broker.meddle = ({ apiKey }) => (apiKey === 0 ? moved : null);
+  world.broker.meddle = ({ apiKey }) => (apiKey === ApiKey.PRODUCE ? moved : null);
   const outcomes = produceNumbers(producer, 5);
   world.clock.runUntilTrue(() => producer.outstandingCount === 0);
   assert.ok(outcomes.every(({ error }) => error?.reason === 'DELIVERY_TIMEOUT'));
@@ -245,7 +246,7 @@ test('with acks 0 nothing is awaited and no producer id is asked for', () => {
     Array(10).fill([-1, null]),
   );
   assert.deepEqual(valuesIn(world), numbers(10));
-  assert.ok(!world.broker.seen.some(({ apiKey }) => apiKey === 22));
+  assert.ok(!world.broker.seen.some(({ apiKey }) => apiKey === ApiKey.INIT_PRODUCER_ID));
 });
 
 test('with acks 0 the leader is looked up again when its connection ends', () => {
@@ -253,7 +254,7 @@ test('with acks 0 the leader is looked up again when its connection ends', () =>
   const producer = newProducer(world, { acks: 0 });
   produceNumbers(producer, 1);
   world.clock.runFor(1_000);
-  const lookups = (): number => world.broker.seen.filter(({ apiKey }) => apiKey === 3).length;
+  const lookups = (): number => world.broker.seen.filter(({ apiKey }) => apiKey === ApiKey.METADATA).length;
   const before = lookups();
   meddleWith(world, 0, ['lose-request']);
   produceNumbers(producer, 1);
@@ -333,10 +334,11 @@ test('batches of several partitions travel in one request', () => {
   for (let i = 0; i < 30; i++)
     producer.produce({ topic: 't', partition: i % 3, value: String(i) }, () => undefined);
   world.clock.runUntilTrue(() => producer.outstandingCount === 0);
-  const requests = world.broker.seen.filter(({ apiKey }) => apiKey === 0);
+  const requests = world.broker.seen.filter(({ apiKey }) => apiKey === ApiKey.PRODUCE);
   assert.equal(requests.length, 1);
   const request = requests[0]?.body as ProduceRequest;
   assert.equal(request.topicData[0]?.partitionData.length, 3);
-  const init = world.broker.seen.find(({ apiKey }) => apiKey === 22)?.body as InitProducerIdRequest;
+  const init = world.broker.seen.find(({ apiKey }) => apiKey === ApiKey.INIT_PRODUCER_ID)
+    ?.body as InitProducerIdRequest;
   assert.equal(init.transactionalId, null);
 });

@@ -1,14 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../base/errors.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { ClientError } from './client-error.ts';
 import { ApiVersionTable } from './negotiation.ts';
 import type { SaslLogin } from '../security/peer-security.ts';
 import { type LoggedIn, logIn } from './sasl-exchange.ts';
 
 const VERSIONS = [
-  { apiKey: 17, minVersion: 0, maxVersion: 1 },
-  { apiKey: 36, minVersion: 0, maxVersion: 2 },
+  { apiKey: ApiKey.SASL_HANDSHAKE, minVersion: 0, maxVersion: 1 },
+  { apiKey: ApiKey.SASL_AUTHENTICATE, minVersion: 0, maxVersion: 2 },
 ];
 
 /** A login that sends `a`, then `aa`, … until it gets an empty challenge. */

@@ -6,9 +6,7 @@ import {
   type Requester,
   ResourceType,
 } from '../security/authorizer.ts';
-
-const CREATE_TOPICS = 19;
-const DESCRIBE_QUORUM = 55;
+import { ApiKey } from '../protocol/api-keys.ts';
 
 /**
  * Makes ClusterAction sufficient for the two admin requests that a broker sends for itself: creating an
@@ -37,7 +35,7 @@ function isNeededByBrokers(
   resourceType: number,
   name: string,
 ): boolean {
-  if (apiKey === DESCRIBE_QUORUM) return operation === AclOperation.DESCRIBE;
+  if (apiKey === ApiKey.DESCRIBE_QUORUM) return operation === AclOperation.DESCRIBE;
   const isCreation = operation === AclOperation.CREATE && resourceType === ResourceType.TOPIC;
-  return apiKey === CREATE_TOPICS && isCreation && isInternalTopic(name);
+  return apiKey === ApiKey.CREATE_TOPICS && isCreation && isInternalTopic(name);
 }

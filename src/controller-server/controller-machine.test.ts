@@ -15,6 +15,7 @@ import { openLogDirectories } from '../log/open-directories.ts';
 import type { MetadataDelta } from '../metadata/metadata-delta.ts';
 import { MetadataImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { QuorumController } from './quorum-controller.ts';
 
 const ANYONE = { principal: 'User:ANONYMOUS', clientHost: '127.0.0.1' };
@@ -181,10 +182,11 @@ export class Machine {
 
   /** Registers broker 1 and has it unfenced; returns its epoch. */
   joinBroker(incarnation = 1): number {
-    const brokerEpoch = this.call(62, registration(1, { incarnation }), 4).response?.brokerEpoch ?? -1;
+    const brokerEpoch =
+      this.call(ApiKey.BROKER_REGISTRATION, registration(1, { incarnation }), 4).response?.brokerEpoch ?? -1;
     const currentMetadataOffset = this.follower.image.provenance.offset;
     const beat = { brokerId: 1, brokerEpoch, currentMetadataOffset, wantFence: false, wantShutDown: false };
-    this.call(63, { ...beat, offlineLogDirs: [] }, 1);
+    this.call(ApiKey.BROKER_HEARTBEAT, { ...beat, offlineLogDirs: [] }, 1);
     return brokerEpoch;
   }
 }

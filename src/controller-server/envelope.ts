@@ -5,7 +5,7 @@
 import { ErrorCode } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
 import type { SendPart } from '../io/network.ts';
-import { apiByKey } from '../protocol/api-keys.ts';
+import { ApiKey, apiByKey } from '../protocol/api-keys.ts';
 import { EnvelopeRequest, EnvelopeResponse } from '../protocol/messages/envelope.ts';
 import { isMisdirected } from '../protocol/misdirected.ts';
 import { decodeAddress, decodePrincipal } from '../protocol/principal-bytes.ts';
@@ -22,7 +22,7 @@ const SIZE_PREFIX_BYTES = 4;
 /** The handler of Envelope over a table, which has the handlers of what is inside. */
 export function envelopeApi(table: DispatchTable, authorizer: Authorizer, logger: Logger): ApiHandler {
   return api({
-    apiKey: 58,
+    apiKey: ApiKey.ENVELOPE,
     minVersion: 0,
     maxVersion: 0,
     request: EnvelopeRequest,

@@ -6,8 +6,8 @@ import {
   type MetadataChange,
 } from '../controller/cluster-events.ts';
 import type { ControllerRequest } from '../controller/controller-request.ts';
-import { ControllerApi, type ControllerApis } from '../metadata/channel/controller-apis.ts';
-import { apiByKey } from '../protocol/api-keys.ts';
+import { type ControllerApis } from '../metadata/channel/controller-apis.ts';
+import { ApiKey, apiByKey } from '../protocol/api-keys.ts';
 import { formatKey, keyOf, type VoterSet } from '../raft/voter-set.ts';
 
 /** A change with more events of one kind gets a single summary line for them. */
@@ -65,16 +65,16 @@ export class EventLog {
 
 /** The cause of the changes that a request leads to. */
 export function causeOf({ apiKey, body }: ControllerRequest): ChangeCause {
-  if (apiKey === ControllerApi.BROKER_HEARTBEAT) {
-    const heartbeat = body as ControllerApis[63]['request'];
+  if (apiKey === ApiKey.BROKER_HEARTBEAT) {
+    const heartbeat = body as ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['request'];
     return { reason: heartbeatReason(heartbeat), isShutdown: heartbeat.wantShutDown };
   }
-  const isFromBroker = 'brokerId' in body && apiKey !== ControllerApi.UNREGISTER_BROKER;
+  const isFromBroker = 'brokerId' in body && apiKey !== ApiKey.UNREGISTER_BROKER;
   const sender = isFromBroker ? ` from broker ${body.brokerId}` : '';
   return { reason: `${apiByKey(apiKey)?.name} request${sender}`, isShutdown: false };
 }
 
-function heartbeatReason(heartbeat: ControllerApis[63]['request']): string {
+function heartbeatReason(heartbeat: ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['request']): string {
   const { brokerId, wantShutDown, wantFence, offlineLogDirs } = heartbeat;
   if (wantShutDown) return `controlled shutdown of broker ${brokerId}`;
   if (wantFence) return `broker ${brokerId} asked to be fenced`;

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createTopics } from '../controller/controller-harness.test.ts';
 import { BatchView } from '../records/batch.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { Machine } from './controller-machine.test.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 
@@ -13,7 +14,11 @@ function stopped(): Machine {
   machine.start();
   machine.joinBroker();
   for (let i = 0; i < 5; i++) {
-    machine.call(19, createTopics([{ name: `t${i}`, numPartitions: 1, replicationFactor: 1 }]), 7);
+    machine.call(
+      ApiKey.CREATE_TOPICS,
+      createTopics([{ name: `t${i}`, numPartitions: 1, replicationFactor: 1 }]),
+      7,
+    );
   }
   machine.stop();
   return machine;

@@ -23,6 +23,7 @@ import { BatchField, BatchView } from '../records/batch.ts';
 import { readSnapshot, snapshotBatches, type SnapshotPreamble } from '../quorum/snapshot-format.ts';
 import { type LoadedSnapshot, MetadataSnapshots, snapshotLimits } from '../quorum/metadata-snapshots.ts';
 import { metadataLogConfig } from '../quorum/raft-start.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { contentOf, Machine } from './controller-machine.test.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 
@@ -137,7 +138,7 @@ test('snapshots are written as the log grows, the log begins where the oldest do
   const machine = new Machine({ configs: SMALL });
   machine.start();
   machine.joinBroker();
-  for (let i = 0; i < 60; i++) machine.call(19, topic(`t${i}`), 7);
+  for (let i = 0; i < 60; i++) machine.call(ApiKey.CREATE_TOPICS, topic(`t${i}`), 7);
   machine.clock.runFor(200_000);
   const there = snapshots(machine);
   assert.ok(there.length >= 1 && (there[0] as number) > 50, `old snapshots go: ${there.join(', ')}`);
@@ -152,7 +153,7 @@ test('snapshots are written as the log grows, the log begins where the oldest do
   assert.equal(machine.follower.first?.provenance.offset, (snapshots(machine).at(-1) as number) - 1);
   assert.deepEqual(contentWithoutPlace(machine.follower.image), before);
   machine.driver?.checkInvariants();
-  assert.equal(machine.call(19, topic('one-more'), 7).errorCode, 0);
+  assert.equal(machine.call(ApiKey.CREATE_TOPICS, topic('one-more'), 7).errorCode, 0);
   machine.stop();
 });
 
@@ -160,7 +161,7 @@ test('a snapshot is written for time’s sake while there is something new, and 
   const machine = new Machine({ configs: { 'metadata.log.max.snapshot.interval.ms': '60000' } });
   machine.start();
   machine.joinBroker();
-  machine.call(19, topic('a'), 7);
+  machine.call(ApiKey.CREATE_TOPICS, topic('a'), 7);
   // The broker's session ends soon, which is a change; nothing else happens after it.
   machine.clock.runFor(200_000);
   const first = snapshots(machine);
@@ -168,7 +169,7 @@ test('a snapshot is written for time’s sake while there is something new, and 
   machine.clock.runFor(600_000);
   assert.deepEqual(snapshots(machine), first);
   machine.joinBroker();
-  assert.equal(machine.call(19, topic('b'), 7).response?.topics[0]?.errorCode, 0);
+  assert.equal(machine.call(ApiKey.CREATE_TOPICS, topic('b'), 7).response?.topics[0]?.errorCode, 0);
   machine.clock.runFor(61_000);
   assert.ok(snapshots(machine).length > first.length);
   machine.stop();
@@ -179,13 +180,17 @@ test('a stop writes a snapshot where the next start has clearly less to replay b
   machine.start();
   machine.joinBroker();
   const many = (name: string) => createTopics([{ name, numPartitions: 900, replicationFactor: 1 }]);
-  assert.equal(machine.call(19, many('kept'), 7).errorCode, 0);
+  assert.equal(machine.call(ApiKey.CREATE_TOPICS, many('kept'), 7).errorCode, 0);
   machine.writeLastSnapshot();
   assert.deepEqual(snapshots(machine), [], 'it would hold as much as the log');
-  assert.equal(machine.call(19, many('gone'), 7).errorCode, 0);
+  assert.equal(machine.call(ApiKey.CREATE_TOPICS, many('gone'), 7).errorCode, 0);
   const topicId = machine.follower.image.topics.byName('gone')?.id as string;
   assert.equal(
-    machine.call(20, { topics: [{ name: null, topicId }], topicNames: [], timeoutMs: 1000 }, 6).errorCode,
+    machine.call(
+      ApiKey.DELETE_TOPICS,
+      { topics: [{ name: null, topicId }], topicNames: [], timeoutMs: 1000 },
+      6,
+    ).errorCode,
     0,
   );
   machine.writeLastSnapshot();
@@ -209,9 +214,17 @@ test('a loss of power at any moment of a stop’s snapshot loses nothing', () =>
     machine.start();
     machine.joinBroker();
     for (const name of ['kept', 'gone'])
-      machine.call(19, createTopics([{ name, numPartitions: 600, replicationFactor: 1 }]), 7);
+      machine.call(
+        ApiKey.CREATE_TOPICS,
+        createTopics([{ name, numPartitions: 600, replicationFactor: 1 }]),
+        7,
+      );
     const topicId = machine.follower.image.topics.byName('gone')?.id as string;
-    machine.call(20, { topics: [{ name: null, topicId }], topicNames: [], timeoutMs: 1000 }, 6);
+    machine.call(
+      ApiKey.DELETE_TOPICS,
+      { topics: [{ name: null, topicId }], topicNames: [], timeoutMs: 1000 },
+      6,
+    );
     const before = contentWithoutPlace(machine.follower.image);
     machine.driver?.writeLastSnapshot(() => undefined);
     machine.clock.runFor(delayMs);
@@ -230,7 +243,7 @@ function stoppedWithSnapshots(): { readonly machine: Machine; readonly before: u
   const machine = new Machine({ configs: { ...SMALL, 'metadata.max.retention.bytes': '1000000' } });
   machine.start();
   machine.joinBroker();
-  for (let i = 0; i < 30; i++) machine.call(19, topic(`t${i}`), 7);
+  for (let i = 0; i < 30; i++) machine.call(ApiKey.CREATE_TOPICS, topic(`t${i}`), 7);
   machine.clock.runFor(1000);
   const before = contentWithoutPlace(machine.follower.image);
   machine.stop();
@@ -267,7 +280,7 @@ test('a log that ends before the snapshot begins anew after it', () => {
   const machine = new Machine({ configs: SMALL });
   machine.start();
   machine.joinBroker();
-  for (let i = 0; i < 30; i++) machine.call(19, topic(`t${i}`), 7);
+  for (let i = 0; i < 30; i++) machine.call(ApiKey.CREATE_TOPICS, topic(`t${i}`), 7);
   machine.clock.runFor(1000);
   machine.stop();
   const newest = snapshots(machine).at(-1) as number;
@@ -278,7 +291,7 @@ test('a log that ends before the snapshot begins anew after it', () => {
   machine.start();
   assert.equal(machine.follower.first?.provenance.offset, newest - 1);
   assert.ok(machine.follower.image.topics.size > 0);
-  assert.equal(machine.call(19, topic('one-more'), 7).errorCode, 0);
+  assert.equal(machine.call(ApiKey.CREATE_TOPICS, topic('one-more'), 7).errorCode, 0);
   machine.stop();
   machine.start();
   assert.ok(machine.follower.image.topics.byName('one-more') !== undefined);
@@ -289,7 +302,7 @@ test('a snapshot that was fetched and is not taken yet stands for the log at a s
   const machine = new Machine({ configs: SMALL });
   machine.start();
   machine.joinBroker();
-  for (let i = 0; i < 30; i++) machine.call(19, topic(`t${i}`), 7);
+  for (let i = 0; i < 30; i++) machine.call(ApiKey.CREATE_TOPICS, topic(`t${i}`), 7);
   machine.clock.runFor(1000);
   machine.stop();
   const { clock, disk, config } = machine;
@@ -341,7 +354,8 @@ test('a snapshot that cannot be written harms nothing and is tried again', () =>
   const driver = machine.start();
   machine.joinBroker();
   const lift = machine.disk.faults.add({ operation: 'rename', pathPrefix: machine.logPath, code: 'ENOSPC' });
-  for (let i = 0; i < 30; i++) assert.equal(machine.call(19, topic(`t${i}`), 7).errorCode, 0);
+  for (let i = 0; i < 30; i++)
+    assert.equal(machine.call(ApiKey.CREATE_TOPICS, topic(`t${i}`), 7).errorCode, 0);
   assert.deepEqual(snapshots(machine), []);
   lift();
   machine.clock.runFor(61_000);

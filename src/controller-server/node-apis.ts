@@ -5,6 +5,7 @@
  */
 import { ErrorCode } from '../base/errors.ts';
 import type { ControllerApiKey, ControllerApis } from '../metadata/channel/controller-apis.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import {
   AllocateProducerIdsRequest,
   AllocateProducerIdsResponse,
@@ -30,15 +31,13 @@ import { type ApiHandler, api } from '../server/dispatch.ts';
 import { forward, type ForwardServices } from '../server/forward.ts';
 
 const APIS: readonly (readonly [ControllerApiKey, MessageSpec, MessageSpec])[] = [
-  [56, AlterPartitionRequest, AlterPartitionResponse],
-  [62, BrokerRegistrationRequest, BrokerRegistrationResponse],
-  [63, BrokerHeartbeatRequest, BrokerHeartbeatResponse],
-  [67, AllocateProducerIdsRequest, AllocateProducerIdsResponse],
-  [70, ControllerRegistrationRequest, ControllerRegistrationResponse],
-  [73, AssignReplicasToDirsRequest, AssignReplicasToDirsResponse],
+  [ApiKey.ALTER_PARTITION, AlterPartitionRequest, AlterPartitionResponse],
+  [ApiKey.BROKER_REGISTRATION, BrokerRegistrationRequest, BrokerRegistrationResponse],
+  [ApiKey.BROKER_HEARTBEAT, BrokerHeartbeatRequest, BrokerHeartbeatResponse],
+  [ApiKey.ALLOCATE_PRODUCER_IDS, AllocateProducerIdsRequest, AllocateProducerIdsResponse],
+  [ApiKey.CONTROLLER_REGISTRATION, ControllerRegistrationRequest, ControllerRegistrationResponse],
+  [ApiKey.ASSIGN_REPLICAS_TO_DIRS, AssignReplicasToDirsRequest, AssignReplicasToDirsResponse],
 ];
-
-const BROKER_HEARTBEAT = 63;
 
 /** What these APIs work with. */
 export interface NodeApisServices extends ForwardServices {
@@ -69,8 +68,8 @@ export function nodeApis(services: NodeApisServices): ApiHandler[] {
         );
         if (!isAllowed) return refuse(ErrorCode.CLUSTER_AUTHORIZATION_FAILED);
         const asked = body as ControllerApis[typeof apiKey]['request'];
-        if (apiKey === BROKER_HEARTBEAT) {
-          const { brokerId, brokerEpoch } = body as ControllerApis[63]['request'];
+        if (apiKey === ApiKey.BROKER_HEARTBEAT) {
+          const { brokerId, brokerEpoch } = body as ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['request'];
           const { connection } = context;
           const incarnation = `${brokerId}:${brokerEpoch}`;
           heartbeatConnections.set(incarnation, connection.id);

@@ -14,6 +14,7 @@ import type { LogDirectory } from '../log/log-directory.ts';
 import { BatchView } from '../records/batch.ts';
 import { decodeControlRecord } from '../records/control-records.ts';
 import { readRecords } from '../records/reader.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { RECLAIM_DELAY_MS } from './quorum-controller.ts';
 import { snapshotBatches } from '../quorum/snapshot-format.ts';
 import { contentOf, Machine } from './controller-machine.test.ts';
@@ -59,7 +60,7 @@ test('every start begins a new epoch and gives late subscribers all there is', (
   const machine = new Machine();
   machine.start();
   machine.joinBroker();
-  machine.call(19, topic('a'), 7);
+  machine.call(ApiKey.CREATE_TOPICS, topic('a'), 7);
   const before = contentOf(machine.follower.image);
   machine.stop();
   const driver = machine.start();
@@ -67,7 +68,7 @@ test('every start begins a new epoch and gives late subscribers all there is', (
   assert.match(batches(machine).at(-1) as string, /^\d+\+1 e2 .*LEADER_CHANGE/);
   const { records } = before as { records: unknown };
   assert.deepEqual([...machine.follower.image.toRecords()], records);
-  for (let i = 0; i < 10; i++) machine.call(19, topic(`b${i}`), 7);
+  for (let i = 0; i < 10; i++) machine.call(ApiKey.CREATE_TOPICS, topic(`b${i}`), 7);
   let late: unknown = null;
   driver.subscribe({
     onMetadata: (delta, image) => {
@@ -85,7 +86,7 @@ test('an answer comes after its records are flushed and published', () => {
   const machine = new Machine();
   const driver = machine.start();
   machine.joinBroker();
-  const answer = machine.ask(19, topic('a'), 7);
+  const answer = machine.ask(ApiKey.CREATE_TOPICS, topic('a'), 7);
   assert.equal(driver.image.topics.size, 1, 'the next request sees it');
   while (answer.errorCode === null) {
     assert.equal(machine.follower.image.topics.size, driver.committedEndOffset > 12 ? 1 : 0);
@@ -104,7 +105,7 @@ test('requests of one turn, and all that come while a flush runs, share a flush'
     machine.clock.runUntilTrue(() => answers.every(({ errorCode }) => errorCode !== null));
   const before = machine.follower.calls;
   let committed = driver.committedEndOffset;
-  const answers = Array.from({ length: 20 }, (_, i) => machine.ask(19, topic(`t${i}`), 7));
+  const answers = Array.from({ length: 20 }, (_, i) => machine.ask(ApiKey.CREATE_TOPICS, topic(`t${i}`), 7));
   machine.clock.runUntilTrue(() => {
     if (driver.committedEndOffset !== committed) flushes++;
     committed = driver.committedEndOffset;
@@ -120,8 +121,8 @@ test('a request that changes nothing waits for what it has seen', () => {
   const machine = new Machine();
   const driver = machine.start();
   machine.joinBroker();
-  const created = machine.ask(19, topic('a'), 7);
-  const again = machine.ask(19, topic('a'), 7);
+  const created = machine.ask(ApiKey.CREATE_TOPICS, topic('a'), 7);
+  const again = machine.ask(ApiKey.CREATE_TOPICS, topic('a'), 7);
   const order: string[] = [];
   machine.clock.runUntilTrue(() => {
     if (created.errorCode !== null && !order.includes('created')) order.push('created');
@@ -137,7 +138,7 @@ test('brokers are fenced when their session ends though nobody asks anything', (
   const machine = new Machine();
   machine.start();
   machine.joinBroker();
-  machine.call(19, topic('a'), 7);
+  machine.call(ApiKey.CREATE_TOPICS, topic('a'), 7);
   assert.equal(machine.follower.image.cluster.isUnfenced(1), true);
   machine.clock.runFor(8900);
   assert.equal(machine.follower.image.cluster.isUnfenced(1), true);
@@ -155,9 +156,11 @@ test('a heartbeat that waits behind a large request still extends the session', 
   // In the queue: the large request, the check for expired sessions, the heartbeat.
   const expiryMs = clock.monotonicMs() + 3000;
   const large = createTopics([{ name: 'large', numPartitions: 5000, replicationFactor: 1 }]);
-  clock.schedule(expiryMs, () => machine.ask(19, large, 7));
+  clock.schedule(expiryMs, () => machine.ask(ApiKey.CREATE_TOPICS, large, 7));
   driver.brokerLost(1, brokerEpoch);
-  clock.schedule(expiryMs, () => machine.ask(63, { ...heartbeat, wantFence: false, wantShutDown: false }, 1));
+  clock.schedule(expiryMs, () =>
+    machine.ask(ApiKey.BROKER_HEARTBEAT, { ...heartbeat, wantFence: false, wantShutDown: false }, 1),
+  );
   clock.runFor(4000);
   assert.equal(driver.timedOutHeartbeats, 0);
 });
@@ -177,22 +180,25 @@ test('a full disk makes the controller resign: state as committed, NOT_CONTROLLE
   const machine = new Machine();
   const driver = machine.start();
   machine.joinBroker();
-  machine.call(19, topic('a'), 7);
+  machine.call(ApiKey.CREATE_TOPICS, topic('a'), 7);
   const committed = contentOf(driver.image);
   machine.disk.capacityBytes = 0;
-  const [first, second] = [machine.ask(19, topic('b'), 7), machine.ask(19, topic('c'), 7)];
+  const [first, second] = [
+    machine.ask(ApiKey.CREATE_TOPICS, topic('b'), 7),
+    machine.ask(ApiKey.CREATE_TOPICS, topic('c'), 7),
+  ];
   machine.clock.runUntilTrue(() => first.errorCode !== null && second.errorCode !== null);
   assert.deepEqual([first.errorCode, second.errorCode], [41, 41]);
   assert.equal(driver.state, 'resigned');
   assert.deepEqual(contentOf(driver.image), committed);
   driver.checkInvariants();
-  assert.equal(machine.call(19, topic('d'), 7).errorCode, 41);
+  assert.equal(machine.call(ApiKey.CREATE_TOPICS, topic('d'), 7).errorCode, 41);
   machine.clock.runFor(5 * RECLAIM_DELAY_MS);
   assert.notEqual(driver.state, 'leading');
   machine.disk.capacityBytes = Number.MAX_SAFE_INTEGER;
   assert.ok(machine.clock.runUntilTrue(() => driver.state === 'leading', 3 * RECLAIM_DELAY_MS));
   assert.ok(driver.epoch > 1);
-  assert.equal(machine.call(19, topic('b'), 7).errorCode, 0);
+  assert.equal(machine.call(ApiKey.CREATE_TOPICS, topic('b'), 7).errorCode, 0);
   assert.deepEqual([...machine.follower.image.topics.all()].map(({ name }) => name).sort(), ['a', 'b']);
   assert.deepEqual(contentOf(machine.follower.image), contentOf(driver.image));
 });
@@ -203,13 +209,13 @@ test('a failed flush takes the controller offline for good', () => {
   const driver = machine.start();
   machine.joinBroker();
   const lift = machine.disk.faults.add({ operation: 'flush', pathPrefix: machine.logPath });
-  assert.equal(machine.call(19, topic('a'), 7).errorCode, 56);
+  assert.equal(machine.call(ApiKey.CREATE_TOPICS, topic('a'), 7).errorCode, 56);
   lift();
   assert.equal(driver.state, 'offline');
   assert.equal(driver.image.topics.size, 0);
   machine.clock.runFor(60_000);
   assert.equal(driver.state, 'offline');
-  assert.equal(machine.call(19, topic('b'), 7).errorCode, 56);
+  assert.equal(machine.call(ApiKey.CREATE_TOPICS, topic('b'), 7).errorCode, 56);
   machine.stop();
 });
 
@@ -284,7 +290,7 @@ test('a node that was formatted as the one dynamic voter leads, and its files sa
     `{"leaderId":1,"leaderEpoch":${driver.epoch},"votedId":1,"votedDirectoryId":"${directoryId}","data_version":1}`,
   );
   machine.joinBroker();
-  assert.equal(machine.call(19, topic('a'), 7).errorCode, 0);
+  assert.equal(machine.call(ApiKey.CREATE_TOPICS, topic('a'), 7).errorCode, 0);
   const { epoch } = driver;
   machine.stop();
   assert.equal(machine.start().epoch, epoch + 1);
@@ -295,14 +301,14 @@ test('a request made while the driver closes is answered', () => {
   const machine = new Machine();
   machine.start();
   machine.joinBroker();
-  const answer = machine.ask(19, topic('a'), 7);
+  const answer = machine.ask(ApiKey.CREATE_TOPICS, topic('a'), 7);
   machine.stop();
   assert.equal(answer.errorCode, 41);
 });
 
 /** Ids of topics that a request may remove. */
 function doomedBy(request: AnyControllerRequest, image: MetadataImage): Uuid[] {
-  if (request.apiKey !== 20) return [];
+  if (request.apiKey !== ApiKey.DELETE_TOPICS) return [];
   return request.body.topics.map(({ name, topicId }) =>
     name === null ? topicId : (image.topics.byName(name)?.id ?? topicId),
   );
@@ -310,8 +316,9 @@ function doomedBy(request: AnyControllerRequest, image: MetadataImage): Uuid[] {
 
 /** Ids of topics that an answer says were made. */
 function madeBy({ request, answer }: Asked): Uuid[] {
-  if (request.apiKey !== 19 || request.body.validateOnly || answer.errorCode !== 0) return [];
-  const { topics } = answer.response as ControllerApis[19]['response'];
+  if (request.apiKey !== ApiKey.CREATE_TOPICS || request.body.validateOnly || answer.errorCode !== 0)
+    return [];
+  const { topics } = answer.response as ControllerApis[typeof ApiKey.CREATE_TOPICS]['response'];
   return topics.filter(({ errorCode }) => errorCode === 0).map(({ topicId }) => topicId as Uuid);
 }
 
@@ -430,16 +437,16 @@ test('thousands of partitions are made in steps: requests that come meanwhile fi
   machine.start();
   machine.joinBroker();
   const many = (name: string) => createTopics([{ name, numPartitions: 5_000, replicationFactor: 1 }]);
-  const made = machine.ask(19, many('many'), 7);
-  const again = machine.ask(19, topic('many'), 7);
+  const made = machine.ask(ApiKey.CREATE_TOPICS, many('many'), 7);
+  const again = machine.ask(ApiKey.CREATE_TOPICS, topic('many'), 7);
   assert.equal(machine.driver?.image.topics.size, 0, 'it takes more than the call');
   assert.ok(machine.clock.runUntilTrue(() => again.errorCode !== null));
   assert.equal(made.response?.topics[0]?.errorCode, ErrorCode.NONE);
   assert.equal(again.response?.topics[0]?.errorCode, ErrorCode.TOPIC_ALREADY_EXISTS);
   assert.equal(machine.follower.image.topics.byName('many')?.partitionCount, 5_000);
   assert.match(batches(machine).at(-1) as string, /^\d+\+5001 e1$/, 'one batch, all or nothing');
-  const lost = machine.ask(19, many('lost'), 7);
-  const waiting = machine.ask(19, topic('waiting'), 7);
+  const lost = machine.ask(ApiKey.CREATE_TOPICS, many('lost'), 7);
+  const waiting = machine.ask(ApiKey.CREATE_TOPICS, topic('waiting'), 7);
   machine.stop();
   assert.ok(machine.clock.runUntilTrue(() => waiting.errorCode !== null));
   assert.deepEqual([lost.errorCode, waiting.errorCode], [ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_CONTROLLER]);

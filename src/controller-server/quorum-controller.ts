@@ -3,11 +3,7 @@ import { BrokerError } from '../base/broker-error.ts';
 import { ErrorCode } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
 import { ConfigRules } from '../controller/config-rules.ts';
-import {
-  ControllerApi,
-  type ControllerApiKey,
-  type ControllerApis,
-} from '../metadata/channel/controller-apis.ts';
+import { type ControllerApiKey, type ControllerApis } from '../metadata/channel/controller-apis.ts';
 import { Controller } from '../controller/controller.ts';
 import { DiskError } from '../io/disk.ts';
 import type { LogDirectory } from '../log/log-directory.ts';
@@ -21,6 +17,7 @@ import type { MetadataPublication } from '../metadata/metadata-loader.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { ControllerAnswer, MetadataSource } from '../metadata/channel/controller-channel.ts';
 import { type ControllerCall, RequestChannel } from '../metadata/channel/request-channel.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { CommitLatency } from './commit-latency.ts';
 import { ControllerWork } from './controller-work.ts';
 import { IdleRecords } from './idle-records.ts';
@@ -277,8 +274,8 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     done: ControllerAnswer<K>,
   ): void {
     const { clock } = this.#environment;
-    if (apiKey === ControllerApi.BROKER_HEARTBEAT) {
-      const { brokerId, brokerEpoch } = body as ControllerApis[63]['request'];
+    if (apiKey === ApiKey.BROKER_HEARTBEAT) {
+      const { brokerId, brokerEpoch } = body as ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['request'];
       this.#controller.heartbeatArrived(brokerId, brokerEpoch, clock.monotonicMs());
     }
     if (!this.#mayAppend() || this.#commits.isFull || this.#work.isFull) {

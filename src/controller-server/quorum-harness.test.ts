@@ -14,6 +14,7 @@ import { openLogDirectories } from '../log/open-directories.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { RequestToSend, ServedApiKey } from '../raft/raft-api.ts';
 import { endpointsOf, overTheWire, VERSIONS_ANSWER, versionOf, voterOf } from '../../sim/raft/fixtures.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { QuorumController } from './quorum-controller.ts';
 import type { PeerAnswer, PeerRequest, RaftReply } from '../quorum/raft-transport.ts';
 import { contentOf } from './controller-machine.test.ts';
@@ -172,16 +173,22 @@ export class QuorumOfDrivers {
   /** Has broker 1 registered and unfenced, so that topics can be made. */
   join(): void {
     if (this.#brokerEpoch < 0) {
-      this.#brokerEpoch = this.call(62, 4, registration(1, { incarnation: 1 }))?.brokerEpoch ?? -1;
+      this.#brokerEpoch =
+        this.call(ApiKey.BROKER_REGISTRATION, 4, registration(1, { incarnation: 1 }))?.brokerEpoch ?? -1;
     }
     const currentMetadataOffset = this.leader?.committedEndOffset ?? 0;
     const beat = { brokerId: 1, brokerEpoch: this.#brokerEpoch, currentMetadataOffset };
-    this.call(63, 1, { ...beat, wantFence: false, wantShutDown: false, offlineLogDirs: [] });
+    this.call(ApiKey.BROKER_HEARTBEAT, 1, {
+      ...beat,
+      wantFence: false,
+      wantShutDown: false,
+      offlineLogDirs: [],
+    });
   }
 
   makeTopic(name: string, numPartitions = 3): void {
     this.join();
-    this.call(19, 7, createTopics([{ name, numPartitions, replicationFactor: 1 }]));
+    this.call(ApiKey.CREATE_TOPICS, 7, createTopics([{ name, numPartitions, replicationFactor: 1 }]));
   }
 
   /** Asks whoever leads until the request is done. */
@@ -242,7 +249,7 @@ export class QuorumOfDrivers {
       if (target === undefined || target.handle === null || this.cut.has(from) || this.cut.has(to)) {
         return reply(UNREACHED);
       }
-      if (request.apiKey === 18) return reply({ body: VERSIONS_ANSWER });
+      if (request.apiKey === ApiKey.API_VERSIONS) return reply({ body: VERSIONS_ANSWER });
       const apiKey: ServedApiKey = request.apiKey;
       const peer = { apiKey, apiVersion: versionOf(apiKey), body: overTheWire(apiKey, true, request.body) };
       return target.handle(peer, (body) => {

@@ -5,6 +5,7 @@ import { rounds } from '../../test/harness/rounds.ts';
 import { ErrorCode } from '../base/errors.ts';
 import { Random } from '../base/random.ts';
 import { createTopics } from '../controller/controller-harness.test.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { ANYONE, type Member, QuorumOfDrivers } from './quorum-harness.test.ts';
 
 /** Seeds that run here; `ODRADEK_QUORUM_SEEDS=1000` runs more, `ODRADEK_QUORUM_SEED=7` begins elsewhere. */
@@ -22,7 +23,7 @@ const SMALL = {
 /** Asks whoever leads for a topic, and forgets it unless that is answered. */
 function askForTopic(quorum: QuorumOfDrivers, name: string, made: Set<string>): void {
   const topics = createTopics([{ name, numPartitions: 2, replicationFactor: 1 }]);
-  quorum.leader?.forward(19, 7, topics, ANYONE, (code, answer) => {
+  quorum.leader?.forward(ApiKey.CREATE_TOPICS, 7, topics, ANYONE, (code, answer) => {
     if (code === ErrorCode.NONE && answer?.topics[0]?.errorCode === ErrorCode.NONE) made.add(name);
   });
 }

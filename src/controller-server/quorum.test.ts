@@ -5,6 +5,7 @@ import { ErrorCode } from '../base/errors.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
 import { createTopics } from '../controller/controller-harness.test.ts';
 import type { RaftApis } from '../raft/raft-api.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import type { QuorumController } from './quorum-controller.ts';
 import { ANYONE, type Member, QuorumOfDrivers } from './quorum-harness.test.ts';
 
@@ -24,7 +25,7 @@ test('the quorum outlives its leader, and the former leader drops what was not c
     quorum.cut.add(former);
     let errorCode: ErrorCode | null = null;
     const lost = createTopics([{ name: 'lost', numPartitions: 1, replicationFactor: 1 }]);
-    quorum.leader?.forward(19, 7, lost, ANYONE, (code) => {
+    quorum.leader?.forward(ApiKey.CREATE_TOPICS, 7, lost, ANYONE, (code) => {
       errorCode = code;
     });
     assert.ok(quorum.clock.runUntilTrue(() => errorCode !== null, 60_000));
@@ -70,12 +71,13 @@ test('the leader tells how far each member is, observers too, and forgets those 
   quorum.clock.runFor(1_000);
   const describe = () => {
     const request = { topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }] };
-    let told: RaftApis[55]['responseInput'] | null = null;
-    quorum.leader?.quorum.ask(55, 2, request, (_code, answer) => {
+    let told: RaftApis[typeof ApiKey.DESCRIBE_QUORUM]['responseInput'] | null = null;
+    quorum.leader?.quorum.ask(ApiKey.DESCRIBE_QUORUM, 2, request, (_code, answer) => {
       told = answer;
     });
     assert.ok(quorum.clock.runUntilTrue(() => told !== null, 1_000));
-    const partition = (told as RaftApis[55]['responseInput'] | null)?.topics?.[0]?.partitions[0];
+    const partition = (told as RaftApis[typeof ApiKey.DESCRIBE_QUORUM]['responseInput'] | null)?.topics?.[0]
+      ?.partitions[0];
     assert.ok(partition !== undefined);
     return partition;
   };

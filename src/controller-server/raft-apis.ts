@@ -3,6 +3,7 @@
  * metadata log, Vote, BeginQuorumEpoch, EndQuorumEpoch and UpdateRaftVoter (KIP-595, 630, 853).
  */
 import { ErrorCode } from '../base/errors.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import {
   BeginQuorumEpochRequest,
   BeginQuorumEpochResponse,
@@ -19,12 +20,12 @@ import { AclOperation, type Authorizer, CLUSTER_RESOURCE, ResourceType } from '.
 import { type ApiHandler, api } from '../server/dispatch.ts';
 
 const APIS: readonly (readonly [PeerRequest['apiKey'], MessageSpec, MessageSpec])[] = [
-  [1, FetchRequest, FetchResponse],
-  [52, VoteRequest, VoteResponse],
-  [53, BeginQuorumEpochRequest, BeginQuorumEpochResponse],
-  [54, EndQuorumEpochRequest, EndQuorumEpochResponse],
-  [59, FetchSnapshotRequest, FetchSnapshotResponse],
-  [82, UpdateRaftVoterRequest, UpdateRaftVoterResponse],
+  [ApiKey.FETCH, FetchRequest, FetchResponse],
+  [ApiKey.VOTE, VoteRequest, VoteResponse],
+  [ApiKey.BEGIN_QUORUM_EPOCH, BeginQuorumEpochRequest, BeginQuorumEpochResponse],
+  [ApiKey.END_QUORUM_EPOCH, EndQuorumEpochRequest, EndQuorumEpochResponse],
+  [ApiKey.FETCH_SNAPSHOT, FetchSnapshotRequest, FetchSnapshotResponse],
+  [ApiKey.UPDATE_RAFT_VOTER, UpdateRaftVoterRequest, UpdateRaftVoterResponse],
 ];
 
 /** The answer of each of these APIs to a peer that may not take part. */

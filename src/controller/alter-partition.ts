@@ -7,14 +7,16 @@ import {
   mergePartition,
 } from '../metadata/partition-registration.ts';
 import type { TopicImage } from '../metadata/topics-image.ts';
+import type { ApiKey } from '../protocol/api-keys.ts';
 import { type ControllerContext, isActive, mayLeadOf, topicRules } from './controller-context.ts';
 import type { ControllerApis } from '../metadata/channel/controller-apis.ts';
 import type { ControllerResult } from './controller-request.ts';
 import { changePartition } from './partition-change.ts';
 
-type Request = ControllerApis[56]['request'];
+type Request = ControllerApis[typeof ApiKey.ALTER_PARTITION]['request'];
 type PartitionRequest = Request['topics'][number]['partitions'][number];
-type PartitionResponse = ControllerApis[56]['response']['topics'][number]['partitions'][number];
+type PartitionResponse =
+  ControllerApis[typeof ApiKey.ALTER_PARTITION]['response']['topics'][number]['partitions'][number];
 
 /**
  * AlterPartition (KIP-497, formats §27): a leader proposes the ISR of its partitions at the epochs it knows.
@@ -23,7 +25,7 @@ export function alterPartition(
   context: ControllerContext,
   request: Request,
   apiVersion: number,
-): ControllerResult<ControllerApis[56]['response']> {
+): ControllerResult<ControllerApis[typeof ApiKey.ALTER_PARTITION]['response']> {
   const { cluster, topics } = context.state.image;
   if (cluster.broker(request.brokerId)?.epoch !== request.brokerEpoch) {
     return {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { ControllerHarness, registration } from './controller-harness.test.ts';
 
 const DIRS = ['dirAxxxxxxxxxxxxxxxxxA', 'dirBxxxxxxxxxxxxxxxxxA'];
@@ -7,7 +8,7 @@ const DIRS = ['dirAxxxxxxxxxxxxxxxxxA', 'dirBxxxxxxxxxxxxxxxxxA'];
 /** Broker 1 has two directories, broker 2 one; a topic of two partitions is on both. */
 function cluster(): ControllerHarness {
   const harness = new ControllerHarness();
-  harness.ask(62, registration(1, { logDirs: DIRS }));
+  harness.ask(ApiKey.BROKER_REGISTRATION, registration(1, { logDirs: DIRS }));
   harness.beat(1);
   harness.startBroker(2);
   harness.createTopic('a', [
@@ -25,7 +26,11 @@ function assign(harness: ControllerHarness, id: string, partitions: number[], ch
     { topicId, partitions: partitions.map((partitionIndex) => ({ partitionIndex })), ...change },
   ];
   const brokerEpoch = image.cluster.broker(1)?.epoch as number;
-  const { response } = harness.ask(73, { brokerId: 1, brokerEpoch, directories: [{ id, topics }] });
+  const { response } = harness.ask(ApiKey.ASSIGN_REPLICAS_TO_DIRS, {
+    brokerId: 1,
+    brokerEpoch,
+    directories: [{ id, topics }],
+  });
   return response.directories?.[0]?.topics?.[0]?.partitions?.map(({ errorCode }) => errorCode ?? 0) ?? [];
 }
 
@@ -45,7 +50,8 @@ test('what is reported of no topic, no partition or by no broker is refused', ()
   const topicId = harness.controller.image.topics.byName('b')?.id as string;
   assert.deepEqual(assign(harness, DIRS[0] as string, [0], { topicId }), [6]);
   const code = (brokerId: number, brokerEpoch: number) =>
-    harness.ask(73, { brokerId, brokerEpoch, directories: [] }).response.errorCode;
+    harness.ask(ApiKey.ASSIGN_REPLICAS_TO_DIRS, { brokerId, brokerEpoch, directories: [] }).response
+      .errorCode;
   assert.equal(code(1, 3), 77);
   assert.equal(code(9, 3), 77);
 });
@@ -54,7 +60,7 @@ test('a replica in a directory that failed leaves the ISR and leads no more, als
   const harness = cluster();
   assign(harness, DIRS[0] as string, [0]);
   // The same process registers again without the directory.
-  harness.ask(62, registration(1, { logDirs: [DIRS[1] as string] }));
+  harness.ask(ApiKey.BROKER_REGISTRATION, registration(1, { logDirs: [DIRS[1] as string] }));
   assert.deepEqual(assign(harness, DIRS[0] as string, [0, 1]), [0, 0]);
   assert.equal(harness.partition('a', 0), '2 e1 isr=[2] elr=[] last=[]');
   assert.equal(harness.partition('a', 1), '2 e0 isr=[2] elr=[] last=[]');

@@ -3,13 +3,14 @@ import type { Uuid } from '../base/uuid.ts';
 import { isOnlineDirectory } from '../metadata/directory-id.ts';
 import type { MetadataRecord } from '../metadata/metadata-record.ts';
 import { hasDirectoryAssignment } from '../metadata/metadata-version.ts';
+import type { ApiKey } from '../protocol/api-keys.ts';
 import { type ControllerContext, isActive, isDirectoryOnline, topicRules } from './controller-context.ts';
 import type { ControllerApis } from '../metadata/channel/controller-apis.ts';
 import type { ControllerResult } from './controller-request.ts';
 import { changePartition } from './partition-change.ts';
 
-type Request = ControllerApis[73]['request'];
-type Response = ControllerApis[73]['response'];
+type Request = ControllerApis[typeof ApiKey.ASSIGN_REPLICAS_TO_DIRS]['request'];
+type Response = ControllerApis[typeof ApiKey.ASSIGN_REPLICAS_TO_DIRS]['response'];
 
 /**
  * AssignReplicasToDirs (KIP-858, formats §27): a broker says in which of its directories replicas lie. A

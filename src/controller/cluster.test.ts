@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { ZERO_UUID } from '../base/uuid.ts';
 import { metadataRecord } from '../metadata/metadata-record.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { ControllerHarness, HARNESS_CLUSTER_ID, registration } from './controller-harness.test.ts';
 
 /** Three brokers, one topic of two partitions on all of them. */
@@ -37,7 +38,7 @@ test('a new cluster begins with the bootstrap records in a transaction', () => {
 
 test('a broker registers fenced at the epoch of its record and is unfenced once it has applied that record', () => {
   const harness = new ControllerHarness();
-  const { records, response } = harness.ask(62, {
+  const { records, response } = harness.ask(ApiKey.BROKER_REGISTRATION, {
     ...registration(1),
     features: [...registration(1).features],
   });
@@ -61,7 +62,8 @@ test('a broker registers fenced at the epoch of its record and is unfenced once 
 test('a registration is refused for another cluster, bad directories, features it cannot serve, a living predecessor', () => {
   const harness = new ControllerHarness();
   harness.startBroker(1);
-  const code = (change: object) => harness.ask(62, { ...registration(2), ...change }).response.errorCode;
+  const code = (change: object) =>
+    harness.ask(ApiKey.BROKER_REGISTRATION, { ...registration(2), ...change }).response.errorCode;
   assert.equal(code({ clusterId: `${HARNESS_CLUSTER_ID}x` }), 104);
   assert.equal(code({ logDirs: [] }), 119);
   assert.equal(code({ logDirs: ['AAAAAAAAAAAAAAAAAAAAAQ'] }), 119);
@@ -70,16 +72,16 @@ test('a registration is refused for another cluster, bad directories, features i
   assert.equal(code({ features: rest }), 119, 'without metadata.version');
   assert.equal(code({ features: [metadataVersion] }), 35);
   const successor = registration(1, { incarnation: 7 });
-  assert.equal(harness.ask(62, successor).response.errorCode, 101);
+  assert.equal(harness.ask(ApiKey.BROKER_REGISTRATION, successor).response.errorCode, 101);
   assert.equal(code({}), 0);
   harness.advance(9000);
-  assert.equal(harness.ask(62, successor).response.errorCode, 0);
+  assert.equal(harness.ask(ApiKey.BROKER_REGISTRATION, successor).response.errorCode, 0);
 });
 
 test('the same incarnation that registers again keeps its epoch and stays unfenced', () => {
   const harness = new ControllerHarness();
   const epoch = harness.startBroker(1);
-  const again = harness.ask(62, registration(1));
+  const again = harness.ask(ApiKey.BROKER_REGISTRATION, registration(1));
   assert.equal(again.response.brokerEpoch, epoch);
   assert.match(again.records[0] as string, /fenced=false/);
   assert.equal(harness.beat(1).response.isFenced, false);
@@ -155,7 +157,7 @@ test('an ISR below the minimum leaves its former members eligible, and the first
 test('a broker that lost its page cache is no eligible leader: it leads again only as the last known leader, recovering', () => {
   const harness = cluster();
   for (const id of [1, 2, 3]) harness.beat(id, { wantFence: true });
-  const { records } = harness.ask(62, registration(3, { incarnation: 2 }));
+  const { records } = harness.ask(ApiKey.BROKER_REGISTRATION, registration(3, { incarnation: 2 }));
   assert.deepEqual(named(records), [
     'PartitionChangeRecord',
     'PartitionChangeRecord',
@@ -174,7 +176,10 @@ test('a partition without a leader gets one within the interval once its topic a
   assert.deepEqual(harness.advance(4000), [], 'its topic does not allow it');
   harness.beat(1);
   const configs = [{ name: 'unclean.leader.election.enable', configOperation: 0, value: 'true' }];
-  harness.ask(44, { resources: [{ resourceType: 2, resourceName: 'a', configs }], validateOnly: false });
+  harness.ask(ApiKey.INCREMENTAL_ALTER_CONFIGS, {
+    resources: [{ resourceType: 2, resourceName: 'a', configs }],
+    validateOnly: false,
+  });
   assert.deepEqual(harness.advance(3999), []);
   assert.equal(named(harness.advance(1)).length, 2);
   assert.equal(harness.partition('a', 0), '1 e4 isr=[1] elr=[] last=[] recovering');
@@ -186,7 +191,7 @@ test('a broker that says how it stopped comes back clean', () => {
   const harness = cluster();
   const epoch = harness.controller.image.cluster.broker(3)?.epoch as number;
   for (const id of [1, 2, 3]) harness.beat(id, { wantFence: true });
-  harness.ask(62, registration(3, { previousBrokerEpoch: epoch }));
+  harness.ask(ApiKey.BROKER_REGISTRATION, registration(3, { previousBrokerEpoch: epoch }));
   assert.equal(harness.partition('a', 0), '-1 e3 isr=[] elr=[3] last=[3]');
   harness.beat(3);
   assert.equal(harness.partition('a', 0), '3 e4 isr=[3] elr=[] last=[]');
@@ -314,7 +319,11 @@ suite('the only broker', () => {
     harness.beat(1, { wantShutDown: true });
     const isRenewed = (name: string): boolean => harness.partition(name, 0).startsWith('1 e1 ');
     const gone = names.find(isRenewed) ?? assert.fail('the first batch renews a topic');
-    harness.ask(20, { topics: [{ name: gone, topicId: ZERO_UUID }], topicNames: [], timeoutMs: 1000 });
+    harness.ask(ApiKey.DELETE_TOPICS, {
+      topics: [{ name: gone, topicId: ZERO_UUID }],
+      topicNames: [],
+      timeoutMs: 1000,
+    });
     harness.advance(0);
     for (const name of names.filter((one) => one !== gone)) {
       const epochs = replicas.map((_, i) => harness.partition(name, i).split(' ')[1]);
@@ -326,7 +335,10 @@ suite('the only broker', () => {
   test('goes on leading while it is stopped, in a new epoch: its next start has nothing to write for its partitions', () => {
     const { harness, epoch } = stopped();
     assert.equal(harness.partition('a', 0), '1 e1 isr=[1] elr=[] last=[]');
-    const { records } = harness.ask(62, registration(1, { previousBrokerEpoch: epoch }));
+    const { records } = harness.ask(
+      ApiKey.BROKER_REGISTRATION,
+      registration(1, { previousBrokerEpoch: epoch }),
+    );
     assert.deepEqual(named(records), ['RegisterBrokerRecord']);
     assert.deepEqual(named(harness.beat(1).records), ['BrokerRegistrationChangeRecord']);
     assert.equal(harness.partition('a', 0), '1 e1 isr=[1] elr=[] last=[]');
@@ -343,14 +355,14 @@ suite('the only broker', () => {
   test('does not lead what lies in a directory that it comes back without, until it lies elsewhere', () => {
     const { harness, epoch } = stopped();
     const id = 'dirNxxxxxxxxxxxxxxxxxA';
-    harness.ask(62, registration(1, { previousBrokerEpoch: epoch, logDirs: [id] }));
+    harness.ask(ApiKey.BROKER_REGISTRATION, registration(1, { previousBrokerEpoch: epoch, logDirs: [id] }));
     harness.beat(1);
     assert.match(harness.partition('a', 0), /^-1 /);
     const { image } = harness.controller;
     const topicId = image.topics.byName('a')?.id ?? '';
     const brokerEpoch = image.cluster.broker(1)?.epoch ?? -1;
     const topics = [{ topicId, partitions: [{ partitionIndex: 0 }] }];
-    harness.ask(73, { brokerId: 1, brokerEpoch, directories: [{ id, topics }] });
+    harness.ask(ApiKey.ASSIGN_REPLICAS_TO_DIRS, { brokerId: 1, brokerEpoch, directories: [{ id, topics }] });
     assert.match(harness.partition('a', 0), /^1 .* isr=.1. /);
   });
 
@@ -376,7 +388,7 @@ suite('the only broker', () => {
 test('directories that went offline take their replicas out of the ISR', () => {
   const harness = cluster();
   const logDirs = ['dirAxxxxxxxxxxxxxxxxxA', 'dirBxxxxxxxxxxxxxxxxxA'];
-  harness.ask(62, registration(4, { logDirs }));
+  harness.ask(ApiKey.BROKER_REGISTRATION, registration(4, { logDirs }));
   harness.beat(4);
   const { records } = harness.beat(1, { offlineLogDirs: registration(1).logDirs });
   assert.deepEqual(
@@ -393,7 +405,7 @@ test('directories that went offline take their replicas out of the ISR', () => {
 
 test('a broker that is unregistered leaves every ISR, and an unknown one cannot be', () => {
   const harness = cluster();
-  const { records, response } = harness.ask(64, { brokerId: 1 });
+  const { records, response } = harness.ask(ApiKey.UNREGISTER_BROKER, { brokerId: 1 });
   assert.equal(response.errorCode, 0);
   assert.deepEqual(named(records), [
     'PartitionChangeRecord',
@@ -402,14 +414,17 @@ test('a broker that is unregistered leaves every ISR, and an unknown one cannot 
   ]);
   assert.equal(harness.controller.image.cluster.broker(1), undefined);
   assert.equal(harness.partition('a', 0), '2 e1 isr=[2,3] elr=[] last=[]');
-  assert.equal(harness.ask(64, { brokerId: 1 }).response.errorCode, 102);
+  assert.equal(harness.ask(ApiKey.UNREGISTER_BROKER, { brokerId: 1 }).response.errorCode, 102);
 });
 
 test('blocks of producer ids follow one another and are given to registered incarnations only', () => {
   const harness = new ControllerHarness();
-  assert.equal(harness.ask(67, { brokerId: 1, brokerEpoch: 0 }).response.errorCode, 77);
+  assert.equal(
+    harness.ask(ApiKey.ALLOCATE_PRODUCER_IDS, { brokerId: 1, brokerEpoch: 0 }).response.errorCode,
+    77,
+  );
   const brokerEpoch = harness.startBroker(1);
-  const first = harness.ask(67, { brokerId: 1, brokerEpoch });
+  const first = harness.ask(ApiKey.ALLOCATE_PRODUCER_IDS, { brokerId: 1, brokerEpoch });
   assert.deepEqual(first.records, [
     `ProducerIdsRecord v0 brokerId=1 brokerEpoch=${brokerEpoch} nextProducerId=1000`,
   ]);
@@ -419,7 +434,10 @@ test('blocks of producer ids follow one another and are given to registered inca
     producerIdStart: 0,
     producerIdLen: 1000,
   });
-  assert.equal(harness.ask(67, { brokerId: 1, brokerEpoch }).response.producerIdStart, 1000);
+  assert.equal(
+    harness.ask(ApiKey.ALLOCATE_PRODUCER_IDS, { brokerId: 1, brokerEpoch }).response.producerIdStart,
+    1000,
+  );
 });
 
 test('a broker that leads 150,000 partitions is fenced, registers again, and gives them up for another: its records are more than a call may have arguments', () => {
@@ -450,19 +468,29 @@ test('a broker that leads 150,000 partitions is fenced, registers again, and giv
   const currentMetadataOffset = offset;
   const heartbeat = { brokerId: 1, brokerEpoch, currentMetadataOffset, offlineLogDirs: [] };
   const fenced = controller.handle(
-    { apiKey: 63, apiVersion: 1, body: { ...heartbeat, wantFence: true, wantShutDown: false } },
+    {
+      apiKey: ApiKey.BROKER_HEARTBEAT,
+      apiVersion: 1,
+      body: { ...heartbeat, wantFence: true, wantShutDown: false },
+    },
     nowMs,
   );
   assert.ok(fenced.records.length > 150_000);
   // After a clean stop it would have kept them.
   const body = registration(1, { previousBrokerEpoch: -1 });
-  const again = controller.handle({ apiKey: 62, apiVersion: 4, body }, nowMs + 60_000);
+  const again = controller.handle(
+    { apiKey: ApiKey.BROKER_REGISTRATION, apiVersion: 4, body },
+    nowMs + 60_000,
+  );
   assert.ok(again.records.length > 150_000);
   // As after a stop in good order: it is away, and still leads by the metadata until another one comes.
   const change = { brokerId: 1, brokerEpoch, fenced: 1, inControlledShutdown: 0, logDirs: [] };
   controller.replay(metadataRecord('BrokerRegistrationChangeRecord', change), ++offset);
   controller.completeBatch({ offset, epoch: 1, timestampMs: 0 });
-  const other = controller.handle({ apiKey: 62, apiVersion: 4, body: registration(2) }, nowMs);
+  const other = controller.handle(
+    { apiKey: ApiKey.BROKER_REGISTRATION, apiVersion: 4, body: registration(2) },
+    nowMs,
+  );
   assert.ok(other.records.length > 150_000);
 });
 
@@ -476,14 +504,17 @@ test('a controller that dies within the clean-up of an unclean stop leaves it to
   const { controller, log } = harness;
   harness.beat(1, { wantFence: true });
   const body = registration(1, { incarnation: 2 });
-  const { records } = controller.handle({ apiKey: 62, apiVersion: 4, body }, harness.nowMs);
+  const { records } = controller.handle(
+    { apiKey: ApiKey.BROKER_REGISTRATION, apiVersion: 4, body },
+    harness.nowMs,
+  );
   assert.ok(records.length > 1_000);
   for (const record of records.slice(0, 1_000)) {
     log.push(record);
     controller.replay(record, log.length - 1);
   }
   controller.completeBatch({ offset: log.length - 1, epoch: 1, timestampMs: 0 });
-  assert.equal(harness.ask(62, body).response.errorCode, 0);
+  assert.equal(harness.ask(ApiKey.BROKER_REGISTRATION, body).response.errorCode, 0);
   const partitions = Array.from({ length: 1_200 }, (_, i) => harness.partition('a', i));
   assert.deepEqual(
     new Set(partitions.map((text) => text.replace(/^.*isr/, 'isr'))),

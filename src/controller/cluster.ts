@@ -4,6 +4,7 @@ import { type BrokerRegistration, brokerToRecord } from '../metadata/broker-regi
 import { isReservedDirectory } from '../metadata/directory-id.ts';
 import type { MetadataRecord } from '../metadata/metadata-record.ts';
 import { METADATA_VERSION_FEATURE, hasDirectoryAssignment } from '../metadata/metadata-version.ts';
+import type { ApiKey } from '../protocol/api-keys.ts';
 import {
   fenceBroker,
   fenceInPieces,
@@ -20,7 +21,7 @@ import type { ControllerContext } from './controller-context.ts';
 import type { ControllerApis } from '../metadata/channel/controller-apis.ts';
 import type { ControllerResult } from './controller-request.ts';
 
-type Registration = ControllerApis[62]['request'];
+type Registration = ControllerApis[typeof ApiKey.BROKER_REGISTRATION]['request'];
 
 /**
  * BrokerRegistration (formats §27): a new incarnation gets the offset of its record as broker epoch and
@@ -32,7 +33,7 @@ export function registerBroker(
   request: Registration,
   apiVersion: number,
   nowMs: number,
-): ControllerResult<ControllerApis[62]['response']> {
+): ControllerResult<ControllerApis[typeof ApiKey.BROKER_REGISTRATION]['response']> {
   const errorCode = registrationError(context, request, nowMs);
   if (errorCode !== ErrorCode.NONE) {
     return { records: [], response: { throttleTimeMs: 0, errorCode, brokerEpoch: -1 } };
@@ -71,9 +72,9 @@ export function registerBroker(
 /** BrokerHeartbeat: the state machine of formats §27. */
 export function heartbeat(
   context: ControllerContext,
-  request: ControllerApis[63]['request'],
+  request: ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['request'],
   nowMs: number,
-): ControllerResult<ControllerApis[63]['response']> {
+): ControllerResult<ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['response']> {
   const broker = context.state.image.cluster.broker(request.brokerId);
   if (broker === undefined || broker.epoch !== request.brokerEpoch) {
     return {
@@ -144,8 +145,8 @@ function beginShutdown(context: ControllerContext, broker: BrokerRegistration): 
 /** UnregisterBroker. */
 export function unregisterBroker(
   context: ControllerContext,
-  request: ControllerApis[64]['request'],
-): ControllerResult<ControllerApis[64]['response']> {
+  request: ControllerApis[typeof ApiKey.UNREGISTER_BROKER]['request'],
+): ControllerResult<ControllerApis[typeof ApiKey.UNREGISTER_BROKER]['response']> {
   const broker = context.state.image.cluster.broker(request.brokerId);
   if (broker === undefined) {
     return {
@@ -176,7 +177,7 @@ function stateOf(broker: BrokerRegistration): BrokerState {
 function nextState(
   context: ControllerContext,
   broker: BrokerRegistration,
-  request: ControllerApis[63]['request'],
+  request: ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['request'],
 ): BrokerState {
   const { index, image } = context.state;
   switch (stateOf(broker)) {

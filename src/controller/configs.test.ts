@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { ZERO_UUID } from '../base/uuid.ts';
 import { metadataRecord } from '../metadata/metadata-record.ts';
 import { ADVERTISED_FEATURES } from '../metadata/supported-features.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { ControllerHarness, createTopics } from './controller-harness.test.ts';
 
 const SET = 0;
@@ -28,7 +29,7 @@ function alter(harness: ControllerHarness, type: number, name: string, ...operat
     configOperation,
     value,
   }));
-  const { records, response } = harness.ask(44, {
+  const { records, response } = harness.ask(ApiKey.INCREMENTAL_ALTER_CONFIGS, {
     resources: [{ resourceType: type, resourceName: name, configs }],
     validateOnly: false,
   });
@@ -80,7 +81,10 @@ test('what cannot be configured is refused', () => {
   assert.equal(alter(harness, 32, 'g', ['no.such', SET, '1']).code, 40);
   assert.equal(alter(harness, 32, 'g', ['consumer.session.timeout.ms', SET, '50000']).code, 0);
   const twice = { resourceType: 2, resourceName: 'a', configs: [] };
-  const { response } = harness.ask(44, { resources: [twice, twice], validateOnly: false });
+  const { response } = harness.ask(ApiKey.INCREMENTAL_ALTER_CONFIGS, {
+    resources: [twice, twice],
+    validateOnly: false,
+  });
   assert.deepEqual(
     response.responses.map(({ errorCode }) => errorCode),
     [42, 42],
@@ -99,8 +103,8 @@ test('AlterConfigs replaces all configs of the resource', () => {
   alter(harness, 2, 'a', ['retention.ms', SET, '5'], ['segment.ms', SET, '6']);
   const configs = [{ name: 'segment.ms', value: '7' }];
   const resources = [{ resourceType: 2, resourceName: 'a', configs }];
-  assert.deepEqual(harness.ask(33, { resources, validateOnly: true }).records, []);
-  harness.ask(33, { resources, validateOnly: false });
+  assert.deepEqual(harness.ask(ApiKey.ALTER_CONFIGS, { resources, validateOnly: true }).records, []);
+  harness.ask(ApiKey.ALTER_CONFIGS, { resources, validateOnly: false });
   assert.deepEqual([...harness.controller.image.configs.of(2, 'a')], [['segment.ms', '7']]);
 });
 
@@ -129,7 +133,7 @@ test('a ClearElrRecord changes the partition epoch as on the controller that wro
   ];
   for (const { features, bump } of cases) {
     const harness = withTopic();
-    harness.ask(70, {
+    harness.ask(ApiKey.CONTROLLER_REGISTRATION, {
       controllerId: 9,
       incarnationId: ZERO_UUID,
       zkMigrationReady: false,
@@ -169,14 +173,14 @@ test('with eligible leader replicas the cluster keeps its min.insync.replicas, a
   const resources = [
     { resourceType: 4, resourceName: '', configs: [{ name: 'log.retention.ms', value: '5' }] },
   ];
-  const replaced = harness.ask(33, { resources, validateOnly: false });
+  const replaced = harness.ask(ApiKey.ALTER_CONFIGS, { resources, validateOnly: false });
   assert.equal(replaced.response.responses[0]?.errorCode, 40, 'it would be removed');
   assert.equal(alter(harness, 4, '', [name, SET, '2']).code, 0);
   const without = [
     { feature: 'eligible.leader.replicas.version', maxVersionLevel: 0, upgradeType: 2, allowDowngrade: true },
   ];
   const downgrade = { featureUpdates: without, timeoutMs: 1, validateOnly: false };
-  assert.equal(harness.ask(57, downgrade).response.errorCode, 0);
+  assert.equal(harness.ask(ApiKey.UPDATE_FEATURES, downgrade).response.errorCode, 0);
   assert.equal(alter(harness, 4, '1', [name, SET, '2']).code, 0);
   assert.equal(alter(harness, 4, '', [name, DELETE, null]).code, 0);
 });
@@ -200,7 +204,7 @@ test('a new topic goes by what is set for the controller node itself before what
   harness.startBroker(1);
   const retention = () => {
     const topics = [{ name: 'b', numPartitions: 1, replicationFactor: 1 }];
-    const { response } = harness.ask(19, createTopics(topics, true));
+    const { response } = harness.ask(ApiKey.CREATE_TOPICS, createTopics(topics, true));
     const config = response.topics[0]?.configs?.find(({ name }) => name === 'retention.ms');
     return [config?.value, config?.configSource];
   };

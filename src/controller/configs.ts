@@ -12,6 +12,7 @@ import { type MetadataRecord, metadataRecord } from '../metadata/metadata-record
 import { partitionRecordVersion } from '../metadata/metadata-version.ts';
 import { NO_PARTITION_CHANGE } from '../metadata/partition-registration.ts';
 import { ELR_FEATURE } from '../metadata/supported-features.ts';
+import type { ApiKey } from '../protocol/api-keys.ts';
 import { MIN_INSYNC_REPLICAS } from './config-rules.ts';
 import type { ControllerContext } from './controller-context.ts';
 import type { ControllerApis } from '../metadata/channel/controller-apis.ts';
@@ -21,8 +22,8 @@ import { topicNameProblem } from '../metadata/topic-names.ts';
 /** IncrementalAlterConfigs (KIP-339): each resource for itself, all of its changes or none. */
 export function incrementalAlterConfigs(
   context: ControllerContext,
-  request: ControllerApis[44]['request'],
-): ControllerResult<ControllerApis[44]['response']> {
+  request: ControllerApis[typeof ApiKey.INCREMENTAL_ALTER_CONFIGS]['request'],
+): ControllerResult<ControllerApis[typeof ApiKey.INCREMENTAL_ALTER_CONFIGS]['response']> {
   const alterations = request.resources.map(({ configs, ...resource }) => ({
     ...resource,
     operations: configs,
@@ -33,8 +34,8 @@ export function incrementalAlterConfigs(
 /** AlterConfigs: the given configs replace all that the resource had. */
 export function alterConfigs(
   context: ControllerContext,
-  request: ControllerApis[33]['request'],
-): ControllerResult<ControllerApis[33]['response']> {
+  request: ControllerApis[typeof ApiKey.ALTER_CONFIGS]['request'],
+): ControllerResult<ControllerApis[typeof ApiKey.ALTER_CONFIGS]['response']> {
   const { configs } = context.state.image;
   const alterations = request.resources.map(({ resourceType, resourceName, configs: wanted }) => ({
     resourceType,
@@ -66,7 +67,7 @@ function alterResources(
   context: ControllerContext,
   alterations: readonly ConfigAlteration[],
   validateOnly: boolean,
-): ControllerResult<ControllerApis[44]['response']> {
+): ControllerResult<ControllerApis[typeof ApiKey.INCREMENTAL_ALTER_CONFIGS]['response']> {
   const records: MetadataRecord[] = [];
   const refusals = alterationRefusals(alterations);
   const responses = alterations.map((alteration, i) => {

@@ -4,6 +4,7 @@ import { Random } from '../base/random.ts';
 import { type Uuid, ZERO_UUID } from '../base/uuid.ts';
 import { developmentConfig } from '../config/development.ts';
 import type { MetadataRecord } from '../metadata/metadata-record.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { METADATA_RECORDS } from '../protocol/metadata-record.ts';
 import type { FieldSpec } from '../protocol/schema.ts';
 import { bootstrapRecords } from './activation.ts';
@@ -84,7 +85,7 @@ export class ControllerHarness {
 
   /** Registers a broker and sends heartbeats until it is unfenced; returns its epoch. */
   startBroker(brokerId: number, options: { rack?: string; previousBrokerEpoch?: number } = {}): number {
-    const { response } = this.ask(62, registration(brokerId, options));
+    const { response } = this.ask(ApiKey.BROKER_REGISTRATION, registration(brokerId, options));
     assert(response.errorCode === 0, `broker ${brokerId} is refused: ${response.errorCode}`);
     const brokerEpoch = response.brokerEpoch as number;
     this.beat(brokerId, { brokerEpoch });
@@ -94,9 +95,9 @@ export class ControllerHarness {
   /** A heartbeat of a broker that has applied everything. */
   beat(
     brokerId: number,
-    options: Partial<ControllerApis[63]['request']> = {},
-  ): Exchange<ControllerApis[63]['response']> {
-    return this.ask(63, {
+    options: Partial<ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['request']> = {},
+  ): Exchange<ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['response']> {
+    return this.ask(ApiKey.BROKER_HEARTBEAT, {
       brokerId,
       brokerEpoch: this.controller.image.cluster.broker(brokerId)?.epoch ?? -1,
       currentMetadataOffset: this.controller.nextOffset - 1,
@@ -108,8 +109,11 @@ export class ControllerHarness {
   }
 
   /** Creates one topic with the given replicas for each partition. */
-  createTopic(name: string, replicas: readonly number[][]): Exchange<ControllerApis[19]['response']> {
-    return this.ask(19, createTopics([{ name, assignments: assigned(replicas) }]));
+  createTopic(
+    name: string,
+    replicas: readonly number[][],
+  ): Exchange<ControllerApis[typeof ApiKey.CREATE_TOPICS]['response']> {
+    return this.ask(ApiKey.CREATE_TOPICS, createTopics([{ name, assignments: assigned(replicas) }]));
   }
 
   /** `leader e<leaderEpoch> isr=… elr=…` of a partition, for assertions. */
@@ -174,7 +178,7 @@ export function registration(
     incarnation?: number;
     logDirs?: string[];
   } = {},
-): ControllerApis[62]['request'] {
+): ControllerApis[typeof ApiKey.BROKER_REGISTRATION]['request'] {
   const name = `${brokerId}_${options.incarnation ?? options.previousBrokerEpoch ?? 0}`;
   const id = (kind: string) => `${kind}${name}`.padEnd(21, 'x') + 'A';
   return {
@@ -198,13 +202,13 @@ export function registration(
   };
 }
 
-type CreatableTopic = ControllerApis[19]['request']['topics'][number];
+type CreatableTopic = ControllerApis[typeof ApiKey.CREATE_TOPICS]['request']['topics'][number];
 
 /** A CreateTopics request; what is left out takes the broker's defaults. */
 export function createTopics(
   topics: readonly (Partial<CreatableTopic> & { name: string })[],
   validateOnly = false,
-): ControllerApis[19]['request'] {
+): ControllerApis[typeof ApiKey.CREATE_TOPICS]['request'] {
   return {
     topics: topics.map((topic) => ({
       numPartitions: -1,
@@ -249,36 +253,36 @@ export function alterIsr(
     return { topicId: topic.id, partitions: [proposal] };
   });
   const body = { brokerId, brokerEpoch: epochOf(brokerId), topics: proposals };
-  for (const topic of harness.ask(56, body).response.topics) {
+  for (const topic of harness.ask(ApiKey.ALTER_PARTITION, body).response.topics) {
     const name = errorName(topic.partitions[0]?.errorCode ?? -1);
     assert(name === errorName(expected), `the proposal is answered with ${name}`);
   }
 }
 
 const NEWEST: Readonly<Record<ControllerApiKey, number>> = {
-  19: 7,
-  20: 6,
-  30: 3,
-  31: 3,
-  33: 2,
-  37: 3,
-  38: 3,
-  39: 2,
-  40: 2,
-  43: 2,
-  44: 1,
-  45: 1,
-  46: 0,
-  49: 1,
-  51: 0,
-  56: 3,
-  57: 2,
-  62: 4,
-  63: 1,
-  64: 0,
-  67: 0,
-  70: 0,
-  73: 0,
+  [ApiKey.CREATE_TOPICS]: 7,
+  [ApiKey.DELETE_TOPICS]: 6,
+  [ApiKey.CREATE_ACLS]: 3,
+  [ApiKey.DELETE_ACLS]: 3,
+  [ApiKey.ALTER_CONFIGS]: 2,
+  [ApiKey.CREATE_PARTITIONS]: 3,
+  [ApiKey.CREATE_DELEGATION_TOKEN]: 3,
+  [ApiKey.RENEW_DELEGATION_TOKEN]: 2,
+  [ApiKey.EXPIRE_DELEGATION_TOKEN]: 2,
+  [ApiKey.ELECT_LEADERS]: 2,
+  [ApiKey.INCREMENTAL_ALTER_CONFIGS]: 1,
+  [ApiKey.ALTER_PARTITION_REASSIGNMENTS]: 1,
+  [ApiKey.LIST_PARTITION_REASSIGNMENTS]: 0,
+  [ApiKey.ALTER_CLIENT_QUOTAS]: 1,
+  [ApiKey.ALTER_USER_SCRAM_CREDENTIALS]: 0,
+  [ApiKey.ALTER_PARTITION]: 3,
+  [ApiKey.UPDATE_FEATURES]: 2,
+  [ApiKey.BROKER_REGISTRATION]: 4,
+  [ApiKey.BROKER_HEARTBEAT]: 1,
+  [ApiKey.UNREGISTER_BROKER]: 0,
+  [ApiKey.ALLOCATE_PRODUCER_IDS]: 0,
+  [ApiKey.CONTROLLER_REGISTRATION]: 0,
+  [ApiKey.ASSIGN_REPLICAS_TO_DIRS]: 0,
 };
 
 function isDefault(value: unknown, stated: unknown): boolean {

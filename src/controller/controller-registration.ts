@@ -2,6 +2,7 @@ import { ErrorCode } from '../base/errors.ts';
 import type { ControllerApis } from '../metadata/channel/controller-apis.ts';
 import { metadataRecord } from '../metadata/metadata-record.ts';
 import { hasControllerRegistration } from '../metadata/metadata-version.ts';
+import type { ApiKey } from '../protocol/api-keys.ts';
 import type { ControllerContext } from './controller-context.ts';
 import type { ControllerResult } from './controller-request.ts';
 
@@ -12,8 +13,8 @@ import type { ControllerResult } from './controller-request.ts';
  */
 export function registerController(
   { state }: ControllerContext,
-  request: ControllerApis[70]['request'],
-): ControllerResult<ControllerApis[70]['response']> {
+  request: ControllerApis[typeof ApiKey.CONTROLLER_REGISTRATION]['request'],
+): ControllerResult<ControllerApis[typeof ApiKey.CONTROLLER_REGISTRATION]['response']> {
   const answer = (errorCode: ErrorCode, errorMessage: string | null) => ({
     throttleTimeMs: 0,
     errorCode,

@@ -5,6 +5,7 @@ import type { Random } from '../base/random.ts';
 import type { MetadataImage, MetadataProvenance } from '../metadata/metadata-image.ts';
 import type { MetadataPublication } from '../metadata/metadata-loader.ts';
 import type { MetadataRecord } from '../metadata/metadata-record.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { abortRecord, firstRecords } from './activation.ts';
 import { assignReplicasToDirs } from './assign-replicas.ts';
 import { alterPartition } from './alter-partition.ts';
@@ -265,51 +266,51 @@ export class Controller {
   *#dispatch(request: AnyRequest, nowMs: number): Steps<ControllerResult<unknown>> {
     const context = this.#context;
     switch (request.apiKey) {
-      case 19:
+      case ApiKey.CREATE_TOPICS:
         return yield* createTopics(context, request.body);
-      case 20:
+      case ApiKey.DELETE_TOPICS:
         return deleteTopics(context, request.body, request.apiVersion);
-      case 30:
+      case ApiKey.CREATE_ACLS:
         return createAcls(context, request.body);
-      case 31:
+      case ApiKey.DELETE_ACLS:
         return deleteAcls(context, request.body);
-      case 33:
+      case ApiKey.ALTER_CONFIGS:
         return alterConfigs(context, request.body);
-      case 37:
+      case ApiKey.CREATE_PARTITIONS:
         return yield* createPartitions(context, request.body);
-      case 38:
+      case ApiKey.CREATE_DELEGATION_TOKEN:
         return createDelegationToken(context, request.body);
-      case 39:
+      case ApiKey.RENEW_DELEGATION_TOKEN:
         return renewDelegationToken(context, request.body);
-      case 40:
+      case ApiKey.EXPIRE_DELEGATION_TOKEN:
         return expireDelegationToken(context, request.body);
-      case 43:
+      case ApiKey.ELECT_LEADERS:
         return yield* electLeaders(context, request.body);
-      case 44:
+      case ApiKey.INCREMENTAL_ALTER_CONFIGS:
         return incrementalAlterConfigs(context, request.body);
-      case 45:
+      case ApiKey.ALTER_PARTITION_REASSIGNMENTS:
         return yield* alterReassignments(context, request.body);
-      case 46:
+      case ApiKey.LIST_PARTITION_REASSIGNMENTS:
         return yield* listReassignments(context, request.body);
-      case 49:
+      case ApiKey.ALTER_CLIENT_QUOTAS:
         return alterClientQuotas(context, request.body);
-      case 51:
+      case ApiKey.ALTER_USER_SCRAM_CREDENTIALS:
         return alterScramCredentials(context, request.body);
-      case 56:
+      case ApiKey.ALTER_PARTITION:
         return alterPartition(context, request.body, request.apiVersion);
-      case 57:
+      case ApiKey.UPDATE_FEATURES:
         return updateFeatures(context, request.body, request.apiVersion);
-      case 62:
+      case ApiKey.BROKER_REGISTRATION:
         return registerBroker(context, request.body, request.apiVersion, nowMs);
-      case 63:
+      case ApiKey.BROKER_HEARTBEAT:
         return heartbeat(context, request.body, nowMs);
-      case 64:
+      case ApiKey.UNREGISTER_BROKER:
         return unregisterBroker(context, request.body);
-      case 67:
+      case ApiKey.ALLOCATE_PRODUCER_IDS:
         return allocateProducerIds(context, request.body);
-      case 70:
+      case ApiKey.CONTROLLER_REGISTRATION:
         return registerController(context, request.body);
-      case 73:
+      case ApiKey.ASSIGN_REPLICAS_TO_DIRS:
         return assignReplicasToDirs(context, request.body);
       default:
         return unreachable(request);

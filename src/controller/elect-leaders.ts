@@ -4,12 +4,13 @@ import type { ControllerApis } from '../metadata/channel/controller-apis.ts';
 import type { MetadataRecord } from '../metadata/metadata-record.ts';
 import { NO_LEADER } from '../metadata/partition-registration.ts';
 import type { TopicImage } from '../metadata/topics-image.ts';
+import type { ApiKey } from '../protocol/api-keys.ts';
 import { allPartitions, type ControllerContext, mayLeadOf, topicRules } from './controller-context.ts';
 import { type ApiError, apiError, type ControllerResult } from './controller-request.ts';
 import { changePartition, type Election } from './partition-change.ts';
 
-type Request = ControllerApis[43]['request'];
-type TopicResult = ControllerApis[43]['response']['replicaElectionResults'][number];
+type Request = ControllerApis[typeof ApiKey.ELECT_LEADERS]['request'];
+type TopicResult = ControllerApis[typeof ApiKey.ELECT_LEADERS]['response']['replicaElectionResults'][number];
 type PartitionResult = TopicResult['partitionResult'][number];
 
 /** Election types of the request, by their numbers (KIP-460). */
@@ -24,7 +25,7 @@ const PARTITIONS_A_SLICE = 64;
 export function* electLeaders(
   context: ControllerContext,
   request: Request,
-): Steps<ControllerResult<ControllerApis[43]['response']>> {
+): Steps<ControllerResult<ControllerApis[typeof ApiKey.ELECT_LEADERS]['response']>> {
   const election = ELECTIONS[request.electionType];
   if (election === undefined) {
     const errorCode = ErrorCode.INVALID_REQUEST;

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { ErrorCode } from '../base/errors.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { alterIsr, ControllerHarness, registration } from './controller-harness.test.ts';
 
 const PREFERRED = 0;
@@ -26,7 +27,7 @@ function elect(
 ): Record<string, number> {
   const topicPartitions =
     wanted && Object.entries(wanted).map(([topic, partitions]) => ({ topic, partitions }));
-  const { response } = harness.ask(43, { electionType, topicPartitions, timeoutMs: 1000 });
+  const { response } = harness.ask(ApiKey.ELECT_LEADERS, { electionType, topicPartitions, timeoutMs: 1000 });
   assert.equal(response.errorCode, NONE);
   return Object.fromEntries(
     response.replicaElectionResults.flatMap(({ topic, partitionResult }) =>
@@ -89,10 +90,14 @@ suite('ElectLeaders', () => {
     const harness = cluster();
     loseAndRegain(harness, [['a', 0]]);
     const topicPartitions = [{ topic: 'a', partitions: [0, 0] }];
-    const { records, response } = harness.ask(43, { electionType: 0, topicPartitions, timeoutMs: 1 });
+    const { records, response } = harness.ask(ApiKey.ELECT_LEADERS, {
+      electionType: 0,
+      topicPartitions,
+      timeoutMs: 1,
+    });
     assert.deepEqual(records, ['PartitionChangeRecord v2 partitionId=0 topicId=a leader=1']);
     assert.equal(response.replicaElectionResults[0]?.partitionResult.length, 2);
-    const unknown = harness.ask(43, { electionType: 2, topicPartitions, timeoutMs: 1 });
+    const unknown = harness.ask(ApiKey.ELECT_LEADERS, { electionType: 2, topicPartitions, timeoutMs: 1 });
     assert.equal(unknown.response.errorCode, ErrorCode.INVALID_REQUEST);
   });
 });
@@ -149,7 +154,7 @@ suite('preferred leaders', () => {
       replicas.filter((_, i) => harness.partition(name, i).startsWith('1 ')).length;
     const untouched = ['b', 'c', 'd'].find((name) => led(name) === 0) ?? assert.fail('a batch is no topic');
     const topics = [{ name: untouched, topicId: 'AAAAAAAAAAAAAAAAAAAAAA' }];
-    harness.ask(20, { topics, topicNames: [], timeoutMs: 1 });
+    harness.ask(ApiKey.DELETE_TOPICS, { topics, topicNames: [], timeoutMs: 1 });
     harness.advance(0);
     for (const name of ['b', 'c', 'd'].filter((one) => one !== untouched)) assert.equal(led(name), count);
   });
@@ -158,11 +163,14 @@ suite('preferred leaders', () => {
 test('an unclean restart of the last in-sync replica leaves others the lead where the topic allows it', () => {
   const harness = cluster();
   const configs = [{ name: 'unclean.leader.election.enable', configOperation: 0, value: 'true' }];
-  harness.ask(44, { resources: [{ resourceType: 4, resourceName: '', configs }], validateOnly: false });
+  harness.ask(ApiKey.INCREMENTAL_ALTER_CONFIGS, {
+    resources: [{ resourceType: 4, resourceName: '', configs }],
+    validateOnly: false,
+  });
   alterIsr(harness, [['a', 0]], [1]);
   harness.beat(1, { wantFence: true });
   assert.equal(harness.partition('a', 0), '2 e1 isr=[2] elr=[] last=[] recovering');
-  harness.ask(62, registration(1, { incarnation: 2 }));
+  harness.ask(ApiKey.BROKER_REGISTRATION, registration(1, { incarnation: 2 }));
   harness.beat(1);
   assert.equal(harness.partition('a', 0), '2 e1 isr=[2] elr=[] last=[] recovering');
 });
@@ -175,7 +183,10 @@ test('a replica whose directory is gone after a clean stop is not elected while 
     for (const id of [3, 2]) harness.beat(id, { wantFence: true });
     for (let beat = 0; beat < 2; beat++) harness.beat(1, { wantShutDown: true });
     assert.equal(harness.partition('a', 0), '-1 e1 isr=[] elr=[1,2] last=[1]');
-    harness.ask(62, registration(1, { previousBrokerEpoch, ...(logDirs && { logDirs }) }));
+    harness.ask(
+      ApiKey.BROKER_REGISTRATION,
+      registration(1, { previousBrokerEpoch, ...(logDirs && { logDirs }) }),
+    );
     harness.beat(1);
     const isLeader = logDirs === undefined;
     assert.equal(
@@ -194,7 +205,10 @@ test('unclean.leader.election.enable is read as a boolean, in any case and with 
   ] as const) {
     const harness = cluster();
     const configs = [{ name: 'unclean.leader.election.enable', configOperation: 0, value: 'True ' }];
-    harness.ask(44, { resources: [{ resourceType, resourceName, configs }], validateOnly: false });
+    harness.ask(ApiKey.INCREMENTAL_ALTER_CONFIGS, {
+      resources: [{ resourceType, resourceName, configs }],
+      validateOnly: false,
+    });
     alterIsr(harness, [['a', 0]], [1]);
     harness.beat(1, { wantFence: true });
     assert.equal(harness.partition('a', 0), '2 e1 isr=[2] elr=[] last=[] recovering');

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../base/errors.ts';
 import { metadataRecord } from '../metadata/metadata-record.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { ControllerHarness, registration } from './controller-harness.test.ts';
 
 const REFUSED = ErrorCode.INVALID_UPDATE_VERSION;
@@ -22,7 +23,7 @@ function update(
     allowDowngrade,
     upgradeType,
   }));
-  return harness.ask(57, { timeoutMs: 1, featureUpdates, validateOnly }, apiVersion);
+  return harness.ask(ApiKey.UPDATE_FEATURES, { timeoutMs: 1, featureUpdates, validateOnly }, apiVersion);
 }
 
 /** A cluster that began at this level of metadata.version, with its broker. */
@@ -37,7 +38,7 @@ function clusterAt(metadataVersion: number): ControllerHarness {
 
 test('features go up as far as all brokers support them, and down only when asked to', () => {
   const harness = new ControllerHarness();
-  harness.ask(62, registration(1));
+  harness.ask(ApiKey.BROKER_REGISTRATION, registration(1));
   const levelOf = (name: string) => harness.controller.image.features.level(name);
   assert.equal(update(harness, [['share.version', 2]]).response.errorCode, REFUSED);
   assert.equal(update(harness, [['no.such', 1]]).response.errorCode, REFUSED);
@@ -60,7 +61,7 @@ test('features go up as far as all brokers support them, and down only when aske
     feature.name === 'group.version' ? { ...feature, maxSupportedVersion: 0 } : feature,
   );
   update(harness, [['group.version', 0, UNSAFE]]);
-  harness.ask(62, { ...registration(2), features: narrow });
+  harness.ask(ApiKey.BROKER_REGISTRATION, { ...registration(2), features: narrow });
   const beyond = update(harness, [['group.version', 1]]).response;
   assert.equal(
     beyond.errorMessage,
@@ -105,7 +106,7 @@ test('a feature that needs a metadata.version may come together with it, and eli
     update(harness, [elr]).response.errorMessage ?? '',
     /could not be set to 1 because it depends on metadata.version level 23/,
   );
-  harness.ask(44, {
+  harness.ask(ApiKey.INCREMENTAL_ALTER_CONFIGS, {
     resources: [
       {
         resourceType: 4,
@@ -137,7 +138,7 @@ test('kraft.version goes up where the quorum can, never down, and leaves no reco
       },
     ];
     const body = { timeoutMs: 1, featureUpdates, validateOnly: options.validateOnly ?? false };
-    return harness.controller.handle({ apiKey: 57, apiVersion: 2, body }, harness.nowMs);
+    return harness.controller.handle({ apiKey: ApiKey.UPDATE_FEATURES, apiVersion: 2, body }, harness.nowMs);
   };
   assert.equal(raise(2).response.errorCode, REFUSED);
   assert.deepEqual(raise(1).records, []);

@@ -8,12 +8,13 @@ import {
   METADATA_VERSION_FEATURE,
 } from '../metadata/metadata-version.ts';
 import { ELR_FEATURE, KRAFT_VERSION_FEATURE, supportedFeature } from '../metadata/supported-features.ts';
+import type { ApiKey } from '../protocol/api-keys.ts';
 import { MIN_INSYNC_REPLICAS } from './config-rules.ts';
 import type { ControllerContext } from './controller-context.ts';
 import type { ControllerApis } from '../metadata/channel/controller-apis.ts';
 import { type ApiError, type ControllerResult, apiError } from './controller-request.ts';
 
-type FeatureUpdate = ControllerApis[57]['request']['featureUpdates'][number];
+type FeatureUpdate = ControllerApis[typeof ApiKey.UPDATE_FEATURES]['request']['featureUpdates'][number];
 
 /** Kinds of update in UpdateFeatures. */
 const UPGRADE = 1;
@@ -30,9 +31,9 @@ type ProposedLevels = ReadonlyMap<string, number>;
  */
 export function updateFeatures(
   context: ControllerContext,
-  request: ControllerApis[57]['request'],
+  request: ControllerApis[typeof ApiKey.UPDATE_FEATURES]['request'],
   apiVersion: number,
-): ControllerResult<ControllerApis[57]['response']> {
+): ControllerResult<ControllerApis[typeof ApiKey.UPDATE_FEATURES]['response']> {
   const { image } = context.state;
   const updates = request.featureUpdates;
   const proposed = new Map(image.features.levels);
@@ -67,7 +68,10 @@ export function updateFeatures(
   };
 }
 
-function refused({ errorCode, errorMessage }: ApiError): ControllerResult<ControllerApis[57]['response']> {
+function refused({
+  errorCode,
+  errorMessage,
+}: ApiError): ControllerResult<ControllerApis[typeof ApiKey.UPDATE_FEATURES]['response']> {
   const message = `The update failed for all features since the following feature had an error: ${errorMessage ?? ''}`;
   return {
     records: [],

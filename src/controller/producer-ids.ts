@@ -1,5 +1,6 @@
 import { ErrorCode } from '../base/errors.ts';
 import { metadataRecord } from '../metadata/metadata-record.ts';
+import type { ApiKey } from '../protocol/api-keys.ts';
 import type { ControllerContext } from './controller-context.ts';
 import type { ControllerApis } from '../metadata/channel/controller-apis.ts';
 import type { ControllerResult } from './controller-request.ts';
@@ -12,8 +13,8 @@ const PRODUCER_ID_BLOCK_SIZE = 1000;
  */
 export function allocateProducerIds(
   context: ControllerContext,
-  request: ControllerApis[67]['request'],
-): ControllerResult<ControllerApis[67]['response']> {
+  request: ControllerApis[typeof ApiKey.ALLOCATE_PRODUCER_IDS]['request'],
+): ControllerResult<ControllerApis[typeof ApiKey.ALLOCATE_PRODUCER_IDS]['response']> {
   const { image } = context.state;
   const refused = (errorCode: ErrorCode) => ({
     records: [],

@@ -2,6 +2,7 @@ import type { Random } from '../base/random.ts';
 import { type Uuid, ZERO_UUID } from '../base/uuid.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { TopicImage } from '../metadata/topics-image.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { createTopics, registration } from './controller-harness.test.ts';
 import type { ControllerApiKey, ControllerApis } from '../metadata/channel/controller-apis.ts';
 import type { ControllerRequest } from './controller-request.ts';
@@ -34,12 +35,13 @@ export class RandomRequests {
     if (kind === 12) return this.#deleteTopics(image);
     if (kind === 13) return this.#createPartitions();
     if (kind === 14) return this.#incrementalAlterConfigs();
-    if (kind === 15) return { apiKey: 64, apiVersion: 0, body: { brokerId: random.pick(BROKERS) } };
+    if (kind === 15)
+      return { apiKey: ApiKey.UNREGISTER_BROKER, apiVersion: 0, body: { brokerId: random.pick(BROKERS) } };
     if (kind < 18) return this.#alterPartition(image);
     if (kind === 18) return this.#electLeaders();
     const brokerId = random.pick(BROKERS);
     const body = { brokerId, brokerEpoch: image.cluster.broker(brokerId)?.epoch ?? 0 };
-    return { apiKey: 67, apiVersion: 0, body };
+    return { apiKey: ApiKey.ALLOCATE_PRODUCER_IDS, apiVersion: 0, body };
   }
 
   #registration(image: MetadataImage): AnyControllerRequest {
@@ -48,13 +50,13 @@ export class RandomRequests {
     const previousBrokerEpoch = random.chance(0.5) ? (image.cluster.broker(id)?.epoch ?? -1) : -1;
     const incarnation = random.chance(0.3) ? this.#incarnation : ++this.#incarnation;
     const body = registration(id, { previousBrokerEpoch, incarnation });
-    return { apiKey: 62, apiVersion: 4, body };
+    return { apiKey: ApiKey.BROKER_REGISTRATION, apiVersion: 4, body };
   }
 
   #heartbeat(image: MetadataImage): AnyControllerRequest {
     const random = this.#random;
     const brokerId = random.pick(BROKERS);
-    const body: ControllerApis[63]['request'] = {
+    const body: ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['request'] = {
       brokerId,
       brokerEpoch: image.cluster.broker(brokerId)?.epoch ?? 0,
       currentMetadataOffset: Math.max(0, image.provenance.offset - random.below(3)),
@@ -62,7 +64,7 @@ export class RandomRequests {
       wantShutDown: random.chance(0.1),
       offlineLogDirs: random.chance(0.05) ? registration(brokerId).logDirs : [],
     };
-    return { apiKey: 63, apiVersion: 1, body };
+    return { apiKey: ApiKey.BROKER_HEARTBEAT, apiVersion: 1, body };
   }
 
   #createTopics(): AnyControllerRequest {
@@ -75,7 +77,7 @@ export class RandomRequests {
       configs,
     };
     const topics = random.chance(0.2) ? [topic, { name: random.pick(NAMES) }] : [topic];
-    return { apiKey: 19, apiVersion: 7, body: createTopics(topics, random.chance(0.1)) };
+    return { apiKey: ApiKey.CREATE_TOPICS, apiVersion: 7, body: createTopics(topics, random.chance(0.1)) };
   }
 
   #deleteTopics(image: MetadataImage): AnyControllerRequest {
@@ -83,12 +85,16 @@ export class RandomRequests {
     const topic = image.topics.byName(name);
     const byId = topic !== undefined && this.#random.chance(0.5);
     const topics = [byId ? { name: null, topicId: topic.id } : { name, topicId: ZERO_UUID as Uuid }];
-    return { apiKey: 20, apiVersion: 6, body: { topics, topicNames: [], timeoutMs: 1 } };
+    return { apiKey: ApiKey.DELETE_TOPICS, apiVersion: 6, body: { topics, topicNames: [], timeoutMs: 1 } };
   }
 
   #createPartitions(): AnyControllerRequest {
     const topic = { name: this.#random.pick(NAMES), count: this.#random.between(1, 6), assignments: null };
-    return { apiKey: 37, apiVersion: 3, body: { topics: [topic], timeoutMs: 1, validateOnly: false } };
+    return {
+      apiKey: ApiKey.CREATE_PARTITIONS,
+      apiVersion: 3,
+      body: { topics: [topic], timeoutMs: 1, validateOnly: false },
+    };
   }
 
   #incrementalAlterConfigs(): AnyControllerRequest {
@@ -104,7 +110,7 @@ export class RandomRequests {
       ? { resourceType: 2, resourceName: random.pick(NAMES) }
       : { resourceType: 4, resourceName: '' };
     return {
-      apiKey: 44,
+      apiKey: ApiKey.INCREMENTAL_ALTER_CONFIGS,
       apiVersion: 1,
       body: { resources: [{ ...resource, configs }], validateOnly: false },
     };
@@ -118,7 +124,7 @@ export class RandomRequests {
       topicPartitions: random.chance(0.5) ? null : topicPartitions,
       timeoutMs: 1,
     };
-    return { apiKey: 43, apiVersion: 2, body };
+    return { apiKey: ApiKey.ELECT_LEADERS, apiVersion: 2, body };
   }
 
   #alterPartition(image: MetadataImage): AnyControllerRequest {
@@ -129,7 +135,8 @@ export class RandomRequests {
         if (leader >= 0) led.push({ topic, partitionId, leader });
     }
     const pick = led[random.below(Math.max(1, led.length))];
-    if (pick === undefined) return { apiKey: 64, apiVersion: 0, body: { brokerId: 99 } };
+    if (pick === undefined)
+      return { apiKey: ApiKey.UNREGISTER_BROKER, apiVersion: 0, body: { brokerId: 99 } };
     const partition = pick.topic.partition(pick.partitionId);
     const isr = partition?.replicas.filter((id) => id === pick.leader || random.chance(0.7)) ?? [];
     const proposal = {
@@ -148,6 +155,6 @@ export class RandomRequests {
       brokerEpoch: image.cluster.broker(pick.leader)?.epoch ?? 0,
       topics: [{ topicId: pick.topic.id, partitions: [proposal] }],
     };
-    return { apiKey: 56, apiVersion: 3, body };
+    return { apiKey: ApiKey.ALTER_PARTITION, apiVersion: 3, body };
   }
 }

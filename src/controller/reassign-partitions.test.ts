@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { ErrorCode, errorName } from '../base/errors.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { alterIsr, ControllerHarness } from './controller-harness.test.ts';
 
 /** Five brokers, one topic of two partitions on the first three. */
@@ -24,7 +25,11 @@ function reassign(
     name,
     partitions: [{ partitionIndex, replicas }],
   }));
-  const { response } = harness.ask(45, { timeoutMs: 1000, allowReplicationFactorChange, topics });
+  const { response } = harness.ask(ApiKey.ALTER_PARTITION_REASSIGNMENTS, {
+    timeoutMs: 1000,
+    allowReplicationFactorChange,
+    topics,
+  });
   assert.equal(response.errorCode, ErrorCode.NONE);
   return response.responses.flatMap(({ partitions }) =>
     partitions.map(
@@ -43,7 +48,7 @@ function placeOf(harness: ControllerHarness, name: string, partitionId: number):
 
 function underWay(harness: ControllerHarness, names: readonly string[] | null = null): string[] {
   const topics = names && names.map((name) => ({ name, partitionIndexes: [0, 1, 9] }));
-  const { records, response } = harness.ask(46, { timeoutMs: 1000, topics });
+  const { records, response } = harness.ask(ApiKey.LIST_PARTITION_REASSIGNMENTS, { timeoutMs: 1000, topics });
   assert.deepEqual(records, []);
   return (response.topics ?? []).flatMap(({ name, partitions }) =>
     partitions.map(

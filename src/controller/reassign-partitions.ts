@@ -5,16 +5,17 @@ import type { ControllerApis } from '../metadata/channel/controller-apis.ts';
 import type { MetadataRecord } from '../metadata/metadata-record.ts';
 import type { PartitionRegistration } from '../metadata/partition-registration.ts';
 import type { TopicImage } from '../metadata/topics-image.ts';
+import type { ApiKey } from '../protocol/api-keys.ts';
 import { allPartitions, type ControllerContext, mayLeadOf, topicRules } from './controller-context.ts';
 import { type ApiError, apiError, type ControllerResult } from './controller-request.ts';
 import { changePartition, type PartitionTarget } from './partition-change.ts';
 import { defaultDirectory, replicasProblem } from './partition-records.ts';
 import { isReassigning, revertReassignment, startReassignment } from './reassignment.ts';
 
-type AlterRequest = ControllerApis[45]['request'];
-type AlterResponse = ControllerApis[45]['response'];
-type ListRequest = ControllerApis[46]['request'];
-type ListResponse = ControllerApis[46]['response'];
+type AlterRequest = ControllerApis[typeof ApiKey.ALTER_PARTITION_REASSIGNMENTS]['request'];
+type AlterResponse = ControllerApis[typeof ApiKey.ALTER_PARTITION_REASSIGNMENTS]['response'];
+type ListRequest = ControllerApis[typeof ApiKey.LIST_PARTITION_REASSIGNMENTS]['request'];
+type ListResponse = ControllerApis[typeof ApiKey.LIST_PARTITION_REASSIGNMENTS]['response'];
 
 /** Partitions looked at between two points where the loop may have its turn. */
 const PARTITIONS_A_SLICE = 64;

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ZERO_UUID } from '../base/uuid.ts';
 import { metadataRecord } from '../metadata/metadata-record.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { ControllerHarness, assigned, createTopics } from './controller-harness.test.ts';
 import type { ControllerApis } from '../metadata/channel/controller-apis.ts';
 
@@ -15,7 +16,7 @@ type Topics = Parameters<typeof createTopics>[0];
 
 /** Error code and message of each topic, in order. */
 function outcomes(harness: ControllerHarness, topics: Topics): [string, number, string | null][] {
-  const { response, records } = harness.ask(19, createTopics(topics));
+  const { response, records } = harness.ask(ApiKey.CREATE_TOPICS, createTopics(topics));
   const out = response.topics.map(
     ({ name, errorCode, errorMessage }) =>
       [name, errorCode, errorMessage ?? null] as [string, number, string | null],
@@ -31,7 +32,7 @@ test('CreateTopics writes the topic, its configs and its partitions, and answers
   const harness = cluster(1);
   const configs = [{ name: 'retention.ms', value: '5000' }];
   const { records, response } = harness.ask(
-    19,
+    ApiKey.CREATE_TOPICS,
     createTopics([{ name: 'a', numPartitions: 2, replicationFactor: 1, configs }]),
   );
   assert.deepEqual(records, [
@@ -60,7 +61,7 @@ test('CreateTopics writes the topic, its configs and its partitions, and answers
 
 test('-1 takes the defaults of the broker', () => {
   const harness = cluster(3, { 'num.partitions': '4', 'default.replication.factor': '2' });
-  const [topic] = harness.ask(19, createTopics([{ name: 'a' }])).response.topics;
+  const [topic] = harness.ask(ApiKey.CREATE_TOPICS, createTopics([{ name: 'a' }])).response.topics;
   assert.equal(topic?.numPartitions, 4);
   assert.equal(topic?.replicationFactor, 2);
   assert.equal(harness.controller.image.topics.byName('a')?.partitionCount, 4);
@@ -68,7 +69,10 @@ test('-1 takes the defaults of the broker', () => {
 
 test('validateOnly answers as if and changes nothing', () => {
   const harness = cluster();
-  const { records, response } = harness.ask(19, createTopics([{ name: 'a' }, { name: '.' }], true));
+  const { records, response } = harness.ask(
+    ApiKey.CREATE_TOPICS,
+    createTopics([{ name: 'a' }, { name: '.' }], true),
+  );
   assert.deepEqual(records, []);
   assert.deepEqual(
     response.topics.map(({ errorCode }) => errorCode),
@@ -120,7 +124,7 @@ test('names are checked: form, length, existence, collision, duplicates', () => 
     ],
   );
   const remove = { topics: [{ name: 'a.b', topicId: ZERO_UUID }], topicNames: [], timeoutMs: 1 };
-  assert.equal(harness.ask(20, remove).response.responses[0]?.errorCode, 0);
+  assert.equal(harness.ask(ApiKey.DELETE_TOPICS, remove).response.responses[0]?.errorCode, 0);
   assert.deepEqual(refusal(harness, { name: 'a_b' }), [0, null], 'the name it collided with is gone');
 });
 
@@ -234,7 +238,7 @@ test('DeleteTopics removes by name and by id, with the configs', () => {
     { name: null, topicId: ZERO_UUID },
     { name: 'c', topicId: id('c') },
   ];
-  const { records, response } = harness.ask(20, { topics, topicNames: [], timeoutMs: 1 });
+  const { records, response } = harness.ask(ApiKey.DELETE_TOPICS, { topics, topicNames: [], timeoutMs: 1 });
   assert.deepEqual(records, ['RemoveTopicRecord v0 topicId=a', 'RemoveTopicRecord v0 topicId=b']);
   assert.deepEqual(
     response.responses.map(({ name, errorCode }) => [name, errorCode]),
@@ -248,7 +252,7 @@ test('DeleteTopics removes by name and by id, with the configs', () => {
     ],
   );
   assert.equal(harness.controller.image.configs.of(2, 'a').size, 0);
-  const old = harness.ask(20, { topics: [], topicNames: ['c'], timeoutMs: 1 }, 5);
+  const old = harness.ask(ApiKey.DELETE_TOPICS, { topics: [], topicNames: ['c'], timeoutMs: 1 }, 5);
   assert.equal(old.response.responses[0]?.errorCode, 0);
   assert.equal(harness.controller.image.topics.size, 0);
 });
@@ -274,7 +278,7 @@ test('DeleteTopics refuses once what is named more than once, and keeps it', () 
     byName('c'),
     byName('d'),
   ];
-  const { records, response } = harness.ask(20, { topics, topicNames: [], timeoutMs: 1 });
+  const { records, response } = harness.ask(ApiKey.DELETE_TOPICS, { topics, topicNames: [], timeoutMs: 1 });
   assert.deepEqual(records, ['RemoveTopicRecord v0 topicId=d']);
   assert.deepEqual(
     response.responses.map(({ name, errorCode }) => [name, errorCode]),
@@ -285,7 +289,7 @@ test('DeleteTopics refuses once what is named more than once, and keeps it', () 
       ['d', 0],
     ],
   );
-  const old = harness.ask(20, { topics: [], topicNames: ['a', 'b', 'a'], timeoutMs: 1 }, 5);
+  const old = harness.ask(ApiKey.DELETE_TOPICS, { topics: [], topicNames: ['a', 'b', 'a'], timeoutMs: 1 }, 5);
   assert.deepEqual(old.records, ['RemoveTopicRecord v0 topicId=b']);
 });
 
@@ -293,17 +297,17 @@ test('DeleteTopics is refused where deletion is switched off', () => {
   const harness = cluster(1, { 'delete.topic.enable': 'false' });
   outcomes(harness, [{ name: 'a' }]);
   const request = { topics: [{ name: 'a', topicId: ZERO_UUID }], topicNames: ['a'], timeoutMs: 1 };
-  assert.equal(harness.ask(20, request).response.responses[0]?.errorCode, 73);
-  assert.equal(harness.ask(20, request, 2).response.responses[0]?.errorCode, 42);
+  assert.equal(harness.ask(ApiKey.DELETE_TOPICS, request).response.responses[0]?.errorCode, 73);
+  assert.equal(harness.ask(ApiKey.DELETE_TOPICS, request, 2).response.responses[0]?.errorCode, 42);
 });
 
-type NewPartitions = ControllerApis[37]['request']['topics'][number];
+type NewPartitions = ControllerApis[typeof ApiKey.CREATE_PARTITIONS]['request']['topics'][number];
 
 test('CreatePartitions adds after the last partition, at the replication factor of the first', () => {
   const harness = cluster(3);
   harness.createTopic('a', [[1, 2]]);
   const add = (...topics: Partial<NewPartitions>[]) =>
-    harness.ask(37, {
+    harness.ask(ApiKey.CREATE_PARTITIONS, {
       topics: topics.map((topic) => ({ name: 'a', count: 2, assignments: null, ...topic })),
       timeoutMs: 1,
       validateOnly: false,
@@ -332,7 +336,11 @@ test('CreatePartitions leaves the topics of coordinators as they are, whose keys
     harness.createTopic(name, [[1], [1]]);
     for (const validateOnly of [true, false]) {
       const topics = [{ name, count: 3, assignments: null }];
-      const { records, response } = harness.ask(37, { topics, timeoutMs: 1, validateOnly });
+      const { records, response } = harness.ask(ApiKey.CREATE_PARTITIONS, {
+        topics,
+        timeoutMs: 1,
+        validateOnly,
+      });
       assert.deepEqual(records, []);
       assert.equal(response.results[0]?.errorCode, 37);
       assert.match(response.results[0]?.errorMessage ?? '', /partition count of __\w+ cannot change/);
@@ -361,7 +369,7 @@ test('AlterPartition takes what the leader proposes at the epochs of record and 
       brokerEpoch: epochOf(brokerId),
       topics: [{ topicId, partitions: [proposal] }],
     };
-    const { records, response } = harness.ask(56, request);
+    const { records, response } = harness.ask(ApiKey.ALTER_PARTITION, request);
     return { records, partition: response.topics[0]?.partitions[0] };
   };
   const code = (...args: Parameters<typeof alter>) => alter(...args).partition?.errorCode;
@@ -409,7 +417,7 @@ test('a leader whose directory is offline loses the partition when it proposes a
   };
   const topicId = controller.image.topics.byName('a')?.id as string;
   const topics = [{ topicId, partitions: [proposal] }];
-  const { response } = harness.ask(56, { brokerId: 1, brokerEpoch, topics });
+  const { response } = harness.ask(ApiKey.ALTER_PARTITION, { brokerId: 1, brokerEpoch, topics });
   assert.equal(response.topics[0]?.partitions[0]?.errorCode, 108);
   assert.equal(harness.partition('a', 0), '2 e1 isr=[1,2] elr=[] last=[]');
 });

@@ -8,6 +8,7 @@ import { type MetadataRecord, metadataRecord } from '../metadata/metadata-record
 import { deletionKey, invalidDeletion, type TopicDeletion } from '../metadata/topic-deletions.ts';
 import { MAX_NEW_PARTITIONS } from '../metadata/topic-limits.ts';
 import type { TopicImage } from '../metadata/topics-image.ts';
+import type { ApiKey } from '../protocol/api-keys.ts';
 import { newTopicConfigs } from './configs.ts';
 import type { ControllerContext } from './controller-context.ts';
 import type { ControllerApis } from '../metadata/channel/controller-apis.ts';
@@ -15,8 +16,8 @@ import { type ApiError, type ControllerResult, apiError } from './controller-req
 import { assignmentProblem, newPartitions, placePartitions } from './partition-records.ts';
 import { canCollide, collisionForm, topicNameProblem } from '../metadata/topic-names.ts';
 
-type CreatableTopic = ControllerApis[19]['request']['topics'][number];
-type TopicResult = ControllerApis[19]['response']['topics'][number];
+type CreatableTopic = ControllerApis[typeof ApiKey.CREATE_TOPICS]['request']['topics'][number];
+type TopicResult = ControllerApis[typeof ApiKey.CREATE_TOPICS]['response']['topics'][number];
 
 /** Name of the topic of the metadata log, which is not a topic among others. */
 const CLUSTER_METADATA_TOPIC = '__cluster_metadata';
@@ -30,8 +31,8 @@ interface NewTopic {
 /** CreateTopics: each topic for itself; those that can be made are made together. */
 export function* createTopics(
   context: ControllerContext,
-  request: ControllerApis[19]['request'],
-): Steps<ControllerResult<ControllerApis[19]['response']>> {
+  request: ControllerApis[typeof ApiKey.CREATE_TOPICS]['request'],
+): Steps<ControllerResult<ControllerApis[typeof ApiKey.CREATE_TOPICS]['response']>> {
   const records: MetadataRecord[] = [];
   const results: TopicResult[] = [];
   const problems = nameProblems(context, request.topics);
@@ -63,14 +64,14 @@ export function* createTopics(
 /** DeleteTopics, by name or (from v6) by id. What is named more than once stays, and is refused once. */
 export function deleteTopics(
   context: ControllerContext,
-  request: ControllerApis[20]['request'],
+  request: ControllerApis[typeof ApiKey.DELETE_TOPICS]['request'],
   apiVersion: number,
-): ControllerResult<ControllerApis[20]['response']> {
+): ControllerResult<ControllerApis[typeof ApiKey.DELETE_TOPICS]['response']> {
   const wanted: readonly TopicDeletion[] =
     apiVersion >= 6 ? request.topics : request.topicNames.map((name) => ({ name, topicId: NO_ID }));
   const deletions = new Deletions(context, wanted);
   const records: MetadataRecord[] = [];
-  const responses: ControllerApis[20]['response']['responses'][number][] = [];
+  const responses: ControllerApis[typeof ApiKey.DELETE_TOPICS]['response']['responses'][number][] = [];
   for (const deletion of deletions.distinct()) {
     const topic = deletions.topicOf(deletion);
     const problem = deletionProblem(context, deletion, apiVersion, deletions);
@@ -92,10 +93,10 @@ export function deleteTopics(
 /** CreatePartitions: each topic for itself. */
 export function* createPartitions(
   context: ControllerContext,
-  request: ControllerApis[37]['request'],
-): Steps<ControllerResult<ControllerApis[37]['response']>> {
+  request: ControllerApis[typeof ApiKey.CREATE_PARTITIONS]['request'],
+): Steps<ControllerResult<ControllerApis[typeof ApiKey.CREATE_PARTITIONS]['response']>> {
   const records: MetadataRecord[] = [];
-  const results: ControllerApis[37]['response']['results'][number][] = [];
+  const results: ControllerApis[typeof ApiKey.CREATE_PARTITIONS]['response']['results'][number][] = [];
   const counts = new Map<string, number>();
   for (const { name } of request.topics) counts.set(name, (counts.get(name) ?? 0) + 1);
   const answered = new Set<string>();
@@ -256,7 +257,7 @@ function newTopicId(context: ControllerContext): Uuid {
 
 function* addPartitions(
   context: ControllerContext,
-  wanted: ControllerApis[37]['request']['topics'][number],
+  wanted: ControllerApis[typeof ApiKey.CREATE_PARTITIONS]['request']['topics'][number],
   mostPartitions: number,
 ): Steps<MetadataRecord[] | ApiError> {
   const topic = context.state.image.topics.byName(wanted.name);

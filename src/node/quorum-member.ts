@@ -21,6 +21,7 @@ import type { QuorumMembership } from '../quorum/raft-start.ts';
 import { peerSecurity } from '../security/configured-peer-security.ts';
 import type { Counters } from '../server/counters.ts';
 import type { BoundListener } from '../server/request-server.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import type { BrokerPorts } from './broker-ports.ts';
 import { ControllerConnections } from './controller-connections.ts';
 import { ControllerListeners } from './controller-listeners.ts';
@@ -268,7 +269,8 @@ export class QuorumMember {
             lanes: this.#connections,
             local: controller,
             handlers: this.#listeners?.forwarding ?? null,
-            describeLocalQuorum: (apiVersion, body, done) => replica.quorum.ask(55, apiVersion, body, done),
+            describeLocalQuorum: (apiVersion, body, done) =>
+              replica.quorum.ask(ApiKey.DESCRIBE_QUORUM, apiVersion, body, done),
             logger: this.#connections.logger,
             clock,
             whenPublished: config.isBroker ? (endOffset, act) => view.whenPublished(endOffset, act) : null,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { API_KEYS, apiByKey } from './api-keys.ts';
+import { API_KEYS, ApiKey, apiByKey } from './api-keys.ts';
 import { FetchRequest, FetchResponse } from './messages/fetch.ts';
 
 test('there are 89 APIs, by ascending key, and each is found by its key', () => {
@@ -13,12 +13,17 @@ test('there are 89 APIs, by ascending key, and each is found by its key', () => 
   for (const api of API_KEYS) assert.equal(apiByKey(api.key), api);
 });
 
+test('ApiKey names every API with the key of its schema', () => {
+  const constantName = (name: string) => name.replace(/\B(?=[A-Z])/g, '_').toUpperCase();
+  assert.deepEqual(ApiKey, Object.fromEntries(API_KEYS.map(({ name, key }) => [constantName(name), key])));
+});
+
 test('keys that were removed or never given out are no API', () => {
   for (const key of [-1, 4, 5, 6, 7, 93, 40000]) assert.equal(apiByKey(key), null);
 });
 
 test('an API is described by its schemas and a few traits', () => {
-  assert.deepEqual(apiByKey(1), {
+  assert.deepEqual(apiByKey(ApiKey.FETCH), {
     key: 1,
     name: 'Fetch',
     minVersion: 4,
@@ -35,9 +40,9 @@ test('an API is described by its schemas and a few traits', () => {
     API_KEYS.filter((api) => api.latestVersionUnstable).map((api) => api.name),
     ['InitProducerId'],
   );
-  assert.equal(apiByKey(19)?.forwardable, true);
-  assert.equal(apiByKey(52)?.clusterAction, true);
-  assert.ok((apiByKey(17)?.flexibleFrom ?? 0) > 1000);
+  assert.equal(apiByKey(ApiKey.CREATE_TOPICS)?.forwardable, true);
+  assert.equal(apiByKey(ApiKey.VOTE)?.clusterAction, true);
+  assert.ok((apiByKey(ApiKey.SASL_HANDSHAKE)?.flexibleFrom ?? 0) > 1000);
 });
 
 test('request and response of an API have the same versions, flexible from the same one on', () => {

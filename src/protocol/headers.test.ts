@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { firstDifference, readVectors } from '../../test/harness/schemas.ts';
-import { apiByKey } from './api-keys.ts';
+import { ApiKey, apiByKey } from './api-keys.ts';
 import { codecOf } from './codec.ts';
 import {
   decodeRequestHeader,
@@ -116,7 +116,7 @@ suite('headers', () => {
   test('the hand-written response header is that of the schema, and its tagged fields are skipped', () => {
     const unknownTaggedFields = [{ tag: 3, data: Buffer.from('abc') }];
     const header = codecOf(ResponseHeader, 1).encode({ correlationId: 9, unknownTaggedFields });
-    const api = apiByKey(1);
+    const api = apiByKey(ApiKey.FETCH);
     assert(api !== null);
     assert.equal(responseBodyStart(api, 12, header, 0, header.length), header.length);
     assert.equal(responseBodyStart(api, 11, header, 0, header.length), 4);
@@ -169,7 +169,7 @@ suite('headers', () => {
   });
 
   test('the body that a response carries is what the caller gave', () => {
-    const api = apiByKey(12);
+    const api = apiByKey(ApiKey.HEARTBEAT);
     assert(api !== null);
     const body = { throttleTimeMs: 5, errorCode: 27 };
     const bytes = Buffer.concat(encodeResponse(api, 4, 1, body) as Buffer[]);

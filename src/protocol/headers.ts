@@ -1,5 +1,5 @@
 import { varintEnd, writeUnsignedVarint } from '../base/varint.ts';
-import { apiByKey } from './api-keys.ts';
+import { ApiKey, apiByKey } from './api-keys.ts';
 import { codecOf, type Part } from './codec.ts';
 import { badLength, readLength, readText, truncated } from './decoding.ts';
 import { textSize, writeText } from './encoding.ts';
@@ -20,7 +20,6 @@ import type { InputOf, MessageSpec } from './schema.ts';
 
 const SIZE_BYTES = 4;
 const CORRELATION_ID_BYTES = 4;
-const API_VERSIONS_KEY = 18;
 
 /** The header of a request. */
 export interface RequestHeader {
@@ -89,7 +88,7 @@ export function encodeResponse<R extends MessageSpec>(
   body: InputOf<R>,
 ): Part[] {
   const codec = codecOf(api.response, version);
-  const tagged = codec.flexible && api.response.apiKey !== API_VERSIONS_KEY;
+  const tagged = codec.flexible && api.response.apiKey !== ApiKey.API_VERSIONS;
   const headroomBytes = SIZE_BYTES + CORRELATION_ID_BYTES + (tagged ? 1 : 0);
   const parts = codec.encodeParts(body, headroomBytes);
   const first = parts[0] as Buffer;
@@ -107,7 +106,7 @@ export function responseHead(
   bodyBytes: number,
 ): Buffer {
   const { flexible } = codecOf(api.response, version);
-  const tagged = flexible && api.response.apiKey !== API_VERSIONS_KEY;
+  const tagged = flexible && api.response.apiKey !== ApiKey.API_VERSIONS;
   const head = Buffer.alloc(SIZE_BYTES + CORRELATION_ID_BYTES + (tagged ? 1 : 0));
   head.writeInt32BE(head.length - SIZE_BYTES + bodyBytes, 0);
   head.writeInt32BE(correlationId, SIZE_BYTES);
@@ -159,6 +158,6 @@ export function responseBodyStart(
 ): number {
   readCorrelationId(buffer, start, end);
   const position = start + CORRELATION_ID_BYTES;
-  const tagged = codecOf(api.response, version).flexible && api.response.apiKey !== API_VERSIONS_KEY;
+  const tagged = codecOf(api.response, version).flexible && api.response.apiKey !== ApiKey.API_VERSIONS;
   return tagged ? skipTaggedSection(buffer, position, end) : position;
 }

@@ -3,6 +3,7 @@ import { API_VERSIONS, callOf, FETCH } from '../client/apis.ts';
 import type { Call } from '../client/call.ts';
 import { ClientError } from '../client/client-error.ts';
 import type { PeerLinks } from '../client/peer-links.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { AddRaftVoterRequest, AddRaftVoterResponse } from '../protocol/messages/add-raft-voter.ts';
 import {
   BeginQuorumEpochRequest,
@@ -19,15 +20,15 @@ import type { PeerAnswer, PeerRequest, RaftReply, RaftTransport } from './raft-t
 
 /** What members of a quorum ask each other. */
 const CALLS: Readonly<Record<RequestToSend['apiKey'], Call<never, unknown>>> = {
-  1: FETCH,
-  18: API_VERSIONS,
-  52: callOf(VoteRequest, VoteResponse),
-  53: callOf(BeginQuorumEpochRequest, BeginQuorumEpochResponse),
-  54: callOf(EndQuorumEpochRequest, EndQuorumEpochResponse),
-  59: callOf(FetchSnapshotRequest, FetchSnapshotResponse, { keepsFrame: true }),
-  80: callOf(AddRaftVoterRequest, AddRaftVoterResponse),
-  81: callOf(RemoveRaftVoterRequest, RemoveRaftVoterResponse),
-  82: callOf(UpdateRaftVoterRequest, UpdateRaftVoterResponse),
+  [ApiKey.FETCH]: FETCH,
+  [ApiKey.API_VERSIONS]: API_VERSIONS,
+  [ApiKey.VOTE]: callOf(VoteRequest, VoteResponse),
+  [ApiKey.BEGIN_QUORUM_EPOCH]: callOf(BeginQuorumEpochRequest, BeginQuorumEpochResponse),
+  [ApiKey.END_QUORUM_EPOCH]: callOf(EndQuorumEpochRequest, EndQuorumEpochResponse),
+  [ApiKey.FETCH_SNAPSHOT]: callOf(FetchSnapshotRequest, FetchSnapshotResponse, { keepsFrame: true }),
+  [ApiKey.ADD_RAFT_VOTER]: callOf(AddRaftVoterRequest, AddRaftVoterResponse),
+  [ApiKey.REMOVE_RAFT_VOTER]: callOf(RemoveRaftVoterRequest, RemoveRaftVoterResponse),
+  [ApiKey.UPDATE_RAFT_VOTER]: callOf(UpdateRaftVoterRequest, UpdateRaftVoterResponse),
 };
 
 /**

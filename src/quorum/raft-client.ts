@@ -6,6 +6,7 @@ import { limitRepeats } from '../base/repeat-limiter.ts';
 import type { TimerHandle } from '../io/clock.ts';
 import { DiskError } from '../io/disk.ts';
 import type { LogEnvironment } from '../log/log-environment.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import type { MetadataSnapshotStore } from './metadata-snapshot-store.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type {
@@ -357,7 +358,7 @@ export class RaftClient {
     if (reply.body === null) return this.machine.failed(correlationId, reply.errorCode, nowMs);
     const bytes = bytesIn(effect.apiKey, reply.body);
     const batches: FetchedBatch[] =
-      effect.apiKey === 1 && bytes !== null ? batchesIn(bytes, this.#environment.compute) : [];
+      effect.apiKey === ApiKey.FETCH && bytes !== null ? batchesIn(bytes, this.#environment.compute) : [];
     this.#received = { correlationId, bytes };
     this.machine.response(correlationId, reply.body, batches, nowMs);
     this.#drain();
@@ -393,7 +394,11 @@ export class RaftClient {
 
 /** Records of a Fetch answer, or the piece of a snapshot. */
 function bytesIn(apiKey: number, body: RaftApis[keyof RaftApis]['response']): Buffer | null {
-  if (apiKey === 1) return (body as RaftApis[1]['response']).responses[0]?.partitions[0]?.records ?? null;
-  if (apiKey !== 59) return null;
-  return (body as RaftApis[59]['response']).topics[0]?.partitions[0]?.unalignedRecords ?? null;
+  if (apiKey === ApiKey.FETCH)
+    return (body as RaftApis[typeof ApiKey.FETCH]['response']).responses[0]?.partitions[0]?.records ?? null;
+  if (apiKey !== ApiKey.FETCH_SNAPSHOT) return null;
+  return (
+    (body as RaftApis[typeof ApiKey.FETCH_SNAPSHOT]['response']).topics[0]?.partitions[0]?.unalignedRecords ??
+    null
+  );
 }

@@ -1,5 +1,6 @@
 import { ErrorCode } from '../base/errors.ts';
 import type { Compute } from '../io/compute.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import type { MetadataSnapshotStore } from './metadata-snapshot-store.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { Steps } from '../base/steps.ts';
@@ -114,7 +115,7 @@ export function filledAnswer(
   log: PartitionLog,
   store: MetadataSnapshotStore,
 ): RaftApis[ServedApiKey]['responseInput'] {
-  if (effect.apiKey === 1 && effect.records !== null) {
+  if (effect.apiKey === ApiKey.FETCH && effect.records !== null) {
     const { fromOffset, endOffset, maxBytes } = effect.records;
     const records = readRange(log, fromOffset, endOffset, maxBytes);
     const { body } = effect;
@@ -126,7 +127,7 @@ export function filledAnswer(
       })),
     };
   }
-  if (effect.apiKey === 59 && effect.snapshot !== null) {
+  if (effect.apiKey === ApiKey.FETCH_SNAPSHOT && effect.snapshot !== null) {
     const { id, position, maxBytes } = effect.snapshot;
     const reader = store.openReader(id);
     const target = Buffer.allocUnsafe(maxBytes);

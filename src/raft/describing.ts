@@ -1,4 +1,5 @@
 import { ErrorCode } from '../base/errors.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { METADATA_TOPIC_NAME, onlyPartition } from './checks.ts';
 import { toldHighWatermark } from './fetch-serving.ts';
 import type { Quorum } from './quorum.ts';
@@ -6,7 +7,7 @@ import type { RaftApis, RaftRequest } from './raft-api.ts';
 import type { ReplicaProgress } from './role-states.ts';
 import { forgetObservers } from './roles/leader.ts';
 
-type QuorumAnswer = RaftApis[55]['responseInput'];
+type QuorumAnswer = RaftApis[typeof ApiKey.DESCRIBE_QUORUM]['responseInput'];
 /** First version with directory ids and the voters' endpoints. */
 const FIRST_VERSION_WITH_DIRECTORIES = 2;
 
@@ -16,7 +17,7 @@ const FIRST_VERSION_WITH_DIRECTORIES = 2;
  */
 export function handleDescribeQuorum(
   quorum: Quorum,
-  request: RaftRequest<55>,
+  request: RaftRequest<typeof ApiKey.DESCRIBE_QUORUM>,
   wallClockAheadMs: number,
 ): void {
   const { body, requestId } = request;
@@ -25,7 +26,7 @@ export function handleDescribeQuorum(
     quorum.emitMessage({
       type: 'answer',
       requestId,
-      apiKey: 55,
+      apiKey: ApiKey.DESCRIBE_QUORUM,
       body: content,
       records: null,
       snapshot: null,
@@ -78,7 +79,7 @@ export function handleDescribeQuorum(
   });
 }
 
-function unknownTopics({ topics }: RaftApis[55]['request']): QuorumAnswer {
+function unknownTopics({ topics }: RaftApis[typeof ApiKey.DESCRIBE_QUORUM]['request']): QuorumAnswer {
   return {
     errorCode: ErrorCode.NONE,
     topics: topics.map(({ topicName, partitions }) => ({

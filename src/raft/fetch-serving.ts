@@ -1,5 +1,6 @@
 import { ErrorCode } from '../base/errors.ts';
 import { METADATA_TOPIC_ID } from '../base/uuid.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { checkLeaderOnly, isOwnCluster, leaderNode, METADATA_TOPIC_NAME, onlyPartition } from './checks.ts';
 import type { FetchPosition } from './log-state.ts';
 import type { Quorum } from './quorum.ts';
@@ -11,11 +12,11 @@ import { MAX_FETCH_BYTES } from './timeouts.ts';
 /** Most fetches that wait at a leader; further ones are answered at once, with what there is. */
 const MAX_WAITING_FETCHES = 10_000;
 
-type FetchAnswer = RaftApis[1]['responseInput'];
-type FetchPartition = RaftApis[1]['request']['topics'][number]['partitions'][number];
+type FetchAnswer = RaftApis[typeof ApiKey.FETCH]['responseInput'];
+type FetchPartition = RaftApis[typeof ApiKey.FETCH]['request']['topics'][number]['partitions'][number];
 
 /** Answers Fetch of the metadata log, now or when there is something new (formats §25, §26). */
-export function handleFetch(quorum: Quorum, request: RaftRequest<1>): void {
+export function handleFetch(quorum: Quorum, request: RaftRequest<typeof ApiKey.FETCH>): void {
   const { body, requestId } = request;
   if (!isOwnCluster(quorum, body.clusterId)) {
     return answer(quorum, requestId, {
@@ -126,7 +127,7 @@ function answer(
   body: FetchAnswer,
   records: RecordsToRead | null = null,
 ): void {
-  quorum.emitMessage({ type: 'answer', requestId, apiKey: 1, body, records, snapshot: null });
+  quorum.emitMessage({ type: 'answer', requestId, apiKey: ApiKey.FETCH, body, records, snapshot: null });
 }
 
 function fetchAnswer(

@@ -1,5 +1,6 @@
 import { ErrorCode } from '../base/errors.ts';
 import { METADATA_TOPIC_ID } from '../base/uuid.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { METADATA_TOPIC_NAME, onlyPartition, readLeader, type Reading } from './checks.ts';
 import type { Quorum } from './quorum.ts';
 import type { Destination, FetchedBatch, RaftApis } from './raft-api.ts';
@@ -9,19 +10,21 @@ import { readyBootstraps, send } from './sending.ts';
 import { sendFetchSnapshot } from './snapshot-fetching.ts';
 import { FETCH_MAX_WAIT_MS, MAX_FETCH_BYTES } from './timeouts.ts';
 
-type FetchedPartition = RaftApis[1]['response']['responses'][number]['partitions'][number];
+type FetchedPartition = RaftApis[typeof ApiKey.FETCH]['response']['responses'][number]['partitions'][number];
 
 /** Asks any bootstrap server for the next records: its answer tells who leads. */
 export function fetchFromBootstrap(quorum: Quorum): void {
   for (const server of readyBootstraps(quorum)) {
-    if (mayFetch(quorum)) send(quorum, server, { apiKey: 1, body: fetchRequest(quorum), minVersion: 15 });
+    if (mayFetch(quorum))
+      send(quorum, server, { apiKey: ApiKey.FETCH, body: fetchRequest(quorum), minVersion: 15 });
   }
 }
 
 /** Asks the leader for the next records, or for the next piece of the snapshot that is on its way. */
 export function fetchFromLeader(quorum: Quorum, role: FollowerState, leader: Destination): void {
   if (role.download !== null) return sendFetchSnapshot(quorum, role.download, leader);
-  if (mayFetch(quorum)) send(quorum, leader, { apiKey: 1, body: fetchRequest(quorum), minVersion: 15 });
+  if (mayFetch(quorum))
+    send(quorum, leader, { apiKey: ApiKey.FETCH, body: fetchRequest(quorum), minVersion: 15 });
 }
 
 /** A fetch says that all below its offset is durable here; an observer's says nothing. */
@@ -30,7 +33,7 @@ function mayFetch(quorum: Quorum): boolean {
   return !quorum.options.canBecomeVoter || quorum.log.flushedOffset === quorum.log.endOffset;
 }
 
-function fetchRequest(quorum: Quorum): RaftApis[1]['requestInput'] {
+function fetchRequest(quorum: Quorum): RaftApis[typeof ApiKey.FETCH]['requestInput'] {
   const { options, log } = quorum;
   return {
     clusterId: options.clusterId,
@@ -66,7 +69,7 @@ function fetchRequest(quorum: Quorum): RaftApis[1]['requestInput'] {
 export function readFetchAnswer(
   quorum: Quorum,
   sent: SentRequest,
-  body: RaftApis[1]['response'],
+  body: RaftApis[typeof ApiKey.FETCH]['response'],
   batches: readonly FetchedBatch[],
 ): Reading {
   if (body.errorCode !== ErrorCode.NONE) return 'failed';

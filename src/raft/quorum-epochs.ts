@@ -1,5 +1,6 @@
 import { ErrorCode } from '../base/errors.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import {
   adopt,
   checkVoterOnly,
@@ -19,9 +20,11 @@ import { send, voterDestination } from './sending.ts';
 import { successionBackoffMs } from './timeouts.ts';
 import type { Endpoint, ReplicaKey } from './voter-set.ts';
 
-type EpochAnswer = RaftApis[53]['responseInput'];
-type BegunPartition = RaftApis[53]['request']['topics'][number]['partitions'][number];
-type EndedPartition = RaftApis[54]['request']['topics'][number]['partitions'][number];
+type EpochAnswer = RaftApis[typeof ApiKey.BEGIN_QUORUM_EPOCH]['responseInput'];
+type BegunPartition =
+  RaftApis[typeof ApiKey.BEGIN_QUORUM_EPOCH]['request']['topics'][number]['partitions'][number];
+type EndedPartition =
+  RaftApis[typeof ApiKey.END_QUORUM_EPOCH]['request']['topics'][number]['partitions'][number];
 
 /** What both requests say. */
 interface SenderBody<P> {
@@ -31,7 +34,10 @@ interface SenderBody<P> {
 }
 
 /** Answers BeginQuorumEpoch: the sender leads its epoch. */
-export function handleBeginQuorumEpoch(quorum: Quorum, request: RaftRequest<53>): void {
+export function handleBeginQuorumEpoch(
+  quorum: Quorum,
+  request: RaftRequest<typeof ApiKey.BEGIN_QUORUM_EPOCH>,
+): void {
   const { body } = request;
   answerSender<BegunPartition>(quorum, request, ({ voterDirectoryId }) =>
     isMeantForThis(quorum, body.voterId, voterDirectoryId) ? ErrorCode.NONE : ErrorCode.INVALID_VOTER_KEY,
@@ -39,7 +45,10 @@ export function handleBeginQuorumEpoch(quorum: Quorum, request: RaftRequest<53>)
 }
 
 /** Answers EndQuorumEpoch: the leader leads no more, and names who should follow it. */
-export function handleEndQuorumEpoch(quorum: Quorum, request: RaftRequest<54>): void {
+export function handleEndQuorumEpoch(
+  quorum: Quorum,
+  request: RaftRequest<typeof ApiKey.END_QUORUM_EPOCH>,
+): void {
   answerSender<EndedPartition>(quorum, request, (partition) => {
     const { role } = quorum;
     if (role.name === 'follower' && role.leaderId === partition.leaderId) {
@@ -65,7 +74,11 @@ function successorsOf({ preferredCandidates, preferredSuccessors }: EndedPartiti
  */
 function answerSender<P extends BegunPartition | EndedPartition>(
   quorum: Quorum,
-  request: { readonly requestId: number; readonly apiKey: 53 | 54; readonly body: SenderBody<P> },
+  request: {
+    readonly requestId: number;
+    readonly apiKey: typeof ApiKey.BEGIN_QUORUM_EPOCH | typeof ApiKey.END_QUORUM_EPOCH;
+    readonly body: SenderBody<P>;
+  },
   act: (partition: P) => ErrorCode,
 ): void {
   const { requestId, apiKey, body } = request;
@@ -118,7 +131,7 @@ export function sendBeginQuorumEpoch(quorum: Quorum, voterId: number): void {
   if (destination === null) return;
   const { options } = quorum;
   send(quorum, destination, {
-    apiKey: 53,
+    apiKey: ApiKey.BEGIN_QUORUM_EPOCH,
     body: {
       clusterId: options.clusterId,
       voterId,
@@ -146,7 +159,7 @@ export function sendEndQuorumEpoch(quorum: Quorum, voterId: number, successors: 
   if (destination === null) return;
   const { options } = quorum;
   send(quorum, destination, {
-    apiKey: 54,
+    apiKey: ApiKey.END_QUORUM_EPOCH,
     body: {
       clusterId: options.clusterId,
       topics: [
@@ -175,7 +188,9 @@ export function sendEndQuorumEpoch(quorum: Quorum, voterId: number, successors: 
 export function readEpochAnswer(
   quorum: Quorum,
   sent: SentRequest,
-  body: RaftApis[53]['response'] | RaftApis[54]['response'],
+  body:
+    | RaftApis[typeof ApiKey.BEGIN_QUORUM_EPOCH]['response']
+    | RaftApis[typeof ApiKey.END_QUORUM_EPOCH]['response'],
 ): Reading {
   if (body.errorCode !== ErrorCode.NONE) return 'failed';
   const partition = onlyNamedPartition(body.topics);
@@ -185,10 +200,11 @@ export function readEpochAnswer(
   if (reading !== 'read') return reading;
   if (errorCode !== ErrorCode.NONE) return 'failed';
   const { role } = quorum;
-  if (role.name === 'leader' && sent.apiKey === 53) {
+  if (role.name === 'leader' && sent.apiKey === ApiKey.BEGIN_QUORUM_EPOCH) {
     const progress = role.voters.get(sent.destination.id);
     if (progress !== undefined) progress.hasAcknowledged = true;
   }
-  if (role.name === 'resigned' && sent.apiKey === 54) role.unacknowledged.delete(sent.destination.id);
+  if (role.name === 'resigned' && sent.apiKey === ApiKey.END_QUORUM_EPOCH)
+    role.unacknowledged.delete(sent.destination.id);
   return 'done';
 }

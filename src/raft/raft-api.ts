@@ -1,6 +1,7 @@
 import type { ErrorCode } from '../base/errors.ts';
 import type { Random } from '../base/random.ts';
 import type { Uuid } from '../base/uuid.ts';
+import type { ApiKey } from '../protocol/api-keys.ts';
 import type { AddRaftVoterRequest, AddRaftVoterResponse } from '../protocol/messages/add-raft-voter.ts';
 import type { ApiVersionsRequest, ApiVersionsResponse } from '../protocol/messages/api-versions.ts';
 import type {
@@ -29,16 +30,16 @@ import type { Endpoint, Voter, VoterSet } from './voter-set.ts';
 
 /** The APIs of the quorum by their keys: decoded bodies come in, bodies to be encoded go out. */
 export interface RaftApis {
-  1: Api<typeof FetchRequest, typeof FetchResponse>;
-  18: Api<typeof ApiVersionsRequest, typeof ApiVersionsResponse>;
-  52: Api<typeof VoteRequest, typeof VoteResponse>;
-  53: Api<typeof BeginQuorumEpochRequest, typeof BeginQuorumEpochResponse>;
-  54: Api<typeof EndQuorumEpochRequest, typeof EndQuorumEpochResponse>;
-  55: Api<typeof DescribeQuorumRequest, typeof DescribeQuorumResponse>;
-  59: Api<typeof FetchSnapshotRequest, typeof FetchSnapshotResponse>;
-  80: Api<typeof AddRaftVoterRequest, typeof AddRaftVoterResponse>;
-  81: Api<typeof RemoveRaftVoterRequest, typeof RemoveRaftVoterResponse>;
-  82: Api<typeof UpdateRaftVoterRequest, typeof UpdateRaftVoterResponse>;
+  [ApiKey.FETCH]: Api<typeof FetchRequest, typeof FetchResponse>;
+  [ApiKey.API_VERSIONS]: Api<typeof ApiVersionsRequest, typeof ApiVersionsResponse>;
+  [ApiKey.VOTE]: Api<typeof VoteRequest, typeof VoteResponse>;
+  [ApiKey.BEGIN_QUORUM_EPOCH]: Api<typeof BeginQuorumEpochRequest, typeof BeginQuorumEpochResponse>;
+  [ApiKey.END_QUORUM_EPOCH]: Api<typeof EndQuorumEpochRequest, typeof EndQuorumEpochResponse>;
+  [ApiKey.DESCRIBE_QUORUM]: Api<typeof DescribeQuorumRequest, typeof DescribeQuorumResponse>;
+  [ApiKey.FETCH_SNAPSHOT]: Api<typeof FetchSnapshotRequest, typeof FetchSnapshotResponse>;
+  [ApiKey.ADD_RAFT_VOTER]: Api<typeof AddRaftVoterRequest, typeof AddRaftVoterResponse>;
+  [ApiKey.REMOVE_RAFT_VOTER]: Api<typeof RemoveRaftVoterRequest, typeof RemoveRaftVoterResponse>;
+  [ApiKey.UPDATE_RAFT_VOTER]: Api<typeof UpdateRaftVoterRequest, typeof UpdateRaftVoterResponse>;
 }
 
 interface Api<Request extends MessageSpec, Response extends MessageSpec> {
@@ -51,7 +52,7 @@ interface Api<Request extends MessageSpec, Response extends MessageSpec> {
 /** API key of a request of the quorum. */
 export type RaftApiKey = keyof RaftApis;
 /** Requests the machine answers; ApiVersions is only ever sent by it. */
-export type ServedApiKey = Exclude<RaftApiKey, 18>;
+export type ServedApiKey = Exclude<RaftApiKey, typeof ApiKey.API_VERSIONS>;
 
 /** What a machine is made with. */
 export interface RaftOptions {
@@ -152,7 +153,7 @@ export interface SnapshotToRead {
 
 /** A request of the machine's. */
 export type RequestToSend = {
-  [K in Exclude<RaftApiKey, 55>]: {
+  [K in Exclude<RaftApiKey, typeof ApiKey.DESCRIBE_QUORUM>]: {
     readonly type: 'send';
     readonly correlationId: number;
     readonly destination: Destination;
@@ -161,7 +162,7 @@ export type RequestToSend = {
     readonly minVersion: number;
     readonly body: RaftApis[K]['requestInput'];
   };
-}[Exclude<RaftApiKey, 55>];
+}[Exclude<RaftApiKey, typeof ApiKey.DESCRIBE_QUORUM>];
 
 /** The answer to a request. */
 export type AnswerToSend = {

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { rounds } from '../../test/harness/rounds.ts';
 import { ErrorCode } from '../base/errors.ts';
 import { Random } from '../base/random.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import type { AnswerToSend, RaftEffect, RaftOptions, RequestToSend, ServedApiKey } from './raft-api.ts';
 import {
   directoryOf,
@@ -153,9 +154,9 @@ class Cluster {
     const isVoter = leader.machine.voters.get(id) !== null;
     if (isVoter && leader.machine.voters.size <= 2) return;
     const common = { clusterId: null, voterId: id, voterDirectoryId: directoryOf(id) };
-    if (isVoter) this.#request(leader, 81, common);
+    if (isVoter) this.#request(leader, ApiKey.REMOVE_RAFT_VOTER, common);
     else
-      this.#request(leader, 80, {
+      this.#request(leader, ApiKey.ADD_RAFT_VOTER, {
         ...common,
         timeoutMs: 1000,
         listeners: endpointsOf(id),
@@ -234,7 +235,7 @@ class Cluster {
       const node = this.#nodes.get(to);
       if (node === undefined) return this.#fail(from, effect.correlationId);
       node.nowMs = this.nowMs;
-      if (effect.apiKey === 18) {
+      if (effect.apiKey === ApiKey.API_VERSIONS) {
         return this.#deliver(to, from.nodeId, () => {
           if (this.#nodes.get(from.nodeId) !== from) return;
           from.machine.response(effect.correlationId, VERSIONS_ANSWER, [], this.nowMs);
@@ -276,7 +277,7 @@ class Cluster {
   }
 
   #withPiece(effect: AnswerToSend): object {
-    if (effect.apiKey !== 59 || effect.snapshot === null) return effect.body;
+    if (effect.apiKey !== ApiKey.FETCH_SNAPSHOT || effect.snapshot === null) return effect.body;
     const unalignedRecords = Buffer.alloc(Math.min(effect.snapshot.maxBytes, PIECE_BYTES));
     return {
       ...effect.body,
@@ -288,7 +289,7 @@ class Cluster {
   }
 
   #checkVote(node: HarnessNode, effect: AnswerToSend): void {
-    if (effect.apiKey !== 52) return;
+    if (effect.apiKey !== ApiKey.VOTE) return;
     const partition = effect.body.topics[0]?.partitions[0];
     const vote = node.durable.election;
     if (partition?.voteGranted !== true || vote === null || vote.votedId < 0) return;

@@ -1,5 +1,6 @@
 import { assert } from '../base/assert.ts';
 import { ErrorCode } from '../base/errors.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { handleDescribeQuorum } from './describing.ts';
 import { handleFetch, refuseWaiting, serveWaiting } from './fetch-serving.ts';
 import { readFetchAnswer } from './fetching.ts';
@@ -268,13 +269,13 @@ export class RaftMachine {
       const sent = quorum.requests.take(correlationId);
       if (sent === null) return;
       quorum.requests.setSilent(sent.destination, errorCode === ErrorCode.REQUEST_TIMED_OUT);
-      if (sent.apiKey === 18) readVersionsAnswer(quorum, correlationId, null);
+      if (sent.apiKey === ApiKey.API_VERSIONS) readVersionsAnswer(quorum, correlationId, null);
       if (errorCode === ErrorCode.UNSUPPORTED_VERSION) {
         // A voter older than KIP-996 is in the quorum: elections go without pre-votes, as it knows them.
-        if (sent.apiKey === 52 && quorum.role === sent.role && quorum.role.name === 'prospective') {
+        if (sent.apiKey === ApiKey.VOTE && quorum.role === sent.role && quorum.role.name === 'prospective') {
           return quorum.becomeCandidate();
         }
-        if (sent.apiKey === 82 && quorum.role.name === 'follower') {
+        if (sent.apiKey === ApiKey.UPDATE_RAFT_VOTER && quorum.role.name === 'follower') {
           quorum.role.hasUpdatedLeader = true;
           return;
         }
@@ -422,24 +423,28 @@ export class RaftMachine {
   #handle(request: RaftRequest, wallClockAheadMs: number): void {
     const quorum = this.#quorum;
     switch (request.apiKey) {
-      case 1:
-        return handleFetch(quorum, request as RaftRequest<1>);
-      case 52:
-        return handleVote(quorum, request as RaftRequest<52>);
-      case 53:
-        return handleBeginQuorumEpoch(quorum, request as RaftRequest<53>);
-      case 54:
-        return handleEndQuorumEpoch(quorum, request as RaftRequest<54>);
-      case 55:
-        return handleDescribeQuorum(quorum, request as RaftRequest<55>, wallClockAheadMs);
-      case 59:
-        return handleFetchSnapshot(quorum, request as RaftRequest<59>);
-      case 80:
-        return handleAddVoter(quorum, request as RaftRequest<80>);
-      case 81:
-        return handleRemoveVoter(quorum, request as RaftRequest<81>);
-      case 82:
-        return handleUpdateVoter(quorum, request as RaftRequest<82>);
+      case ApiKey.FETCH:
+        return handleFetch(quorum, request as RaftRequest<typeof ApiKey.FETCH>);
+      case ApiKey.VOTE:
+        return handleVote(quorum, request as RaftRequest<typeof ApiKey.VOTE>);
+      case ApiKey.BEGIN_QUORUM_EPOCH:
+        return handleBeginQuorumEpoch(quorum, request as RaftRequest<typeof ApiKey.BEGIN_QUORUM_EPOCH>);
+      case ApiKey.END_QUORUM_EPOCH:
+        return handleEndQuorumEpoch(quorum, request as RaftRequest<typeof ApiKey.END_QUORUM_EPOCH>);
+      case ApiKey.DESCRIBE_QUORUM:
+        return handleDescribeQuorum(
+          quorum,
+          request as RaftRequest<typeof ApiKey.DESCRIBE_QUORUM>,
+          wallClockAheadMs,
+        );
+      case ApiKey.FETCH_SNAPSHOT:
+        return handleFetchSnapshot(quorum, request as RaftRequest<typeof ApiKey.FETCH_SNAPSHOT>);
+      case ApiKey.ADD_RAFT_VOTER:
+        return handleAddVoter(quorum, request as RaftRequest<typeof ApiKey.ADD_RAFT_VOTER>);
+      case ApiKey.REMOVE_RAFT_VOTER:
+        return handleRemoveVoter(quorum, request as RaftRequest<typeof ApiKey.REMOVE_RAFT_VOTER>);
+      case ApiKey.UPDATE_RAFT_VOTER:
+        return handleUpdateVoter(quorum, request as RaftRequest<typeof ApiKey.UPDATE_RAFT_VOTER>);
     }
   }
 
@@ -450,24 +455,28 @@ export class RaftMachine {
   ): Reading {
     const quorum = this.#quorum;
     switch (sent.apiKey) {
-      case 1:
-        return readFetchAnswer(quorum, sent, body as RaftApis[1]['response'], batches);
-      case 18:
-        readVersionsAnswer(quorum, sent.correlationId, body as RaftApis[18]['response']);
+      case ApiKey.FETCH:
+        return readFetchAnswer(quorum, sent, body as RaftApis[typeof ApiKey.FETCH]['response'], batches);
+      case ApiKey.API_VERSIONS:
+        readVersionsAnswer(
+          quorum,
+          sent.correlationId,
+          body as RaftApis[typeof ApiKey.API_VERSIONS]['response'],
+        );
         return 'done';
-      case 52:
-        return readVoteAnswer(quorum, sent, body as RaftApis[52]['response']);
-      case 53:
-      case 54:
-        return readEpochAnswer(quorum, sent, body as RaftApis[53]['response']);
-      case 59:
-        return readSnapshotAnswer(quorum, sent, body as RaftApis[59]['response']);
-      case 80:
-      case 81:
-        return readJoinAnswer((body as RaftApis[80]['response']).errorCode);
-      case 82:
-        return readUpdateAnswer(quorum, body as RaftApis[82]['response']);
-      case 55:
+      case ApiKey.VOTE:
+        return readVoteAnswer(quorum, sent, body as RaftApis[typeof ApiKey.VOTE]['response']);
+      case ApiKey.BEGIN_QUORUM_EPOCH:
+      case ApiKey.END_QUORUM_EPOCH:
+        return readEpochAnswer(quorum, sent, body as RaftApis[typeof ApiKey.BEGIN_QUORUM_EPOCH]['response']);
+      case ApiKey.FETCH_SNAPSHOT:
+        return readSnapshotAnswer(quorum, sent, body as RaftApis[typeof ApiKey.FETCH_SNAPSHOT]['response']);
+      case ApiKey.ADD_RAFT_VOTER:
+      case ApiKey.REMOVE_RAFT_VOTER:
+        return readJoinAnswer((body as RaftApis[typeof ApiKey.ADD_RAFT_VOTER]['response']).errorCode);
+      case ApiKey.UPDATE_RAFT_VOTER:
+        return readUpdateAnswer(quorum, body as RaftApis[typeof ApiKey.UPDATE_RAFT_VOTER]['response']);
+      case ApiKey.DESCRIBE_QUORUM:
         return 'done';
     }
   }

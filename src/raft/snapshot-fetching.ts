@@ -1,4 +1,5 @@
 import { ErrorCode } from '../base/errors.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { METADATA_TOPIC_NAME, onlyPartition, readLeader, type Reading } from './checks.ts';
 import { compareSnapshots } from './log-state.ts';
 import type { Quorum } from './quorum.ts';
@@ -19,7 +20,7 @@ export function sendFetchSnapshot(quorum: Quorum, download: SnapshotDownload, le
   const { isFreezing } = download;
   if (isFreezing && download.nextContactMs > nowMs) return;
   const sent = send(quorum, leader, {
-    apiKey: 59,
+    apiKey: ApiKey.FETCH_SNAPSHOT,
     body: {
       clusterId: options.clusterId,
       replicaId: options.nodeId,
@@ -47,7 +48,7 @@ export function sendFetchSnapshot(quorum: Quorum, download: SnapshotDownload, le
 export function readSnapshotAnswer(
   quorum: Quorum,
   sent: SentRequest,
-  body: RaftApis[59]['response'],
+  body: RaftApis[typeof ApiKey.FETCH_SNAPSHOT]['response'],
 ): Reading {
   if (body.errorCode !== ErrorCode.NONE) return 'failed';
   const partition = onlyPartition(

@@ -1,4 +1,5 @@
 import { ErrorCode } from '../base/errors.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { checkLeaderOnly, isOwnCluster, leaderNode, METADATA_TOPIC_NAME, onlyPartition } from './checks.ts';
 import { isBootstrapSnapshot, type SnapshotId } from './log-state.ts';
 import type { Quorum } from './quorum.ts';
@@ -8,13 +9,23 @@ import { MAX_FETCH_BYTES } from './timeouts.ts';
 
 const NO_BYTES = Buffer.alloc(0);
 
-type SnapshotAnswer = RaftApis[59]['responseInput'];
+type SnapshotAnswer = RaftApis[typeof ApiKey.FETCH_SNAPSHOT]['responseInput'];
 
 /** Answers FetchSnapshot with a piece of a snapshot (KIP-630). */
-export function handleFetchSnapshot(quorum: Quorum, request: RaftRequest<59>): void {
+export function handleFetchSnapshot(
+  quorum: Quorum,
+  request: RaftRequest<typeof ApiKey.FETCH_SNAPSHOT>,
+): void {
   const { body, requestId } = request;
   const answer = (content: SnapshotAnswer, snapshot: SnapshotToRead | null = null): void =>
-    quorum.emitMessage({ type: 'answer', requestId, apiKey: 59, body: content, records: null, snapshot });
+    quorum.emitMessage({
+      type: 'answer',
+      requestId,
+      apiKey: ApiKey.FETCH_SNAPSHOT,
+      body: content,
+      records: null,
+      snapshot,
+    });
   if (!isOwnCluster(quorum, body.clusterId)) {
     return answer({ errorCode: ErrorCode.INCONSISTENT_CLUSTER_ID, topics: [] });
   }

@@ -2,6 +2,7 @@ import { assert } from '../base/assert.ts';
 import { ErrorCode, errorName } from '../base/errors.ts';
 import { Random } from '../base/random.ts';
 import { METADATA_TOPIC_ID, ZERO_UUID } from '../base/uuid.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { METADATA_TOPIC_NAME } from './checks.ts';
 import type {
   AnswerToSend,
@@ -246,33 +247,33 @@ function showSend(effect: RequestToSend): string {
   const to = destination.kind === 'node' ? `to ${destination.id}` : `to bootstrap ${destination.host}`;
   const head = (name: string): string => `send #${correlationId} ${name} ${to}`;
   switch (apiKey) {
-    case 1: {
+    case ApiKey.FETCH: {
       const one = effect.body.topics[0]?.partitions[0];
       return `${head('Fetch')} epoch=${one?.currentLeaderEpoch} at=${one?.fetchOffset}@${one?.lastFetchedEpoch} hw=${one?.highWatermark}`;
     }
-    case 18:
+    case ApiKey.API_VERSIONS:
       return head('ApiVersions');
-    case 52: {
+    case ApiKey.VOTE: {
       const one = effect.body.topics[0]?.partitions[0];
       const name = one?.preVote === true ? 'PreVote' : 'Vote';
       return `${head(name)} epoch=${one?.replicaEpoch} last=${one?.lastOffset}@${one?.lastOffsetEpoch}`;
     }
-    case 53:
+    case ApiKey.BEGIN_QUORUM_EPOCH:
       return `${head('BeginQuorumEpoch')} epoch=${effect.body.topics[0]?.partitions[0]?.leaderEpoch}`;
-    case 54: {
+    case ApiKey.END_QUORUM_EPOCH: {
       const one = effect.body.topics[0]?.partitions[0];
       const successors = one?.preferredCandidates?.map(({ candidateId }) => candidateId).join(',') ?? '';
       return `${head('EndQuorumEpoch')} epoch=${one?.leaderEpoch} successors=${successors}`;
     }
-    case 59: {
+    case ApiKey.FETCH_SNAPSHOT: {
       const one = effect.body.topics[0]?.partitions[0];
       return `${head('FetchSnapshot')} id=${one?.snapshotId.endOffset}@${one?.snapshotId.epoch} position=${one?.position}`;
     }
-    case 80:
+    case ApiKey.ADD_RAFT_VOTER:
       return `${head('AddRaftVoter')} voter=${effect.body.voterId}`;
-    case 81:
+    case ApiKey.REMOVE_RAFT_VOTER:
       return `${head('RemoveRaftVoter')} voter=${effect.body.voterId}`;
-    case 82:
+    case ApiKey.UPDATE_RAFT_VOTER:
       return `${head('UpdateRaftVoter')} voter=${effect.body.voterId}`;
   }
 }
@@ -280,10 +281,16 @@ function showSend(effect: RequestToSend): string {
 function showAnswer(effect: AnswerToSend): string {
   const words = [`answer request ${effect.requestId}:`];
   const { body } = effect;
-  if (effect.apiKey < 80 && 'errorCode' in body && body.errorCode !== undefined && body.errorCode !== 0)
+  if (
+    effect.apiKey < ApiKey.ADD_RAFT_VOTER &&
+    'errorCode' in body &&
+    body.errorCode !== undefined &&
+    body.errorCode !== 0
+  )
     words.push(errorName(body.errorCode));
-  if (effect.apiKey >= 80) words.push(`error=${errorName((body as { errorCode: number }).errorCode)}`);
-  if (effect.apiKey === 1) {
+  if (effect.apiKey >= ApiKey.ADD_RAFT_VOTER)
+    words.push(`error=${errorName((body as { errorCode: number }).errorCode)}`);
+  if (effect.apiKey === ApiKey.FETCH) {
     const one = effect.body.responses[0]?.partitions[0];
     if (one !== undefined) {
       words.push(
@@ -298,7 +305,7 @@ function showAnswer(effect: AnswerToSend): string {
     }
     if (effect.records !== null)
       words.push(`records=${effect.records.fromOffset}..${effect.records.endOffset}`);
-  } else if (effect.apiKey === 52) {
+  } else if (effect.apiKey === ApiKey.VOTE) {
     const one = effect.body.topics[0]?.partitions[0];
     if (one !== undefined) {
       words.push(
@@ -306,16 +313,16 @@ function showAnswer(effect: AnswerToSend): string {
         showLeader(one.errorCode, one.leaderId, one.leaderEpoch),
       );
     }
-  } else if (effect.apiKey === 53 || effect.apiKey === 54) {
+  } else if (effect.apiKey === ApiKey.BEGIN_QUORUM_EPOCH || effect.apiKey === ApiKey.END_QUORUM_EPOCH) {
     const one = effect.body.topics[0]?.partitions[0];
     if (one !== undefined) words.push(showLeader(one.errorCode, one.leaderId, one.leaderEpoch));
-  } else if (effect.apiKey === 59) {
+  } else if (effect.apiKey === ApiKey.FETCH_SNAPSHOT) {
     const one = effect.body.topics[0]?.partitions[0];
     if (one !== undefined) {
       words.push(`error=${errorName(one.errorCode)} size=${one.size} position=${one.position}`);
     }
     if (effect.snapshot !== null) words.push(`bytes=${effect.snapshot.maxBytes}`);
-  } else if (effect.apiKey === 55) {
+  } else if (effect.apiKey === ApiKey.DESCRIBE_QUORUM) {
     const one = effect.body.topics[0]?.partitions[0];
     const show = (all: readonly { replicaId: number; logEndOffset: number }[] | undefined): string =>
       (all ?? []).map(({ replicaId, logEndOffset }) => `${replicaId}:${logEndOffset}`).join(',');
@@ -354,12 +361,12 @@ function requestOf(command: string, first: string, words: Words, nodeId: number)
         lastOffset: at,
         preVote: words.has('pre'),
       };
-      return [52, { clusterId, voterId: voter, topics: topics(partition) }];
+      return [ApiKey.VOTE, { clusterId, voterId: voter, topics: topics(partition) }];
     }
     case 'begin': {
       const partition = { voterDirectoryId: directoryOf(voter, disk), leaderId: from, leaderEpoch: epoch };
       return [
-        53,
+        ApiKey.BEGIN_QUORUM_EPOCH,
         { clusterId, voterId: voter, topics: topics(partition), leaderEndpoints: endpointsOf(from) },
       ];
     }
@@ -369,7 +376,10 @@ function requestOf(command: string, first: string, words: Words, nodeId: number)
         candidateDirectoryId: directoryOf(id),
       }));
       const partition = { leaderId: from, leaderEpoch: epoch, preferredCandidates };
-      return [54, { clusterId, topics: topics(partition), leaderEndpoints: endpointsOf(from) }];
+      return [
+        ApiKey.END_QUORUM_EPOCH,
+        { clusterId, topics: topics(partition), leaderEndpoints: endpointsOf(from) },
+      ];
     }
     case 'fetch':
       return fetchOf(words, { clusterId, from, epoch });
@@ -381,10 +391,13 @@ function requestOf(command: string, first: string, words: Words, nodeId: number)
         position: Number(words.get('position') ?? 0),
         replicaDirectoryId: directoryOf(from),
       };
-      return [59, { clusterId, replicaId: from, topics: [{ name: topicName, partitions: [partition] }] }];
+      return [
+        ApiKey.FETCH_SNAPSHOT,
+        { clusterId, replicaId: from, topics: [{ name: topicName, partitions: [partition] }] },
+      ];
     }
     case 'describe':
-      return [55, { topics: topics({}) }];
+      return [ApiKey.DESCRIBE_QUORUM, { topics: topics({}) }];
     default:
       return voterRequestOf(command, Number(first), { clusterId, epoch, disk });
   }
@@ -413,7 +426,7 @@ function fetchOf(
     topics: [{ topicId: METADATA_TOPIC_ID, partitions: [partition] }],
     forgottenTopicsData: [],
   };
-  return [1, body];
+  return [ApiKey.FETCH, body];
 }
 
 function voterRequestOf(
@@ -426,14 +439,14 @@ function voterRequestOf(
   const listeners = endpointsOf(voterId);
   switch (command) {
     case 'add':
-      return [80, { clusterId, timeoutMs: 1000, voterId, voterDirectoryId, listeners }];
+      return [ApiKey.ADD_RAFT_VOTER, { clusterId, timeoutMs: 1000, voterId, voterDirectoryId, listeners }];
     case 'remove':
-      return [81, { clusterId, voterId, voterDirectoryId }];
+      return [ApiKey.REMOVE_RAFT_VOTER, { clusterId, voterId, voterDirectoryId }];
     case 'update': {
       const kRaftVersionFeature = { minSupportedVersion: 0, maxSupportedVersion: 1 };
       const currentLeaderEpoch = given.epoch;
       return [
-        82,
+        ApiKey.UPDATE_RAFT_VOTER,
         { clusterId, currentLeaderEpoch, voterId, voterDirectoryId, listeners, kRaftVersionFeature },
       ];
     }
@@ -464,10 +477,10 @@ function responseOf(command: string, words: Words): [ServedApiKey, object, Batch
     case 'granted':
     case 'rejected': {
       const partition = { ...common, voteGranted: command === 'granted' };
-      return [52, { errorCode: 0, topics: topics(partition), nodeEndpoints: nodes }, []];
+      return [ApiKey.VOTE, { errorCode: 0, topics: topics(partition), nodeEndpoints: nodes }, []];
     }
     case 'done':
-      return [53, { errorCode: 0, topics: topics(common), nodeEndpoints: nodes }, []];
+      return [ApiKey.BEGIN_QUORUM_EPOCH, { errorCode: 0, topics: topics(common), nodeEndpoints: nodes }, []];
     case 'piece': {
       const snapshotId = pair('id') ?? { endOffset: 0, epoch: 0 };
       const partition = {
@@ -480,7 +493,7 @@ function responseOf(command: string, words: Words): [ServedApiKey, object, Batch
         unalignedRecords: Buffer.alloc(Number(words.get('bytes') ?? 0)),
       };
       const body = { errorCode: 0, topics: [{ name: METADATA_TOPIC_NAME, partitions: [partition] }] };
-      return [59, { ...body, nodeEndpoints: nodes }, []];
+      return [ApiKey.FETCH_SNAPSHOT, { ...body, nodeEndpoints: nodes }, []];
     }
     default: {
       const diverging = pair('diverging');
@@ -497,7 +510,7 @@ function responseOf(command: string, words: Words): [ServedApiKey, object, Batch
       };
       const responses = [{ topicId: METADATA_TOPIC_ID, partitions: [partition] }];
       const nodeEndpoints = nodes.map((node) => ({ ...node, rack: null }));
-      return [1, { errorCode: 0, responses, nodeEndpoints }, parseBatches(words.get('records'))];
+      return [ApiKey.FETCH, { errorCode: 0, responses, nodeEndpoints }, parseBatches(words.get('records'))];
     }
   }
 }

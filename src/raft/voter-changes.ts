@@ -1,5 +1,6 @@
 import { ErrorCode } from '../base/errors.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { checkLeaderOnly, isOwnCluster, leaderNode, pickEndpoint } from './checks.ts';
 import type { Quorum } from './quorum.ts';
 import type { RaftApis, RaftRequest } from './raft-api.ts';
@@ -21,10 +22,10 @@ interface Refusal {
  * committed. Each is a KRAFT_VOTERS record that counts as soon as it is appended; whoever asked is answered
  * when it is committed, or when it has not been in time.
  */
-export function handleAddVoter(quorum: Quorum, request: RaftRequest<80>): void {
+export function handleAddVoter(quorum: Quorum, request: RaftRequest<typeof ApiKey.ADD_RAFT_VOTER>): void {
   const { body, requestId } = request;
   const refusal = refuseAdd(quorum, body);
-  if (refusal !== null) return answerChange(quorum, requestId, 80, refusal);
+  if (refusal !== null) return answerChange(quorum, requestId, ApiKey.ADD_RAFT_VOTER, refusal);
   const state = quorum.leading as LeaderState;
   const { nowMs, options } = quorum;
   const voterKey = { id: body.voterId, directoryId: body.voterDirectoryId };
@@ -32,13 +33,16 @@ export function handleAddVoter(quorum: Quorum, request: RaftRequest<80>): void {
   const correlationId =
     destination &&
     send(quorum, destination, {
-      apiKey: 18,
+      apiKey: ApiKey.API_VERSIONS,
       body: { clientSoftwareName: 'odradek', clientSoftwareVersion: 'raft' },
       minVersion: 3,
     });
   if (correlationId === null) {
     const errorMessage = `voter ${formatKey(voterKey)} cannot be asked now which versions it supports`;
-    return answerChange(quorum, requestId, 80, { errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage });
+    return answerChange(quorum, requestId, ApiKey.ADD_RAFT_VOTER, {
+      errorCode: ErrorCode.REQUEST_TIMED_OUT,
+      errorMessage,
+    });
   }
   state.change = {
     kind: 'add',
@@ -53,7 +57,7 @@ export function handleAddVoter(quorum: Quorum, request: RaftRequest<80>): void {
   };
 }
 
-function refuseAdd(quorum: Quorum, body: RaftApis[80]['request']): Refusal | null {
+function refuseAdd(quorum: Quorum, body: RaftApis[typeof ApiKey.ADD_RAFT_VOTER]['request']): Refusal | null {
   const general = refuseAny(quorum, body);
   if (general !== null) return general;
   if (body.voterId < 0 || body.voterDirectoryId === ZERO_UUID) {
@@ -79,7 +83,7 @@ function refuseAdd(quorum: Quorum, body: RaftApis[80]['request']): Refusal | nul
 export function readVersionsAnswer(
   quorum: Quorum,
   correlationId: number,
-  body: RaftApis[18]['response'] | null,
+  body: RaftApis[typeof ApiKey.API_VERSIONS]['response'] | null,
 ): void {
   const state = quorum.leading;
   const change = state?.change ?? null;
@@ -119,7 +123,10 @@ export function readVersionsAnswer(
   change.recordOffset = appendVoters(quorum, state, voters);
   if (!change.ackWhenCommitted) {
     change.isAnswered = true;
-    answerChange(quorum, change.requestId, 80, { errorCode: ErrorCode.NONE, errorMessage: null });
+    answerChange(quorum, change.requestId, ApiKey.ADD_RAFT_VOTER, {
+      errorCode: ErrorCode.NONE,
+      errorMessage: null,
+    });
   }
 }
 
@@ -127,10 +134,13 @@ export function readVersionsAnswer(
  * Answers RemoveRaftVoter. A leader that removes itself leads until that is committed, without counting
  * itself.
  */
-export function handleRemoveVoter(quorum: Quorum, request: RaftRequest<81>): void {
+export function handleRemoveVoter(
+  quorum: Quorum,
+  request: RaftRequest<typeof ApiKey.REMOVE_RAFT_VOTER>,
+): void {
   const { body, requestId } = request;
   const refusal = refuseRemove(quorum, body);
-  if (refusal !== null) return answerChange(quorum, requestId, 81, refusal);
+  if (refusal !== null) return answerChange(quorum, requestId, ApiKey.REMOVE_RAFT_VOTER, refusal);
   const state = quorum.leading as LeaderState;
   const voters = quorum.voters.without({ id: body.voterId, directoryId: body.voterDirectoryId }) as VoterSet;
   const { nowMs, options } = quorum;
@@ -142,7 +152,10 @@ export function handleRemoveVoter(quorum: Quorum, request: RaftRequest<81>): voi
   };
 }
 
-function refuseRemove(quorum: Quorum, body: RaftApis[81]['request']): Refusal | null {
+function refuseRemove(
+  quorum: Quorum,
+  body: RaftApis[typeof ApiKey.REMOVE_RAFT_VOTER]['request'],
+): Refusal | null {
   const general = refuseAny(quorum, body);
   if (general !== null) return general;
   if (body.voterId < 0 || body.voterDirectoryId === ZERO_UUID) {
@@ -160,7 +173,10 @@ function refuseRemove(quorum: Quorum, body: RaftApis[81]['request']): Refusal | 
 }
 
 /** Answers UpdateRaftVoter: a voter says where it listens and what it supports. */
-export function handleUpdateVoter(quorum: Quorum, request: RaftRequest<82>): void {
+export function handleUpdateVoter(
+  quorum: Quorum,
+  request: RaftRequest<typeof ApiKey.UPDATE_RAFT_VOTER>,
+): void {
   const { body, requestId } = request;
   const errorCode = updateVoter(quorum, body);
   const [node] = leaderNode(quorum);
@@ -173,14 +189,14 @@ export function handleUpdateVoter(quorum: Quorum, request: RaftRequest<82>): voi
   quorum.emitMessage({
     type: 'answer',
     requestId,
-    apiKey: 82,
+    apiKey: ApiKey.UPDATE_RAFT_VOTER,
     body: { throttleTimeMs: 0, errorCode, currentLeader },
     records: null,
     snapshot: null,
   });
 }
 
-function updateVoter(quorum: Quorum, body: RaftApis[82]['request']): ErrorCode {
+function updateVoter(quorum: Quorum, body: RaftApis[typeof ApiKey.UPDATE_RAFT_VOTER]['request']): ErrorCode {
   if (!isOwnCluster(quorum, body.clusterId)) return ErrorCode.INCONSISTENT_CLUSTER_ID;
   const errorCode = checkLeaderOnly(quorum, body.currentLeaderEpoch);
   const state = quorum.leading;
@@ -239,7 +255,12 @@ function finishChange(quorum: Quorum, state: LeaderState, outcome: Refusal): voi
   const { change } = state;
   state.change = null;
   if (change === null || hasAnswer(change)) return;
-  answerChange(quorum, change.requestId, change.kind === 'add' ? 80 : 81, outcome);
+  answerChange(
+    quorum,
+    change.requestId,
+    change.kind === 'add' ? ApiKey.ADD_RAFT_VOTER : ApiKey.REMOVE_RAFT_VOTER,
+    outcome,
+  );
 }
 
 function hasAnswer(change: PendingChange): boolean {
@@ -289,7 +310,12 @@ function hasCommittedVoters(quorum: Quorum): boolean {
   return votersOffset !== null && votersOffset < quorum.highWatermark;
 }
 
-function answerChange(quorum: Quorum, requestId: number, apiKey: 80 | 81, outcome: Refusal): void {
+function answerChange(
+  quorum: Quorum,
+  requestId: number,
+  apiKey: typeof ApiKey.ADD_RAFT_VOTER | typeof ApiKey.REMOVE_RAFT_VOTER,
+  outcome: Refusal,
+): void {
   const body = { throttleTimeMs: 0, ...outcome };
   quorum.emitMessage({ type: 'answer', requestId, apiKey, body, records: null, snapshot: null });
 }

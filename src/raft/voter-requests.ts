@@ -1,4 +1,5 @@
 import { ErrorCode } from '../base/errors.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { type Reading, type ToldLeader, readCommon } from './checks.ts';
 import { heardOfLeader } from './fetching.ts';
 import { MAX_KRAFT_VERSION, MIN_KRAFT_VERSION, type Quorum } from './quorum.ts';
@@ -23,7 +24,7 @@ export function sendUpdateVoter(quorum: Quorum, role: FollowerState): boolean {
       maxSupportedVersion: MAX_KRAFT_VERSION,
     },
   };
-  return send(quorum, leader, { apiKey: 82, body }) !== null;
+  return send(quorum, leader, { apiKey: ApiKey.UPDATE_RAFT_VOTER, body }) !== null;
 }
 
 /** Asks to become a voter (KIP-853, `controller.quorum.auto.join.enable`). True if it was sent. */
@@ -39,7 +40,7 @@ export function sendAddVoter(quorum: Quorum, role: FollowerState): boolean {
     listeners: options.endpoints,
     ackWhenCommitted: false,
   };
-  return send(quorum, leader, { apiKey: 80, body, minVersion: 1 }) !== null;
+  return send(quorum, leader, { apiKey: ApiKey.ADD_RAFT_VOTER, body, minVersion: 1 }) !== null;
 }
 
 /**
@@ -54,11 +55,14 @@ export function sendRemoveVoter(quorum: Quorum, role: FollowerState, former: Vot
     voterId: former.voterId,
     voterDirectoryId: former.voterDirectoryId,
   };
-  return send(quorum, leader, { apiKey: 81, body }) !== null;
+  return send(quorum, leader, { apiKey: ApiKey.REMOVE_RAFT_VOTER, body }) !== null;
 }
 
 /** Reads the leader's answer to `sendUpdateVoter`. */
-export function readUpdateAnswer(quorum: Quorum, body: RaftApis[82]['response']): Reading {
+export function readUpdateAnswer(
+  quorum: Quorum,
+  body: RaftApis[typeof ApiKey.UPDATE_RAFT_VOTER]['response'],
+): Reading {
   const { errorCode, currentLeader } = body;
   const { leaderId, leaderEpoch: epoch, host, port } = currentLeader;
   const name = quorum.options.listenerName;

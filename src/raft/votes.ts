@@ -1,5 +1,6 @@
 import { ErrorCode } from '../base/errors.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import {
   checkVoterOnly,
   isMeantForThis,
@@ -17,22 +18,22 @@ import type { SentRequest } from './requests.ts';
 import { send, voterDestination } from './sending.ts';
 import { sameReplica, type ReplicaKey } from './voter-set.ts';
 
-type VoteAnswer = RaftApis[52]['responseInput'];
+type VoteAnswer = RaftApis[typeof ApiKey.VOTE]['responseInput'];
 
 /** Answers Vote (KIP-595, KIP-996). The answer leaves when the vote is durable. */
-export function handleVote(quorum: Quorum, request: RaftRequest<52>): void {
+export function handleVote(quorum: Quorum, request: RaftRequest<typeof ApiKey.VOTE>): void {
   const body = answerVote(quorum, request.body);
   quorum.emitMessage({
     type: 'answer',
     requestId: request.requestId,
-    apiKey: 52,
+    apiKey: ApiKey.VOTE,
     body,
     records: null,
     snapshot: null,
   });
 }
 
-function answerVote(quorum: Quorum, body: RaftApis[52]['request']): VoteAnswer {
+function answerVote(quorum: Quorum, body: RaftApis[typeof ApiKey.VOTE]['request']): VoteAnswer {
   if (!isOwnCluster(quorum, body.clusterId))
     return { errorCode: ErrorCode.INCONSISTENT_CLUSTER_ID, topics: [] };
   const partition = onlyNamedPartition(body.topics);
@@ -111,7 +112,7 @@ export function sendVotes(quorum: Quorum): void {
   for (const voterId of role.votes.silent) {
     const destination = voterDestination(quorum, voterId);
     if (voterId === options.nodeId || destination === null) continue;
-    const body: RaftApis[52]['requestInput'] = {
+    const body: RaftApis[typeof ApiKey.VOTE]['requestInput'] = {
       clusterId: options.clusterId,
       voterId,
       topics: [
@@ -132,12 +133,16 @@ export function sendVotes(quorum: Quorum): void {
         },
       ],
     };
-    send(quorum, destination, { apiKey: 52, body, minVersion: preVote ? 2 : 0 });
+    send(quorum, destination, { apiKey: ApiKey.VOTE, body, minVersion: preVote ? 2 : 0 });
   }
 }
 
 /** Counts an answer to Vote. */
-export function readVoteAnswer(quorum: Quorum, sent: SentRequest, body: RaftApis[52]['response']): Reading {
+export function readVoteAnswer(
+  quorum: Quorum,
+  sent: SentRequest,
+  body: RaftApis[typeof ApiKey.VOTE]['response'],
+): Reading {
   if (body.errorCode !== ErrorCode.NONE) return 'failed';
   const partition = onlyNamedPartition(body.topics);
   if (partition === null) return 'failed';

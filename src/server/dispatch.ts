@@ -4,6 +4,7 @@
  */
 import { assert } from '../base/assert.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { type Codec, codecOf } from '../protocol/codec.ts';
 import { decodeRequestHeader, encodeResponse } from '../protocol/headers.ts';
 import { MetadataImage } from '../metadata/metadata-image.ts';
@@ -18,8 +19,6 @@ import { type AnswerSink, type ConnectionInfo, RequestContext } from './request-
 
 /** Bytes of the shortest request header: API key, version, correlation id, length of the client id. */
 const MIN_HEADER_BYTES = 10;
-
-const API_VERSIONS = 18;
 
 /** One API as the broker serves it; see `api` for the typed form. */
 export interface ApiHandler {
@@ -118,7 +117,7 @@ export class DispatchTable implements Dispatcher {
 
   /** The newest published metadata, for logins; empty before ApiVersions is served. */
   get metadata(): MetadataImage {
-    return this.#entries[API_VERSIONS]?.metadata?.() ?? MetadataImage.EMPTY;
+    return this.#entries[ApiKey.API_VERSIONS]?.metadata?.() ?? MetadataImage.EMPTY;
   }
 
   /** The handler of an API that is served. */

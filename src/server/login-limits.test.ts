@@ -15,6 +15,7 @@ import { provideSecrets } from '../io/compute.ts';
 import type { ConnectionLimits } from '../io/network.ts';
 import { nodeSecrets } from '../io/node/node-secrets.ts';
 import { createPorts } from '../io/node/ports.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { MetadataRequest, MetadataResponse } from '../protocol/messages/metadata.ts';
 import { SaslAuthenticateRequest, SaslAuthenticateResponse } from '../protocol/messages/sasl-authenticate.ts';
 import { SaslHandshakeRequest, SaslHandshakeResponse } from '../protocol/messages/sasl-handshake.ts';
@@ -82,7 +83,7 @@ function serve(t: TestContext, prefer: 'addon' | 'portable') {
   const versions = { minVersion: 0, maxVersion: 13 };
   const messages = { request: MetadataRequest, response: MetadataResponse };
   server.table.add(
-    api({ apiKey: 3, ...versions, ...messages, handle: (context) => context.respond(answer) }),
+    api({ apiKey: ApiKey.METADATA, ...versions, ...messages, handle: (context) => context.respond(answer) }),
   );
   const bound = server.listen(config.listeners.broker);
   server.connections.serve();

@@ -7,6 +7,7 @@ import { Connections } from '../../src/server/connections.ts';
 import { Counters } from '../../src/server/counters.ts';
 import { type ApiHandler, api, DispatchTable } from '../../src/server/dispatch.ts';
 import type { RequestContext } from '../../src/server/request-context.ts';
+import { ApiKey } from '../../src/protocol/api-keys.ts';
 import { encodeRequest } from '../../src/protocol/headers.ts';
 import { HeartbeatRequest, HeartbeatResponse } from '../../src/protocol/messages/heartbeat.ts';
 import { ProduceRequest, ProduceResponse } from '../../src/protocol/messages/produce.ts';
@@ -15,9 +16,6 @@ import { FakeNetwork } from './fake-network.ts';
 import { ManualClock } from './manual-clock.ts';
 
 /** Heartbeat stands for a serial API, Produce for one that overlaps; the test answers both by hand. */
-const HEARTBEAT = 12;
-const PRODUCE = 0;
-
 function listening() {
   const lines: { level: string; message: string; fields: LogFields | undefined }[] = [];
   const write = (level: string) => (message: string, fields?: LogFields) => {
@@ -57,7 +55,7 @@ function set(maxRetainedBytes = 1 << 20) {
   const overlapping: { context: RequestContext; records: Buffer }[] = [];
   const handlers: ApiHandler[] = [
     api({
-      apiKey: HEARTBEAT,
+      apiKey: ApiKey.HEARTBEAT,
       minVersion: 0,
       maxVersion: 4,
       request: HeartbeatRequest,
@@ -69,7 +67,7 @@ function set(maxRetainedBytes = 1 << 20) {
       },
     }),
     api({
-      apiKey: PRODUCE,
+      apiKey: ApiKey.PRODUCE,
       minVersion: 3,
       maxVersion: 13,
       request: ProduceRequest,
@@ -234,8 +232,8 @@ test('malformed requests close their connection with one line', () => {
     ['an unknown API', header(999, 0)],
     ['a negative API', header(-1, 0)],
     ['an API that is not in the table', header(3, 0)],
-    ['a version above', header(HEARTBEAT, 5)],
-    ['a version below', header(PRODUCE, 2)],
+    ['a version above', header(ApiKey.HEARTBEAT, 5)],
+    ['a version below', header(ApiKey.PRODUCE, 2)],
     ['a truncated body', whole.subarray(0, whole.length - 3)],
     ['a client id that is longer than the frame', Buffer.from('000c0000000000017fff', 'hex')],
   ];

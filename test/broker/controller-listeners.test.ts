@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { callOf } from '../../src/client/apis.ts';
+import { ApiKey } from '../../src/protocol/api-keys.ts';
 import { FetchSnapshotRequest, FetchSnapshotResponse } from '../../src/protocol/messages/fetch-snapshot.ts';
 import { encodeAddress, encodePrincipal } from '../../src/protocol/principal-bytes.ts';
 import { ApiVersions, CreateTopics, DescribeCluster, Envelope, Metadata, UpdateFeatures } from './apis.ts';
@@ -19,10 +20,36 @@ testInWorlds(
     assert.equal(errorCode, ErrorCode.NONE);
     const served = new Set(apiKeys.map(({ apiKey }) => apiKey));
     for (const apiKey of [
-      1, 18, 19, 20, 33, 37, 43, 44, 52, 53, 54, 55, 56, 57, 58, 59, 60, 62, 63, 64, 67, 70, 73, 80, 81, 82,
+      ApiKey.FETCH,
+      ApiKey.API_VERSIONS,
+      ApiKey.CREATE_TOPICS,
+      ApiKey.DELETE_TOPICS,
+      ApiKey.ALTER_CONFIGS,
+      ApiKey.CREATE_PARTITIONS,
+      ApiKey.ELECT_LEADERS,
+      ApiKey.INCREMENTAL_ALTER_CONFIGS,
+      ApiKey.VOTE,
+      ApiKey.BEGIN_QUORUM_EPOCH,
+      ApiKey.END_QUORUM_EPOCH,
+      ApiKey.DESCRIBE_QUORUM,
+      ApiKey.ALTER_PARTITION,
+      ApiKey.UPDATE_FEATURES,
+      ApiKey.ENVELOPE,
+      ApiKey.FETCH_SNAPSHOT,
+      ApiKey.DESCRIBE_CLUSTER,
+      ApiKey.BROKER_REGISTRATION,
+      ApiKey.BROKER_HEARTBEAT,
+      ApiKey.UNREGISTER_BROKER,
+      ApiKey.ALLOCATE_PRODUCER_IDS,
+      ApiKey.CONTROLLER_REGISTRATION,
+      ApiKey.ASSIGN_REPLICAS_TO_DIRS,
+      ApiKey.ADD_RAFT_VOTER,
+      ApiKey.REMOVE_RAFT_VOTER,
+      ApiKey.UPDATE_RAFT_VOTER,
     ])
       assert.ok(served.has(apiKey), `API ${apiKey}`);
-    for (const apiKey of [0, 3, 8]) assert.ok(!served.has(apiKey), `API ${apiKey}`);
+    for (const apiKey of [ApiKey.PRODUCE, ApiKey.METADATA, ApiKey.OFFSET_COMMIT])
+      assert.ok(!served.has(apiKey), `API ${apiKey}`);
     const [address] = broker.controllerAddresses;
     await world.pass(50);
     const asked = { includeClusterAuthorizedOperations: false, includeFencedBrokers: false };
@@ -122,7 +149,7 @@ testInWorlds(
     }
     const good = creationOf(['a']);
     const produce = Buffer.from(good);
-    produce.writeInt16BE(0, 0);
+    produce.writeInt16BE(ApiKey.PRODUCE, 0);
     const future = Buffer.from(good);
     future.writeInt16BE(99, 2);
     for (const [requestData, others, expected] of [

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ErrorCode } from '../../src/base/errors.ts';
+import { ApiKey } from '../../src/protocol/api-keys.ts';
 import { codecOf } from '../../src/protocol/codec.ts';
 import { readCorrelationId } from '../../src/protocol/headers.ts';
 import {
@@ -25,18 +26,19 @@ testInWorlds('ApiVersions tells what is served, and only that', async (world) =>
   const ranges = new Map(
     answer.apiKeys.map(({ apiKey, minVersion, maxVersion }) => [apiKey, [minVersion, maxVersion]]),
   );
-  assert.deepEqual(ranges.get(0), [0, 13]);
-  assert.deepEqual(ranges.get(1), [4, 18]);
-  assert.deepEqual(ranges.get(3), [0, 13]);
-  assert.deepEqual(ranges.get(18), [0, 4]);
-  assert.deepEqual(ranges.get(9), [1, 10]);
-  assert.deepEqual(ranges.get(11), [0, 9]);
-  assert.deepEqual(ranges.get(22), [0, 5]);
+  assert.deepEqual(ranges.get(ApiKey.PRODUCE), [0, 13]);
+  assert.deepEqual(ranges.get(ApiKey.FETCH), [4, 18]);
+  assert.deepEqual(ranges.get(ApiKey.METADATA), [0, 13]);
+  assert.deepEqual(ranges.get(ApiKey.API_VERSIONS), [0, 4]);
+  assert.deepEqual(ranges.get(ApiKey.OFFSET_FETCH), [1, 10]);
+  assert.deepEqual(ranges.get(ApiKey.JOIN_GROUP), [0, 9]);
+  assert.deepEqual(ranges.get(ApiKey.INIT_PRODUCER_ID), [0, 5]);
   assert.deepEqual(
     [...ranges.keys()],
     [...ranges.keys()].sort((a, b) => a - b),
   );
-  for (const absent of [71]) assert.equal(ranges.has(absent), false, `API ${absent}`);
+  for (const absent of [ApiKey.GET_TELEMETRY_SUBSCRIPTIONS])
+    assert.equal(ranges.has(absent), false, `API ${absent}`);
   assert.ok(answer.finalizedFeaturesEpoch > 0);
   const levels = new Map(
     answer.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]),

@@ -1,6 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
+import { ApiKey } from '../../src/protocol/api-keys.ts';
 import { system } from './system.ts';
 
 /** Where `ip netns` keeps the names of namespaces. */
@@ -14,7 +15,6 @@ const SILENT_RESOLVER = `${SUBNET}.253`;
 const NOWHERE = '02:00:00:00:00:ff';
 /** Listeners get their ports below the ephemeral range. */
 const LISTENER_PORTS = '1-32767';
-const FETCH_API_KEY = 1;
 const MOUNT_HOSTS = 'mount --bind "$0" /etc/hosts && exec "$@"';
 
 /** Packets that a node's firewall drops silently, as nftables expressions. */
@@ -117,7 +117,7 @@ export class NodeNetwork {
   /** Fetch requests to controller listeners. Heartbeats use the same ports and get through. */
   metadataFetches(controllerPorts: readonly number[]): DropRules {
     // The API key follows the four bytes of the frame's length.
-    return { output: [`tcp dport { ${controllerPorts.join(', ')} } @ih,32,16 ${FETCH_API_KEY}`] };
+    return { output: [`tcp dport { ${controllerPorts.join(', ')} } @ih,32,16 ${ApiKey.FETCH}`] };
   }
 
   /** The connections that a node has opened to other nodes and has not used for `idleMs`. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { ErrorCode } from '../../src/base/errors.ts';
 import type { Compute } from '../../src/io/compute.ts';
-import { apiByKey } from '../../src/protocol/api-keys.ts';
+import { ApiKey, apiByKey } from '../../src/protocol/api-keys.ts';
 import { codecOf } from '../../src/protocol/codec.ts';
 import { decodeRequestHeader, encodeResponse } from '../../src/protocol/headers.ts';
 import type { FetchRequest } from '../../src/protocol/messages/fetch.ts';
@@ -61,7 +61,14 @@ export interface ModelOptions {
   readonly maxVersions?: Readonly<Record<number, number>>;
 }
 
-const SERVED = [0, 1, 2, 3, 18, 22];
+const SERVED: readonly number[] = [
+  ApiKey.PRODUCE,
+  ApiKey.FETCH,
+  ApiKey.LIST_OFFSETS,
+  ApiKey.METADATA,
+  ApiKey.API_VERSIONS,
+  ApiKey.INIT_PRODUCER_ID,
+];
 
 /**
  * A broker of one node that fits on a page: topics in memory, idempotent dedupe of the last five batches,
@@ -124,9 +131,16 @@ export class ModelBroker {
     const api = apiByKey(apiKey);
     assert.ok(api !== null && SERVED.includes(apiKey), `API ${apiKey} is not served`);
     if (apiVersion > this.#maxVersion(apiKey)) {
-      assert.equal(apiKey, 18, 'only ApiVersions may be asked for in a version that is not served');
+      assert.equal(
+        apiKey,
+        ApiKey.API_VERSIONS,
+        'only ApiVersions may be asked for in a version that is not served',
+      );
       this.seen.push({ apiKey, apiVersion, body: null });
-      const body = { errorCode: ErrorCode.UNSUPPORTED_VERSION, apiKeys: [this.#rangeOf(18)] };
+      const body = {
+        errorCode: ErrorCode.UNSUPPORTED_VERSION,
+        apiKeys: [this.#rangeOf(ApiKey.API_VERSIONS)],
+      };
       return frameOf(encodeResponse(api, 0, correlationId, body));
     }
     const codec = codecOf(api.request, apiVersion);
@@ -154,12 +168,13 @@ export class ModelBroker {
   }
 
   #answer(apiKey: number, body: unknown, errorCode: number): unknown {
-    if (apiKey === 18) return { errorCode: 0, apiKeys: SERVED.map((key) => this.#rangeOf(key)) };
-    if (apiKey === 22)
+    if (apiKey === ApiKey.API_VERSIONS)
+      return { errorCode: 0, apiKeys: SERVED.map((key) => this.#rangeOf(key)) };
+    if (apiKey === ApiKey.INIT_PRODUCER_ID)
       return { throttleTimeMs: 0, errorCode, producerId: this.#nextProducerId++, producerEpoch: 0 };
-    if (apiKey === 3) return this.#metadata(body as MetadataRequest);
-    if (apiKey === 2) return this.#listOffsets(body as ListOffsetsRequest);
-    if (apiKey === 1) return this.#fetch(body as FetchRequest, errorCode);
+    if (apiKey === ApiKey.METADATA) return this.#metadata(body as MetadataRequest);
+    if (apiKey === ApiKey.LIST_OFFSETS) return this.#listOffsets(body as ListOffsetsRequest);
+    if (apiKey === ApiKey.FETCH) return this.#fetch(body as FetchRequest, errorCode);
     return this.#produce(body as ProduceRequest, errorCode);
   }
 

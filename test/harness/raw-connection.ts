@@ -1,4 +1,5 @@
 import { type Socket, connect } from 'node:net';
+import { ApiKey } from '../../src/protocol/api-keys.ts';
 
 /**
  * A bare TCP connection that speaks whatever bytes a test gives it and splits what comes back into frames:
@@ -118,7 +119,7 @@ export function request(apiKey: number, apiVersion: number, correlationId: numbe
 
 /** ApiVersions v0, the smallest request there is. */
 export function apiVersionsRequest(correlationId: number): Buffer {
-  return request(18, 0, correlationId, Buffer.alloc(0));
+  return request(ApiKey.API_VERSIONS, 0, correlationId, Buffer.alloc(0));
 }
 
 /** For a broker that listens and is busy. */

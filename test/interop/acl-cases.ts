@@ -5,6 +5,7 @@ import { errorName } from '../../src/base/errors.ts';
 import { AclOperation, ResourceType } from '../../src/security/authorizer.ts';
 import { PortableCompute } from '../../src/io/node/portable/compute.ts';
 import { buildBatch } from '../../src/records/builder.ts';
+import { ApiKey } from '../../src/protocol/api-keys.ts';
 
 /** A request's, or an answer's. */
 type Fields = Readonly<Record<string, unknown>>;
@@ -36,7 +37,7 @@ function produce(n: CaseNames, transactional: boolean): AclRequest {
   const partitionData = [{ index: 0, records: batch(transactional) }];
   const transactionalId = transactional ? n.transaction : null;
   return [
-    0,
+    ApiKey.PRODUCE,
     11,
     { transactionalId, acks: 1, timeoutMs: 5_000, topicData: [{ name: n.topic, partitionData }] },
   ];
@@ -47,16 +48,24 @@ function fetch(version: number, n: CaseNames, replicaId: number): AclRequest {
   const limits = { maxWaitMs: 0, minBytes: 0, maxBytes: 1_000 };
   const topics = [{ topic: n.topic, topicId: n.topicId, partitions }];
   const replica = version >= 15 ? { replicaState: { replicaId, replicaEpoch: -1 } } : { replicaId };
-  return [1, version, { ...limits, ...replica, topics, forgottenTopicsData: [] }];
+  return [ApiKey.FETCH, version, { ...limits, ...replica, topics, forgottenTopicsData: [] }];
 }
 
 function alterConfigs(resourceType: number, resourceName: string, name: string, value: string): AclRequest {
   const configs = [{ name, configOperation: 0, value }];
-  return [44, 1, { resources: [{ resourceType, resourceName, configs }], validateOnly: true }];
+  return [
+    ApiKey.INCREMENTAL_ALTER_CONFIGS,
+    1,
+    { resources: [{ resourceType, resourceName, configs }], validateOnly: true },
+  ];
 }
 
 function describeConfigs(resourceType: number, resourceName: string): AclRequest {
-  return [32, 4, { resources: [{ resourceType, resourceName, configurationKeys: null }] }];
+  return [
+    ApiKey.DESCRIBE_CONFIGS,
+    4,
+    { resources: [{ resourceType, resourceName, configurationKeys: null }] },
+  ];
 }
 
 function offsets(topic: Fields): Fields[] {
@@ -73,134 +82,190 @@ const RECORDS = {
   'Fetch by a follower': (n) => fetch(12, n, 1),
   ListOffsets: ({ topic: name }) => {
     const topics = [{ name, partitions: [{ partitionIndex: 0, timestamp: -1n }] }];
-    return [2, 7, { replicaId: -1, isolationLevel: 0, topics }];
+    return [ApiKey.LIST_OFFSETS, 7, { replicaId: -1, isolationLevel: 0, topics }];
   },
   OffsetForLeaderEpoch: ({ topic }) => {
     const partitions = [{ partition: 0, currentLeaderEpoch: -1, leaderEpoch: 0 }];
-    return [23, 4, { replicaId: -1, topics: [{ topic, partitions }] }];
+    return [ApiKey.OFFSET_FOR_LEADER_EPOCH, 4, { replicaId: -1, topics: [{ topic, partitions }] }];
   },
-  DescribeProducers: ({ topic: name }) => [61, 0, { topics: [{ name, partitionIndexes: [0] }] }],
+  DescribeProducers: ({ topic: name }) => [
+    ApiKey.DESCRIBE_PRODUCERS,
+    0,
+    { topics: [{ name, partitionIndexes: [0] }] },
+  ],
   DeleteRecords: ({ topic: name }) => {
     const topics = [{ name, partitions: [{ partitionIndex: 0, offset: 0 }] }];
-    return [21, 2, { topics, timeoutMs: TIMEOUT_MS }];
+    return [ApiKey.DELETE_RECORDS, 2, { topics, timeoutMs: TIMEOUT_MS }];
   },
 } satisfies Cases;
 
 /** Requests of groups. */
 const GROUPS = {
-  FindCoordinator: ({ group }) => [10, 4, { keyType: 0, coordinatorKeys: [group] }],
+  FindCoordinator: ({ group }) => [ApiKey.FIND_COORDINATOR, 4, { keyType: 0, coordinatorKeys: [group] }],
   'FindCoordinator of a transaction': ({ transaction }) => [
-    10,
+    ApiKey.FIND_COORDINATOR,
     4,
     { keyType: 1, coordinatorKeys: [transaction] },
   ],
   OffsetCommit: ({ group: groupId, topic: name }) => [
-    8,
+    ApiKey.OFFSET_COMMIT,
     9,
     { groupId, memberId: '', topics: offsets({ name }) },
   ],
   'OffsetCommit by id': ({ group: groupId, topicId }) => [
-    8,
+    ApiKey.OFFSET_COMMIT,
     10,
     { groupId, memberId: '', topics: offsets({ topicId }) },
   ],
   OffsetFetch: ({ group: groupId, topic: name }) => [
-    9,
+    ApiKey.OFFSET_FETCH,
     9,
     { groups: [{ groupId, topics: [{ name, partitionIndexes: [0] }] }] },
   ],
-  'OffsetFetch of all': ({ group: groupId }) => [9, 9, { groups: [{ groupId, topics: null }] }],
+  'OffsetFetch of all': ({ group: groupId }) => [
+    ApiKey.OFFSET_FETCH,
+    9,
+    { groups: [{ groupId, topics: null }] },
+  ],
   OffsetDelete: ({ group: groupId, topic: name }) => [
-    47,
+    ApiKey.OFFSET_DELETE,
     0,
     { groupId, topics: [{ name, partitions: [{ partitionIndex: 0 }] }] },
   ],
   JoinGroup: ({ group: groupId }) => {
     const protocols = [{ name: 'range', metadata: Buffer.alloc(0) }];
     const times = { sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 10_000 };
-    return [11, 9, { groupId, ...times, memberId: '', protocolType: 'consumer', protocols }];
+    return [ApiKey.JOIN_GROUP, 9, { groupId, ...times, memberId: '', protocolType: 'consumer', protocols }];
   },
   SyncGroup: ({ group: groupId }) => {
     const protocol = { protocolType: 'consumer', protocolName: 'range' };
-    return [14, 5, { groupId, generationId: 1, memberId: 'm', ...protocol, assignments: [] }];
+    return [ApiKey.SYNC_GROUP, 5, { groupId, generationId: 1, memberId: 'm', ...protocol, assignments: [] }];
   },
-  Heartbeat: ({ group: groupId }) => [12, 4, { groupId, generationId: 1, memberId: 'm' }],
-  LeaveGroup: ({ group: groupId }) => [13, 5, { groupId, members: [{ memberId: 'm' }] }],
-  ListGroups: () => [16, 4, { statesFilter: ['Dead'] }],
-  DescribeGroups: ({ group }) => [15, 6, { groups: [group], includeAuthorizedOperations: true }],
+  Heartbeat: ({ group: groupId }) => [ApiKey.HEARTBEAT, 4, { groupId, generationId: 1, memberId: 'm' }],
+  LeaveGroup: ({ group: groupId }) => [ApiKey.LEAVE_GROUP, 5, { groupId, members: [{ memberId: 'm' }] }],
+  ListGroups: () => [ApiKey.LIST_GROUPS, 4, { statesFilter: ['Dead'] }],
+  DescribeGroups: ({ group }) => [
+    ApiKey.DESCRIBE_GROUPS,
+    6,
+    { groups: [group], includeAuthorizedOperations: true },
+  ],
   ConsumerGroupHeartbeat: ({ group: groupId, topic }) => {
     const member = { memberId: 'm', memberEpoch: 5, rebalanceTimeoutMs: 10_000 };
-    return [68, 1, { groupId, ...member, subscribedTopicNames: [topic], topicPartitions: [] }];
+    return [
+      ApiKey.CONSUMER_GROUP_HEARTBEAT,
+      1,
+      { groupId, ...member, subscribedTopicNames: [topic], topicPartitions: [] },
+    ];
   },
-  ConsumerGroupDescribe: ({ group }) => [69, 1, { groupIds: [group], includeAuthorizedOperations: true }],
-  DeleteGroups: ({ group }) => [42, 2, { groupsNames: [group] }],
+  ConsumerGroupDescribe: ({ group }) => [
+    ApiKey.CONSUMER_GROUP_DESCRIBE,
+    1,
+    { groupIds: [group], includeAuthorizedOperations: true },
+  ],
+  DeleteGroups: ({ group }) => [ApiKey.DELETE_GROUPS, 2, { groupsNames: [group] }],
 } satisfies Cases;
 
 /** Requests of transactional producers, and of brokers about them. */
 const TRANSACTIONS = {
   'InitProducerId of an idempotent producer': () => [
-    22,
+    ApiKey.INIT_PRODUCER_ID,
     4,
     { transactionalId: null, transactionTimeoutMs: 1_000 },
   ],
-  InitProducerId: ({ transaction: transactionalId }) => [22, 4, { transactionalId, transactionTimeoutMs: 0 }],
+  InitProducerId: ({ transaction: transactionalId }) => [
+    ApiKey.INIT_PRODUCER_ID,
+    4,
+    { transactionalId, transactionTimeoutMs: 0 },
+  ],
   AddPartitionsToTxn: ({ transaction, topic: name }) => {
     const producer = { v3AndBelowProducerId: 4711, v3AndBelowProducerEpoch: 0 };
     const v3AndBelowTopics = [{ name, partitions: [0] }];
-    return [24, 3, { v3AndBelowTransactionalId: transaction, ...producer, v3AndBelowTopics }];
+    return [
+      ApiKey.ADD_PARTITIONS_TO_TXN,
+      3,
+      { v3AndBelowTransactionalId: transaction, ...producer, v3AndBelowTopics },
+    ];
   },
   'AddPartitionsToTxn by a broker': ({ transaction: transactionalId, topic: name }) => {
     const topics = [{ name, partitions: [0] }];
-    return [24, 4, { transactions: [{ transactionalId, ...PRODUCER, verifyOnly: true, topics }] }];
+    return [
+      ApiKey.ADD_PARTITIONS_TO_TXN,
+      4,
+      { transactions: [{ transactionalId, ...PRODUCER, verifyOnly: true, topics }] },
+    ];
   },
   AddOffsetsToTxn: ({ transaction: transactionalId, group: groupId }) => [
-    25,
+    ApiKey.ADD_OFFSETS_TO_TXN,
     3,
     { transactionalId, ...PRODUCER, groupId },
   ],
   TxnOffsetCommit: ({ transaction: transactionalId, group: groupId, topic: name }) => [
-    28,
+    ApiKey.TXN_OFFSET_COMMIT,
     4,
     { transactionalId, groupId, ...PRODUCER, topics: offsets({ name }) },
   ],
-  EndTxn: ({ transaction: transactionalId }) => [26, 4, { transactionalId, ...PRODUCER, committed: true }],
-  DescribeTransactions: ({ transaction }) => [65, 0, { transactionalIds: [transaction] }],
-  ListTransactions: () => [66, 0, { stateFilters: [], producerIdFilters: [] }],
+  EndTxn: ({ transaction: transactionalId }) => [
+    ApiKey.END_TXN,
+    4,
+    { transactionalId, ...PRODUCER, committed: true },
+  ],
+  DescribeTransactions: ({ transaction }) => [
+    ApiKey.DESCRIBE_TRANSACTIONS,
+    0,
+    { transactionalIds: [transaction] },
+  ],
+  ListTransactions: () => [ApiKey.LIST_TRANSACTIONS, 0, { stateFilters: [], producerIdFilters: [] }],
   WriteTxnMarkers: ({ topic: name }) => {
     const topics = [{ name, partitionIndexes: [0] }];
-    return [27, 1, { markers: [{ ...PRODUCER, transactionResult: false, topics, coordinatorEpoch: 0 }] }];
+    return [
+      ApiKey.WRITE_TXN_MARKERS,
+      1,
+      { markers: [{ ...PRODUCER, transactionResult: false, topics, coordinatorEpoch: 0 }] },
+    ];
   },
 } satisfies Cases;
 
 /** Requests about topics and their settings. */
 const TOPICS = {
   Metadata: ({ topic: name }) => [
-    3,
+    ApiKey.METADATA,
     9,
     { topics: [{ name }], allowAutoTopicCreation: false, includeTopicAuthorizedOperations: true },
   ],
   'Metadata by id': ({ topicId }) => [
-    3,
+    ApiKey.METADATA,
     12,
     { topics: [{ name: null, topicId }], allowAutoTopicCreation: false },
   ],
-  'Metadata of the cluster': () => [3, 9, { topics: [], includeClusterAuthorizedOperations: true }],
-  DescribeTopicPartitions: ({ topic: name }) => [75, 0, { topics: [{ name }], responsePartitionLimit: 10 }],
+  'Metadata of the cluster': () => [
+    ApiKey.METADATA,
+    9,
+    { topics: [], includeClusterAuthorizedOperations: true },
+  ],
+  DescribeTopicPartitions: ({ topic: name }) => [
+    ApiKey.DESCRIBE_TOPIC_PARTITIONS,
+    0,
+    { topics: [{ name }], responsePartitionLimit: 10 },
+  ],
   CreateTopics: ({ topic }) => {
     const shape = { numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] };
     return [
-      19,
+      ApiKey.CREATE_TOPICS,
       7,
       { topics: [{ name: `${topic}-new`, ...shape }], timeoutMs: TIMEOUT_MS, validateOnly: true },
     ];
   },
   CreatePartitions: ({ topic: name }) => {
     const topics = [{ name, count: 2, assignments: null }];
-    return [37, 3, { topics, timeoutMs: TIMEOUT_MS, validateOnly: true }];
+    return [ApiKey.CREATE_PARTITIONS, 3, { topics, timeoutMs: TIMEOUT_MS, validateOnly: true }];
   },
-  DeleteTopics: ({ topic: name }) => [20, 6, { topics: [{ name, topicId: NO_ID }], timeoutMs: TIMEOUT_MS }],
+  DeleteTopics: ({ topic: name }) => [
+    ApiKey.DELETE_TOPICS,
+    6,
+    { topics: [{ name, topicId: NO_ID }], timeoutMs: TIMEOUT_MS },
+  ],
   'DeleteTopics by id': ({ topicId }) => [
-    20,
+    ApiKey.DELETE_TOPICS,
     6,
     { topics: [{ name: null, topicId }], timeoutMs: TIMEOUT_MS },
   ],
@@ -212,53 +277,85 @@ const TOPICS = {
   'IncrementalAlterConfigs of a group': ({ group }) =>
     alterConfigs(32, group, 'consumer.session.timeout.ms', '50000'),
   AlterConfigs: ({ topic: resourceName }) => [
-    33,
+    ApiKey.ALTER_CONFIGS,
     2,
     { resources: [{ resourceType: 2, resourceName, configs: [] }], validateOnly: true },
   ],
-  ListConfigResources: () => [74, 1, { resourceTypes: [16] }],
+  ListConfigResources: () => [ApiKey.LIST_CONFIG_RESOURCES, 1, { resourceTypes: [16] }],
 } satisfies Cases;
 
 /** Requests about the cluster. */
 const CLUSTER = {
-  DescribeCluster: () => [60, 1, { includeClusterAuthorizedOperations: true, endpointType: 1 }],
-  DescribeQuorum: () => [55, 1, { topics: [] }],
+  DescribeCluster: () => [
+    ApiKey.DESCRIBE_CLUSTER,
+    1,
+    { includeClusterAuthorizedOperations: true, endpointType: 1 },
+  ],
+  DescribeQuorum: () => [ApiKey.DESCRIBE_QUORUM, 1, { topics: [] }],
   UpdateFeatures: () => {
     const featureUpdates = [{ feature: 'metadata.version', maxVersionLevel: 1, upgradeType: 1 }];
-    return [57, 1, { featureUpdates, validateOnly: true }];
+    return [ApiKey.UPDATE_FEATURES, 1, { featureUpdates, validateOnly: true }];
   },
-  ElectLeaders: ({ topic }) => [43, 2, { electionType: 0, topicPartitions: [{ topic, partitions: [0] }] }],
+  ElectLeaders: ({ topic }) => [
+    ApiKey.ELECT_LEADERS,
+    2,
+    { electionType: 0, topicPartitions: [{ topic, partitions: [0] }] },
+  ],
   AlterPartitionReassignments: ({ topic: name }) => {
     const topics = [{ name, partitions: [{ partitionIndex: 0, replicas: null }] }];
-    return [45, 0, { timeoutMs: TIMEOUT_MS, topics }];
+    return [ApiKey.ALTER_PARTITION_REASSIGNMENTS, 0, { timeoutMs: TIMEOUT_MS, topics }];
   },
-  ListPartitionReassignments: () => [46, 0, { timeoutMs: TIMEOUT_MS, topics: null }],
+  ListPartitionReassignments: () => [
+    ApiKey.LIST_PARTITION_REASSIGNMENTS,
+    0,
+    { timeoutMs: TIMEOUT_MS, topics: null },
+  ],
   AlterReplicaLogDirs: ({ topic: name }) => {
     const dirs = [{ path: '/missing', topics: [{ name, partitions: [0] }] }];
-    return [34, 2, { dirs }];
+    return [ApiKey.ALTER_REPLICA_LOG_DIRS, 2, { dirs }];
   },
-  DescribeLogDirs: ({ topic }) => [35, 4, { topics: [{ topic, partitions: [0] }] }],
-  UnregisterBroker: () => [64, 0, { brokerId: 99 }],
-  RemoveRaftVoter: () => [81, 0, { clusterId: 'other', voterId: 99, voterDirectoryId: NO_ID }],
+  DescribeLogDirs: ({ topic }) => [ApiKey.DESCRIBE_LOG_DIRS, 4, { topics: [{ topic, partitions: [0] }] }],
+  UnregisterBroker: () => [ApiKey.UNREGISTER_BROKER, 0, { brokerId: 99 }],
+  RemoveRaftVoter: () => [
+    ApiKey.REMOVE_RAFT_VOTER,
+    0,
+    { clusterId: 'other', voterId: 99, voterDirectoryId: NO_ID },
+  ],
   AddRaftVoter: () => {
     const listeners = [{ name: 'CONTROLLER', host: '127.0.0.1', port: 1 }];
     const voter = { voterId: 99, voterDirectoryId: NO_ID, listeners };
-    return [80, 0, { clusterId: 'other', timeoutMs: 1_000, ...voter }];
+    return [ApiKey.ADD_RAFT_VOTER, 0, { clusterId: 'other', timeoutMs: 1_000, ...voter }];
   },
-  DescribeClientQuotas: () => [48, 1, { components: [], strict: false }],
-  AlterClientQuotas: () => [49, 1, { entries: [], validateOnly: true }],
-  DescribeUserScramCredentials: () => [50, 0, { users: [{ name: 'nobody' }] }],
-  AlterUserScramCredentials: () => [51, 0, { deletions: [], upsertions: [] }],
+  DescribeClientQuotas: () => [ApiKey.DESCRIBE_CLIENT_QUOTAS, 1, { components: [], strict: false }],
+  AlterClientQuotas: () => [ApiKey.ALTER_CLIENT_QUOTAS, 1, { entries: [], validateOnly: true }],
+  DescribeUserScramCredentials: () => [
+    ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS,
+    0,
+    { users: [{ name: 'nobody' }] },
+  ],
+  AlterUserScramCredentials: () => [
+    ApiKey.ALTER_USER_SCRAM_CREDENTIALS,
+    0,
+    { deletions: [], upsertions: [] },
+  ],
   CreateDelegationToken: () => {
     const owner = { ownerPrincipalType: null, ownerPrincipalName: null };
-    return [38, 3, { ...owner, renewers: [], maxLifetimeMs: -1 }];
+    return [ApiKey.CREATE_DELEGATION_TOKEN, 3, { ...owner, renewers: [], maxLifetimeMs: -1 }];
   },
-  RenewDelegationToken: () => [39, 2, { hmac: Buffer.alloc(64), renewPeriodMs: -1 }],
-  ExpireDelegationToken: () => [40, 2, { hmac: Buffer.alloc(64), expiryTimePeriodMs: -1 }],
-  DescribeDelegationToken: () => [41, 2, { owners: [] }],
-  DescribeAcls: () => [29, 3, { ...ANY_ACL, resourceNameFilter: 'none' }],
-  CreateAcls: () => [30, 3, { creations: [] }],
-  DeleteAcls: () => [31, 3, { filters: [{ ...ANY_ACL, resourceNameFilter: 'none' }] }],
+  RenewDelegationToken: () => [
+    ApiKey.RENEW_DELEGATION_TOKEN,
+    2,
+    { hmac: Buffer.alloc(64), renewPeriodMs: -1 },
+  ],
+  ExpireDelegationToken: () => [
+    ApiKey.EXPIRE_DELEGATION_TOKEN,
+    2,
+    { hmac: Buffer.alloc(64), expiryTimePeriodMs: -1 },
+  ],
+  DescribeDelegationToken: () => [ApiKey.DESCRIBE_DELEGATION_TOKEN, 2, { owners: [] }],
+  DescribeAcls: () => [ApiKey.DESCRIBE_ACLS, 3, { ...ANY_ACL, resourceNameFilter: 'none' }],
+  CreateAcls: () => [ApiKey.CREATE_ACLS, 3, { creations: [] }],
+  DeleteAcls: () => [ApiKey.DELETE_ACLS, 3, { filters: [{ ...ANY_ACL, resourceNameFilter: 'none' }] }],
 } satisfies Cases;
 
 type Cases = Readonly<Record<string, (names: CaseNames) => AclRequest>>;
@@ -277,7 +374,11 @@ const ANY_ACL = {
 export const ACL_CASES: Cases = { ...RECORDS, ...GROUPS, ...TRANSACTIONS, ...TOPICS, ...CLUSTER };
 
 /** APIs that need no access right: a connection begins with them. */
-export const OPEN_APIS: readonly number[] = [17, 18, 36];
+export const OPEN_APIS: readonly number[] = [
+  ApiKey.SASL_HANDSHAKE,
+  ApiKey.API_VERSIONS,
+  ApiKey.SASL_AUTHENTICATE,
+];
 
 /** Everything to those at one address, and to those at another only to see what there is. */
 export function accessRights(allowedHost: string, describingHost: string): AclRequest {
@@ -295,7 +396,7 @@ export function accessRights(allowedHost: string, describingHost: string): AclRe
       }),
     ),
   );
-  return [30, 3, { creations }];
+  return [ApiKey.CREATE_ACLS, 3, { creations }];
 }
 
 /** Fields that differ between any two brokers. */

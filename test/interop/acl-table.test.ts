@@ -5,6 +5,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { STANDARD_AUTHORIZER } from '../../src/config/authorizers.ts';
+import { ApiKey } from '../../src/protocol/api-keys.ts';
 import type { BrokerProcess } from '../harness/broker-process.ts';
 import { prepareKafka } from '../harness/kafka-broker.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
@@ -76,7 +77,7 @@ async function answersOf(broker: BrokerProcess, wanted: string[] | null): Promis
     await eventually(
       'the broker has all access rights',
       async () => {
-        const text = JSON.stringify(await ask('allowed', [29, 3, { ...EVERY_ACL }]));
+        const text = JSON.stringify(await ask('allowed', [ApiKey.DESCRIBE_ACLS, 3, { ...EVERY_ACL }]));
         return text.match(/"principal"/g)?.length === creations.length;
       },
       WAIT,
@@ -113,7 +114,11 @@ const EVERY_ACL = {
 
 /** The names of requests whose API is served. */
 async function servedCases(ask: Ask): Promise<string[]> {
-  const answer = await ask([18, 3, { clientSoftwareName: 'table', clientSoftwareVersion: '1' }]);
+  const answer = await ask([
+    ApiKey.API_VERSIONS,
+    3,
+    { clientSoftwareName: 'table', clientSoftwareVersion: '1' },
+  ]);
   const { apiKeys } = answer as { apiKeys: { apiKey: number }[] };
   const names = { topic: '', topicId: NO_ID, group: '', transaction: '' };
   return Object.entries(ACL_CASES)
@@ -128,7 +133,7 @@ async function worldsOf(count: number, ask: Ask): Promise<{ there: CaseNames; mi
   const numbers = Array.from({ length: count }, (_, i) => String(i).padStart(3, '0'));
   const shape = { numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] };
   const topics = numbers.map((number) => ({ name: `topic-${number}`, ...shape }));
-  const created = (await ask([19, 7, { topics, timeoutMs: 30_000 }])) as {
+  const created = (await ask([ApiKey.CREATE_TOPICS, 7, { topics, timeoutMs: 30_000 }])) as {
     topics: { name: string; topicId: string }[];
   };
   const ids = new Map(created.topics.map(({ name, topicId }) => [name, topicId]));
@@ -136,7 +141,7 @@ async function worldsOf(count: number, ask: Ask): Promise<{ there: CaseNames; mi
     await eventually(
       'there is a coordinator',
       async () => {
-        const answer = await ask([10, 4, { keyType, coordinatorKeys: ['any'] }]);
+        const answer = await ask([ApiKey.FIND_COORDINATOR, 4, { keyType, coordinatorKeys: ['any'] }]);
         return JSON.stringify(answer).includes('"errorCode":0');
       },
       WAIT,
@@ -144,7 +149,11 @@ async function worldsOf(count: number, ask: Ask): Promise<{ there: CaseNames; mi
   await eventually(
     'there are producer ids',
     async () => {
-      const answer = await ask([22, 4, { transactionalId: null, transactionTimeoutMs: 1_000 }]);
+      const answer = await ask([
+        ApiKey.INIT_PRODUCER_ID,
+        4,
+        { transactionalId: null, transactionTimeoutMs: 1_000 },
+      ]);
       return JSON.stringify(answer).includes('"errorCode":0');
     },
     WAIT,
@@ -159,7 +168,7 @@ async function worldsOf(count: number, ask: Ask): Promise<{ there: CaseNames; mi
           memberId: '',
           topics: [{ name: `topic-${number}`, partitions }],
         };
-        return JSON.stringify(await ask([8, 9, body])).includes('"errorCode":0');
+        return JSON.stringify(await ask([ApiKey.OFFSET_COMMIT, 9, body])).includes('"errorCode":0');
       },
       WAIT,
     );

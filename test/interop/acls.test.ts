@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { STANDARD_AUTHORIZER } from '../../src/config/authorizers.ts';
+import { ApiKey } from '../../src/protocol/api-keys.ts';
 import type { BrokerProcess } from '../harness/broker-process.ts';
 import { Cli } from '../harness/cli.ts';
 import { NodeCluster } from '../harness/cluster/node-cluster.ts';
@@ -107,17 +108,24 @@ test('in a cluster the controller decides by the client that a broker asks for',
     permissionType: 3,
   }));
   const creations = [...(rights['creations'] as unknown[]), ...all];
-  await ask(nodes, [30, 3, { creations }]);
+  await ask(nodes, [ApiKey.CREATE_ACLS, 3, { creations }]);
 
   const shape = { numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] };
-  const create = (name: string): AclRequest => [19, 7, { topics: [{ name, ...shape }], timeoutMs: 10_000 }];
+  const create = (name: string): AclRequest => [
+    ApiKey.CREATE_TOPICS,
+    7,
+    { topics: [{ name, ...shape }], timeoutMs: 10_000 },
+  ];
   assert.match(await ask(stranger, create('own-a')), /"errorCode":0,/);
   assert.match(await ask(stranger, create('other')), /"errorCode":29,/);
-  assert.match(await ask(stranger, [30, 3, { creations }]), /"errorCode":31,/);
+  assert.match(await ask(stranger, [ApiKey.CREATE_ACLS, 3, { creations }]), /"errorCode":31,/);
   // The topic behind it is the broker's own: the client may make none of that name.
   await eventually(
     'there is a coordinator',
-    async () => /"errorCode":0,/.test(await ask(stranger, [10, 4, { keyType: 0, coordinatorKeys: ['g'] }])),
+    async () =>
+      /"errorCode":0,/.test(
+        await ask(stranger, [ApiKey.FIND_COORDINATOR, 4, { keyType: 0, coordinatorKeys: ['g'] }]),
+      ),
     { timeoutMs: 30_000 },
   );
   for (const request of CONTROLLER_REQUESTS)
@@ -126,15 +134,23 @@ test('in a cluster the controller decides by the client that a broker asks for',
 
 /** What only nodes may ask a controller. */
 const CONTROLLER_REQUESTS: readonly AclRequest[] = [
-  [1, 17, { maxWaitMs: 0, minBytes: 0, topics: [], forgottenTopicsData: [] }],
-  [52, 1, { clusterId: null, topics: [] }],
-  [53, 1, { clusterId: null, topics: [] }],
-  [54, 1, { clusterId: null, topics: [] }],
-  [59, 1, { topics: [] }],
-  [58, 0, { requestData: Buffer.alloc(8), requestPrincipal: null, clientHostAddress: Buffer.alloc(4) }],
-  [60, 1, { endpointType: 2 }],
-  [63, 1, { brokerId: 2, brokerEpoch: 1, currentMetadataOffset: 0, wantFence: true, wantShutDown: false }],
-  [67, 0, { brokerId: 2, brokerEpoch: 1 }],
+  [ApiKey.FETCH, 17, { maxWaitMs: 0, minBytes: 0, topics: [], forgottenTopicsData: [] }],
+  [ApiKey.VOTE, 1, { clusterId: null, topics: [] }],
+  [ApiKey.BEGIN_QUORUM_EPOCH, 1, { clusterId: null, topics: [] }],
+  [ApiKey.END_QUORUM_EPOCH, 1, { clusterId: null, topics: [] }],
+  [ApiKey.FETCH_SNAPSHOT, 1, { topics: [] }],
+  [
+    ApiKey.ENVELOPE,
+    0,
+    { requestData: Buffer.alloc(8), requestPrincipal: null, clientHostAddress: Buffer.alloc(4) },
+  ],
+  [ApiKey.DESCRIBE_CLUSTER, 1, { endpointType: 2 }],
+  [
+    ApiKey.BROKER_HEARTBEAT,
+    1,
+    { brokerId: 2, brokerEpoch: 1, currentMetadataOffset: 0, wantFence: true, wantShutDown: false },
+  ],
+  [ApiKey.ALLOCATE_PRODUCER_IDS, 0, { brokerId: 2, brokerEpoch: 1 }],
 ];
 
 test('odradek acls adds, lists and removes access rights', async (t) => {

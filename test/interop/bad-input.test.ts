@@ -8,6 +8,7 @@ import { FETCH, METADATA, PRODUCE } from '../../src/client/apis.ts';
 import type { Call } from '../../src/client/call.ts';
 import { PortableCompute } from '../../src/io/node/portable/compute.ts';
 import { buildBatch } from '../../src/records/builder.ts';
+import { ApiKey } from '../../src/protocol/api-keys.ts';
 import { apiVersionsRequest, frame, RawConnection, request } from '../harness/raw-connection.ts';
 import { startTarget, type Target, TARGET_IS_KAFKA } from '../harness/target.ts';
 import { freePort } from '../harness/temporary.ts';
@@ -96,7 +97,7 @@ test('bad frames end their own connection and no other', async (t) => {
 
 async function tryUnknownApiVersions(target: Target): Promise<void> {
   const connection = await RawConnection.open(target.process.port);
-  connection.writeFrame(request(18, 99, 5, Buffer.from([0])));
+  connection.writeFrame(request(ApiKey.API_VERSIONS, 99, 5, Buffer.from([0])));
   const answer = await connection.readFrame(ANSWER_TIMEOUT_MS);
   assert.equal(answer.toString('hex'), '00000005' + '0023' + '00000001' + '0012' + '0000' + '0004');
   connection.writeFrame(apiVersionsRequest(6));
@@ -107,7 +108,7 @@ async function tryUnknownApiVersions(target: Target): Promise<void> {
 async function tryTrailingBytes(target: Target): Promise<void> {
   const connection = await RawConnection.open(target.process.port);
   for (let i = 1; i <= 3; i++) {
-    connection.writeFrame(request(18, 0, i, Buffer.alloc(10, 0xab)));
+    connection.writeFrame(request(ApiKey.API_VERSIONS, 0, i, Buffer.alloc(10, 0xab)));
     assert.equal((await connection.readFrame(ANSWER_TIMEOUT_MS)).readInt32BE(0), i);
   }
   connection.close();

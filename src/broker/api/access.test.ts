@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { STANDARD_AUTHORIZER } from '../../config/authorizers.ts';
-import { apiByKey } from '../../protocol/api-keys.ts';
+import { ApiKey, apiByKey } from '../../protocol/api-keys.ts';
 import { TestClient } from '../../../test/broker/test-client.ts';
 import { virtualWorld } from '../../../test/broker/worlds.ts';
 import {
@@ -67,13 +67,14 @@ async function open() {
   ];
   const shape = { numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] };
   const created = (await ask(allowed, [
-    19,
+    ApiKey.CREATE_TOPICS,
     7,
     { topics: [{ name: 'topic-a', ...shape }], timeoutMs: 1_000 },
   ])) as {
     topics: { topicId: string }[];
   };
-  for (const keyType of [0, 1]) await ask(allowed, [10, 4, { keyType, coordinatorKeys: ['any'] }]);
+  for (const keyType of [0, 1])
+    await ask(allowed, [ApiKey.FIND_COORDINATOR, 4, { keyType, coordinatorKeys: ['any'] }]);
   // The broker asks itself about transactions.
   for (const host of ['office', 'broker']) await ask(allowed, accessRights(host, 'viewer'));
   const topicId = created.topics[0]?.topicId ?? '';
@@ -84,7 +85,7 @@ async function open() {
 test('every request that is served is refused to strangers, who do not learn what there is', async () => {
   const { world, ask, allowed, viewer, stranger, there } = await open();
   const { apiKeys } = (await ask(allowed, [
-    18,
+    ApiKey.API_VERSIONS,
     3,
     { clientSoftwareName: 'x', clientSoftwareVersion: '1' },
   ])) as {
@@ -122,7 +123,11 @@ test('a follower that may not be one gets no records, and a stranger adds nothin
   const { world, ask, stranger, allowed, there } = await open();
   const answer = JSON.stringify(await ask(stranger, request('Fetch by a follower', there)));
   assert.match(answer, /"errorCode":29/);
-  const init: AclRequest = [22, 4, { transactionalId: there.transaction, transactionTimeoutMs: 60_000 }];
+  const init: AclRequest = [
+    ApiKey.INIT_PRODUCER_ID,
+    4,
+    { transactionalId: there.transaction, transactionTimeoutMs: 60_000 },
+  ];
   await ask(allowed, init);
   await ask(stranger, request('Produce in a transaction', there));
   const described = JSON.stringify(await ask(allowed, request('DescribeTransactions', there)));
@@ -152,8 +157,12 @@ test('the audit log tells who makes and deletes topics, also by a right for the 
     assert.ok(api !== null);
     return await world.wait(client.call(api, version, body as never));
   };
-  await ask([19, 7, { topics: [{ name: 'a', ...shape }], timeoutMs: 1_000 }]);
-  await ask([20, 6, { topics: [{ name: 'a', topicId: 'AAAAAAAAAAAAAAAAAAAAAA' }], timeoutMs: 1_000 }]);
+  await ask([ApiKey.CREATE_TOPICS, 7, { topics: [{ name: 'a', ...shape }], timeoutMs: 1_000 }]);
+  await ask([
+    ApiKey.DELETE_TOPICS,
+    6,
+    { topics: [{ name: 'a', topicId: 'AAAAAAAAAAAAAAAAAAAAAA' }], timeoutMs: 1_000 },
+  ]);
   const told = world.lines.filter(({ message }) => message === 'Access decision');
   assert.deepEqual(
     told.map(({ fields }) => [fields['request'], fields['result'], fields['principal']]),

@@ -4,14 +4,11 @@ import type { Logger } from '../../base/logger.ts';
 import { callOf } from '../../client/apis.ts';
 import type { Call } from '../../client/call.ts';
 import type { Clock } from '../../io/clock.ts';
-import {
-  ControllerApi,
-  type ControllerApiKey,
-  type ControllerApis,
-} from '../../metadata/channel/controller-apis.ts';
+import { type ControllerApiKey, type ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import type { ControllerAnswer, ControllerChannel } from '../../metadata/channel/controller-channel.ts';
 import type { QuorumAnswer } from '../../metadata/channel/quorum-channel.ts';
 import { type ControllerCall, RequestChannel } from '../../metadata/channel/request-channel.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 import {
   AllocateProducerIdsRequest,
   AllocateProducerIdsResponse,
@@ -84,37 +81,46 @@ import { forwardLocally, type LocalHandlers } from './local-envelope.ts';
 
 /** The requests to a controller, as they go over the network. */
 const CALLS: Readonly<Record<ControllerApiKey, Call<never, unknown>>> = {
-  19: callOf(CreateTopicsRequest, CreateTopicsResponse),
-  20: callOf(DeleteTopicsRequest, DeleteTopicsResponse),
-  30: callOf(CreateAclsRequest, CreateAclsResponse),
-  31: callOf(DeleteAclsRequest, DeleteAclsResponse),
-  33: callOf(AlterConfigsRequest, AlterConfigsResponse),
-  37: callOf(CreatePartitionsRequest, CreatePartitionsResponse),
-  38: callOf(CreateDelegationTokenRequest, CreateDelegationTokenResponse),
-  39: callOf(RenewDelegationTokenRequest, RenewDelegationTokenResponse),
-  40: callOf(ExpireDelegationTokenRequest, ExpireDelegationTokenResponse),
-  43: callOf(ElectLeadersRequest, ElectLeadersResponse),
-  44: callOf(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse),
-  45: callOf(AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse),
-  46: callOf(ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse),
-  49: callOf(AlterClientQuotasRequest, AlterClientQuotasResponse),
-  51: callOf(AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse),
-  56: callOf(AlterPartitionRequest, AlterPartitionResponse),
-  57: callOf(UpdateFeaturesRequest, UpdateFeaturesResponse),
-  62: callOf(BrokerRegistrationRequest, BrokerRegistrationResponse),
-  63: callOf(BrokerHeartbeatRequest, BrokerHeartbeatResponse),
-  64: callOf(UnregisterBrokerRequest, UnregisterBrokerResponse),
-  67: callOf(AllocateProducerIdsRequest, AllocateProducerIdsResponse),
-  70: callOf(ControllerRegistrationRequest, ControllerRegistrationResponse),
-  73: callOf(AssignReplicasToDirsRequest, AssignReplicasToDirsResponse),
+  [ApiKey.CREATE_TOPICS]: callOf(CreateTopicsRequest, CreateTopicsResponse),
+  [ApiKey.DELETE_TOPICS]: callOf(DeleteTopicsRequest, DeleteTopicsResponse),
+  [ApiKey.CREATE_ACLS]: callOf(CreateAclsRequest, CreateAclsResponse),
+  [ApiKey.DELETE_ACLS]: callOf(DeleteAclsRequest, DeleteAclsResponse),
+  [ApiKey.ALTER_CONFIGS]: callOf(AlterConfigsRequest, AlterConfigsResponse),
+  [ApiKey.CREATE_PARTITIONS]: callOf(CreatePartitionsRequest, CreatePartitionsResponse),
+  [ApiKey.CREATE_DELEGATION_TOKEN]: callOf(CreateDelegationTokenRequest, CreateDelegationTokenResponse),
+  [ApiKey.RENEW_DELEGATION_TOKEN]: callOf(RenewDelegationTokenRequest, RenewDelegationTokenResponse),
+  [ApiKey.EXPIRE_DELEGATION_TOKEN]: callOf(ExpireDelegationTokenRequest, ExpireDelegationTokenResponse),
+  [ApiKey.ELECT_LEADERS]: callOf(ElectLeadersRequest, ElectLeadersResponse),
+  [ApiKey.INCREMENTAL_ALTER_CONFIGS]: callOf(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse),
+  [ApiKey.ALTER_PARTITION_REASSIGNMENTS]: callOf(
+    AlterPartitionReassignmentsRequest,
+    AlterPartitionReassignmentsResponse,
+  ),
+  [ApiKey.LIST_PARTITION_REASSIGNMENTS]: callOf(
+    ListPartitionReassignmentsRequest,
+    ListPartitionReassignmentsResponse,
+  ),
+  [ApiKey.ALTER_CLIENT_QUOTAS]: callOf(AlterClientQuotasRequest, AlterClientQuotasResponse),
+  [ApiKey.ALTER_USER_SCRAM_CREDENTIALS]: callOf(
+    AlterUserScramCredentialsRequest,
+    AlterUserScramCredentialsResponse,
+  ),
+  [ApiKey.ALTER_PARTITION]: callOf(AlterPartitionRequest, AlterPartitionResponse),
+  [ApiKey.UPDATE_FEATURES]: callOf(UpdateFeaturesRequest, UpdateFeaturesResponse),
+  [ApiKey.BROKER_REGISTRATION]: callOf(BrokerRegistrationRequest, BrokerRegistrationResponse),
+  [ApiKey.BROKER_HEARTBEAT]: callOf(BrokerHeartbeatRequest, BrokerHeartbeatResponse),
+  [ApiKey.UNREGISTER_BROKER]: callOf(UnregisterBrokerRequest, UnregisterBrokerResponse),
+  [ApiKey.ALLOCATE_PRODUCER_IDS]: callOf(AllocateProducerIdsRequest, AllocateProducerIdsResponse),
+  [ApiKey.CONTROLLER_REGISTRATION]: callOf(ControllerRegistrationRequest, ControllerRegistrationResponse),
+  [ApiKey.ASSIGN_REPLICAS_TO_DIRS]: callOf(AssignReplicasToDirsRequest, AssignReplicasToDirsResponse),
 };
 const DESCRIBE_QUORUM = callOf(DescribeQuorumRequest, DescribeQuorumResponse);
 const METADATA_LOG = { topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }] };
 
 /** Never resent as they are: the broker sends a new one with its current state. */
 const SESSION_APIS: ReadonlySet<ControllerApiKey> = new Set([
-  ControllerApi.BROKER_REGISTRATION,
-  ControllerApi.BROKER_HEARTBEAT,
+  ApiKey.BROKER_REGISTRATION,
+  ApiKey.BROKER_HEARTBEAT,
 ]);
 /** Longest wait for what an answer speaks of to be in this node's metadata. */
 const CATCH_UP_MS = 5_000;
@@ -141,7 +147,7 @@ export interface ControllerLinkOptions {
   readonly describeLocalQuorum: (
     apiVersion: number,
     body: DescribeQuorumRequest,
-    done: QuorumAnswer<55>,
+    done: QuorumAnswer<typeof ApiKey.DESCRIBE_QUORUM>,
   ) => void;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -186,7 +192,7 @@ export class ControllerLink extends RequestChannel {
         deadlineMs: context?.deadlineMs,
       },
       (errorCode, response, from) => {
-        const isFollowedUp = context !== null || apiKey === ControllerApi.CREATE_TOPICS;
+        const isFollowedUp = context !== null || apiKey === ApiKey.CREATE_TOPICS;
         if (!isFollowedUp || response === null) done(errorCode, response);
         else this.#catchUp(requests, from, () => done(errorCode, response));
       },

@@ -7,6 +7,7 @@ import type {
   QuorumAnswer,
   QuorumChannel,
 } from '../../metadata/channel/quorum-channel.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 import { AddRaftVoterRequest, AddRaftVoterResponse } from '../../protocol/messages/add-raft-voter.ts';
 import { DescribeQuorumRequest, DescribeQuorumResponse } from '../../protocol/messages/describe-quorum.ts';
 import {
@@ -17,9 +18,9 @@ import { enveloped } from './enveloped.ts';
 import type { LeaderRequests } from './leader-requests.ts';
 
 const CALLS: Readonly<Record<ClientQuorumApiKey, Call<never, unknown>>> = {
-  55: callOf(DescribeQuorumRequest, DescribeQuorumResponse),
-  80: callOf(AddRaftVoterRequest, AddRaftVoterResponse),
-  81: callOf(RemoveRaftVoterRequest, RemoveRaftVoterResponse),
+  [ApiKey.DESCRIBE_QUORUM]: callOf(DescribeQuorumRequest, DescribeQuorumResponse),
+  [ApiKey.ADD_RAFT_VOTER]: callOf(AddRaftVoterRequest, AddRaftVoterResponse),
+  [ApiKey.REMOVE_RAFT_VOTER]: callOf(RemoveRaftVoterRequest, RemoveRaftVoterResponse),
 };
 
 /** The quorum as a broker sees it: what clients ask goes to its leader in an Envelope. */

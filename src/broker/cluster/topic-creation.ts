@@ -1,10 +1,10 @@
 import { ErrorCode } from '../../base/errors.ts';
-import { ControllerApi } from '../../metadata/channel/controller-apis.ts';
 import type { ControllerAnswer } from '../../metadata/channel/controller-channel.ts';
 import type { Logger } from '../../base/logger.ts';
 import { forward, type ForwardServices } from '../../server/forward.ts';
 import type { Counters } from '../../server/counters.ts';
 import type { RequestContext } from '../../server/request-context.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 
 const TIMEOUT_MS = 30_000;
 /** Of the CreateTopics that this broker makes. */
@@ -64,7 +64,7 @@ export function createMissingTopics(
   done: (errors: ReadonlyMap<string, ErrorCode>) => void,
 ): void {
   const request = creationOf(topics);
-  const answer: ControllerAnswer<19> = (errorCode, response) => {
+  const answer: ControllerAnswer<typeof ApiKey.CREATE_TOPICS> = (errorCode, response) => {
     const errors = new Map<string, ErrorCode>();
     if (response === null) {
       const told =
@@ -82,7 +82,7 @@ export function createMissingTopics(
     }
     done(errors);
   };
-  forward(services, ControllerApi.CREATE_TOPICS, context, request, answer, CREATION_VERSION);
+  forward(services, ApiKey.CREATE_TOPICS, context, request, answer, CREATION_VERSION);
 }
 
 /**
@@ -95,7 +95,7 @@ export function createInternalTopic(
   done: () => void,
 ): void {
   const request = creationOf([settings]);
-  const answer: ControllerAnswer<19> = (_errorCode, response) => {
+  const answer: ControllerAnswer<typeof ApiKey.CREATE_TOPICS> = (_errorCode, response) => {
     const failure = response?.topics.find(
       ({ errorCode }) => errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS,
     );

@@ -6,6 +6,7 @@ import type { ControllerChannel } from '../../metadata/channel/controller-channe
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import type { IsrProposal } from '../../replication/replica-host.ts';
 import type { Counters } from '../../server/counters.ts';
+import type { ApiKey } from '../../protocol/api-keys.ts';
 
 /** Most partitions in one request. */
 const MAX_PARTITIONS_A_REQUEST = 4096;
@@ -21,8 +22,8 @@ const REFUSALS: ReadonlySet<number> = new Set([
 /** The controller's metadata is older than this broker's, or the outcome is unknown. */
 const RETRIABLE: ReadonlySet<number> = new Set([ErrorCode.NOT_CONTROLLER, ErrorCode.UNKNOWN_SERVER_ERROR]);
 
-type Request = ControllerApis[56]['request'];
-type Response = ControllerApis[56]['response'];
+type Request = ControllerApis[typeof ApiKey.ALTER_PARTITION]['request'];
+type Response = ControllerApis[typeof ApiKey.ALTER_PARTITION]['response'];
 type PartitionAnswer = Response['topics'][number]['partitions'][number];
 
 /** How the controller is reached, and as whom. */

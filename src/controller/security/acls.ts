@@ -13,6 +13,7 @@ import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import { type MetadataRecord, metadataRecord } from '../../metadata/metadata-record.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { apiError, type ControllerResult } from '../controller-request.ts';
+import type { ApiKey } from '../../protocol/api-keys.ts';
 
 /** Most access rights that one request adds or removes: they are written together. */
 const MAX_CHANGES = 10_000;
@@ -21,14 +22,14 @@ const MAX_CHANGES = 10_000;
 const CLUSTER = 4;
 const CLUSTER_NAME = 'kafka-cluster';
 
-type Creation = ControllerApis[30]['request']['creations'][number];
-type FilterResult = ControllerApis[31]['response']['filterResults'][number];
+type Creation = ControllerApis[typeof ApiKey.CREATE_ACLS]['request']['creations'][number];
+type FilterResult = ControllerApis[typeof ApiKey.DELETE_ACLS]['response']['filterResults'][number];
 
 /** CreateAcls: each access right for itself; one that is there already is left as it is. */
 export function createAcls(
   { state, random }: ControllerContext,
-  { creations }: ControllerApis[30]['request'],
-): ControllerResult<ControllerApis[30]['response']> {
+  { creations }: ControllerApis[typeof ApiKey.CREATE_ACLS]['request'],
+): ControllerResult<ControllerApis[typeof ApiKey.CREATE_ACLS]['response']> {
   const { index } = state.image.acls;
   const records = new Map<string, MetadataRecord>();
   const results = creations.map((creation) => {
@@ -50,8 +51,8 @@ export function createAcls(
 /** DeleteAcls: removes what matches any of the filters, and says for each what that was. */
 export function deleteAcls(
   { state }: ControllerContext,
-  { filters }: ControllerApis[31]['request'],
-): ControllerResult<ControllerApis[31]['response']> {
+  { filters }: ControllerApis[typeof ApiKey.DELETE_ACLS]['request'],
+): ControllerResult<ControllerApis[typeof ApiKey.DELETE_ACLS]['response']> {
   const removed = new Set<string>();
   const filterResults = filters.map((filter): FilterResult => {
     const problem = filterProblem(filter);

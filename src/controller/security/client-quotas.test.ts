@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ControllerHarness } from '../controller-harness.test.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 
 type Names = Readonly<Record<string, string | null>>;
 
@@ -12,7 +13,10 @@ function alter(
   quotas: Readonly<Record<string, number | null>>,
   validateOnly = false,
 ) {
-  const { records, response } = harness.ask(49, { entries: [entryOf(names, quotas)], validateOnly });
+  const { records, response } = harness.ask(ApiKey.ALTER_CLIENT_QUOTAS, {
+    entries: [entryOf(names, quotas)],
+    validateOnly,
+  });
   const [entry] = response.entries;
   return { records, code: entry?.errorCode, message: entry?.errorMessage };
 }
@@ -78,7 +82,7 @@ test('what names no clients, or is no quota of theirs, is refused with a reason'
 test('an entity that is refused leaves the others, and one that comes twice is not changed', () => {
   const harness = new ControllerHarness();
   const rate = { consumer_byte_rate: 5 };
-  const { records, response } = harness.ask(49, {
+  const { records, response } = harness.ask(ApiKey.ALTER_CLIENT_QUOTAS, {
     entries: [
       entryOf({ user: 'a' }, rate),
       entryOf({ user: 'b' }, { consumer_byte_rate: -1 }),
@@ -96,6 +100,9 @@ test('an entity that is refused leaves the others, and one that comes twice is n
   ]);
   const twice = entryOf({ user: 'd' }, rate);
   const ops = [...twice.ops, ...twice.ops];
-  const answer = harness.ask(49, { entries: [{ ...twice, ops }], validateOnly: false });
+  const answer = harness.ask(ApiKey.ALTER_CLIENT_QUOTAS, {
+    entries: [{ ...twice, ops }],
+    validateOnly: false,
+  });
   assert.equal(answer.response.entries[0]?.errorMessage, 'Duplicate quota key consumer_byte_rate');
 });

@@ -8,8 +8,9 @@ import { type MetadataRecord, metadataRecord } from '../../metadata/metadata-rec
 import { clientQuotaKey } from '../../metadata/record-table.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { type ApiError, type ControllerResult, apiError } from '../controller-request.ts';
+import type { ApiKey } from '../../protocol/api-keys.ts';
 
-type Entry = ControllerApis[49]['request']['entries'][number];
+type Entry = ControllerApis[typeof ApiKey.ALTER_CLIENT_QUOTAS]['request']['entries'][number];
 type Entity = Entry['entity'];
 
 const ENTITY_TYPES: readonly string[] = ['user', 'client-id', 'ip'];
@@ -21,14 +22,14 @@ const ROUNDING = 1e-6;
 /** AlterClientQuotas (KIP-546): each entity for itself, all of its changes or none. */
 export function alterClientQuotas(
   context: ControllerContext,
-  request: ControllerApis[49]['request'],
-): ControllerResult<ControllerApis[49]['response']> {
+  request: ControllerApis[typeof ApiKey.ALTER_CLIENT_QUOTAS]['request'],
+): ControllerResult<ControllerApis[typeof ApiKey.ALTER_CLIENT_QUOTAS]['response']> {
   const counts = new Map<string, number>();
   const keyOf = ({ entity }: Entry) => clientQuotaKey({ entity, key: '' });
   for (const entry of request.entries) counts.set(keyOf(entry), (counts.get(keyOf(entry)) ?? 0) + 1);
   const records: MetadataRecord[] = [];
   const answered = new Set<string>();
-  const entries: ControllerApis[49]['response']['entries'][number][] = [];
+  const entries: ControllerApis[typeof ApiKey.ALTER_CLIENT_QUOTAS]['response']['entries'][number][] = [];
   for (const entry of request.entries) {
     const key = keyOf(entry);
     if (answered.has(key)) continue;

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../base/errors.ts';
 import { ControllerHarness } from '../controller-harness.test.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 
 const HOUR_MS = 3_600_000;
 const ANNA = 'User:anna';
@@ -27,20 +28,20 @@ function create(harness: ControllerHarness, changes: Readonly<Record<string, unk
     maxLifetimeMs: -1,
     work: workOf(harness, changes),
   };
-  return harness.ask(38, request).response;
+  return harness.ask(ApiKey.CREATE_DELEGATION_TOKEN, request).response;
 }
 
 const hmac = Buffer.from('h');
 
 function renew(harness: ControllerHarness, renewPeriodMs: number, changes = {}) {
   const request = { hmac, renewPeriodMs, work: workOf(harness, changes) };
-  const { errorCode, expiryTimestampMs } = harness.ask(39, request).response;
+  const { errorCode, expiryTimestampMs } = harness.ask(ApiKey.RENEW_DELEGATION_TOKEN, request).response;
   return [errorCode, expiryTimestampMs];
 }
 
 function expire(harness: ControllerHarness, expiryTimePeriodMs: number, changes = {}) {
   const request = { hmac, expiryTimePeriodMs, work: workOf(harness, changes) };
-  const { errorCode, expiryTimestampMs } = harness.ask(40, request).response;
+  const { errorCode, expiryTimestampMs } = harness.ask(ApiKey.EXPIRE_DELEGATION_TOKEN, request).response;
   return [errorCode, expiryTimestampMs];
 }
 

@@ -5,6 +5,7 @@ import { type MetadataRecord, metadataRecord } from '../../metadata/metadata-rec
 import type { TableRecord } from '../../metadata/record-table.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import type { ControllerResult } from '../controller-request.ts';
+import type { ApiKey } from '../../protocol/api-keys.ts';
 import { principalParts } from '../../protocol/principal-bytes.ts';
 
 /**
@@ -33,8 +34,8 @@ const FIRST_METADATA_VERSION = 14;
 /** CreateDelegationToken. */
 export function createDelegationToken(
   context: ControllerContext,
-  request: ControllerApis[38]['request'],
-): ControllerResult<ControllerApis[38]['response']> {
+  request: ControllerApis[typeof ApiKey.CREATE_DELEGATION_TOKEN]['request'],
+): ControllerResult<ControllerApis[typeof ApiKey.CREATE_DELEGATION_TOKEN]['response']> {
   const work = workOf(request);
   const { ownerPrincipalName, ownerPrincipalType, renewers } = request;
   const owner = ownerPrincipalName ? `${ownerPrincipalType}:${ownerPrincipalName}` : work.requester;
@@ -82,8 +83,8 @@ export function createDelegationToken(
 /** RenewDelegationToken. */
 export function renewDelegationToken(
   context: ControllerContext,
-  request: ControllerApis[39]['request'],
-): ControllerResult<ControllerApis[39]['response']> {
+  request: ControllerApis[typeof ApiKey.RENEW_DELEGATION_TOKEN]['request'],
+): ControllerResult<ControllerApis[typeof ApiKey.RENEW_DELEGATION_TOKEN]['response']> {
   const work = workOf(request);
   const token = tokenOf(context, work);
   if (typeof token === 'number') return changed(token, 0);
@@ -95,8 +96,8 @@ export function renewDelegationToken(
 /** ExpireDelegationToken: a negative period removes the token at once. */
 export function expireDelegationToken(
   context: ControllerContext,
-  request: ControllerApis[40]['request'],
-): ControllerResult<ControllerApis[40]['response']> {
+  request: ControllerApis[typeof ApiKey.EXPIRE_DELEGATION_TOKEN]['request'],
+): ControllerResult<ControllerApis[typeof ApiKey.EXPIRE_DELEGATION_TOKEN]['response']> {
   const work = workOf(request);
   const token = tokenOf(context, work);
   if (typeof token === 'number') return changed(token, 0);

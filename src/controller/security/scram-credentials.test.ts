@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../base/errors.ts';
 import { ControllerHarness } from '../controller-harness.test.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 
 const KEY = Buffer.from('key');
 
@@ -13,8 +14,11 @@ function upsertion(
   return { name, mechanism: 1, iterations: 4096, ...keys, ...changes };
 }
 
-function codes(harness: ControllerHarness, request: Parameters<typeof harness.ask<51>>[1]) {
-  const { records, response } = harness.ask(51, request);
+function codes(
+  harness: ControllerHarness,
+  request: Parameters<typeof harness.ask<typeof ApiKey.ALTER_USER_SCRAM_CREDENTIALS>>[1],
+) {
+  const { records, response } = harness.ask(ApiKey.ALTER_USER_SCRAM_CREDENTIALS, request);
   return [
     records.length,
     Object.fromEntries(response.results.map(({ user, errorCode }) => [user, errorCode])),

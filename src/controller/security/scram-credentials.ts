@@ -6,8 +6,9 @@ import { hasScramCredentials } from '../../metadata/metadata-version.ts';
 import { scramKey } from '../../metadata/record-table.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { type ApiError, apiError, type ControllerResult } from '../controller-request.ts';
+import type { ApiKey } from '../../protocol/api-keys.ts';
 
-type Request = ControllerApis[51]['request'];
+type Request = ControllerApis[typeof ApiKey.ALTER_USER_SCRAM_CREDENTIALS]['request'];
 
 /** What the node puts beside a salted password before the controller sees it. */
 interface Keys {
@@ -24,7 +25,7 @@ const MAX_ITERATIONS = 16_384;
 export function alterScramCredentials(
   { state }: ControllerContext,
   { deletions, upsertions }: Request,
-): ControllerResult<ControllerApis[51]['response']> {
+): ControllerResult<ControllerApis[typeof ApiKey.ALTER_USER_SCRAM_CREDENTIALS]['response']> {
   const { features, scram } = state.image;
   const isSupported = hasScramCredentials(features.metadataVersion);
   const outcomes = new Map<string, MetadataRecord | ApiError>();

@@ -1,3 +1,4 @@
+import type { ApiKey } from '../../protocol/api-keys.ts';
 import type {
   AllocateProducerIdsRequest,
   AllocateProducerIdsResponse,
@@ -76,69 +77,81 @@ import type { InputOf } from '../../protocol/schema.ts';
 
 /** The APIs the controller answers, by API key. A request is as decoded, a response as `encode` takes it. */
 export interface ControllerApis {
-  19: { request: CreateTopicsRequest; response: InputOf<typeof CreateTopicsResponse> };
-  20: { request: DeleteTopicsRequest; response: InputOf<typeof DeleteTopicsResponse> };
-  30: { request: CreateAclsRequest; response: InputOf<typeof CreateAclsResponse> };
-  31: { request: DeleteAclsRequest; response: InputOf<typeof DeleteAclsResponse> };
-  33: { request: AlterConfigsRequest; response: InputOf<typeof AlterConfigsResponse> };
-  37: { request: CreatePartitionsRequest; response: InputOf<typeof CreatePartitionsResponse> };
-  38: { request: CreateDelegationTokenRequest; response: InputOf<typeof CreateDelegationTokenResponse> };
-  39: { request: RenewDelegationTokenRequest; response: InputOf<typeof RenewDelegationTokenResponse> };
-  40: { request: ExpireDelegationTokenRequest; response: InputOf<typeof ExpireDelegationTokenResponse> };
-  43: { request: ElectLeadersRequest; response: InputOf<typeof ElectLeadersResponse> };
-  44: {
+  [ApiKey.CREATE_TOPICS]: { request: CreateTopicsRequest; response: InputOf<typeof CreateTopicsResponse> };
+  [ApiKey.DELETE_TOPICS]: { request: DeleteTopicsRequest; response: InputOf<typeof DeleteTopicsResponse> };
+  [ApiKey.CREATE_ACLS]: { request: CreateAclsRequest; response: InputOf<typeof CreateAclsResponse> };
+  [ApiKey.DELETE_ACLS]: { request: DeleteAclsRequest; response: InputOf<typeof DeleteAclsResponse> };
+  [ApiKey.ALTER_CONFIGS]: { request: AlterConfigsRequest; response: InputOf<typeof AlterConfigsResponse> };
+  [ApiKey.CREATE_PARTITIONS]: {
+    request: CreatePartitionsRequest;
+    response: InputOf<typeof CreatePartitionsResponse>;
+  };
+  [ApiKey.CREATE_DELEGATION_TOKEN]: {
+    request: CreateDelegationTokenRequest;
+    response: InputOf<typeof CreateDelegationTokenResponse>;
+  };
+  [ApiKey.RENEW_DELEGATION_TOKEN]: {
+    request: RenewDelegationTokenRequest;
+    response: InputOf<typeof RenewDelegationTokenResponse>;
+  };
+  [ApiKey.EXPIRE_DELEGATION_TOKEN]: {
+    request: ExpireDelegationTokenRequest;
+    response: InputOf<typeof ExpireDelegationTokenResponse>;
+  };
+  [ApiKey.ELECT_LEADERS]: { request: ElectLeadersRequest; response: InputOf<typeof ElectLeadersResponse> };
+  [ApiKey.INCREMENTAL_ALTER_CONFIGS]: {
     request: IncrementalAlterConfigsRequest;
     response: InputOf<typeof IncrementalAlterConfigsResponse>;
   };
-  45: {
+  [ApiKey.ALTER_PARTITION_REASSIGNMENTS]: {
     request: AlterPartitionReassignmentsRequest;
     response: InputOf<typeof AlterPartitionReassignmentsResponse>;
   };
-  46: {
+  [ApiKey.LIST_PARTITION_REASSIGNMENTS]: {
     request: ListPartitionReassignmentsRequest;
     response: InputOf<typeof ListPartitionReassignmentsResponse>;
   };
-  49: { request: AlterClientQuotasRequest; response: InputOf<typeof AlterClientQuotasResponse> };
-  51: {
+  [ApiKey.ALTER_CLIENT_QUOTAS]: {
+    request: AlterClientQuotasRequest;
+    response: InputOf<typeof AlterClientQuotasResponse>;
+  };
+  [ApiKey.ALTER_USER_SCRAM_CREDENTIALS]: {
     request: AlterUserScramCredentialsRequest;
     response: InputOf<typeof AlterUserScramCredentialsResponse>;
   };
-  56: { request: AlterPartitionRequest; response: InputOf<typeof AlterPartitionResponse> };
-  57: { request: UpdateFeaturesRequest; response: InputOf<typeof UpdateFeaturesResponse> };
-  62: { request: BrokerRegistrationRequest; response: InputOf<typeof BrokerRegistrationResponse> };
-  63: { request: BrokerHeartbeatRequest; response: InputOf<typeof BrokerHeartbeatResponse> };
-  64: { request: UnregisterBrokerRequest; response: InputOf<typeof UnregisterBrokerResponse> };
-  67: { request: AllocateProducerIdsRequest; response: InputOf<typeof AllocateProducerIdsResponse> };
-  70: { request: ControllerRegistrationRequest; response: InputOf<typeof ControllerRegistrationResponse> };
-  73: { request: AssignReplicasToDirsRequest; response: InputOf<typeof AssignReplicasToDirsResponse> };
+  [ApiKey.ALTER_PARTITION]: {
+    request: AlterPartitionRequest;
+    response: InputOf<typeof AlterPartitionResponse>;
+  };
+  [ApiKey.UPDATE_FEATURES]: {
+    request: UpdateFeaturesRequest;
+    response: InputOf<typeof UpdateFeaturesResponse>;
+  };
+  [ApiKey.BROKER_REGISTRATION]: {
+    request: BrokerRegistrationRequest;
+    response: InputOf<typeof BrokerRegistrationResponse>;
+  };
+  [ApiKey.BROKER_HEARTBEAT]: {
+    request: BrokerHeartbeatRequest;
+    response: InputOf<typeof BrokerHeartbeatResponse>;
+  };
+  [ApiKey.UNREGISTER_BROKER]: {
+    request: UnregisterBrokerRequest;
+    response: InputOf<typeof UnregisterBrokerResponse>;
+  };
+  [ApiKey.ALLOCATE_PRODUCER_IDS]: {
+    request: AllocateProducerIdsRequest;
+    response: InputOf<typeof AllocateProducerIdsResponse>;
+  };
+  [ApiKey.CONTROLLER_REGISTRATION]: {
+    request: ControllerRegistrationRequest;
+    response: InputOf<typeof ControllerRegistrationResponse>;
+  };
+  [ApiKey.ASSIGN_REPLICAS_TO_DIRS]: {
+    request: AssignReplicasToDirsRequest;
+    response: InputOf<typeof AssignReplicasToDirsResponse>;
+  };
 }
 
 /** Key of an API the controller answers. */
 export type ControllerApiKey = keyof ControllerApis;
-
-/** The keys of `ControllerApis` by name. */
-export const ControllerApi = {
-  CREATE_TOPICS: 19,
-  DELETE_TOPICS: 20,
-  CREATE_ACLS: 30,
-  DELETE_ACLS: 31,
-  ALTER_CONFIGS: 33,
-  CREATE_PARTITIONS: 37,
-  CREATE_DELEGATION_TOKEN: 38,
-  RENEW_DELEGATION_TOKEN: 39,
-  EXPIRE_DELEGATION_TOKEN: 40,
-  ELECT_LEADERS: 43,
-  INCREMENTAL_ALTER_CONFIGS: 44,
-  ALTER_PARTITION_REASSIGNMENTS: 45,
-  LIST_PARTITION_REASSIGNMENTS: 46,
-  ALTER_CLIENT_QUOTAS: 49,
-  ALTER_USER_SCRAM_CREDENTIALS: 51,
-  ALTER_PARTITION: 56,
-  UPDATE_FEATURES: 57,
-  BROKER_REGISTRATION: 62,
-  BROKER_HEARTBEAT: 63,
-  UNREGISTER_BROKER: 64,
-  ALLOCATE_PRODUCER_IDS: 67,
-  CONTROLLER_REGISTRATION: 70,
-  ASSIGN_REPLICAS_TO_DIRS: 73,
-} as const satisfies Record<string, ControllerApiKey>;

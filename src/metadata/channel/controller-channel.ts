@@ -1,4 +1,5 @@
 import type { ErrorCode } from '../../base/errors.ts';
+import type { ApiKey } from '../../protocol/api-keys.ts';
 import type { ControllerApiKey, ControllerApis } from './controller-apis.ts';
 import type { MetadataPublisher } from '../metadata-publisher.ts';
 
@@ -33,19 +34,40 @@ export type ControllerAnswer<K extends ControllerApiKey> = (
  */
 export interface ControllerChannel {
   /** BrokerRegistration of this node's broker. */
-  register(request: ControllerApis[62]['request'], done: ControllerAnswer<62>): void;
+  register(
+    request: ControllerApis[typeof ApiKey.BROKER_REGISTRATION]['request'],
+    done: ControllerAnswer<typeof ApiKey.BROKER_REGISTRATION>,
+  ): void;
   /** BrokerHeartbeat of this node's broker. */
-  heartbeat(request: ControllerApis[63]['request'], done: ControllerAnswer<63>): void;
+  heartbeat(
+    request: ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['request'],
+    done: ControllerAnswer<typeof ApiKey.BROKER_HEARTBEAT>,
+  ): void;
   /** AllocateProducerIds for this node's broker. */
-  allocateProducerIds(request: ControllerApis[67]['request'], done: ControllerAnswer<67>): void;
+  allocateProducerIds(
+    request: ControllerApis[typeof ApiKey.ALLOCATE_PRODUCER_IDS]['request'],
+    done: ControllerAnswer<typeof ApiKey.ALLOCATE_PRODUCER_IDS>,
+  ): void;
   /** AssignReplicasToDirs by this node's broker. */
-  assignReplicasToDirs(request: ControllerApis[73]['request'], done: ControllerAnswer<73>): void;
+  assignReplicasToDirs(
+    request: ControllerApis[typeof ApiKey.ASSIGN_REPLICAS_TO_DIRS]['request'],
+    done: ControllerAnswer<typeof ApiKey.ASSIGN_REPLICAS_TO_DIRS>,
+  ): void;
   /** AlterPartition by this node's broker as leader. */
-  alterPartition(request: ControllerApis[56]['request'], done: ControllerAnswer<56>): void;
+  alterPartition(
+    request: ControllerApis[typeof ApiKey.ALTER_PARTITION]['request'],
+    done: ControllerAnswer<typeof ApiKey.ALTER_PARTITION>,
+  ): void;
   /** CreateTopics by this node's broker, for topics that it needs itself, whichever client was the reason. */
-  createTopics(request: ControllerApis[19]['request'], done: ControllerAnswer<19>): void;
+  createTopics(
+    request: ControllerApis[typeof ApiKey.CREATE_TOPICS]['request'],
+    done: ControllerAnswer<typeof ApiKey.CREATE_TOPICS>,
+  ): void;
   /** ControllerRegistration of this node's controller. */
-  registerController(request: ControllerApis[70]['request'], done: ControllerAnswer<70>): void;
+  registerController(
+    request: ControllerApis[typeof ApiKey.CONTROLLER_REGISTRATION]['request'],
+    done: ControllerAnswer<typeof ApiKey.CONTROLLER_REGISTRATION>,
+  ): void;
   /** Any forwardable API, on behalf of a client. The caller has authorized it. */
   forward<K extends ControllerApiKey>(
     apiKey: K,

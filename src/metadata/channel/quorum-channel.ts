@@ -1,4 +1,5 @@
 import type { ErrorCode } from '../../base/errors.ts';
+import type { ApiKey } from '../../protocol/api-keys.ts';
 import type { AddRaftVoterRequest, AddRaftVoterResponse } from '../../protocol/messages/add-raft-voter.ts';
 import type {
   DescribeQuorumRequest,
@@ -16,9 +17,15 @@ import type { ForwardContext } from './controller-channel.ts';
  * as `encode` takes it.
  */
 export interface ClientQuorumApis {
-  55: { request: DescribeQuorumRequest; response: InputOf<typeof DescribeQuorumResponse> };
-  80: { request: AddRaftVoterRequest; response: InputOf<typeof AddRaftVoterResponse> };
-  81: { request: RemoveRaftVoterRequest; response: InputOf<typeof RemoveRaftVoterResponse> };
+  [ApiKey.DESCRIBE_QUORUM]: {
+    request: DescribeQuorumRequest;
+    response: InputOf<typeof DescribeQuorumResponse>;
+  };
+  [ApiKey.ADD_RAFT_VOTER]: { request: AddRaftVoterRequest; response: InputOf<typeof AddRaftVoterResponse> };
+  [ApiKey.REMOVE_RAFT_VOTER]: {
+    request: RemoveRaftVoterRequest;
+    response: InputOf<typeof RemoveRaftVoterResponse>;
+  };
 }
 
 /** Key of such an API. */

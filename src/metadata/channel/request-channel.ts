@@ -1,3 +1,4 @@
+import { ApiKey } from '../../protocol/api-keys.ts';
 import type { ControllerApiKey, ControllerApis } from './controller-apis.ts';
 import type { ControllerAnswer, ControllerChannel, ForwardContext } from './controller-channel.ts';
 
@@ -24,32 +25,71 @@ export abstract class RequestChannel implements ControllerChannel {
     done: ControllerAnswer<K>,
   ): void;
 
-  register(request: ControllerApis[62]['request'], done: ControllerAnswer<62>): void {
-    this.submit({ apiKey: 62, apiVersion: REGISTRATION_VERSION, body: request, context: null }, done);
+  register(
+    request: ControllerApis[typeof ApiKey.BROKER_REGISTRATION]['request'],
+    done: ControllerAnswer<typeof ApiKey.BROKER_REGISTRATION>,
+  ): void {
+    this.submit(
+      { apiKey: ApiKey.BROKER_REGISTRATION, apiVersion: REGISTRATION_VERSION, body: request, context: null },
+      done,
+    );
   }
 
-  heartbeat(request: ControllerApis[63]['request'], done: ControllerAnswer<63>): void {
-    this.submit({ apiKey: 63, apiVersion: HEARTBEAT_VERSION, body: request, context: null }, done);
+  heartbeat(
+    request: ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['request'],
+    done: ControllerAnswer<typeof ApiKey.BROKER_HEARTBEAT>,
+  ): void {
+    this.submit(
+      { apiKey: ApiKey.BROKER_HEARTBEAT, apiVersion: HEARTBEAT_VERSION, body: request, context: null },
+      done,
+    );
   }
 
-  allocateProducerIds(request: ControllerApis[67]['request'], done: ControllerAnswer<67>): void {
-    this.submit({ apiKey: 67, apiVersion: 0, body: request, context: null }, done);
+  allocateProducerIds(
+    request: ControllerApis[typeof ApiKey.ALLOCATE_PRODUCER_IDS]['request'],
+    done: ControllerAnswer<typeof ApiKey.ALLOCATE_PRODUCER_IDS>,
+  ): void {
+    this.submit({ apiKey: ApiKey.ALLOCATE_PRODUCER_IDS, apiVersion: 0, body: request, context: null }, done);
   }
 
-  alterPartition(request: ControllerApis[56]['request'], done: ControllerAnswer<56>): void {
-    this.submit({ apiKey: 56, apiVersion: ALTER_PARTITION_VERSION, body: request, context: null }, done);
+  alterPartition(
+    request: ControllerApis[typeof ApiKey.ALTER_PARTITION]['request'],
+    done: ControllerAnswer<typeof ApiKey.ALTER_PARTITION>,
+  ): void {
+    this.submit(
+      { apiKey: ApiKey.ALTER_PARTITION, apiVersion: ALTER_PARTITION_VERSION, body: request, context: null },
+      done,
+    );
   }
 
-  assignReplicasToDirs(request: ControllerApis[73]['request'], done: ControllerAnswer<73>): void {
-    this.submit({ apiKey: 73, apiVersion: 0, body: request, context: null }, done);
+  assignReplicasToDirs(
+    request: ControllerApis[typeof ApiKey.ASSIGN_REPLICAS_TO_DIRS]['request'],
+    done: ControllerAnswer<typeof ApiKey.ASSIGN_REPLICAS_TO_DIRS>,
+  ): void {
+    this.submit(
+      { apiKey: ApiKey.ASSIGN_REPLICAS_TO_DIRS, apiVersion: 0, body: request, context: null },
+      done,
+    );
   }
 
-  createTopics(request: ControllerApis[19]['request'], done: ControllerAnswer<19>): void {
-    this.submit({ apiKey: 19, apiVersion: CREATE_TOPICS_VERSION, body: request, context: null }, done);
+  createTopics(
+    request: ControllerApis[typeof ApiKey.CREATE_TOPICS]['request'],
+    done: ControllerAnswer<typeof ApiKey.CREATE_TOPICS>,
+  ): void {
+    this.submit(
+      { apiKey: ApiKey.CREATE_TOPICS, apiVersion: CREATE_TOPICS_VERSION, body: request, context: null },
+      done,
+    );
   }
 
-  registerController(request: ControllerApis[70]['request'], done: ControllerAnswer<70>): void {
-    this.submit({ apiKey: 70, apiVersion: 0, body: request, context: null }, done);
+  registerController(
+    request: ControllerApis[typeof ApiKey.CONTROLLER_REGISTRATION]['request'],
+    done: ControllerAnswer<typeof ApiKey.CONTROLLER_REGISTRATION>,
+  ): void {
+    this.submit(
+      { apiKey: ApiKey.CONTROLLER_REGISTRATION, apiVersion: 0, body: request, context: null },
+      done,
+    );
   }
 
   forward<K extends ControllerApiKey>(

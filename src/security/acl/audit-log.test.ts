@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createLogger } from '../../base/logger.ts';
 import { AclOperation, type Requester, ResourceType } from '../authorizer.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 import { AuditLog } from './audit-log.ts';
 
 const MINUTE_MS = 60_000;
@@ -23,7 +24,7 @@ function bench() {
 
 const ANNA: Requester = {
   clientId: 'app',
-  apiKey: 0,
+  apiKey: ApiKey.PRODUCE,
   connection: { principal: 'User:anna', peerHost: '10.0.0.1', listener: 'PLAINTEXT' },
 };
 
@@ -96,7 +97,7 @@ test('many refusals of one kind hide nothing else that a client does', () => {
   for (let i = 0; i < 2_000; i++) audit.write(ANNA, refusal(`topic-${i}`));
   const { ALTER } = AclOperation;
   const cluster = { operation: ALTER, resourceType: ResourceType.CLUSTER, resourceName: 'kafka-cluster' };
-  audit.write({ ...ANNA, apiKey: 30 }, { ...cluster, isAllowed: true });
+  audit.write({ ...ANNA, apiKey: ApiKey.CREATE_ACLS }, { ...cluster, isAllowed: true });
   const last = lines.at(-1);
   assert.deepEqual([last?.['result'], last?.['request']], ['allowed', 'CreateAcls']);
 });

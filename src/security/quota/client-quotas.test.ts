@@ -4,12 +4,11 @@ import { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import { MetadataImage } from '../../metadata/metadata-image.ts';
 import { type MetadataRecord, metadataRecord } from '../../metadata/metadata-record.ts';
 import type { MeteredRequest } from '../quotas.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 import { ClientQuotas } from './client-quotas.ts';
 
 const SAMPLE_COUNT = 11;
 const SAMPLE_MS = 1000;
-const WRITE_TXN_MARKERS = 27;
-const CREATE_TOPICS = 19;
 const FIRST_STRICT_CREATE_TOPICS = 6;
 
 /** A user and a client id: null for any, undefined for neither. */
@@ -58,7 +57,15 @@ interface Sent extends Partial<Omit<MeteredRequest, 'connection'>> {
 
 function request({ user = 'ANONYMOUS', isReplica = false, ...rest }: Sent): MeteredRequest {
   const connection = { principal: `User:${user}`, peerHost: '127.0.0.1', listener: 'PLAINTEXT', isReplica };
-  return { clientId: '', apiKey: 0, apiVersion: 9, requestBytes: 0, throttleMs: 0, connection, ...rest };
+  return {
+    clientId: '',
+    apiKey: ApiKey.PRODUCE,
+    apiVersion: 9,
+    requestBytes: 0,
+    throttleMs: 0,
+    connection,
+    ...rest,
+  };
 }
 
 test('a producer over its quota waits until its rate is down to it, and without a quota nothing is kept', () => {
@@ -121,7 +128,7 @@ test('a consumer gets what it asks for while it is within its quota, and waits a
 
 test('processor time counts in per cent of a second, and what brokers ask each other does not', () => {
   const world = new World();
-  const any = request({ user: 'alice', apiKey: 3 });
+  const any = request({ user: 'alice', apiKey: ApiKey.METADATA });
   assert.equal(world.quotas.requestThrottleMs(any), null);
   world.set('request_percentage', ['alice'], 10);
   assert.equal(world.quotas.requestThrottleMs(request({ user: 'bob' })), null, 'without a quota of his own');
@@ -131,9 +138,12 @@ test('processor time counts in per cent of a second, and what brokers ask each o
   assert.equal(world.quotas.requestThrottleMs(any), 500);
   world.quotas.requestHandled(any, 5000);
   assert.equal(world.quotas.requestThrottleMs(any), SAMPLE_MS, 'at most a sample');
-  assert.equal(world.quotas.requestThrottleMs(request({ user: 'alice', apiKey: WRITE_TXN_MARKERS })), null);
+  assert.equal(
+    world.quotas.requestThrottleMs(request({ user: 'alice', apiKey: ApiKey.WRITE_TXN_MARKERS })),
+    null,
+  );
   world.set('request_percentage', ['mallory'], 10);
-  const refused = request({ user: 'mallory', apiKey: WRITE_TXN_MARKERS });
+  const refused = request({ user: 'mallory', apiKey: ApiKey.WRITE_TXN_MARKERS });
   world.quotas.requestHandled(refused, 5000);
   assert.equal(world.quotas.requestThrottleMs(refused), SAMPLE_MS, 'but what strangers ask so does');
   const throttled = { ...any, throttleMs: 500 };
@@ -144,7 +154,7 @@ test('processor time counts in per cent of a second, and what brokers ask each o
 test('new partitions are taken from a bucket: new versions are refused, old ones wait', () => {
   const world = new World();
   const changes = (apiVersion: number, clientId = 'app') => {
-    const found = world.quotas.topicChanges(request({ clientId, apiKey: CREATE_TOPICS, apiVersion }));
+    const found = world.quotas.topicChanges(request({ clientId, apiKey: ApiKey.CREATE_TOPICS, apiVersion }));
     assert.ok(found !== null);
     return found;
   };
@@ -176,7 +186,11 @@ test('new partitions are taken from a bucket: new versions are refused, old ones
 test('a request for more partitions than there may be costs nothing, since it is refused', () => {
   const world = new World();
   world.set('controller_mutation_rate', ['alice'], 1);
-  const alice = request({ user: 'alice', apiKey: CREATE_TOPICS, apiVersion: FIRST_STRICT_CREATE_TOPICS });
+  const alice = request({
+    user: 'alice',
+    apiKey: ApiKey.CREATE_TOPICS,
+    apiVersion: FIRST_STRICT_CREATE_TOPICS,
+  });
   const topic = (numPartitions: number) => ({ name: 'new', numPartitions, assignments: [] });
   assert.equal(world.quotas.topicChanges(alice)?.mayCreate(topic(2 ** 31 - 1)), true);
   assert.equal(world.quotas.topicChanges(alice)?.mayCreate(topic(1)), true);

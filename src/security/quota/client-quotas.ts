@@ -4,6 +4,7 @@ import type { Clock } from '../../io/clock.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { Requester } from '../authorizer.ts';
 import { MAX_THROTTLE_MS, type MeteredRequest, type Quotas, type TopicChanges } from '../quotas.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 import { limitOf } from './client-limits.ts';
 import type { FoundQuota, QuotaName, QuotaTable } from './find-quota.ts';
 import { QuotaMeters } from './quota-meters.ts';
@@ -12,8 +13,6 @@ import { MeteredTopicChanges } from './topic-changes.ts';
 
 /** Processor time of a whole second that 1 % stands for. */
 const MS_A_PERCENT = 10;
-const WRITE_TXN_MARKERS = 27;
-const ADD_PARTITIONS_TO_TXN = 24;
 /** Versions that only brokers use among themselves begin here. */
 const FIRST_ADD_PARTITIONS_OF_BROKERS = 4;
 
@@ -171,8 +170,8 @@ export class ClientQuotas implements Quotas {
 
 /** True for requests that are for brokers among themselves. */
 function isForBrokers({ apiKey, apiVersion }: MeteredRequest): boolean {
-  if (apiKey === WRITE_TXN_MARKERS) return true;
-  return apiKey === ADD_PARTITIONS_TO_TXN && apiVersion >= FIRST_ADD_PARTITIONS_OF_BROKERS;
+  if (apiKey === ApiKey.WRITE_TXN_MARKERS) return true;
+  return apiKey === ApiKey.ADD_PARTITIONS_TO_TXN && apiVersion >= FIRST_ADD_PARTITIONS_OF_BROKERS;
 }
 
 function longer(throttleMs: number, delayMs: number): number {

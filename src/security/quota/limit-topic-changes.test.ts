@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type MeteredRequest, type Quotas, type TopicChanges, unlimited } from '../quotas.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 import { limitTopicChanges } from './limit-topic-changes.ts';
 
 const THROTTLING_QUOTA_EXCEEDED = 89;
@@ -21,10 +22,34 @@ function contextOf(apiKey: number, apiVersion: number): MeteredRequest & { throt
 
 test('topics over the quota do not reach the controller, and are refused in its answer', () => {
   const cases = [
-    { apiKey: 19, apiVersion: 7, field: 'topics', answers: 'topics', named: (name: string) => ({ name }) },
-    { apiKey: 37, apiVersion: 3, field: 'topics', answers: 'results', named: (name: string) => ({ name }) },
-    { apiKey: 20, apiVersion: 6, field: 'topics', answers: 'responses', named: (name: string) => ({ name }) },
-    { apiKey: 20, apiVersion: 5, field: 'topicNames', answers: 'responses', named: (name: string) => name },
+    {
+      apiKey: ApiKey.CREATE_TOPICS,
+      apiVersion: 7,
+      field: 'topics',
+      answers: 'topics',
+      named: (name: string) => ({ name }),
+    },
+    {
+      apiKey: ApiKey.CREATE_PARTITIONS,
+      apiVersion: 3,
+      field: 'topics',
+      answers: 'results',
+      named: (name: string) => ({ name }),
+    },
+    {
+      apiKey: ApiKey.DELETE_TOPICS,
+      apiVersion: 6,
+      field: 'topics',
+      answers: 'responses',
+      named: (name: string) => ({ name }),
+    },
+    {
+      apiKey: ApiKey.DELETE_TOPICS,
+      apiVersion: 5,
+      field: 'topicNames',
+      answers: 'responses',
+      named: (name: string) => name,
+    },
   ];
   for (const { apiKey, apiVersion, field, answers, named } of cases) {
     const context = contextOf(apiKey, apiVersion);
@@ -41,8 +66,11 @@ test('topics over the quota do not reach the controller, and are refused in its 
 });
 
 test('other requests, those that only ask, and clients without a quota are left alone', () => {
-  assert.equal(limitTopicChanges(quotas, contextOf(3, 9), { topics: [] }), null);
-  assert.equal(limitTopicChanges(quotas, contextOf(19, 7), { topics: [], validateOnly: true }), null);
-  assert.equal(limitTopicChanges(unlimited, contextOf(19, 7), { topics: [] }), null);
-  assert.equal(limitTopicChanges(undefined, contextOf(19, 7), { topics: [] }), null);
+  assert.equal(limitTopicChanges(quotas, contextOf(ApiKey.METADATA, 9), { topics: [] }), null);
+  assert.equal(
+    limitTopicChanges(quotas, contextOf(ApiKey.CREATE_TOPICS, 7), { topics: [], validateOnly: true }),
+    null,
+  );
+  assert.equal(limitTopicChanges(unlimited, contextOf(ApiKey.CREATE_TOPICS, 7), { topics: [] }), null);
+  assert.equal(limitTopicChanges(undefined, contextOf(ApiKey.CREATE_TOPICS, 7), { topics: [] }), null);
 });

@@ -1,20 +1,18 @@
 import { ErrorCode } from '../../base/errors.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 import type { CreatePartitionsRequest } from '../../protocol/messages/create-partitions.ts';
 import type { CreateTopicsRequest } from '../../protocol/messages/create-topics.ts';
 import type { DeleteTopicsRequest } from '../../protocol/messages/delete-topics.ts';
 import type { MeteredRequest, Quotas, TopicChanges } from '../quotas.ts';
 
-const CREATE_TOPICS = 19;
-const DELETE_TOPICS = 20;
-const CREATE_PARTITIONS = 37;
 /** From this version on topics to be deleted are told with their ids. */
 const FIRST_DELETE_WITH_IDS = 6;
 
 /** Where answers have one entry a topic. */
 const ANSWER_FIELDS: Readonly<Record<number, string>> = {
-  [CREATE_TOPICS]: 'topics',
-  [DELETE_TOPICS]: 'responses',
-  [CREATE_PARTITIONS]: 'results',
+  [ApiKey.CREATE_TOPICS]: 'topics',
+  [ApiKey.DELETE_TOPICS]: 'responses',
+  [ApiKey.CREATE_PARTITIONS]: 'results',
 };
 
 /** The context of a request, whose `throttleMs` is set. */
@@ -63,12 +61,12 @@ interface Limited {
 }
 
 function limit(changes: TopicChanges, { apiKey, apiVersion }: Context, request: object): Limited {
-  if (apiKey === CREATE_TOPICS) {
+  if (apiKey === ApiKey.CREATE_TOPICS) {
     const { topics } = request as CreateTopicsRequest;
     const [kept, refused] = parted(topics, (topic) => changes.mayCreate(topic));
     return { kept: { topics: kept }, refused: refused.map(({ name }) => ({ name })) };
   }
-  if (apiKey === CREATE_PARTITIONS) {
+  if (apiKey === ApiKey.CREATE_PARTITIONS) {
     const { topics } = request as CreatePartitionsRequest;
     const [kept, refused] = parted(topics, (topic) => changes.mayExtend(topic));
     return { kept: { topics: kept }, refused: refused.map(({ name }) => ({ name })) };

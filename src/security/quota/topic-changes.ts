@@ -1,11 +1,16 @@
 import { MAX_NEW_PARTITIONS } from '../../metadata/topic-limits.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { MAX_THROTTLE_MS, type MeteredRequest, type TopicChanges } from '../quotas.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 import type { Metered } from './quota-meters.ts';
 import type { TokenBucket } from './token-bucket.ts';
 
 /** First versions that know THROTTLING_QUOTA_EXCEEDED: CreateTopics, DeleteTopics, CreatePartitions. */
-const FIRST_STRICT_VERSIONS: Readonly<Record<number, number>> = { 19: 6, 20: 5, 37: 3 };
+const FIRST_STRICT_VERSIONS: Readonly<Record<number, number>> = {
+  [ApiKey.CREATE_TOPICS]: 6,
+  [ApiKey.DELETE_TOPICS]: 5,
+  [ApiKey.CREATE_PARTITIONS]: 3,
+};
 
 /** What `MeteredTopicChanges` is made of. */
 export interface TopicChangesOptions {

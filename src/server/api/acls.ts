@@ -5,6 +5,7 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { type AclFilter, filterProblem, matchesAcl } from '../../metadata/acls/acl-filter.ts';
 import type { AclsImage } from '../../metadata/acls/acls-image.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 import { CreateAclsRequest, CreateAclsResponse } from '../../protocol/messages/create-acls.ts';
 import { DeleteAclsRequest, DeleteAclsResponse } from '../../protocol/messages/delete-acls.ts';
 import { DescribeAclsRequest, DescribeAclsResponse } from '../../protocol/messages/describe-acls.ts';
@@ -25,7 +26,7 @@ export function aclApis(services: AdminServices): ApiHandler[] {
 
 function describeAclsApi({ authorizer, view }: AdminServices): ApiHandler {
   return api({
-    apiKey: 29,
+    apiKey: ApiKey.DESCRIBE_ACLS,
     minVersion: 1,
     maxVersion: 3,
     request: DescribeAclsRequest,
@@ -51,7 +52,7 @@ function describeAclsApi({ authorizer, view }: AdminServices): ApiHandler {
 
 function createAclsApi(services: AdminServices): ApiHandler {
   return api({
-    apiKey: 30,
+    apiKey: ApiKey.CREATE_ACLS,
     minVersion: 1,
     maxVersion: 3,
     request: CreateAclsRequest,
@@ -61,7 +62,7 @@ function createAclsApi(services: AdminServices): ApiHandler {
         throttleTimeMs: 0,
         results: request.creations.map(() => ({ errorCode, errorMessage })),
       });
-      passOnForCluster(services, 30, context, request, {
+      passOnForCluster(services, ApiKey.CREATE_ACLS, context, request, {
         operation: AclOperation.ALTER,
         refuse,
         invalid: services.authorizer.isConfigured ? null : refuse(ErrorCode.SECURITY_DISABLED, NO_AUTHORIZER),
@@ -72,7 +73,7 @@ function createAclsApi(services: AdminServices): ApiHandler {
 
 function deleteAclsApi(services: AdminServices): ApiHandler {
   return api({
-    apiKey: 31,
+    apiKey: ApiKey.DELETE_ACLS,
     minVersion: 1,
     maxVersion: 3,
     request: DeleteAclsRequest,
@@ -82,7 +83,7 @@ function deleteAclsApi(services: AdminServices): ApiHandler {
         throttleTimeMs: 0,
         filterResults: request.filters.map(() => ({ errorCode, errorMessage, matchingAcls: [] })),
       });
-      passOnForCluster(services, 31, context, request, {
+      passOnForCluster(services, ApiKey.DELETE_ACLS, context, request, {
         operation: AclOperation.ALTER,
         refuse,
         invalid: services.authorizer.isConfigured ? null : refuse(ErrorCode.SECURITY_DISABLED, NO_AUTHORIZER),

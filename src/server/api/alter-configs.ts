@@ -16,6 +16,7 @@ import {
   replacement,
 } from '../../metadata/config-alterations.ts';
 import { ConfigResourceType } from '../../metadata/configurations-image.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 import { AlterConfigsRequest, AlterConfigsResponse } from '../../protocol/messages/alter-configs.ts';
 import {
   IncrementalAlterConfigsRequest,
@@ -28,7 +29,7 @@ import type { RequestContext } from '../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
 import { passOn } from './forwarded.ts';
 
-type Answers = ControllerApis[44]['response']['responses'];
+type Answers = ControllerApis[typeof ApiKey.INCREMENTAL_ALTER_CONFIGS]['response']['responses'];
 /** Why this broker refuses a resource, null where it does not. */
 type Refusal = { readonly errorCode: ErrorCode; readonly errorMessage: string | null } | null;
 
@@ -46,7 +47,7 @@ export function alterConfigsApis(
 
 function alterConfigsApi(services: AdminServices, checks: AlterationChecks): ApiHandler {
   return api({
-    apiKey: 33,
+    apiKey: ApiKey.ALTER_CONFIGS,
     minVersion: 0,
     maxVersion: 2,
     request: AlterConfigsRequest,
@@ -62,8 +63,12 @@ function alterConfigsApi(services: AdminServices, checks: AlterationChecks): Api
       const refusals = checks.refusals(context, alterations);
       const respond = (responses: Answers) => context.respond({ throttleTimeMs: 0, responses });
       answerAll(resources, refusals, respond, (rest, done) =>
-        passOn(services, 33, context, { ...request, resources: rest }, (errorCode, response) =>
-          done(errorCode, response?.responses),
+        passOn(
+          services,
+          ApiKey.ALTER_CONFIGS,
+          context,
+          { ...request, resources: rest },
+          (errorCode, response) => done(errorCode, response?.responses),
         ),
       );
     },
@@ -72,7 +77,7 @@ function alterConfigsApi(services: AdminServices, checks: AlterationChecks): Api
 
 function incrementalAlterConfigsApi(services: AdminServices, checks: AlterationChecks): ApiHandler {
   return api({
-    apiKey: 44,
+    apiKey: ApiKey.INCREMENTAL_ALTER_CONFIGS,
     minVersion: 0,
     maxVersion: 1,
     request: IncrementalAlterConfigsRequest,
@@ -83,8 +88,12 @@ function incrementalAlterConfigsApi(services: AdminServices, checks: AlterationC
       const refusals = checks.refusals(context, alterations);
       const respond = (responses: Answers) => context.respond({ throttleTimeMs: 0, responses });
       answerAll(resources, refusals, respond, (rest, done) =>
-        passOn(services, 44, context, { ...request, resources: rest }, (errorCode, response) =>
-          done(errorCode, response?.responses),
+        passOn(
+          services,
+          ApiKey.INCREMENTAL_ALTER_CONFIGS,
+          context,
+          { ...request, resources: rest },
+          (errorCode, response) => done(errorCode, response?.responses),
         ),
       );
     },

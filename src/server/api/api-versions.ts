@@ -4,12 +4,12 @@
  * and the one entry that tells which versions are (formats §2).
  */
 import { ErrorCode } from '../../base/errors.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 import { ApiVersionsRequest, ApiVersionsResponse } from '../../protocol/messages/api-versions.ts';
 import { ADVERTISED_FEATURES, KRAFT_VERSION_FEATURE } from '../../metadata/supported-features.ts';
 import { type ApiHandler, api } from '../dispatch.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 
-const API_KEY = 18;
 const MAX_VERSION = 4;
 const FIRST_VERSION_WITH_SOFTWARE = 3;
 const FIRST_VERSION_WITH_ZERO_FEATURES = 4;
@@ -29,7 +29,7 @@ export interface ApiVersionsSources {
 export function apiVersionsApi(sources: ApiVersionsSources): ApiHandler {
   let apiKeys: { apiKey: number; minVersion: number; maxVersion: number }[] | null = null;
   return api({
-    apiKey: API_KEY,
+    apiKey: ApiKey.API_VERSIONS,
     minVersion: 0,
     maxVersion: MAX_VERSION,
     request: ApiVersionsRequest,
@@ -60,7 +60,7 @@ export function apiVersionsApi(sources: ApiVersionsSources): ApiHandler {
     handleUnsupported(context) {
       context.respond({
         errorCode: ErrorCode.UNSUPPORTED_VERSION,
-        apiKeys: [{ apiKey: API_KEY, minVersion: 0, maxVersion: MAX_VERSION }],
+        apiKeys: [{ apiKey: ApiKey.API_VERSIONS, minVersion: 0, maxVersion: MAX_VERSION }],
       });
     },
   });

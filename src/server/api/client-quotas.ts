@@ -6,6 +6,7 @@ import { ErrorCode } from '../../base/errors.ts';
 import { isHost } from '../../metadata/host-names.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { clientQuotaKey } from '../../metadata/record-table.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 import {
   AlterClientQuotasRequest,
   AlterClientQuotasResponse,
@@ -36,7 +37,7 @@ export function clientQuotaApis(services: AdminServices): ApiHandler[] {
 
 function describeApi({ authorizer, view }: AdminServices): ApiHandler {
   return api({
-    apiKey: 48,
+    apiKey: ApiKey.DESCRIBE_CLIENT_QUOTAS,
     minVersion: 0,
     maxVersion: 1,
     request: DescribeClientQuotasRequest,
@@ -61,7 +62,7 @@ function describeApi({ authorizer, view }: AdminServices): ApiHandler {
 
 function alterApi(services: AdminServices): ApiHandler {
   return api({
-    apiKey: 49,
+    apiKey: ApiKey.ALTER_CLIENT_QUOTAS,
     minVersion: 0,
     maxVersion: 1,
     request: AlterClientQuotasRequest,
@@ -74,8 +75,13 @@ function alterApi(services: AdminServices): ApiHandler {
       if (!services.authorizer.authorize(context, ALTER_CONFIGS, ResourceType.CLUSTER, CLUSTER_RESOURCE))
         return respond(failures(request.entries, ErrorCode.CLUSTER_AUTHORIZATION_FAILED));
       return rejectUnresolvable(services, context, request.entries, (entries, rejections) =>
-        passOn(services, 49, context, { ...request, entries }, (errorCode, response) =>
-          respond([...(response?.entries ?? failures(entries, errorCode)), ...rejections]),
+        passOn(
+          services,
+          ApiKey.ALTER_CLIENT_QUOTAS,
+          context,
+          { ...request, entries },
+          (errorCode, response) =>
+            respond([...(response?.entries ?? failures(entries, errorCode)), ...rejections]),
         ),
       );
     },

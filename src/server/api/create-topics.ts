@@ -4,6 +4,7 @@
  */
 import { ErrorCode } from '../../base/errors.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 import {
   CreatePartitionsRequest,
   CreatePartitionsResponse,
@@ -30,37 +31,49 @@ export function mayCreateTopic(authorizer: Authorizer, context: RequestContext, 
 
 function createTopicsApi(services: AdminServices): ApiHandler {
   return api({
-    apiKey: 19,
+    apiKey: ApiKey.CREATE_TOPICS,
     minVersion: 2,
     maxVersion: 7,
     request: CreateTopicsRequest,
     response: CreateTopicsResponse,
     handle(context, request) {
       const creation = byName(CREATE, request);
-      passOnForTopics(services, 19, context, creation, ({ allowed, denied, errorCode, response }) => {
-        const results = response?.topics ?? failures(allowed, errorCode);
-        const visible = results.map((result) => withoutHidden(services, context, result));
-        const rejections = failures(denied, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
-        context.respond({ ...response, topics: [...visible, ...rejections] });
-      });
+      passOnForTopics(
+        services,
+        ApiKey.CREATE_TOPICS,
+        context,
+        creation,
+        ({ allowed, denied, errorCode, response }) => {
+          const results = response?.topics ?? failures(allowed, errorCode);
+          const visible = results.map((result) => withoutHidden(services, context, result));
+          const rejections = failures(denied, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
+          context.respond({ ...response, topics: [...visible, ...rejections] });
+        },
+      );
     },
   });
 }
 
 function createPartitionsApi(services: AdminServices): ApiHandler {
   return api({
-    apiKey: 37,
+    apiKey: ApiKey.CREATE_PARTITIONS,
     minVersion: 0,
     maxVersion: 3,
     request: CreatePartitionsRequest,
     response: CreatePartitionsResponse,
     handle(context, request) {
       const extension = byName(ALTER, request);
-      passOnForTopics(services, 37, context, extension, ({ allowed, denied, errorCode, response }) => {
-        const results = response?.results ?? failures(allowed, errorCode);
-        const rejections = failures(denied, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
-        context.respond({ throttleTimeMs: 0, results: [...results, ...rejections] });
-      });
+      passOnForTopics(
+        services,
+        ApiKey.CREATE_PARTITIONS,
+        context,
+        extension,
+        ({ allowed, denied, errorCode, response }) => {
+          const results = response?.results ?? failures(allowed, errorCode);
+          const rejections = failures(denied, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
+          context.respond({ throttleTimeMs: 0, results: [...results, ...rejections] });
+        },
+      );
     },
   });
 }
@@ -81,7 +94,7 @@ function failures(topics: readonly { readonly name: string }[], errorCode: Error
   return topics.map(({ name }) => ({ name, errorCode, errorMessage: null }));
 }
 
-type CreatedTopic = ControllerApis[19]['response']['topics'][number];
+type CreatedTopic = ControllerApis[typeof ApiKey.CREATE_TOPICS]['response']['topics'][number];
 
 /** The answer for a topic without its settings, where the client may not see them. */
 function withoutHidden(

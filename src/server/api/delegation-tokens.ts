@@ -7,6 +7,7 @@ import { ErrorCode } from '../../base/errors.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { secrets } from '../../io/compute.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 import {
   CreateDelegationTokenRequest,
   CreateDelegationTokenResponse,
@@ -42,22 +43,23 @@ export function delegationTokenApis(services: AdminServices): ApiHandler[] {
   return [
     createApi(services, tokens),
     api({
-      apiKey: 39,
+      apiKey: ApiKey.RENEW_DELEGATION_TOKEN,
       minVersion: 1,
       maxVersion: 2,
       request: RenewDelegationTokenRequest,
       response: RenewDelegationTokenResponse,
       configure: tokens.configure,
-      handle: (context, request) => change(services, tokens, 39, context, request),
+      handle: (context, request) => change(services, tokens, ApiKey.RENEW_DELEGATION_TOKEN, context, request),
     }),
     api({
-      apiKey: 40,
+      apiKey: ApiKey.EXPIRE_DELEGATION_TOKEN,
       minVersion: 1,
       maxVersion: 2,
       request: ExpireDelegationTokenRequest,
       response: ExpireDelegationTokenResponse,
       configure: tokens.configure,
-      handle: (context, request) => change(services, tokens, 40, context, request),
+      handle: (context, request) =>
+        change(services, tokens, ApiKey.EXPIRE_DELEGATION_TOKEN, context, request),
     }),
     describeApi(services, tokens),
   ];
@@ -120,7 +122,7 @@ function newTokenId(): string {
 
 function createApi(services: AdminServices, tokens: TokenSettings): ApiHandler {
   return api({
-    apiKey: 38,
+    apiKey: ApiKey.CREATE_DELEGATION_TOKEN,
     minVersion: 1,
     maxVersion: 3,
     request: CreateDelegationTokenRequest,
@@ -132,7 +134,7 @@ function createApi(services: AdminServices, tokens: TokenSettings): ApiHandler {
       const owner = ownerPrincipalName ? `${ownerPrincipalType}:${ownerPrincipalName}` : requester;
       const [principalType, principalName] = principalParts(owner);
       const [tokenRequesterPrincipalType, tokenRequesterPrincipalName] = principalParts(requester);
-      const answer = (body: ControllerApis[38]['response']) =>
+      const answer = (body: ControllerApis[typeof ApiKey.CREATE_DELEGATION_TOKEN]['response']) =>
         context.respond(withRequester(context.apiVersion, body));
       const refuse = (errorCode: ErrorCode) =>
         answer({
@@ -157,7 +159,7 @@ function createApi(services: AdminServices, tokens: TokenSettings): ApiHandler {
       if (renewers.some((renewer) => renewer.principalType !== 'User'))
         return refuse(ErrorCode.INVALID_PRINCIPAL_TYPE);
       const asked = { ...request, work: tokens.workFor(context, null) };
-      return passOn(services, 38, context, asked, (errorCode, response) => {
+      return passOn(services, ApiKey.CREATE_DELEGATION_TOKEN, context, asked, (errorCode, response) => {
         if (response === null) return refuse(errorCode);
         // The controller has no keys; another node has put the HMAC in already.
         const isNew = response.errorCode === ErrorCode.NONE && response.hmac.length === 0;
@@ -169,7 +171,7 @@ function createApi(services: AdminServices, tokens: TokenSettings): ApiHandler {
 }
 
 /** Renewal and expiry are alike but for a period, which only the controller looks at. */
-function change<K extends 39 | 40>(
+function change<K extends typeof ApiKey.RENEW_DELEGATION_TOKEN | typeof ApiKey.EXPIRE_DELEGATION_TOKEN>(
   services: AdminServices,
   tokens: TokenSettings,
   apiKey: K,
@@ -189,7 +191,7 @@ function change<K extends 39 | 40>(
 
 function describeApi({ authorizer, view }: AdminServices, tokens: TokenSettings): ApiHandler {
   return api({
-    apiKey: 41,
+    apiKey: ApiKey.DESCRIBE_DELEGATION_TOKEN,
     minVersion: 1,
     maxVersion: 3,
     request: DescribeDelegationTokenRequest,

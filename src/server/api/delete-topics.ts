@@ -6,6 +6,7 @@ import { ErrorCode } from '../../base/errors.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import { deletionKey, invalidDeletion, type TopicDeletion } from '../../metadata/topic-deletions.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 import { DeleteTopicsRequest, DeleteTopicsResponse } from '../../protocol/messages/delete-topics.ts';
 import { AclOperation, ResourceType } from '../../security/authorizer.ts';
 import { type ApiHandler, api } from '../dispatch.ts';
@@ -16,12 +17,12 @@ import { passOnForTopics } from './topic-requests.ts';
 const FIRST_VERSION_WITH_TOPIC_IDS = 6;
 const FIRST_VERSION_WITH_DISABLED = 3;
 
-type Result = ControllerApis[20]['response']['responses'][number];
+type Result = ControllerApis[typeof ApiKey.DELETE_TOPICS]['response']['responses'][number];
 
 /** The handler of DeleteTopics. */
 export function deleteTopicsApi(services: AdminServices): ApiHandler {
   return api({
-    apiKey: 20,
+    apiKey: ApiKey.DELETE_TOPICS,
     minVersion: 1,
     maxVersion: 6,
     request: DeleteTopicsRequest,
@@ -46,10 +47,16 @@ export function deleteTopicsApi(services: AdminServices): ApiHandler {
             ? { ...request, topics: allowed }
             : { ...request, topicNames: allowed.flatMap(({ name }) => name ?? []) },
       };
-      return passOnForTopics(services, 20, context, deletion, ({ allowed, denied, errorCode, response }) => {
-        const results = response?.responses ?? allowed.map((entry) => failure(entry, errorCode));
-        context.respond({ responses: [...results, ...rejections(services, context, denied)] });
-      });
+      return passOnForTopics(
+        services,
+        ApiKey.DELETE_TOPICS,
+        context,
+        deletion,
+        ({ allowed, denied, errorCode, response }) => {
+          const results = response?.responses ?? allowed.map((entry) => failure(entry, errorCode));
+          context.respond({ responses: [...results, ...rejections(services, context, denied)] });
+        },
+      );
     },
   });
 }

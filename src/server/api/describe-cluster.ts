@@ -3,6 +3,7 @@
  * brokers, fenced ones too if asked (v2), or controllers.
  */
 import { ErrorCode } from '../../base/errors.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 import { DescribeClusterRequest, DescribeClusterResponse } from '../../protocol/messages/describe-cluster.ts';
 import { AclOperation, type Authorizer, CLUSTER_RESOURCE, ResourceType } from '../../security/authorizer.ts';
 import { type ApiHandler, api } from '../dispatch.ts';
@@ -37,7 +38,7 @@ export interface ClusterDescription {
 export function describeClusterApi(description: ClusterDescription): ApiHandler {
   const { authorizer, clusterId, neededOperation } = description;
   return api({
-    apiKey: 60,
+    apiKey: ApiKey.DESCRIBE_CLUSTER,
     minVersion: 0,
     maxVersion: 2,
     request: DescribeClusterRequest,

@@ -21,6 +21,7 @@ import { type TopicConfigDefinition, topicConfigs } from '../../config/tables/to
 import { type TopicConfigName, topicConfigValue } from '../../config/topic-config.ts';
 import type { ConfigType } from '../../config/values.ts';
 import { ConfigResourceType } from '../../metadata/configurations-image.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 import { DescribeConfigsRequest, DescribeConfigsResponse } from '../../protocol/messages/describe-configs.ts';
 import type { InputOf } from '../../protocol/schema.ts';
 import { type ApiHandler, api } from '../dispatch.ts';
@@ -56,7 +57,7 @@ interface Services extends Pick<AdminServices, 'authorizer' | 'view'> {
 /** The handler of DescribeConfigs. @param configs those of this node, broker or controller. */
 export function describeConfigsApi(services: Services, configs: DynamicBrokerConfigs): ApiHandler {
   return api({
-    apiKey: 32,
+    apiKey: ApiKey.DESCRIBE_CONFIGS,
     minVersion: 1,
     maxVersion: 4,
     request: DescribeConfigsRequest,

@@ -3,6 +3,7 @@
  * replica where there is no leader.
  */
 import { ErrorCode } from '../../base/errors.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 import { ElectLeadersRequest, ElectLeadersResponse } from '../../protocol/messages/elect-leaders.ts';
 import { AclOperation } from '../../security/authorizer.ts';
 import { type ApiHandler, api } from '../dispatch.ts';
@@ -15,7 +16,7 @@ const MAX_ELECTION_TYPE = 1;
 /** The handler of ElectLeaders. */
 export function electLeadersApi(services: AdminServices): ApiHandler {
   return api({
-    apiKey: 43,
+    apiKey: ApiKey.ELECT_LEADERS,
     minVersion: 0,
     maxVersion: 2,
     request: ElectLeadersRequest,
@@ -32,7 +33,7 @@ export function electLeadersApi(services: AdminServices): ApiHandler {
         })),
       });
       const isKnown = electionType >= 0 && electionType <= MAX_ELECTION_TYPE;
-      passOnForCluster(services, 43, context, request, {
+      passOnForCluster(services, ApiKey.ELECT_LEADERS, context, request, {
         operation: AclOperation.ALTER,
         refuse,
         invalid: isKnown ? null : refuse(ErrorCode.INVALID_REQUEST, `Unknown election type ${electionType}`),

@@ -2,6 +2,7 @@
  * AlterPartitionReassignments, versions 0–1, and ListPartitionReassignments, version 0 (KIP-455): partitions
  * move to other brokers. The active controller answers.
  */
+import { ApiKey } from '../../protocol/api-keys.ts';
 import {
   AlterPartitionReassignmentsRequest,
   AlterPartitionReassignmentsResponse,
@@ -22,13 +23,13 @@ export function reassignmentApis(services: AdminServices): ApiHandler[] {
 
 function alterApi(services: AdminServices): ApiHandler {
   return api({
-    apiKey: 45,
+    apiKey: ApiKey.ALTER_PARTITION_REASSIGNMENTS,
     minVersion: 0,
     maxVersion: 1,
     request: AlterPartitionReassignmentsRequest,
     response: AlterPartitionReassignmentsResponse,
     handle(context, request) {
-      passOnForCluster(services, 45, context, request, {
+      passOnForCluster(services, ApiKey.ALTER_PARTITION_REASSIGNMENTS, context, request, {
         operation: AclOperation.ALTER,
         refuse: (errorCode) => ({
           throttleTimeMs: 0,
@@ -50,13 +51,13 @@ function alterApi(services: AdminServices): ApiHandler {
 
 function listApi(services: AdminServices): ApiHandler {
   return api({
-    apiKey: 46,
+    apiKey: ApiKey.LIST_PARTITION_REASSIGNMENTS,
     minVersion: 0,
     maxVersion: 0,
     request: ListPartitionReassignmentsRequest,
     response: ListPartitionReassignmentsResponse,
     handle(context, request) {
-      passOnForCluster(services, 46, context, request, {
+      passOnForCluster(services, ApiKey.LIST_PARTITION_REASSIGNMENTS, context, request, {
         operation: AclOperation.DESCRIBE,
         refuse: (errorCode) => ({ throttleTimeMs: 0, errorCode, errorMessage: null, topics: [] }),
       });

@@ -5,6 +5,7 @@
  */
 import { ErrorCode } from '../../base/errors.ts';
 import { CallbackTimer } from '../../base/timer-wheel.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 import { AddRaftVoterRequest, AddRaftVoterResponse } from '../../protocol/messages/add-raft-voter.ts';
 import { DescribeQuorumRequest, DescribeQuorumResponse } from '../../protocol/messages/describe-quorum.ts';
 import {
@@ -29,40 +30,40 @@ type Needed = Pick<AdminServices, 'authorizer' | 'wheel'>;
 export function quorumApis(services: Needed, quorum: QuorumChannel): ApiHandler[] {
   return [
     api({
-      apiKey: 55,
+      apiKey: ApiKey.DESCRIBE_QUORUM,
       minVersion: 0,
       maxVersion: 2,
       request: DescribeQuorumRequest,
       response: DescribeQuorumResponse,
       handle(context, request) {
         const call = { services, quorum, context: context };
-        ask(call, AclOperation.DESCRIBE, { apiKey: 55, request }, (errorCode, response) =>
+        ask(call, AclOperation.DESCRIBE, { apiKey: ApiKey.DESCRIBE_QUORUM, request }, (errorCode, response) =>
           context.respond(response ?? { errorCode, topics: [] }),
         );
       },
     }),
     api({
-      apiKey: 80,
+      apiKey: ApiKey.ADD_RAFT_VOTER,
       minVersion: 0,
       maxVersion: 1,
       request: AddRaftVoterRequest,
       response: AddRaftVoterResponse,
       handle(context, request) {
         const call = { services, quorum, context: context };
-        ask(call, AclOperation.ALTER, { apiKey: 80, request }, (errorCode, response) =>
+        ask(call, AclOperation.ALTER, { apiKey: ApiKey.ADD_RAFT_VOTER, request }, (errorCode, response) =>
           context.respond(response ?? { throttleTimeMs: 0, errorCode, errorMessage: null }),
         );
       },
     }),
     api({
-      apiKey: 81,
+      apiKey: ApiKey.REMOVE_RAFT_VOTER,
       minVersion: 0,
       maxVersion: 0,
       request: RemoveRaftVoterRequest,
       response: RemoveRaftVoterResponse,
       handle(context, request) {
         const call = { services, quorum, context: context };
-        ask(call, AclOperation.ALTER, { apiKey: 81, request }, (errorCode, response) =>
+        ask(call, AclOperation.ALTER, { apiKey: ApiKey.REMOVE_RAFT_VOTER, request }, (errorCode, response) =>
           context.respond(response ?? { throttleTimeMs: 0, errorCode, errorMessage: null }),
         );
       },

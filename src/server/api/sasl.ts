@@ -4,6 +4,7 @@
  * and says why. Both APIs are advertised on every listener, as in Kafka.
  */
 import { ErrorCode } from '../../base/errors.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 import {
   SaslAuthenticateRequest,
   SaslAuthenticateResponse,
@@ -15,7 +16,7 @@ import { type ApiHandler, api } from '../dispatch.ts';
 export function saslApis(): ApiHandler[] {
   return [
     api({
-      apiKey: 17,
+      apiKey: ApiKey.SASL_HANDSHAKE,
       minVersion: 0,
       maxVersion: 1,
       request: SaslHandshakeRequest,
@@ -27,7 +28,7 @@ export function saslApis(): ApiHandler[] {
       },
     }),
     api({
-      apiKey: 36,
+      apiKey: ApiKey.SASL_AUTHENTICATE,
       minVersion: 0,
       maxVersion: 2,
       request: SaslAuthenticateRequest,

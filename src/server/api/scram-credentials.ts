@@ -4,6 +4,7 @@
  */
 import { ErrorCode } from '../../base/errors.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 import {
   AlterUserScramCredentialsRequest,
   AlterUserScramCredentialsResponse,
@@ -28,7 +29,7 @@ export function scramCredentialApis(services: AdminServices): ApiHandler[] {
 
 function describeApi({ authorizer, view }: AdminServices): ApiHandler {
   return api({
-    apiKey: 50,
+    apiKey: ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS,
     minVersion: 0,
     maxVersion: 0,
     request: DescribeUserScramCredentialsRequest,
@@ -82,14 +83,14 @@ function describe({ scram }: MetadataImage, names: readonly string[]): Described
 
 function alterApi(services: AdminServices): ApiHandler {
   return api({
-    apiKey: 51,
+    apiKey: ApiKey.ALTER_USER_SCRAM_CREDENTIALS,
     minVersion: 0,
     maxVersion: 0,
     request: AlterUserScramCredentialsRequest,
     response: AlterUserScramCredentialsResponse,
     handle(context, request) {
       const users = new Set([...request.deletions, ...request.upsertions].map(({ name }) => name));
-      passOnForCluster(services, 51, context, withScramKeys(request), {
+      passOnForCluster(services, ApiKey.ALTER_USER_SCRAM_CREDENTIALS, context, withScramKeys(request), {
         operation: AclOperation.ALTER,
         refuse: (errorCode) => ({
           throttleTimeMs: 0,

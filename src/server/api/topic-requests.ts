@@ -6,6 +6,7 @@ import { ErrorCode } from '../../base/errors.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import { type Authorizer, CLUSTER_RESOURCE, ResourceType } from '../../security/authorizer.ts';
 import type { RequestContext } from '../request-context.ts';
+import type { ApiKey } from '../../protocol/api-keys.ts';
 import type { AdminServices } from './admin-services.ts';
 import { passOn } from './forwarded.ts';
 
@@ -35,7 +36,10 @@ export interface TopicOutcome<Entry, Response> {
 }
 
 /** Forwards the entries that the client is authorized for. */
-export function passOnForTopics<K extends 19 | 20 | 37, Entry>(
+export function passOnForTopics<
+  K extends typeof ApiKey.CREATE_TOPICS | typeof ApiKey.DELETE_TOPICS | typeof ApiKey.CREATE_PARTITIONS,
+  Entry,
+>(
   services: AdminServices,
   apiKey: K,
   context: RequestContext<never>,

@@ -1,4 +1,5 @@
 /** UnregisterBroker, version 0 (KIP-631): the active controller forgets a broker. */
+import { ApiKey } from '../../protocol/api-keys.ts';
 import {
   UnregisterBrokerRequest,
   UnregisterBrokerResponse,
@@ -11,13 +12,13 @@ import { passOnForCluster } from './forwarded.ts';
 /** The handler of UnregisterBroker. */
 export function unregisterBrokerApi(services: AdminServices): ApiHandler {
   return api({
-    apiKey: 64,
+    apiKey: ApiKey.UNREGISTER_BROKER,
     minVersion: 0,
     maxVersion: 0,
     request: UnregisterBrokerRequest,
     response: UnregisterBrokerResponse,
     handle(context, request) {
-      passOnForCluster(services, 64, context, request, {
+      passOnForCluster(services, ApiKey.UNREGISTER_BROKER, context, request, {
         operation: AclOperation.ALTER,
         refuse: (errorCode) => ({ throttleTimeMs: 0, errorCode, errorMessage: null }),
       });

@@ -3,6 +3,7 @@
  * features; the answer is given when this broker runs at them.
  */
 import { ErrorCode } from '../../base/errors.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 import { UpdateFeaturesRequest, UpdateFeaturesResponse } from '../../protocol/messages/update-features.ts';
 import { type ApiHandler, api } from '../dispatch.ts';
 import { forward } from '../forward.ts';
@@ -14,7 +15,7 @@ export function updateFeaturesApi(
   services: Pick<AdminServices, 'authorizer' | 'channel' | 'wheel'>,
 ): ApiHandler {
   return api({
-    apiKey: 57,
+    apiKey: ApiKey.UPDATE_FEATURES,
     minVersion: 0,
     maxVersion: 2,
     request: UpdateFeaturesRequest,
@@ -27,7 +28,7 @@ export function updateFeaturesApi(
       if (!authorizer.authorize(anonymous, AclOperation.ALTER, ResourceType.CLUSTER, CLUSTER_RESOURCE)) {
         return fail(ErrorCode.CLUSTER_AUTHORIZATION_FAILED);
       }
-      forward(services, 57, anonymous, request, (errorCode, response) => {
+      forward(services, ApiKey.UPDATE_FEATURES, anonymous, request, (errorCode, response) => {
         if (context.cancelled) return;
         if (response === null) fail(errorCode);
         else context.respond(response);

@@ -8,6 +8,7 @@ import type { Call } from '../../client/call.ts';
 import { provideSecrets } from '../../io/compute.ts';
 import { nodeSecrets } from '../../io/node/node-secrets.ts';
 import { MetadataImage } from '../../metadata/metadata-image.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 import { MetadataRequest, MetadataResponse } from '../../protocol/messages/metadata.ts';
 import {
   SaslAuthenticateRequest,
@@ -67,7 +68,7 @@ class Client {
     for (const handler of saslApis()) table.add(handler);
     table.add(
       api({
-        apiKey: 3,
+        apiKey: ApiKey.METADATA,
         minVersion: 0,
         maxVersion: 13,
         request: MetadataRequest,

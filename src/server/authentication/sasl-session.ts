@@ -18,6 +18,7 @@
 import { assert } from '../../base/assert.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import { CallbackTimer } from '../../base/timer-wheel.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
 import type { SaslAuthenticateResponse } from '../../protocol/messages/sasl-authenticate.ts';
 import type { SaslHandshakeResponse } from '../../protocol/messages/sasl-handshake.ts';
 import type { InputOf } from '../../protocol/schema.ts';
@@ -33,9 +34,6 @@ import type { SaslServices } from './sasl-services.ts';
 type Handshake = RequestContext<InputOf<typeof SaslHandshakeResponse>>;
 type Authenticate = RequestContext<InputOf<typeof SaslAuthenticateResponse>>;
 
-const SASL_HANDSHAKE = 17;
-const API_VERSIONS = 18;
-const SASL_AUTHENTICATE = 36;
 const SIZE_BYTES = 4;
 const NOTHING = Buffer.alloc(0);
 /** A session can be renewed this long after it began. */
@@ -83,7 +81,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
       return `a frame of ${lengthBytes} bytes before the login by SASL, allowed are ${maxTokenBytes}`;
     if (this.#state === 'bare tokens') return this.#parseToken(frame, sink);
     const apiKey = lengthBytes < 2 ? -1 : frame.buffer.readInt16BE(frame.start);
-    if (this.#state === 'handshake' && apiKey !== SASL_HANDSHAKE && apiKey !== API_VERSIONS)
+    if (this.#state === 'handshake' && apiKey !== ApiKey.SASL_HANDSHAKE && apiKey !== ApiKey.API_VERSIONS)
       return `API ${apiKey} before the login by SASL: the client may be set up without SASL`;
     return table.parse(connection, frame, sink);
   }
@@ -95,9 +93,9 @@ export class SaslSession implements Dispatcher, SaslExchange {
     const { apiKey, apiVersion } = context;
     if (this.#state === 'bare tokens')
       return this.#takeToken(context, (body as { readonly authBytes: Buffer }).authBytes);
-    if (this.#state === 'complete' && apiKey !== SASL_HANDSHAKE && monotonicMs() > this.#expiresMs)
+    if (this.#state === 'complete' && apiKey !== ApiKey.SASL_HANDSHAKE && monotonicMs() > this.#expiresMs)
       return context.closeConnection();
-    if (this.#state === 'authenticate' && apiKey !== SASL_AUTHENTICATE)
+    if (this.#state === 'authenticate' && apiKey !== ApiKey.SASL_AUTHENTICATE)
       return this.#refuse(
         context,
         errorAnswer(table.handler(apiKey), apiVersion, body ?? {}, ErrorCode.ILLEGAL_SASL_STATE),
@@ -172,7 +170,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
     const receivedMs = this.#services.monotonicMs();
     const context = new RequestContext(sink, {
       connection: this.#connection,
-      apiKey: SASL_AUTHENTICATE,
+      apiKey: ApiKey.SASL_AUTHENTICATE,
       apiVersion: 0,
       correlationId: 0,
       clientId: '',

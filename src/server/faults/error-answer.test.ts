@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { inspect } from 'node:util';
 import { ErrorCode } from '../../base/errors.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
-import { API_KEYS, apiByKey } from '../../protocol/api-keys.ts';
+import { ApiKey, API_KEYS, apiByKey } from '../../protocol/api-keys.ts';
 import { codecOf } from '../../protocol/codec.ts';
 import { type FieldLayout, layoutOf, type StructLayout } from '../../protocol/layout.ts';
 import type { UntypedMessage } from '../../protocol/schema.ts';
@@ -102,7 +102,7 @@ test('an error of a group stands where clients look for it, whatever partitions 
 });
 
 test('a request mentions its topics by name or id', () => {
-  const produce = apiByKey(0)?.request;
+  const produce = apiByKey(ApiKey.PRODUCE)?.request;
   assert.ok(produce !== undefined, 'Produce has a schema');
   const request = { topicData: [{ name: 'a', topicId: 'id of a', partitionData: [] }] };
   assert.ok(mentionsTopic(produce, 12, request, (topic) => topic === 'a'));

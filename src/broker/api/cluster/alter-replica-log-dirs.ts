@@ -2,6 +2,7 @@
  * AlterReplicaLogDirs, versions 1–2: moves replicas between the log directories of this broker (KIP-113).
  */
 import { ErrorCode } from '../../../base/errors.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   AlterReplicaLogDirsRequest,
   AlterReplicaLogDirsResponse,
@@ -14,7 +15,7 @@ import type { Services } from '../services.ts';
 /** The handler of AlterReplicaLogDirs. */
 export function alterReplicaLogDirsApi(services: Services, moves: ReplicaMoves): ApiHandler {
   return api({
-    apiKey: 34,
+    apiKey: ApiKey.ALTER_REPLICA_LOG_DIRS,
     minVersion: 1,
     maxVersion: 2,
     request: AlterReplicaLogDirsRequest,

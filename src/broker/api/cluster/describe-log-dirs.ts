@@ -7,6 +7,7 @@ import { DiskError } from '../../../io/disk.ts';
 import type { LogDirectory } from '../../../log/log-directory.ts';
 import type { LogManager } from '../../../log/log-manager.ts';
 import type { PartitionLog } from '../../../log/partition-log.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   DescribeLogDirsRequest,
   DescribeLogDirsResponse,
@@ -24,7 +25,7 @@ const UNKNOWN_BYTES = -1;
 /** The handler of DescribeLogDirs. */
 export function describeLogDirsApi(services: Services, logs: LogManager): ApiHandler {
   return api({
-    apiKey: 35,
+    apiKey: ApiKey.DESCRIBE_LOG_DIRS,
     minVersion: 1,
     maxVersion: 4,
     request: DescribeLogDirsRequest,

@@ -7,6 +7,7 @@
 import { ErrorCode } from '../../../base/errors.ts';
 import { ConfigResourceType, parseConfigResourceKey } from '../../../metadata/configurations-image.ts';
 import type { MetadataImage } from '../../../metadata/metadata-image.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   ListConfigResourcesRequest,
   ListConfigResourcesResponse,
@@ -22,7 +23,7 @@ const ALL_TYPES: readonly number[] = [GROUP, CLIENT_METRICS, BROKER_LOGGER, BROK
 /** The handler of ListConfigResources. */
 export function listConfigResourcesApi({ authorizer, view }: Services): ApiHandler {
   return api({
-    apiKey: 74,
+    apiKey: ApiKey.LIST_CONFIG_RESOURCES,
     minVersion: 0,
     maxVersion: 1,
     request: ListConfigResourcesRequest,

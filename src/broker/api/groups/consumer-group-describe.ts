@@ -5,6 +5,7 @@ import {
   failedDescription,
 } from '../../../coordinator/group/consumer/consumer-describe.ts';
 import { appendErrorToAnswer } from '../../../coordinator/runtime/append-error.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   ConsumerGroupDescribeRequest,
   ConsumerGroupDescribeResponse,
@@ -17,7 +18,7 @@ import type { Services } from '../services.ts';
 /** The handler of ConsumerGroupDescribe. */
 export function consumerGroupDescribeApi(services: Services, groups: GroupCoordinator): ApiHandler {
   return api({
-    apiKey: 69,
+    apiKey: ApiKey.CONSUMER_GROUP_DESCRIBE,
     minVersion: 0,
     maxVersion: 1,
     request: ConsumerGroupDescribeRequest,

@@ -3,6 +3,7 @@ import { ErrorCode } from '../../../base/errors.ts';
 import type { ConsumerHeartbeatAnswer } from '../../../coordinator/group/consumer/consumer-heartbeat.ts';
 import { checkHeartbeat } from '../../../coordinator/group/consumer/heartbeat-check.ts';
 import { appendErrorToAnswer } from '../../../coordinator/runtime/append-error.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
@@ -16,7 +17,7 @@ import { replyOnce } from './group-reply.ts';
 /** The handler of ConsumerGroupHeartbeat. */
 export function consumerGroupHeartbeatApi(services: Services, groups: GroupCoordinator): ApiHandler {
   return api({
-    apiKey: 68,
+    apiKey: ApiKey.CONSUMER_GROUP_HEARTBEAT,
     minVersion: 0,
     maxVersion: 1,
     request: ConsumerGroupHeartbeatRequest,

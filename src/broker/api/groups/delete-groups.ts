@@ -4,6 +4,7 @@ import type { DeletedGroup } from '../../../coordinator/group/group-deletion.ts'
 import { appendErrorToAnswer } from '../../../coordinator/runtime/append-error.ts';
 import { StepRunner } from '../../../base/step-runner.ts';
 import type { Steps } from '../../../base/steps.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import { DeleteGroupsRequest, DeleteGroupsResponse } from '../../../protocol/messages/delete-groups.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
 import { type ApiHandler, api } from '../../../server/dispatch.ts';
@@ -19,7 +20,7 @@ const GROUPS_AT_ONCE = 256;
 export function deleteGroupsApi(services: Services, groups: GroupCoordinator): ApiHandler {
   const runner = new StepRunner(services.clock);
   return api({
-    apiKey: 42,
+    apiKey: ApiKey.DELETE_GROUPS,
     minVersion: 0,
     maxVersion: 2,
     request: DeleteGroupsRequest,

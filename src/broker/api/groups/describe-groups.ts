@@ -2,6 +2,7 @@
 import { ErrorCode } from '../../../base/errors.ts';
 import type { DescribedGroup } from '../../../coordinator/group/group-administration.ts';
 import { appendErrorToAnswer } from '../../../coordinator/runtime/append-error.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import { DescribeGroupsRequest, DescribeGroupsResponse } from '../../../protocol/messages/describe-groups.ts';
 import { StepRunner } from '../../../base/step-runner.ts';
 import type { Steps } from '../../../base/steps.ts';
@@ -23,7 +24,7 @@ const ENCODING = new SteppedEncoding(DescribeGroupsResponse, ['groups']);
 export function describeGroupsApi(services: Services, groups: GroupCoordinator): ApiHandler {
   const runner = new StepRunner(services.clock);
   return api({
-    apiKey: 15,
+    apiKey: ApiKey.DESCRIBE_GROUPS,
     minVersion: 0,
     maxVersion: 6,
     request: DescribeGroupsRequest,

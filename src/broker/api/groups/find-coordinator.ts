@@ -8,6 +8,7 @@
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import { limitRepeats } from '../../../base/repeat-limiter.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
@@ -80,7 +81,7 @@ export function findCoordinatorApi(
   });
   const creation = { ...services, logger };
   return api({
-    apiKey: 10,
+    apiKey: ApiKey.FIND_COORDINATOR,
     minVersion: 0,
     maxVersion: 6,
     request: FindCoordinatorRequest,

@@ -1,6 +1,7 @@
 /** Heartbeat, versions 0–4. */
 import { ErrorCode } from '../../../base/errors.ts';
 import { appendErrorToAnswer } from '../../../coordinator/runtime/append-error.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import { HeartbeatRequest, HeartbeatResponse } from '../../../protocol/messages/heartbeat.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
 import { type ApiHandler, api } from '../../../server/dispatch.ts';
@@ -11,7 +12,7 @@ import { replyOnce } from './group-reply.ts';
 /** The handler of Heartbeat. */
 export function heartbeatApi(services: Services, groups: GroupCoordinator): ApiHandler {
   return api({
-    apiKey: 12,
+    apiKey: ApiKey.HEARTBEAT,
     minVersion: 0,
     maxVersion: 4,
     request: HeartbeatRequest,

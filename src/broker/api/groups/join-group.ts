@@ -2,6 +2,7 @@
 import { ErrorCode } from '../../../base/errors.ts';
 import type { JoinAnswer } from '../../../coordinator/group/classic/classic-member.ts';
 import { appendErrorToAnswer } from '../../../coordinator/runtime/append-error.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import { JoinGroupRequest, JoinGroupResponse } from '../../../protocol/messages/join-group.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
 import { type ApiHandler, api } from '../../../server/dispatch.ts';
@@ -14,7 +15,7 @@ const FIRST_VERSION_WITH_NULL_PROTOCOL = 7;
 /** The handler of JoinGroup. */
 export function joinGroupApi(services: Services, groups: GroupCoordinator): ApiHandler {
   return api({
-    apiKey: 11,
+    apiKey: ApiKey.JOIN_GROUP,
     minVersion: 0,
     maxVersion: 9,
     request: JoinGroupRequest,

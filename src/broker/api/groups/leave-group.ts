@@ -2,6 +2,7 @@
 import { ErrorCode } from '../../../base/errors.ts';
 import type { LeaveAnswer } from '../../../coordinator/group/classic/classic-leave.ts';
 import { appendErrorToAnswer } from '../../../coordinator/runtime/append-error.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import { LeaveGroupRequest, LeaveGroupResponse } from '../../../protocol/messages/leave-group.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
 import { type ApiHandler, api } from '../../../server/dispatch.ts';
@@ -14,7 +15,7 @@ const FIRST_VERSION_WITH_MEMBERS = 3;
 /** The handler of LeaveGroup. */
 export function leaveGroupApi(services: Services, groups: GroupCoordinator): ApiHandler {
   return api({
-    apiKey: 13,
+    apiKey: ApiKey.LEAVE_GROUP,
     minVersion: 0,
     maxVersion: 5,
     request: LeaveGroupRequest,

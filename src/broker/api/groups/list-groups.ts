@@ -1,5 +1,6 @@
 /** ListGroups, versions 0–5: those that this broker coordinates; filters by state (v4) and type (v5). */
 import { ErrorCode } from '../../../base/errors.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import { ListGroupsRequest, ListGroupsResponse } from '../../../protocol/messages/list-groups.ts';
 import type { ListedGroup } from '../../../coordinator/group/group-administration.ts';
 import { StepRunner } from '../../../base/step-runner.ts';
@@ -19,7 +20,7 @@ const ENCODING = new SteppedEncoding(ListGroupsResponse, ['groups']);
 export function listGroupsApi(services: Services, groups: GroupCoordinator): ApiHandler {
   const runner = new StepRunner(services.clock);
   return api({
-    apiKey: 16,
+    apiKey: ApiKey.LIST_GROUPS,
     minVersion: 0,
     maxVersion: 5,
     request: ListGroupsRequest,

@@ -1,6 +1,7 @@
 /** OffsetCommit, versions 2–10; from v10 topics are named by their ids. */
 import { ErrorCode } from '../../../base/errors.ts';
 import { appendErrorToAnswer } from '../../../coordinator/runtime/append-error.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import { OffsetCommitRequest, OffsetCommitResponse } from '../../../protocol/messages/offset-commit.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
@@ -18,7 +19,7 @@ type TopicAnswer = InputOf<typeof OffsetCommitResponse>['topics'][number];
 /** The handler of OffsetCommit. */
 export function offsetCommitApi(services: Services, groups: GroupCoordinator): ApiHandler {
   return api({
-    apiKey: 8,
+    apiKey: ApiKey.OFFSET_COMMIT,
     minVersion: 2,
     maxVersion: 10,
     request: OffsetCommitRequest,

@@ -1,6 +1,7 @@
 /** OffsetDelete, version 0. */
 import { ErrorCode } from '../../../base/errors.ts';
 import { appendErrorToAnswer } from '../../../coordinator/runtime/append-error.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import { OffsetDeleteRequest, OffsetDeleteResponse } from '../../../protocol/messages/offset-delete.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
@@ -16,7 +17,7 @@ type TopicAnswer = InputOf<typeof OffsetDeleteResponse>['topics'][number];
 /** The handler of OffsetDelete. */
 export function offsetDeleteApi(services: Services, groups: GroupCoordinator): ApiHandler {
   return api({
-    apiKey: 47,
+    apiKey: ApiKey.OFFSET_DELETE,
     minVersion: 0,
     maxVersion: 0,
     request: OffsetDeleteRequest,

@@ -11,6 +11,7 @@ import type {
   FetchedTopicAnswer,
 } from '../../../coordinator/group/offsets/offset-fetch.ts';
 import { appendErrorToAnswer } from '../../../coordinator/runtime/append-error.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import { OffsetFetchRequest, OffsetFetchResponse } from '../../../protocol/messages/offset-fetch.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
 import { StepRunner } from '../../../base/step-runner.ts';
@@ -47,7 +48,7 @@ const ONE_GROUP_OF_LARGE_TOPICS = new SteppedEncoding(OffsetFetchResponse, ['top
 export function offsetFetchApi(services: Services, groups: GroupCoordinator): ApiHandler {
   const runner = new StepRunner(services.clock);
   return api({
-    apiKey: 9,
+    apiKey: ApiKey.OFFSET_FETCH,
     minVersion: 1,
     maxVersion: 10,
     request: OffsetFetchRequest,

@@ -2,6 +2,7 @@
 import { ErrorCode } from '../../../base/errors.ts';
 import { NO_ASSIGNMENT, type SyncAnswer } from '../../../coordinator/group/classic/classic-member.ts';
 import { appendErrorToAnswer } from '../../../coordinator/runtime/append-error.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import { SyncGroupRequest, SyncGroupResponse } from '../../../protocol/messages/sync-group.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
 import { type ApiHandler, api } from '../../../server/dispatch.ts';
@@ -14,7 +15,7 @@ const FIRST_VERSION_WITH_PROTOCOL = 5;
 /** The handler of SyncGroup. */
 export function syncGroupApi(services: Services, groups: GroupCoordinator): ApiHandler {
   return api({
-    apiKey: 14,
+    apiKey: ApiKey.SYNC_GROUP,
     minVersion: 0,
     maxVersion: 5,
     request: SyncGroupRequest,

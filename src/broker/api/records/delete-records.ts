@@ -4,6 +4,7 @@
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import { Timer } from '../../../base/timer-wheel.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import { DeleteRecordsRequest, DeleteRecordsResponse } from '../../../protocol/messages/delete-records.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
 import { type ApiHandler, api } from '../../../server/dispatch.ts';
@@ -20,7 +21,7 @@ type Result = { -readonly [K in keyof Results]: Results[K] };
 /** The handler of DeleteRecords. */
 export function deleteRecordsApi(services: Services): ApiHandler {
   return api({
-    apiKey: 21,
+    apiKey: ApiKey.DELETE_RECORDS,
     minVersion: 0,
     maxVersion: 2,
     request: DeleteRecordsRequest,

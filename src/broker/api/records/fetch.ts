@@ -16,6 +16,7 @@
 import { ErrorCode } from '../../../base/errors.ts';
 import { Timer } from '../../../base/timer-wheel.ts';
 import { ZERO_UUID } from '../../../base/uuid.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import { FetchRequest, FetchResponse } from '../../../protocol/messages/fetch.ts';
 import type { FollowerFetch } from '../../../replication/leader-state.ts';
 import type { PartitionReadOptions, ReadIsolation } from '../../../replication/partition-read.ts';
@@ -57,7 +58,7 @@ type Context = RequestContext<Response>;
 /** The handler of Fetch. Requests that wait are completed at once after `stopWaiting`. */
 export function fetchApi(services: Services, waiters: FetchWaiters): ApiHandler {
   return api({
-    apiKey: 1,
+    apiKey: ApiKey.FETCH,
     minVersion: 4,
     maxVersion: 18,
     request: FetchRequest,

@@ -8,6 +8,7 @@ import { ErrorCode } from '../../../base/errors.ts';
 import { StepRunner } from '../../../base/step-runner.ts';
 import { runSteps, type Steps, type Wait } from '../../../base/steps.ts';
 import type { TimestampAndOffset } from '../../../log/log-read.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import { ListOffsetsRequest, ListOffsetsResponse } from '../../../protocol/messages/list-offsets.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
 import type { Partition } from '../../../replication/partition.ts';
@@ -54,7 +55,7 @@ export function listOffsetsApi(services: Services): ApiHandler {
   // All large requests together keep the loop no longer than one.
   const runner = new StepRunner(services.clock);
   return api({
-    apiKey: 2,
+    apiKey: ApiKey.LIST_OFFSETS,
     minVersion: 1,
     maxVersion: 11,
     request: ListOffsetsRequest,

@@ -2,6 +2,7 @@
  * OffsetForLeaderEpoch, versions 2–4: where an epoch ended, for clients that check for truncation (KIP-320).
  */
 import { ErrorCode } from '../../../base/errors.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   OffsetForLeaderEpochRequest,
   OffsetForLeaderEpochResponse,
@@ -17,7 +18,7 @@ type Result = InputOf<typeof OffsetForLeaderEpochResponse>['topics'][number]['pa
 /** The handler of OffsetForLeaderEpoch. */
 export function offsetForLeaderEpochApi(services: Services): ApiHandler {
   return api({
-    apiKey: 23,
+    apiKey: ApiKey.OFFSET_FOR_LEADER_EPOCH,
     minVersion: 2,
     maxVersion: 4,
     request: OffsetForLeaderEpochRequest,

@@ -12,6 +12,7 @@ import { StepRunner } from '../../../base/step-runner.ts';
 import { finishSteps, type Steps, type Wait } from '../../../base/steps.ts';
 import { Timer } from '../../../base/timer-wheel.ts';
 import type { AppendOutcome } from '../../../log/append-request.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import { ProduceRequest, ProduceResponse } from '../../../protocol/messages/produce.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
 import { AcknowledgementWaiter } from '../../../replication/acknowledgement.ts';
@@ -59,7 +60,7 @@ export function produceApi(services: Services, verification: ProduceVerification
   // All large requests together keep the loop no longer than one.
   const runner = new StepRunner(services.clock);
   return api({
-    apiKey: 0,
+    apiKey: ApiKey.PRODUCE,
     minVersion: 3,
     maxVersion: 13,
     advertisedMinVersion: 0,

@@ -4,6 +4,7 @@
  * `nextCursor` says where the next page begins.
  */
 import { ErrorCode } from '../../../base/errors.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   DescribeTopicPartitionsRequest,
   DescribeTopicPartitionsResponse,
@@ -24,7 +25,7 @@ type Cursor = NonNullable<Response['nextCursor']>;
 /** The handler of DescribeTopicPartitions. */
 export function describeTopicPartitionsApi(services: Services): ApiHandler {
   return api({
-    apiKey: 75,
+    apiKey: ApiKey.DESCRIBE_TOPIC_PARTITIONS,
     minVersion: 0,
     maxVersion: 0,
     request: DescribeTopicPartitionsRequest,

@@ -10,6 +10,7 @@ import { CallbackTimer } from '../../../base/timer-wheel.ts';
 import { ZERO_UUID } from '../../../base/uuid.ts';
 import type { PartitionRegistration } from '../../../metadata/partition-registration.ts';
 import { TopicImage } from '../../../metadata/topics-image.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import { MetadataRequest, MetadataResponse } from '../../../protocol/messages/metadata.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
 import { createMissingTopics, defaultTopic, type NewTopicSettings } from '../../cluster/topic-creation.ts';
@@ -45,7 +46,7 @@ export function metadataApi(services: Services, offsetsTopic: NewTopicSettings):
   // All large answers together keep the loop no longer than one.
   const runner = new StepRunner(services.clock);
   return api({
-    apiKey: 3,
+    apiKey: ApiKey.METADATA,
     minVersion: 0,
     maxVersion: 13,
     request: MetadataRequest,

@@ -2,6 +2,7 @@
  * AddOffsetsToTxn, versions 0–4: a client adds the partition with the offsets of a group to its transaction.
  */
 import { ErrorCode } from '../../../base/errors.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   AddOffsetsToTxnRequest,
   AddOffsetsToTxnResponse,
@@ -28,7 +29,7 @@ export function addOffsetsToTxnApi(
 ): ApiHandler {
   const { authorizer } = services;
   return api({
-    apiKey: 25,
+    apiKey: ApiKey.ADD_OFFSETS_TO_TXN,
     minVersion: 0,
     maxVersion: 4,
     request: AddOffsetsToTxnRequest,

@@ -3,6 +3,7 @@
  * from leaders of partitions, which add one with its first write or ask whether it is there (KIP-890).
  */
 import { ErrorCode } from '../../../base/errors.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   AddPartitionsToTxnRequest,
   AddPartitionsToTxnResponse,
@@ -31,7 +32,7 @@ type CodeOf = (topic: string, partition: number) => ErrorCode;
 /** The handler of AddPartitionsToTxn. */
 export function addPartitionsToTxnApi(services: Services, transactions: TransactionCoordinator): ApiHandler {
   return api({
-    apiKey: 24,
+    apiKey: ApiKey.ADD_PARTITIONS_TO_TXN,
     minVersion: 0,
     maxVersion: 5,
     request: AddPartitionsToTxnRequest,

@@ -5,6 +5,7 @@
 import { ErrorCode } from '../../../base/errors.ts';
 import { topicNameProblem } from '../../../metadata/topic-names.ts';
 import type { ProducerEntry } from '../../../log/producer-entry.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   DescribeProducersRequest,
   DescribeProducersResponse,
@@ -27,7 +28,7 @@ interface TopicProblem {
 /** The handler of DescribeProducers. */
 export function describeProducersApi(services: Services): ApiHandler {
   return api({
-    apiKey: 61,
+    apiKey: ApiKey.DESCRIBE_PRODUCERS,
     minVersion: 0,
     maxVersion: 0,
     request: DescribeProducersRequest,

@@ -2,6 +2,7 @@
  * DescribeTransactions, version 0: what the coordinators on this broker know of transactional ids (KIP-664).
  */
 import { ErrorCode } from '../../../base/errors.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   DescribeTransactionsRequest,
   DescribeTransactionsResponse,
@@ -21,7 +22,7 @@ export function describeTransactionsApi(
   transactions: TransactionCoordinator,
 ): ApiHandler {
   return api({
-    apiKey: 65,
+    apiKey: ApiKey.DESCRIBE_TRANSACTIONS,
     minVersion: 0,
     maxVersion: 0,
     request: DescribeTransactionsRequest,

@@ -2,6 +2,7 @@
  * EndTxn, versions 0–5: commits or aborts a transaction; from 5 on with a new epoch for the next (KIP-890).
  */
 import { ErrorCode } from '../../../base/errors.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import { EndTxnRequest, EndTxnResponse } from '../../../protocol/messages/end-txn.ts';
 import { type ApiHandler, api } from '../../../server/dispatch.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
@@ -16,7 +17,7 @@ const FIRST_VERSION_WITH_NEW_EPOCHS = 5;
 /** The handler of EndTxn. */
 export function endTxnApi({ authorizer }: Services, transactions: TransactionCoordinator): ApiHandler {
   return api({
-    apiKey: 26,
+    apiKey: ApiKey.END_TXN,
     minVersion: 0,
     maxVersion: 5,
     request: EndTxnRequest,

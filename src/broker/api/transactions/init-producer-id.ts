@@ -3,6 +3,7 @@
  * always 0, and for transactional ones, whose predecessors are fenced.
  */
 import { ErrorCode } from '../../../base/errors.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   InitProducerIdRequest,
   InitProducerIdResponse,
@@ -29,7 +30,7 @@ export function initProducerIdApi(
   maxTimeoutMs: number,
 ): ApiHandler {
   return api({
-    apiKey: 22,
+    apiKey: ApiKey.INIT_PRODUCER_ID,
     minVersion: 0,
     maxVersion: 5,
     request: InitProducerIdRequest,

@@ -5,6 +5,7 @@
 import type { RE2JS } from 're2js';
 import { ErrorCode } from '../../../base/errors.ts';
 import { runSteps, type Steps } from '../../../base/steps.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   ListTransactionsRequest,
   ListTransactionsResponse,
@@ -39,7 +40,7 @@ interface Filter {
 export function listTransactionsApi(services: Services, transactions: TransactionCoordinator): ApiHandler {
   const { authorizer, clock } = services;
   return api({
-    apiKey: 66,
+    apiKey: ApiKey.LIST_TRANSACTIONS,
     minVersion: 0,
     maxVersion: 2,
     request: ListTransactionsRequest,

@@ -6,6 +6,7 @@ import { ErrorCode } from '../../../base/errors.ts';
 import { ZERO_UUID } from '../../../base/uuid.ts';
 import type { OffsetCommitAnswer } from '../../../coordinator/group/offsets/offset-commit.ts';
 import { appendErrorToAnswer } from '../../../coordinator/runtime/append-error.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   TxnOffsetCommitRequest,
   TxnOffsetCommitResponse,
@@ -45,7 +46,7 @@ export function txnOffsetCommitApi(
   verification: ProduceVerification,
 ): ApiHandler {
   return api({
-    apiKey: 28,
+    apiKey: ApiKey.TXN_OFFSET_COMMIT,
     minVersion: 0,
     maxVersion: 5,
     request: TxnOffsetCommitRequest,

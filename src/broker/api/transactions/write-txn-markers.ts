@@ -6,6 +6,7 @@ import { ErrorCode } from '../../../base/errors.ts';
 import type { TransactionEnd } from '../../../coordinator/runtime/shard-batch.ts';
 import type { Compute } from '../../../io/compute.ts';
 import { GROUP_METADATA_TOPIC } from '../../../metadata/internal-topics.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   WriteTxnMarkersRequest,
   WriteTxnMarkersResponse,
@@ -40,7 +41,7 @@ export function writeTxnMarkersApi(
   groups: GroupCoordinator,
 ): ApiHandler {
   return api({
-    apiKey: 27,
+    apiKey: ApiKey.WRITE_TXN_MARKERS,
     minVersion: 1,
     maxVersion: 2,
     request: WriteTxnMarkersRequest,

@@ -5,6 +5,7 @@ import { ErrorCode } from '../../../base/errors.ts';
 import { nullLogger } from '../../../base/logger.ts';
 import { UNSECURED } from '../../../security/peer-security.ts';
 import { LogHarness } from '../../../log/log-harness.test.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import type { FetchRequest } from '../../../protocol/messages/fetch.ts';
 import { Follower } from '../../../replication/follower.ts';
 import { ReplicationQuota } from '../../../replication/replication-quota.ts';
@@ -48,7 +49,7 @@ test('a silent connection for new partitions does not stall the main fetcher', (
   let mainFetches = 0;
   let isJoined = false;
   broker.meddle = ({ apiKey, body }) => {
-    if (apiKey !== 1) return null;
+    if (apiKey !== ApiKey.FETCH) return null;
     const { maxWaitMs, topics } = body as FetchRequest;
     if (maxWaitMs < LIMITS.maxWaitMs) return 'silence';
     if (++mainFetches === 1) fetchers.follow(follower(1));
