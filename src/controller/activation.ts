@@ -9,15 +9,15 @@ import {
 import { ELR_FEATURE } from '../metadata/supported-features.ts';
 import { MIN_INSYNC_REPLICAS } from './config-rules.ts';
 
-/** The records of a new cluster for which nothing was asked: the newest levels of all features. */
+/** Default bootstrap records for a new cluster, with every feature at its latest level. */
 export function bootstrapRecords(): MetadataRecord[] {
   return featureLevelRecords(initialFeatureLevels({ hasDynamicQuorum: false }));
 }
 
 /**
- * The first records of a new cluster: what format said, in a metadata transaction where there are any, so
- * that a log which breaks off within them counts as empty. With eligible leader replicas the cluster states
- * its `min.insync.replicas`, so that all nodes agree on it.
+ * Returns the first records of a new cluster. If the metadata version supports transactions, the bootstrap
+ * records are wrapped in one, so that a partially written bootstrap is treated as an empty log. With ELR
+ * enabled, a cluster-level `min.insync.replicas` is added so that all nodes use the same value.
  */
 export function firstRecords(
   bootstrap: readonly MetadataRecord[],
@@ -43,7 +43,7 @@ export function firstRecords(
   ];
 }
 
-/** The record that ends a transaction its controller did not live to end. */
+/** Aborts a metadata transaction left open by the previous controller. */
 export function abortRecord(): MetadataRecord {
   return metadataRecord('AbortTransactionRecord', { reason: 'Controller failover' });
 }

@@ -18,9 +18,7 @@ type PartitionRequest = Request['topics'][number]['partitions'][number];
 type PartitionResponse =
   ControllerApis[typeof ApiKey.ALTER_PARTITION]['response']['topics'][number]['partitions'][number];
 
-/**
- * AlterPartition (KIP-497, formats §27): a leader proposes the ISR of its partitions at the epochs it knows.
- */
+/** Handles AlterPartition (KIP-497), with which a leader proposes new ISRs for its partitions. */
 export function alterPartition(
   context: ControllerContext,
   request: Request,
@@ -74,7 +72,7 @@ function alterOne(
       mayLead: mayLeadOf(context, partition),
     },
   );
-  // A proposal that changes nothing still succeeds, with the epochs as they are.
+  // A no-op proposal succeeds without bumping the epochs.
   const after = record === null ? partition : mergePartition(partition, record.value);
   if (record !== null) records.push(record);
   if (after.leader !== partition.leader) return refused(proposal, ErrorCode.NEW_LEADER_ELECTED);
@@ -94,7 +92,7 @@ function epochProblem(
   partition: PartitionRegistration,
   proposal: PartitionRequest,
 ): ErrorCode | null {
-  // Epochs ahead of ours: the broker has heard of a newer controller.
+  // A higher epoch means that the broker has seen metadata from a newer controller.
   if (proposal.leaderEpoch > partition.leaderEpoch || proposal.partitionEpoch > partition.partitionEpoch) {
     return ErrorCode.NOT_CONTROLLER;
   }
@@ -123,7 +121,8 @@ function isrProblem(
 }
 
 /**
- * A replica that is fenced, shutting down or of another incarnation than the leader saw cannot join the ISR.
+ * A replica cannot be in the ISR if it is fenced or shutting down, or if the leader has a stale broker epoch
+ * for it.
  */
 function eligibilityProblem(
   context: ControllerContext,

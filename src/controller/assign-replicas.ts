@@ -13,9 +13,8 @@ type Request = ControllerApis[typeof ApiKey.ASSIGN_REPLICAS_TO_DIRS]['request'];
 type Response = ControllerApis[typeof ApiKey.ASSIGN_REPLICAS_TO_DIRS]['response'];
 
 /**
- * AssignReplicasToDirs (KIP-858, formats §27): a broker says in which of its directories replicas lie. A
- * replica in a directory that is offline, because it failed before the controller knew what is in it, leaves
- * the ISR.
+ * Handles AssignReplicasToDirs (KIP-858), with which a broker reports the log directory of each replica. If
+ * that directory failed before the assignment reached the controller, the replica is removed from the ISR.
  */
 export function assignReplicasToDirs(
   context: ControllerContext,

@@ -10,30 +10,28 @@ import { type ControllerContext, isActive, isDirectoryOnline, topicRules } from 
 import { changePartition, renewLeader } from './partition-change.ts';
 import type { TopicIdPartition } from './replica-index.ts';
 
-/**
- * What happens to a broker, as far as the partitions are concerned; each is null when it is no broker's case.
- */
+/** A broker state change that affects partitions. Each field is a broker id, or null if it does not apply. */
 interface BrokerChange {
-  /** Leaves every ISR and leads nothing. */
+  /** Broker to remove from every ISR and from leadership. */
   readonly removed: number | null;
-  /** Can lead from now on. */
+  /** Broker that becomes eligible for leadership. */
   readonly added: number | null;
-  /** As `removed`, and may have lost what it had acknowledged. */
+  /** Like `removed`, but the broker shut down uncleanly and may have lost acknowledged records. */
   readonly unclean: number | null;
 }
 
 const NOTHING: BrokerChange = { removed: null, added: null, unclean: null };
 
-/** Partitions that are moved in one batch, where there may be many: what a turn has time for. */
+/** Maximum partition changes per batch, so that one batch does not block the event loop. */
 const MAX_MOVES = 512;
 
-/** Records of one batch that moves partitions, and whether there may be more. */
+/** One batch of partition changes. `isComplete` is false if more batches may be needed. */
 export interface Moves {
   readonly records: MetadataRecord[];
   readonly isWhole: boolean;
 }
 
-/** Records that fence a broker, or as many of those before as one batch may have. */
+/** Generates the next batch of records for fencing a broker. The last batch contains the fencing record. */
 export function fenceInPieces(context: ControllerContext, broker: BrokerRegistration): Moves {
   const partitions = context.state.index.eachWithIsrMember(broker.id);
   const records = moveLeaders(context, partitions, { ...NOTHING, removed: broker.id }, MAX_MOVES);
@@ -42,8 +40,8 @@ export function fenceInPieces(context: ControllerContext, broker: BrokerRegistra
 }
 
 /**
- * Records that fence a broker: its leaders move first, while it is still the leader of record. One alone that
- * stops in good order keeps what only it has (`keepsLeaders`).
+ * Generates the records that fence a broker, moving its leaderships first. In controlled shutdown, the only
+ * registered broker retains leadership of its single-replica partitions (see `retainsLeadership`).
  */
 export function fenceBroker(context: ControllerContext, broker: BrokerRegistration): MetadataRecord[] {
   const inIsr = context.state.index.withIsrMember(broker.id);
@@ -55,7 +53,10 @@ export function fenceBroker(context: ControllerContext, broker: BrokerRegistrati
   ];
 }
 
-/** Records that unfence a broker: it takes over partitions that have no leader and that it may lead. */
+/**
+ * Generates the records that unfence a broker and elect it for the leaderless partitions it is eligible to
+ * lead.
+ */
 export function unfenceBroker(context: ControllerContext, broker: BrokerRegistration): MetadataRecord[] {
   return [
     registrationChange(broker, { fenced: -1 }),
@@ -63,7 +64,7 @@ export function unfenceBroker(context: ControllerContext, broker: BrokerRegistra
   ];
 }
 
-/** Records that begin, or go on with, the controlled shutdown of a broker. */
+/** Generates the next batch of records for a broker's controlled shutdown. */
 export function shutDownBroker(context: ControllerContext, broker: BrokerRegistration): Moves {
   const begin = broker.inControlledShutdown ? [] : [registrationChange(broker, { inControlledShutdown: 1 })];
   const partitions = context.state.index.eachWithIsrMember(broker.id);
@@ -72,20 +73,18 @@ export function shutDownBroker(context: ControllerContext, broker: BrokerRegistr
 }
 
 /**
- * Whether a broker goes on leading, by the metadata, while it is stopped: if no other is registered, nobody
- * could lead in its place, or ask who does. Its partitions get a new leader epoch at the stop instead of no
- * leader, so that the next start has nothing to write for them; truncation is noticed by the epoch as ever.
- * `giveUpKept` ends that.
+ * Whether a broker remains the leader in the metadata while it is shut down. This applies to the only
+ * registered broker, since no other broker could take over or serve the stale metadata.
+ *
+ * Its partitions get a leader epoch bump at shutdown instead of going offline, so the next startup writes no
+ * records for them and truncation is still detected by epoch. See also `releaseRetainedLeadership`.
  */
 export function keepsLeaders({ state }: ControllerContext, brokerId: number): boolean {
   const { brokers } = state.image.cluster;
   return brokers.size === 1 && brokers.has(brokerId);
 }
 
-/**
- * Records for the moment in which a broker that is away ceases to be the only one: what it kept has no leader
- * until it is back.
- */
+/** Takes offline the partitions that a stopped broker still leads. Called when a second broker registers. */
 export function giveUpKept(context: ControllerContext): MetadataRecord[] {
   const { image, index } = context.state;
   return [...image.cluster.brokers.values()].flatMap(({ id, fenced }) =>
@@ -95,7 +94,10 @@ export function giveUpKept(context: ControllerContext): MetadataRecord[] {
   );
 }
 
-/** As `shutDownBroker`, for one that keeps its leaders: the next of them get their new epoch. */
+/**
+ * Counterpart of `shutDownBroker` for a broker that retains leadership. Bumps the next batch of leader
+ * epochs.
+ */
 export function renewLeaders(context: ControllerContext, broker: BrokerRegistration): Moves {
   const records = broker.inControlledShutdown
     ? []
@@ -115,7 +117,7 @@ export function renewLeaders(context: ControllerContext, broker: BrokerRegistrat
   return { records, isWhole: false };
 }
 
-/** The partition, if the broker leads it and nobody else has a replica; else null. */
+/** Returns the partition if the broker is its leader and only replica, or null otherwise. */
 function ownPartition(
   context: ControllerContext,
   broker: BrokerRegistration,
@@ -126,19 +128,17 @@ function ownPartition(
 }
 
 /**
- * Records that give a leader to partitions that have none but could: a controller may have stopped between
- * two batches of one move.
+ * Elects leaders for leaderless partitions that have an eligible replica. These can exist if the previous
+ * controller failed partway through a multi-batch change.
  */
 export function electMissingLeaders(context: ControllerContext): MetadataRecord[] {
-  // As on a node alone that begins again after a clean stop, where it would be asked for every partition in
-  // vain.
+  // Avoid scanning every partition in vain, for example when a single node restarts after a clean shutdown.
   if (!hasActiveBroker(context)) return [];
   return moveLeaders(context, context.state.index.withoutLeader(), NOTHING);
 }
 
 /**
- * Records that give a leader to partitions that have none and whose topic allows an unclean election, or as
- * many as one batch may have.
+ * Generates the next batch of elections for leaderless partitions whose topic allows unclean leader election.
  */
 export function electUncleanLeaders(context: ControllerContext): Moves {
   if (!hasActiveBroker(context)) return { records: [], isWhole: true };
@@ -166,7 +166,7 @@ function hasActiveBroker(context: ControllerContext): boolean {
   return false;
 }
 
-/** Records that remove a broker's registration. */
+/** Generates the records that remove a broker from every ISR and unregister it. */
 export function removeBroker(context: ControllerContext, broker: BrokerRegistration): MetadataRecord[] {
   const { index } = context.state;
   const partitions = distinct([...index.withIsrMember(broker.id), ...index.withElrMember(broker.id)]);
@@ -177,9 +177,9 @@ export function removeBroker(context: ControllerContext, broker: BrokerRegistrat
 }
 
 /**
- * Records for a new incarnation of a broker, whose predecessor stopped in good order or not. What it kept is
- * still its own, where its directory is. Replicas in a directory that is not there any more may be made anew,
- * without records: they are no better than after an unclean stop.
+ * Generates the partition changes for a new incarnation of a broker. After a clean shutdown, it keeps any
+ * retained leadership whose log directory is still online. Replicas in a missing directory may be recreated
+ * empty, so they are handled as after an unclean shutdown.
  */
 export function replaceIncarnation(
   context: ControllerContext,
@@ -213,7 +213,7 @@ export function replaceIncarnation(
   ];
 }
 
-/** Records for directories of a broker that went offline: it leaves the ISR of all that lay there. */
+/** Removes the broker from the ISR of every partition that it hosts in a failed log directory. */
 export function loseDirectories(
   context: ControllerContext,
   broker: BrokerRegistration,
@@ -227,8 +227,8 @@ export function loseDirectories(
     const at = partition?.replicas.indexOf(broker.id) ?? -1;
     return at >= 0 && offline.includes(partition?.directories[at] as Uuid);
   });
-  // The registration comes last: the records may take several batches, and if the controller dies between
-  // two, the broker's next heartbeat reports the directory again.
+  // Update the registration last. The records may span several batches, and if the controller fails partway
+  // through, the broker's next heartbeat reports the directory again.
   return [
     ...moveLeaders(context, hit, { ...NOTHING, removed: broker.id }),
     registrationChange(broker, { logDirs: left }),
@@ -236,8 +236,7 @@ export function loseDirectories(
 }
 
 /**
- * Records that give each of these partitions the ISR and the leader that the change leaves it; `maxRecords`
- * at most.
+ * Generates up to `maxRecords` records that update the ISR and leader of `partitions` after a broker change.
  */
 function moveLeaders(
   context: ControllerContext,
@@ -250,7 +249,7 @@ function moveLeaders(
   let rules: ReturnType<typeof topicRules> | null = null;
   for (const { topicId, partitionId } of partitions) {
     if (records.length >= maxRecords) break;
-    // Those of a topic come in a row.
+    // Partitions are grouped by topic, so the rules are looked up once per topic.
     if (topic?.id !== topicId || rules === null) {
       topic = context.state.image.topics.byId(topicId) as TopicImage;
       rules = topicRules(context, topic.name);
@@ -280,7 +279,7 @@ function moveLeaders(
 }
 
 /**
- * A partition may be in the ISR index and in the ELR index, never in both for one broker; kept safe for both.
+ * Removes duplicates. This is defensive, since a broker is never in both the ISR and the ELR of a partition.
  */
 function distinct(partitions: readonly TopicIdPartition[]): TopicIdPartition[] {
   const seen = new Set<string>();
@@ -290,7 +289,7 @@ function distinct(partitions: readonly TopicIdPartition[]): TopicIdPartition[] {
   });
 }
 
-/** A BrokerRegistrationChangeRecord at the lowest version that holds what changes. */
+/** Builds a BrokerRegistrationChangeRecord with the lowest version that can represent the change. */
 function registrationChange(
   broker: BrokerRegistration,
   change: { fenced?: number; inControlledShutdown?: number; logDirs?: Uuid[] },

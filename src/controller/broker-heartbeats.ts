@@ -1,62 +1,49 @@
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { TopicIdPartition } from './replica-index.ts';
 
-/**
- * What the active controller remembers of a broker's heartbeats. Not in the log: a new controller starts
- * afresh.
- */
+/** A broker's heartbeat state. It is not persisted, so a new active controller starts from scratch. */
 interface Contact {
-  /** Epoch of the incarnation it belongs to. */
+  /** Broker epoch that this state belongs to. */
   readonly epoch: number;
-  /**
-   * Time the session counts from, monotonic: the last heartbeat or the start of the leadership; null without
-   * either.
-   */
+  /** Monotonic time of the last heartbeat or of controller activation; null if the broker has no session. */
   lastMs: number | null;
-  /** When its connection was lost, monotonic; null while it has one, as far as is known. */
+  /** Monotonic time at which the connection was lost; null while the broker is presumed connected. */
   lostMs: number | null;
-  /** False for an incarnation that is known not to run any more, though its session has not ended. */
+  /** False if this incarnation is known to have exited, even though its session has not expired. */
   readonly mayLive: boolean;
-  /** Metadata offset the broker last said it had applied; -1 before. */
+  /** Last metadata offset that the broker reported as applied; -1 before its first heartbeat. */
   metadataOffset: number;
-  /**
-   * Offset of the last record that moved leaders away for its controlled shutdown; -1 when not shutting down.
-   */
+  /** Offset of the last leadership change written for controlled shutdown; -1 if not shutting down. */
   controlledShutdownOffset: number;
   /**
-   * Its partitions are being moved in several batches, of which the next is due: for its shutdown, or to
-   * fence it whether it is heard of again or not.
+   * The multi-batch transition in progress, if any. Once started, fencing completes even if heartbeats
+   * resume.
    */
   moving: 'no' | 'shutdown' | 'fence';
-  /**
-   * The partitions that it keeps leading while it is stopped and that have no new epoch yet; null before the
-   * first has.
-   */
+  /** Retained partitions that still need a leader epoch bump; null until the first bump. */
   unrenewed: Iterator<TopicIdPartition> | null;
-  /** All of them have their new epoch. */
+  /** Whether the leader epochs of all retained partitions have been bumped. */
   hasRenewed: boolean;
 }
 
-/**
- * Sessions of the brokers: who was heard of when, and how far each has come. Lives as long as one leadership.
- */
+/** Tracks each broker's session and metadata offset. The state is reset on controller activation. */
 export class BrokerHeartbeats {
   readonly #sessionTimeoutMs: number;
   readonly #lostTimeoutMs: number;
   #contacts = new Map<number, Contact>();
-  /** Brokers that were fenced because they were silent. */
+  /** Number of brokers fenced because their session expired. */
   timedOutCount = 0;
 
-  /** @param lostTimeoutMs the session timeout of a broker whose connection is gone, from then on */
+  /** @param disconnectTimeoutMs how long a session survives after the broker's connection is lost */
   constructor(sessionTimeoutMs: number, lostTimeoutMs: number) {
     this.#sessionTimeoutMs = sessionTimeoutMs;
     this.#lostTimeoutMs = lostTimeoutMs;
   }
 
   /**
-   * Begins a leadership: every unfenced broker has a full session from now on. `deadBrokerId` is known not to
-   * run (it shares the controller's process, which has just started): its next incarnation need not wait for
-   * the end of that session.
+   * Gives every unfenced broker a new session. Called on controller activation.
+   * @param deadBrokerId a broker known to have exited because it shares the controller's process, which has
+   * just started. Its next incarnation can register without waiting for the session to expire.
    */
   restart(image: MetadataImage, nowMs: number, deadBrokerId: number | null): void {
     this.#contacts = new Map();
@@ -66,7 +53,7 @@ export class BrokerHeartbeats {
     }
   }
 
-  /** A heartbeat of the incarnation with that epoch. */
+  /** Records a heartbeat. */
   touch(brokerId: number, epoch: number, metadataOffset: number, nowMs: number): void {
     const contact = this.#contact(brokerId, epoch);
     contact.lastMs = nowMs;
@@ -74,7 +61,10 @@ export class BrokerHeartbeats {
     contact.metadataOffset = metadataOffset;
   }
 
-  /** Extends a running session when a heartbeat arrives; it may wait in the queue for a long time. */
+  /**
+   * Extends an existing session as soon as a heartbeat is received, since the request may be queued for a
+   * long time.
+   */
   arrived(brokerId: number, epoch: number, nowMs: number): void {
     const contact = this.#contacts.get(brokerId);
     if (contact?.epoch === epoch && contact.lastMs !== null)
@@ -82,15 +72,14 @@ export class BrokerHeartbeats {
   }
 
   /**
-   * The connection of that incarnation is gone, as that of a process that has ended: it is not waited for as
-   * long as for one that only is silent.
+   * Shortens the session when the broker's connection closes, which usually means that its process has
+   * exited.
    */
   lost(brokerId: number, epoch: number, nowMs: number): void {
     const contact = this.#contacts.get(brokerId);
     if (contact?.epoch === epoch) contact.lostMs ??= nowMs;
   }
 
-  /** True if that incarnation was heard of within the session timeout. */
   hasValidSession(brokerId: number, epoch: number, nowMs: number): boolean {
     const contact = this.#contacts.get(brokerId);
     if (contact === undefined || contact.epoch !== epoch || contact.lastMs === null || !contact.mayLive) {
@@ -99,14 +88,13 @@ export class BrokerHeartbeats {
     return nowMs < this.#lastMoment(contact, contact.lastMs);
   }
 
-  /** Notes that the leaders of a broker that is shutting down were moved by records up to `offset`. */
   setControlledShutdownOffset(brokerId: number, epoch: number, offset: number): void {
     this.#contact(brokerId, epoch).controlledShutdownOffset = offset;
   }
 
   /**
-   * The partitions that a broker keeps while it is stopped, each once: whoever takes one gives it its new
-   * epoch. `all` lists them for the first who asks.
+   * Returns the shared iterator over the retained partitions that still need a leader epoch bump. The caller
+   * must bump every partition it consumes. The first call creates the iterator with `listPartitions`.
    */
   unrenewedLeaders(
     brokerId: number,
@@ -116,22 +104,20 @@ export class BrokerHeartbeats {
     return (this.#contact(brokerId, epoch).unrenewed ??= all());
   }
 
-  /** True once all leaders that a broker keeps have their new epoch. */
+  /** Whether the leader epochs of all retained partitions have been bumped. */
   hasRenewedLeaders(brokerId: number, epoch: number): boolean {
     return this.#contact(brokerId, epoch).hasRenewed;
   }
 
-  /** Notes that they have. */
   setRenewedLeaders(brokerId: number, epoch: number): void {
     this.#contact(brokerId, epoch).hasRenewed = true;
   }
 
-  /** Notes whether partitions of the broker are left to be moved away, and for what. */
   setMoving(brokerId: number, epoch: number, moving: 'no' | 'shutdown' | 'fence'): void {
     this.#contact(brokerId, epoch).moving = moving;
   }
 
-  /** A broker whose shutdown waits for more of its partitions to be moved, null without one. */
+  /** Returns a broker whose controlled shutdown needs another batch of partition changes, or null. */
   shuttingDown(image: MetadataImage): number | null {
     for (const [brokerId, { epoch, moving }] of this.#contacts) {
       const broker = image.cluster.broker(brokerId);
@@ -140,12 +126,12 @@ export class BrokerHeartbeats {
     return null;
   }
 
-  /** Offset that all active brokers must have applied before this one may stop. */
+  /** Offset that all active brokers must have applied before this broker may shut down. */
   controlledShutdownOffset(brokerId: number, epoch: number): number {
     return this.#contact(brokerId, epoch).controlledShutdownOffset;
   }
 
-  /** Least metadata offset that the unfenced brokers have said to have applied; Infinity without any. */
+  /** Lowest metadata offset reported by an active broker; Infinity if there are no active brokers. */
   lowestActiveOffset(image: MetadataImage): number {
     let lowest = Infinity;
     for (const broker of image.cluster.brokers.values()) {
@@ -155,7 +141,7 @@ export class BrokerHeartbeats {
     return lowest;
   }
 
-  /** Unfenced brokers whose session has ended, by id. */
+  /** Returns the ids of unfenced brokers whose session has expired, in ascending order. */
   staleBrokers(image: MetadataImage, nowMs: number): number[] {
     const stale: number[] = [];
     for (const broker of image.cluster.brokers.values()) {
@@ -164,7 +150,9 @@ export class BrokerHeartbeats {
     return stale.sort((a, b) => a - b);
   }
 
-  /** When the next session of an unfenced broker ends, null without one. */
+  /**
+   * Returns the next session expiry, 0 if a controlled shutdown has work pending, or null if neither applies.
+   */
   nextDeadlineMs(image: MetadataImage): number | null {
     if (this.shuttingDown(image) !== null) return 0;
     let next = Infinity;
@@ -175,7 +163,7 @@ export class BrokerHeartbeats {
   }
 
   /**
-   * Gives every running session its full time again: it was the controller that was away, not the brokers.
+   * Restarts all session timers. Called after a controller stall, which must not cause brokers to be fenced.
    */
   extendAll(nowMs: number): void {
     for (const contact of this.#contacts.values()) {
@@ -184,7 +172,7 @@ export class BrokerHeartbeats {
     }
   }
 
-  /** An unfenced broker that was never heard of has no session: `-Infinity`. */
+  /** Returns `-Infinity` if the broker has no session or is already being fenced. */
   #endOfSession(brokerId: number, epoch: number): number {
     const contact = this.#contact(brokerId, epoch);
     const { lastMs, moving } = contact;

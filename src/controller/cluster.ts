@@ -24,9 +24,9 @@ import type { ControllerResult } from './controller-request.ts';
 type Registration = ControllerApis[typeof ApiKey.BROKER_REGISTRATION]['request'];
 
 /**
- * BrokerRegistration (formats §27): a new incarnation gets the offset of its record as broker epoch and
- * begins fenced; the same incarnation keeps what it has. Another incarnation is refused while the former one
- * has a session; a fenced one has none.
+ * Handles BrokerRegistration. A new incarnation starts fenced, with the offset of its record as the broker
+ * epoch. A repeated registration keeps its epoch and state. A new incarnation is rejected while the previous
+ * one is unfenced and has a valid session.
  */
 export function registerBroker(
   context: ControllerContext,
@@ -53,15 +53,15 @@ export function registerBroker(
     isMigratingZkBroker: false,
     logDirs: request.logDirs,
   });
-  // Before v3 a broker cannot say how it stopped.
+  // Before v3, a broker cannot report a clean shutdown.
   const wasClean = apiVersion >= 3 && existing?.epoch === request.previousBrokerEpoch;
   const cleanUp: MetadataRecord[] = [
     ...(existing === undefined ? giveUpKept(context) : []),
     ...(isSame ? [] : replaceIncarnation(context, registered(nextOffset), wasClean)),
   ];
   const broker = registered(isSame ? existing.epoch : nextOffset + cleanUp.length);
-  // The registration comes last: the records may take several batches, and a controller that dies between two
-  // leaves a broker that registers again as a new incarnation, so that the rest is cleaned up.
+  // Write the registration last. The records may span several batches, and if the controller fails partway
+  // through, the broker's retry is still treated as a new incarnation, which completes the cleanup.
   const records = [...cleanUp, brokerToRecord(broker, image.features.metadataVersion)];
   return {
     records,
@@ -69,7 +69,7 @@ export function registerBroker(
   };
 }
 
-/** BrokerHeartbeat: the state machine of formats §27. */
+/** Handles BrokerHeartbeat. See `nextState` for the state transitions. */
 export function heartbeat(
   context: ControllerContext,
   request: ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['request'],
@@ -90,10 +90,10 @@ export function heartbeat(
   }
   const lost = loseDirectories(context, broker, request.offlineLogDirs);
   const current = stateOf(broker);
-  // Lost directories first: what the broker may lead is told from the state after them, at its next
-  // heartbeat.
+  // Handle offline directories first and defer any transition to the next heartbeat, because they affect
+  // which partitions the broker may lead.
   const next = lost.length > 0 ? current : nextState(context, broker, request);
-  // A controller that took over in the middle of a shutdown goes on with it here.
+  // Resume a controlled shutdown that was started under the previous controller.
   const isLeading = next === 'controlled-shutdown' && context.state.index.leadsAny(broker.id);
   const isMoving = next !== current || (isLeading && lost.length === 0);
   const records = isMoving ? transition(context, broker, next) : lost;
@@ -110,21 +110,22 @@ export function heartbeat(
   };
 }
 
-/** Fences the brokers whose session has ended. */
+/** Generates the next batch of records for fencing a broker whose session has expired. */
 export function fenceStaleBrokers(context: ControllerContext, nowMs: number): MetadataRecord[] {
   const { cluster } = context.state.image;
-  // One broker a call: its records change whom the next one's partitions can go to.
+  // Fence one broker per call, because its records affect the elections for the next broker's partitions.
   const [stale] = context.heartbeats.staleBrokers(context.state.image, nowMs);
   const broker = stale === undefined ? undefined : cluster.broker(stale);
   if (broker === undefined) return [];
   const { records, isWhole } = fenceInPieces(context, broker);
   if (isWhole) context.heartbeats.timedOutCount++;
-  // Once begun it is done: partitions that nobody else could lead get their leader back when it is unfenced.
+  // Once started, fencing always completes. Partitions that went offline get a leader when the broker is
+  // unfenced.
   context.heartbeats.setMoving(broker.id, broker.epoch, isWhole ? 'no' : 'fence');
   return records;
 }
 
-/** Goes on with the controlled shutdown of a broker whose partitions were too many for one batch. */
+/** Continues a controlled shutdown whose partition changes did not fit in one batch. */
 export function continueShutdown(context: ControllerContext): MetadataRecord[] {
   const { image } = context.state;
   const brokerId = context.heartbeats.shuttingDown(image);
@@ -142,7 +143,6 @@ function beginShutdown(context: ControllerContext, broker: BrokerRegistration): 
   return records;
 }
 
-/** UnregisterBroker. */
 export function unregisterBroker(
   context: ControllerContext,
   request: ControllerApis[typeof ApiKey.UNREGISTER_BROKER]['request'],
@@ -164,9 +164,7 @@ export function unregisterBroker(
   };
 }
 
-/**
- * State of a registered broker, formats §27. `shutdown-now` is the answer that lets it go; it is fenced then.
- */
+/** State of a registered broker. In `shutdown-now`, the broker is fenced and permitted to exit. */
 type BrokerState = 'fenced' | 'unfenced' | 'controlled-shutdown' | 'shutdown-now';
 
 function stateOf(broker: BrokerRegistration): BrokerState {
@@ -197,7 +195,7 @@ function nextState(
   }
 }
 
-/** True if a broker that keeps its leaders has a new epoch for all of them. */
+/** Whether the broker retains leadership and all of its leader epochs have been bumped. */
 function hasRenewed(context: ControllerContext, { id, epoch }: BrokerRegistration): boolean {
   return keepsLeaders(context, id) && context.heartbeats.hasRenewedLeaders(id, epoch);
 }

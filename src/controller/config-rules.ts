@@ -19,7 +19,7 @@ import {
 } from '../config/topic-config.ts';
 import { type ApiError, apiError } from './controller-request.ts';
 
-/** Where the value of a config comes from, formats §30. */
+/** Protocol codes for the source of a config value. */
 const ConfigSource = {
   TOPIC: 1,
   DYNAMIC_BROKER: 2,
@@ -28,7 +28,7 @@ const ConfigSource = {
   DEFAULT: 5,
 } as const;
 
-/** A config in force, as answers show it. */
+/** An effective config value, as reported in responses. */
 export interface DescribedConfig {
   readonly name: string;
   readonly value: string | null;
@@ -38,12 +38,11 @@ export interface DescribedConfig {
   readonly isSensitive: boolean;
 }
 
-/** Name of the config that decides how small an ISR still takes writes. */
 export const MIN_INSYNC_REPLICAS = 'min.insync.replicas';
 
 /**
- * What the controller knows of configs: the definitions, the static values of this node, and over them the
- * dynamic values of the image it is given at each call.
+ * Validates and resolves configs for the controller. Dynamic values from the image passed to each call
+ * override this node's static values.
  */
 export class ConfigRules {
   readonly #broker: BrokerConfig;
@@ -54,53 +53,47 @@ export class ConfigRules {
     this.#dynamic = new DynamicBrokerConfigs(broker);
   }
 
-  /** `num.partitions`. */
   get defaultPartitionCount(): number {
     return this.#broker.get('num.partitions');
   }
 
-  /** `default.replication.factor`. */
   get defaultReplicationFactor(): number {
     return this.#broker.get('default.replication.factor');
   }
 
-  /** `min.insync.replicas` of this node, static. */
   get staticMinInsyncReplicas(): number {
     return this.#broker.get(MIN_INSYNC_REPLICAS);
   }
 
-  /** `broker.session.timeout.ms`. */
   get brokerSessionTimeoutMs(): number {
     return this.#broker.get('broker.session.timeout.ms');
   }
 
   /**
-   * How long a broker may be silent once its connection is gone: one that lives makes a new one with its next
-   * heartbeat (`broker.heartbeat.interval.ms`), and that may take half as long again.
+   * Session timeout after a broker's connection is lost. A live broker reconnects with its next heartbeat, so
+   * this allows one heartbeat interval plus a 50% margin.
    */
   get lostBrokerTimeoutMs(): number {
     return 1.5 * this.#broker.get('broker.heartbeat.interval.ms');
   }
 
-  /** `unclean.leader.election.interval.ms`. */
   get uncleanElectionIntervalMs(): number {
     return this.#broker.get('unclean.leader.election.interval.ms');
   }
 
-  /** `leader.imbalance.check.interval.seconds`; null if `auto.leader.rebalance.enable` is off. */
+  /** Null if automatic leader rebalancing is disabled. */
   get leaderImbalanceIntervalMs(): number | null {
     if (!this.#broker.get('auto.leader.rebalance.enable')) return null;
     return this.#broker.get('leader.imbalance.check.interval.seconds') * 1000;
   }
 
-  /** `delete.topic.enable`. */
   get deleteTopicEnable(): boolean {
     return this.#broker.get('delete.topic.enable');
   }
 
   /**
-   * Checks all dynamic configs of a resource together, of a broker each by itself: only the broker has the
-   * rest. Null if they are valid.
+   * Validates a resource's dynamic configs as a whole and returns null if they are valid. Broker configs are
+   * validated individually, because only the broker knows its full configuration.
    */
   validate(type: number, name: string, entries: ReadonlyMap<string, string>): ApiError | null {
     switch (type) {
@@ -126,7 +119,7 @@ export class ConfigRules {
   }
 
   /**
-   * Every config of a topic with its value and where that comes from; internal ones only where the topic sets
+   * Returns the value and source of every topic config. Internal configs are included only if the topic sets
    * them.
    */
   describeTopic(configs: ConfigurationsImage, own: ConfigEntries): DescribedConfig[] {
@@ -145,7 +138,7 @@ export class ConfigRules {
     return described.sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  /** The effective value of a config of a topic. */
+  /** Returns the effective value of a topic config. */
   topicValue<K extends TopicConfigName>(
     configs: ConfigurationsImage,
     topic: string,
@@ -155,7 +148,10 @@ export class ConfigRules {
     return topicConfigValue(configInForce(this.#dynamic, configs), own, name).value as TopicConfigValue<K>;
   }
 
-  /** The topic's own value, else this node's dynamic one, the cluster's, or the one in this node's file. */
+  /**
+   * Precedence: topic override, dynamic broker config, dynamic cluster default, static broker config,
+   * default.
+   */
   #sourceOf(configs: ConfigurationsImage, own: ConfigEntries, name: TopicConfigName): number {
     if (own.has(name)) return ConfigSource.TOPIC;
     const { serverDefaults }: TopicConfigDefinition = topicConfigs[name];

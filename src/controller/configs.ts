@@ -19,7 +19,10 @@ import type { ControllerApis } from '../metadata/channel/controller-apis.ts';
 import { type ApiError, type ControllerResult, apiError } from './controller-request.ts';
 import { topicNameProblem } from '../metadata/topic-names.ts';
 
-/** IncrementalAlterConfigs (KIP-339): each resource for itself, all of its changes or none. */
+/**
+ * Handles IncrementalAlterConfigs (KIP-339). Each resource is altered atomically and independently of the
+ * others.
+ */
 export function incrementalAlterConfigs(
   context: ControllerContext,
   request: ControllerApis[typeof ApiKey.INCREMENTAL_ALTER_CONFIGS]['request'],
@@ -31,7 +34,7 @@ export function incrementalAlterConfigs(
   return alterResources(context, alterations, request.validateOnly);
 }
 
-/** AlterConfigs: the given configs replace all that the resource had. */
+/** Handles AlterConfigs, which replaces all dynamic configs of each resource. */
 export function alterConfigs(
   context: ControllerContext,
   request: ControllerApis[typeof ApiKey.ALTER_CONFIGS]['request'],
@@ -45,7 +48,7 @@ export function alterConfigs(
   return alterResources(context, alterations, request.validateOnly);
 }
 
-/** Config records for a topic that is about to be made, or why it may not have these configs. */
+/** Returns the config records for a new topic, or an error if the configs are invalid. */
 export function newTopicConfigs(
   context: ControllerContext,
   topic: string,
@@ -85,7 +88,7 @@ function alterResources(
   };
 }
 
-/** Records that make the changes to a resource, or why they cannot be made. */
+/** Returns the records that apply an alteration, or an error if it is invalid. */
 function changeRecords(
   context: ControllerContext,
   alteration: ConfigAlteration,
@@ -96,8 +99,8 @@ function changeRecords(
   const result = applyOperations(resourceType, present, operations);
   if ('errorCode' in result) return result;
   const altered = new Set(operations.map(({ name }) => name));
-  // What is stored of a broker's configs was good when it came; only topics' and groups' values must fit
-  // together here.
+  // Stored broker configs were validated when they were set, so only the altered ones are checked. Other
+  // resources are validated as a whole.
   const isBroker = resourceType === ConfigResourceType.BROKER;
   const checked = isBroker ? new Map([...result].filter(([name]) => altered.has(name))) : result;
   const hasElr = features.level(ELR_FEATURE) > 0;
@@ -145,8 +148,8 @@ function* clearElrRecords(
 }
 
 /**
- * With eligible leader replicas all nodes go by one minimum: the cluster always has it, and no broker has its
- * own.
+ * With ELR enabled, all nodes must use the same `min.insync.replicas`. The cluster-level value cannot be
+ * removed, and broker-level overrides are not allowed.
  */
 function minInsyncReplicasProblem(
   { resourceType, resourceName, operations }: ConfigAlteration,
@@ -163,7 +166,6 @@ function minInsyncReplicasProblem(
   return apiError(ErrorCode.INVALID_CONFIG, why);
 }
 
-/** Why no resource can have this name, or null. */
 function nameProblem({ resourceType, resourceName }: ConfigAlteration): ApiError | null {
   const isEmpty = resourceName === '';
   switch (resourceType) {
@@ -185,7 +187,6 @@ function nameProblem({ resourceType, resourceName }: ConfigAlteration): ApiError
   }
 }
 
-/** Why a resource with a good name can have no configs, or null. */
 function existenceProblem(
   context: ControllerContext,
   { resourceType, resourceName }: ConfigAlteration,

@@ -9,15 +9,18 @@ import type { ApiError } from './controller-request.ts';
 import type { ControllerState } from './controller-state.ts';
 import type { PartitionRules } from './partition-change.ts';
 
-/** The level of `kraft.version`, which is the quorum's and no metadata. */
+/** Provides the `kraft.version` level, which is stored by the Raft layer instead of in metadata records. */
 export interface KraftVersionSource {
   /** The latest level, committed or not. */
   readonly level: number;
-  /** Why the quorum cannot go up to `level` now; null when it can. */
+  /** Returns the error that currently prevents an upgrade to `level`, or null. */
   refusal(level: number): ApiError | null;
 }
 
-/** What every kind of request works on. Requests read the state; only replaying their records changes it. */
+/**
+ * Context shared by all request handlers. Handlers only read `state`; it changes when their records are
+ * replayed.
+ */
 export interface ControllerContext {
   readonly clusterId: string;
   readonly state: ControllerState;
@@ -27,13 +30,15 @@ export interface ControllerContext {
   readonly kraftVersion: KraftVersionSource;
 }
 
-/** A broker that can lead and be given new replicas: registered, not fenced, not shutting down. */
+/**
+ * Whether a broker is registered, unfenced and not shutting down, so that it can lead and host new replicas.
+ */
 export function isActive(context: ControllerContext, brokerId: number): boolean {
   const broker = context.state.image.cluster.broker(brokerId);
   return broker !== undefined && !broker.fenced && !broker.inControlledShutdown;
 }
 
-/** True if a replica's directory on its broker is online. */
+/** Whether the log directory that holds the broker's replica is online. */
 export function isDirectoryOnline(
   context: ControllerContext,
   partition: PartitionRegistration,
@@ -45,7 +50,7 @@ export function isDirectoryOnline(
   return isOnlineDirectory(directoryOf(partition, brokerId), logDirs);
 }
 
-/** Tells which brokers may lead a partition: those that are active and have its directory online. */
+/** Returns a predicate that accepts active brokers whose replica is in an online directory. */
 export function mayLeadOf(
   context: ControllerContext,
   partition: PartitionRegistration,
@@ -53,7 +58,7 @@ export function mayLeadOf(
   return (brokerId) => isActive(context, brokerId) && isDirectoryOnline(context, partition, brokerId);
 }
 
-/** The rules for the partitions of the named topic, but for who may lead them. */
+/** Returns the topic-level rules for changing a partition. */
 export function topicRules(context: ControllerContext, topic: string): Omit<PartitionRules, 'mayLead'> {
   const { features, configs } = context.state.image;
   return {
@@ -66,7 +71,7 @@ export function topicRules(context: ControllerContext, topic: string): Omit<Part
   };
 }
 
-/** The numbers of the partitions of each topic. */
+/** Yields the partition ids of each topic. */
 export function* allPartitions({ state }: ControllerContext): IterableIterator<{
   readonly topic: string;
   readonly partitions: Iterable<number>;

@@ -7,9 +7,9 @@ import type { ControllerContext } from './controller-context.ts';
 import type { ControllerResult } from './controller-request.ts';
 
 /**
- * ControllerRegistration (KIP-919): where a controller is reached and which features it supports.
- * UpdateFeatures raises no feature beyond what a registered controller supports. A new incarnation replaces
- * the former one.
+ * Handles ControllerRegistration (KIP-919), which records a controller's endpoints and supported features.
+ * UpdateFeatures never raises a feature above what a registered controller supports. A new incarnation
+ * replaces the previous one.
  */
 export function registerController(
   { state }: ControllerContext,

@@ -2,43 +2,38 @@ import type { ErrorCode } from '../base/errors.ts';
 import type { ControllerApiKey, ControllerApis } from '../metadata/channel/controller-apis.ts';
 import type { MetadataRecord } from '../metadata/metadata-record.ts';
 
-/** One request to the controller. */
 export interface ControllerRequest<K extends ControllerApiKey = ControllerApiKey> {
   readonly apiKey: K;
-  /** Version the client asked with: some answers depend on it. */
+  /** Version of the client's request, which affects some responses. */
   readonly apiVersion: number;
   readonly body: ControllerApis[K]['request'];
 }
 
 /**
- * What the controller made of a request. The response may be given once all records are committed; without
- * records at once.
+ * The outcome of a controller operation. The response may be sent once all records are committed, or
+ * immediately if there are none.
  */
 export interface ControllerResult<R> {
-  /**
-   * To be appended in this order, in one batch if `isAtomic`, else in as many as their size asks for; empty
-   * when nothing changes.
-   */
+  /** Records to append in order. Unless `isAtomic` is set, they may be split into several batches. */
   readonly records: readonly MetadataRecord[];
-  /** All or none; where it is not set each record is good by itself. */
+  /** Whether the records must be committed in a single batch. Otherwise each record is valid on its own. */
   readonly isAtomic?: boolean;
   /**
-   * `kraft.version` goes up to this before the records are appended: the quorum writes its own control
+   * Level to upgrade `kraft.version` to before appending the records. The Raft layer writes the control
    * records.
    */
   readonly raisesKraftVersionTo?: number;
-  /** For the log: why the records are due, if no request caused them. */
+  /** Reason to log for records that were not caused by a request. */
   readonly reason?: string;
   readonly response: R;
 }
 
-/** A refusal: a Kafka error code and what the user should know; null takes the code's usual text. */
+/** A Kafka error code with an optional message. A null message selects the code's default text. */
 export interface ApiError {
   readonly errorCode: ErrorCode;
   readonly errorMessage: string | null;
 }
 
-/** An `ApiError`. */
 export function apiError(errorCode: ErrorCode, errorMessage: string | null = null): ApiError {
   return { errorCode, errorMessage };
 }

@@ -9,20 +9,20 @@ import type { MetadataRecord } from '../metadata/metadata-record.ts';
 import { ReplicaIndex, expectedIndex } from './replica-index.ts';
 import { canCollide, collisionForm } from '../metadata/topic-names.ts';
 
-/** Records or topics taken between two points where the loop may have its turn. */
+/** Number of topics to process before yielding to the event loop. */
 const RECORDS_A_SLICE = 128;
 
 /**
- * All that the controller derives from the log: the image with everything appended so far, committed or not,
- * and indexes over it. Changed by `replay` alone; a snapshot is taken at the end of each batch, named by the
- * offset of its last record, and can be rolled back to until it is released.
+ * The controller's in-memory state: the metadata image, including uncommitted records, and its indexes. It
+ * changes only by replaying records. An in-memory snapshot is taken at the last offset of each batch, and the
+ * state can be rolled back to that snapshot until it is released.
  */
 export class ControllerState {
   readonly index: ReplicaIndex;
   readonly #timeline = new Timeline();
   readonly #loader = new MetadataLoader();
   readonly #loaderState: TimelineValue<LoaderState>;
-  /** Topic names that could collide, by their common form. */
+  /** Topic names that could collide, keyed by normalized name. */
   readonly #collisions: TimelineMap<string, PersistentSet<string>>;
 
   constructor() {
@@ -32,36 +32,35 @@ export class ControllerState {
     this.#timeline.snapshot(this.image.provenance.offset);
   }
 
-  /** The state after the last whole batch. */
+  /** The image as of the last complete batch. */
   get image(): MetadataImage {
     return this.#loader.image;
   }
 
-  /** Offset that the next record will be given. */
   get nextOffset(): number {
     return this.image.provenance.offset + 1;
   }
 
-  /** Start of a transaction that has no end yet, or null. */
+  /** Start offset of the open metadata transaction, or null. */
   get transactionStartOffset(): number | null {
     return this.#loader.transactionStartOffset;
   }
 
-  /** A topic whose name collides with `name` without being it, or null. */
+  /** Returns another topic whose name collides with `name`, or null. */
   collidingTopic(name: string): string | null {
     if (!canCollide(name)) return null;
     for (const other of this.#collisions.get(collisionForm(name)) ?? []) if (other !== name) return other;
     return null;
   }
 
-  /** Takes the record at `offset`. @throws BrokerError when it cannot be applied. */
+  /** @throws BrokerError if the record cannot be applied */
   replay(record: MetadataRecord, offset: number): void {
     this.#loader.replay(record, offset);
   }
 
   /**
-   * Ends a batch (or several): the records since the last call count now. Also for control batches, which
-   * have no records for us.
+   * Makes the records replayed since the last call visible. Called at the end of one or more batches,
+   * including control batches, which contain no metadata records.
    */
   *completeBatch(provenance: MetadataProvenance): Steps<MetadataPublication> {
     const publication = yield* this.#loader.completeInSteps(provenance);
@@ -73,8 +72,8 @@ export class ControllerState {
   }
 
   /**
-   * Goes to `image` at once, as a snapshot that a leader sent has it: forgets what was appended above the
-   * last released offset, and replays what differs. The image's offset is above all that was released.
+   * Loads a snapshot received from the leader by rolling back to the last released offset and replaying the
+   * difference to `image`. The image's offset must be higher than the released offset.
    */
   *loadSnapshot(image: MetadataImage): Steps<MetadataPublication> {
     const released = this.#timeline.oldestPosition;
@@ -85,19 +84,19 @@ export class ControllerState {
     return yield* this.completeBatch(image.provenance);
   }
 
-  /** Forgets snapshots below `offset`, where a batch ended: it is committed. */
+  /** Discards the in-memory snapshots below `offset`, which must be the last offset of a committed batch. */
   release(offset: number): void {
     assert(this.#timeline.hasSnapshot(offset), `no batch ended at offset ${offset}`);
     this.#timeline.releaseBelow(offset);
   }
 
-  /** Goes back to the end of the batch whose last record is at `offset`. */
+  /** Rolls back to the end of the batch whose last record is at `offset`. */
   rollbackTo(offset: number): void {
     this.#timeline.rollbackTo(offset);
     this.#loader.restore(this.#loaderState.value);
   }
 
-  /** Asserts that the indexes say what the image says. Costs O(image). */
+  /** Asserts that the indexes are consistent with the image. Costs O(image). */
   checkInvariants(): void {
     const actual = this.index.describe();
     const expected = expectedIndex(this.image.topics);
