@@ -255,7 +255,7 @@ function moveLeaders(
       rules = topicRules(context, topic.name);
     }
     const partition = topic.partition(partitionId);
-    assert(partition !== undefined, `the index names ${topic.name}-${partitionId}, which is not there`);
+    assert(partition !== undefined, `replica index refers to unknown partition ${topic.name}-${partitionId}`);
     const record = changePartition(
       topicId,
       partitionId,

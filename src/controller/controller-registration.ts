@@ -21,7 +21,7 @@ export function registerController(
     errorMessage,
   });
   if (!hasControllerRegistration(state.image.features.metadataVersion)) {
-    const why = 'The metadata.version of the cluster has no controller registrations';
+    const why = "The cluster's metadata.version does not support controller registration";
     return { records: [], response: answer(ErrorCode.UNSUPPORTED_VERSION, why) };
   }
   const { controllerId, incarnationId, listeners, features } = request;

@@ -77,9 +77,9 @@ export class ControllerState {
    */
   *loadSnapshot(image: MetadataImage): Steps<MetadataPublication> {
     const released = this.#timeline.oldestPosition;
-    assert(released !== null, 'the released state is held');
+    assert(released !== null, 'no in-memory snapshot exists for the released offset');
     this.rollbackTo(released);
-    assert(image.provenance.offset >= this.nextOffset, 'a snapshot brings something new');
+    assert(image.provenance.offset >= this.nextOffset, 'snapshot must be ahead of the committed state');
     yield* this.#loader.goTo(image);
     return yield* this.completeBatch(image.provenance);
   }
@@ -100,20 +100,20 @@ export class ControllerState {
   checkInvariants(): void {
     const actual = this.index.describe();
     const expected = expectedIndex(this.image.topics);
-    for (const fact of expected) assert(actual.has(fact), `the replica index lacks: ${fact}`);
-    for (const fact of actual) assert(expected.has(fact), `the replica index has: ${fact}`);
+    for (const fact of expected) assert(actual.has(fact), `replica index is missing an entry: ${fact}`);
+    for (const fact of actual) assert(expected.has(fact), `replica index has an unexpected entry: ${fact}`);
     let colliding = 0;
     for (const { name } of this.image.topics.all()) {
       if (!canCollide(name)) continue;
       colliding++;
       assert(
         this.#collisions.get(collisionForm(name))?.has(name),
-        `topic ${name} is not among the collisions`,
+        `topic ${name} is missing from the collision index`,
       );
     }
     let indexed = 0;
     for (const names of this.#collisions.view().values()) indexed += names.size;
-    assert(indexed === colliding, 'the collisions hold a topic that is not there');
+    assert(indexed === colliding, 'collision index contains an unknown topic');
   }
 
   *#applyCollisions(delta: MetadataDelta): Steps<void> {
