@@ -36,15 +36,15 @@ const PREVIOUS_STATES: Readonly<Record<ClassicGroupState, readonly ClassicGroupS
   Dead: ['Empty', 'PreparingRebalance', 'CompletingRebalance', 'Stable', 'Dead'],
 };
 
-/** The protocol type of consumers, whose subscriptions the coordinator can read. */
+/** The only protocol type whose subscription metadata the coordinator can parse. */
 const CONSUMER_PROTOCOL_TYPE = 'consumer';
-/** Delay between two steps of long work, so that the event loop can run other work in between. */
+/** Delay between the steps of an incremental computation, so that the event loop can run other work. */
 const STEP_DELAY_MS = 1;
 
 /**
- * A classic group: its members agree on a protocol, and the leader computes the assignment. The group is
- * changed in place and is not rolled back with the shard. Code that writes a group record reverts the
- * dependent state itself when the write fails, as in Kafka.
+ * A group that uses the classic rebalance protocol: the members agree on a protocol and the leader computes
+ * the assignment. The group is mutated in place and is not rolled back with the shard. As in Kafka, code that
+ * writes a group record must revert the dependent state itself if the write fails.
  */
 export class ClassicGroup implements Group {
   readonly groupId: string;
@@ -59,30 +59,27 @@ export class ClassicGroup implements Group {
   /** Time of the last state transition, wall clock ms; -1 if unknown. */
   stateSinceMs: number;
   /**
-   * True after a consumer group was converted to this group: the rebalance that must follow may not have
-   * started yet.
+   * True if the group was downgraded from a consumer group and the required rebalance may not have started
+   * yet.
    */
   awaitsRebalance = false;
   /** True if a member joined during the initial rebalance delay. */
   newMemberAdded = false;
-  /**
-   * Topics that the members subscribe to as of this generation; null for protocol types other than
-   * `consumer`.
-   */
+  /** Subscribed topics as of this generation; null for protocol types other than `consumer`. */
   #subscribedTopics: SubscribedTopics | null = null;
   #readTimer: CallbackTimer | null = null;
   readonly members = new Map<string, ClassicMember>();
-  /** Static members by instance id. */
+  /** Maps the instance id of each static member to its member id. */
   readonly staticMembers = new Map<string, string>();
   /** Member ids that were issued and have not joined yet, with their join deadlines (KIP-394). */
   readonly pendingMembers = new Map<string, CallbackTimer>();
   /** Members of this generation that have not sent their SyncGroup. */
   readonly pendingSync = new Set<string>();
-  /** Deadline of the rebalance, then of the SyncGroup requests; null before the first rebalance. */
+  /** Timeouts of the join and sync phases; null before the first rebalance. */
   joinTimer: CallbackTimer | null = null;
   syncTimer: CallbackTimer | null = null;
   #awaitingJoin = 0;
-  /** Number of members that support a protocol, by protocol name. */
+  /** Number of members that support each protocol, by protocol name. */
   readonly #speakers = new Map<string, number>();
 
   constructor(context: ShardContext, groupId: string) {
@@ -108,7 +105,7 @@ export class ClassicGroup implements Group {
     return this.protocolType === null && this.isEmpty && this.pendingMembers.size === 0;
   }
 
-  /** Members with a pending JoinGroup. */
+  /** Number of members with a pending JoinGroup. */
   get awaitingJoinCount(): number {
     return this.#awaitingJoin;
   }
@@ -125,12 +122,10 @@ export class ClassicGroup implements Group {
     return longestMs;
   }
 
-  /** True if the state allows a rebalance to start. */
   get canRebalance(): boolean {
     return PREVIOUS_STATES.PreparingRebalance.includes(this.state);
   }
 
-  /** Moves to another state. */
   transitionTo(state: ClassicGroupState): void {
     assert(PREVIOUS_STATES[state].includes(this.state), `a group does not go from ${this.state} to ${state}`);
     this.previousState = this.state;
@@ -140,7 +135,6 @@ export class ClassicGroup implements Group {
 
   // Members.
 
-  /** Adds a member. */
   add(member: ClassicMember): void {
     if (member.groupInstanceId !== null) {
       assert(!this.staticMembers.has(member.groupInstanceId), 'a static member is there once');
@@ -156,8 +150,8 @@ export class ClassicGroup implements Group {
   }
 
   /**
-   * Removes a member if it exists; if it was the leader, another member becomes the leader. Its pending
-   * requests must have been answered.
+   * Removes a member, if present, and picks a new leader if necessary. The caller must already have completed
+   * the member's pending requests.
    */
   remove(memberId: string): void {
     const member = this.members.get(memberId);
@@ -173,7 +167,6 @@ export class ClassicGroup implements Group {
     this.pendingSync.delete(memberId);
   }
 
-  /** Removes a member id that has not joined. */
   removePending(memberId: string): void {
     const timer = this.pendingMembers.get(memberId);
     if (timer === undefined) return;
@@ -181,7 +174,7 @@ export class ClassicGroup implements Group {
     this.pendingMembers.delete(memberId);
   }
 
-  /** Updates a member's protocols and timeouts; `answer` becomes its pending JoinGroup. */
+  /** Updates a member's protocols and timeouts, and sets its pending JoinGroup callback to `respond`. */
   update(
     member: ClassicMember,
     joined: Pick<ClassicMember, 'protocols' | 'rebalanceTimeoutMs' | 'sessionTimeoutMs'>,
@@ -207,7 +200,7 @@ export class ClassicGroup implements Group {
     this.staticMembers.set(successor.groupInstanceId as string, successor.memberId);
   }
 
-  /** `NONE` if the member id is valid; static members are identified by their instance id. */
+  /** Returns `NONE` if the member id is valid. Static members are identified by their instance id. */
   checkMember(memberId: string, groupInstanceId: string | null): ErrorCode {
     if (groupInstanceId !== null) {
       const known = this.staticMembers.get(groupInstanceId);
@@ -217,7 +210,7 @@ export class ClassicGroup implements Group {
     return this.members.has(memberId) ? ErrorCode.NONE : ErrorCode.UNKNOWN_MEMBER_ID;
   }
 
-  /** Answers a member's pending JoinGroup; false when it has none. */
+  /** Completes the member's pending JoinGroup. Returns false if there is none. */
   answerJoin(member: ClassicMember, answer: JoinAnswer): boolean {
     const { awaitingJoin } = member;
     if (awaitingJoin === null) return false;
@@ -227,7 +220,7 @@ export class ClassicGroup implements Group {
     return true;
   }
 
-  /** Answers a member's pending SyncGroup; false when it has none. */
+  /** Completes the member's pending SyncGroup. Returns false if there is none. */
   answerSync(member: ClassicMember, answer: SyncAnswer): boolean {
     const { awaitingSync } = member;
     if (awaitingSync === null) return false;
@@ -236,7 +229,10 @@ export class ClassicGroup implements Group {
     return true;
   }
 
-  /** If the leader has not joined, elects a member that has. False when no member has joined. */
+  /**
+   * Elects a new leader from the rejoined members if the current leader has not rejoined. Returns false if no
+   * member has rejoined.
+   */
   electJoinedLeader(): boolean {
     if (this.leaderId === null) return false;
     const leader = this.members.get(this.leaderId);
@@ -258,7 +254,10 @@ export class ClassicGroup implements Group {
     return protocols.some(({ name }) => (this.#speakers.get(name) ?? 0) === this.members.size);
   }
 
-  /** Of the protocols that all members support, the one that most members prefer. */
+  /**
+   * Selects a protocol by vote: each member votes for its first choice among the protocols that all members
+   * support.
+   */
   selectProtocol(): string {
     assert(this.members.size > 0, 'an empty group has no protocol');
     const votes = new Map<string, number>();
@@ -285,7 +284,7 @@ export class ClassicGroup implements Group {
     this.pendingSync.clear();
   }
 
-  /** A client may list a protocol twice; it counts once. */
+  /** A protocol that a client lists twice is counted once. */
   #count(protocols: readonly MemberProtocol[], change: number): void {
     for (const name of new Set(protocols.map((protocol) => protocol.name)))
       this.#speakers.set(name, (this.#speakers.get(name) ?? 0) + change);
@@ -300,7 +299,7 @@ export class ClassicGroup implements Group {
     return new SubscribedTopics(metadata);
   }
 
-  /** Reads the members' subscriptions in steps, between requests. */
+  /** Parses the members' subscriptions incrementally, between requests. */
   #readSubscriptions(): void {
     if (this.#subscribedTopics?.advance() !== false) return;
     this.#readTimer ??= new CallbackTimer(() => this.#readSubscriptions());
@@ -309,7 +308,7 @@ export class ClassicGroup implements Group {
 
   // Records.
 
-  /** The record that describes the group with these assignments. Every member must have one. */
+  /** Builds the group metadata record. `assignments` should have an entry for every member. */
   record(assignments: ReadonlyMap<string, Buffer>): CoordinatorRecord {
     return groupMetadataRecord(this.groupId, {
       protocolType: this.protocolTypeText,
@@ -330,7 +329,7 @@ export class ClassicGroup implements Group {
     });
   }
 
-  /** The record of a newly created group. */
+  /** Builds the record for a newly created group. */
   emptyRecord(): CoordinatorRecord {
     return groupMetadataRecord(this.groupId, {
       protocolType: '',
@@ -342,7 +341,7 @@ export class ClassicGroup implements Group {
     });
   }
 
-  /** Restores the state in a record; the members have been added. */
+  /** Restores the group state from a record. The members must already have been added. */
   restore(value: GroupMetadataValue): void {
     this.state = this.members.size === 0 ? 'Empty' : 'Stable';
     this.generationId = value.generation;
@@ -369,8 +368,8 @@ export class ClassicGroup implements Group {
       return ErrorCode.UNKNOWN_MEMBER_ID;
     }
     if (transactional) return ErrorCode.NONE;
-    // The member has the newest generation from its JoinGroup and will receive an assignment: it must retry
-    // after that.
+    // The member has the latest generation from its JoinGroup but no assignment yet. It must retry after the
+    // sync.
     if (this.state === 'CompletingRebalance') return ErrorCode.REBALANCE_IN_PROGRESS;
     const member = this.members.get(memberId);
     if (member !== undefined && (this.state === 'Stable' || this.state === 'PreparingRebalance'))
@@ -412,21 +411,20 @@ export class ClassicGroup implements Group {
     records.push(groupMetadataTombstone(this.groupId));
   }
 
-  // Time.
+  // Timers.
 
   /** Restarts the member's session timeout. */
   keepSession(member: ClassicMember, timeoutMs: number = member.sessionTimeoutMs): void {
     if (member.session !== null) this.#context.schedule(member.session, timeoutMs);
   }
 
-  /** Cancels the timers of the group itself. */
+  /** Cancels the group-level timers, but not the members' session timers. */
   cancelTimers(): void {
     if (this.joinTimer !== null) this.#context.cancel(this.joinTimer);
     if (this.syncTimer !== null) this.#context.cancel(this.syncTimer);
     if (this.#readTimer !== null) this.#context.cancel(this.#readTimer);
   }
 
-  /** Asserts the invariants that hold between two events. */
   checkInvariants(): void {
     let awaiting = 0;
     for (const member of this.members.values()) {

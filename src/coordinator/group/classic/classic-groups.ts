@@ -19,15 +19,15 @@ import {
 import { ClassicRebalance, type ClassicResult, failedJoin } from './classic-rebalance.ts';
 import { ClassicSync } from './classic-sync.ts';
 
-/** State of a converted consumer group that its record does not contain. */
+/** State of a downgraded consumer group that is not stored in its record. */
 interface Adopted {
   readonly protocols: ReadonlyMap<string, readonly MemberProtocol[]>;
   readonly rebalance: boolean;
 }
 
 /**
- * All classic groups of a shard: their requests, their records, and what happens when the shard is loaded and
- * unloaded.
+ * Manages the classic groups of a shard: handles requests, replays records, and reacts to loading and
+ * unloading.
  */
 export class ClassicGroups {
   readonly #state: GroupState;
@@ -42,24 +42,21 @@ export class ClassicGroups {
     this.#sync = new ClassicSync(state, this.#rebalance);
   }
 
-  /** JoinGroup. */
   join(caller: Caller, request: JoinGroupRequest, answer: Answer<JoinAnswer>): ClassicResult {
     return this.#join.join(caller, request, answer);
   }
 
-  /** SyncGroup. */
   sync(request: SyncGroupRequest, answer: Answer<SyncAnswer>): ClassicResult {
     return this.#sync.sync(request, answer);
   }
 
-  /** LeaveGroup. */
   leave(request: Pick<LeaveGroupRequest, 'groupId' | 'members'>): CoordinatorResult<LeaveAnswer> {
     return leaveGroup(this.#state, this.#rebalance, request);
   }
 
   /**
-   * Continues a converted consumer group as a classic group at the next tick. By then its record is replayed
-   * or rolled back. See `ClassicSide`.
+   * Finishes downgrading a consumer group on the next tick, by which time its record has been replayed or
+   * rolled back.
    */
   adopt(groupId: string, generationId: number, init: Adopted): void {
     const { context } = this.#state;
@@ -72,7 +69,7 @@ export class ClassicGroups {
     if (!(group instanceof ClassicGroup) || group.generationId !== generationId) return;
     for (const member of group.members.values()) {
       const spoken = protocols.get(member.memberId);
-      // A member that has rejoined since then has sent its protocols again.
+      // A member that has rejoined in the meantime has already sent its protocols again.
       if (spoken !== undefined && group.state === 'Stable') {
         const { rebalanceTimeoutMs, sessionTimeoutMs } = member;
         group.update(member, { protocols: spoken, rebalanceTimeoutMs, sessionTimeoutMs }, null);
@@ -84,7 +81,6 @@ export class ClassicGroups {
     }
   }
 
-  /** Creates an empty group. */
   create(groupId: string): ClassicGroup {
     const group = new ClassicGroup(this.#state.context, groupId);
     this.#rebalance.arm(group);
@@ -106,7 +102,7 @@ export class ClassicGroups {
           groupInstanceId: member.groupInstanceId,
           clientId: member.clientId,
           clientHost: member.clientHost,
-          // Records of old versions have one timeout for both.
+          // Older record versions have no separate rebalance timeout.
           rebalanceTimeoutMs:
             member.rebalanceTimeout === -1 ? member.sessionTimeout : member.rebalanceTimeout,
           sessionTimeoutMs: member.sessionTimeout,
@@ -121,7 +117,7 @@ export class ClassicGroups {
     this.#state.groups.set(groupId, group);
   }
 
-  /** Starts the session timeouts. A group above its maximum size rebalances in order to shrink. */
+  /** Starts the session timers. A group that exceeds the maximum size is rebalanced to shrink it. */
   onLoaded(): void {
     const { context, config } = this.#state;
     for (const group of this.#all()) {
@@ -131,7 +127,7 @@ export class ClassicGroups {
     }
   }
 
-  /** Redirects pending requests to the new coordinator. */
+  /** Fails pending requests with NOT_COORDINATOR so that clients find the new coordinator. */
   onUnloaded(): void {
     for (const group of this.#all()) {
       group.transitionTo('Dead');
@@ -148,7 +144,6 @@ export class ClassicGroups {
     }
   }
 
-  /** Asserts the invariants that hold between two events. */
   checkInvariants(): void {
     for (const group of this.#all()) group.checkInvariants();
   }

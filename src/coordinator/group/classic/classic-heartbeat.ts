@@ -6,10 +6,12 @@ import type { GroupState } from '../group-state.ts';
 import { ClassicGroup } from './classic-group.ts';
 import type { ClassicMember } from './classic-member.ts';
 
-/** Answer to Heartbeat. */
 export type HeartbeatAnswer = InputOf<typeof HeartbeatResponse>;
 
-/** Heartbeat: restarts the member's session timeout, and tells it to rejoin while the group rebalances. */
+/**
+ * Handles Heartbeat: restarts the member's session timeout and, during a rebalance, tells the member to
+ * rejoin.
+ */
 export function heartbeat(state: GroupState, request: HeartbeatRequest): CoordinatorResult<HeartbeatAnswer> {
   if (request.groupId === '') return refused(ErrorCode.INVALID_GROUP_ID);
   const group = state.groups.get(request.groupId);

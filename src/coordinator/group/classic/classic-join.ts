@@ -11,10 +11,9 @@ import { ClassicGroup } from './classic-group.ts';
 import { ClassicMember, type JoinAnswer, NO_ASSIGNMENT } from './classic-member.ts';
 import { type ClassicRebalance, type ClassicResult, failedJoin, joinAnswer } from './classic-rebalance.ts';
 
-/** The client that sends a request. */
+/** The client that sent a request. */
 export interface Caller {
   readonly clientId: string;
-  /** Address of the client. */
   readonly clientHost: string;
   readonly apiVersion: number;
 }
@@ -26,12 +25,14 @@ interface Join {
   readonly answer: Answer<JoinAnswer>;
 }
 
-/** From this version, a new dynamic member receives its id first and then joins with it (KIP-394). */
+/**
+ * From this version on, a new dynamic member is first issued an id and must then rejoin with it (KIP-394).
+ */
 const FIRST_VERSION_WITH_REQUIRED_MEMBER_ID = 4;
-/** From this version, a leader can be told to skip the assignment (KIP-814). */
+/** From this version on, the response can instruct the leader to skip computing the assignment (KIP-814). */
 const FIRST_VERSION_WITH_SKIPPED_ASSIGNMENT = 9;
 
-/** JoinGroup of classic groups. */
+/** Handles JoinGroup for classic groups. */
 export class ClassicJoin {
   readonly #state: GroupState;
   readonly #rebalance: ClassicRebalance;
@@ -42,8 +43,8 @@ export class ClassicJoin {
   }
 
   /**
-   * Handles the request. `answer` is called once: immediately, or when the rebalance completes. The request's
-   * bytes are copied where they are kept.
+   * Calls `respond` exactly once, either immediately or when the rebalance completes. Copies any request
+   * bytes that it retains.
    */
   join(caller: Caller, request: JoinGroupRequest, answer: Answer<JoinAnswer>): ClassicResult {
     const { config, groups } = this.#state;
@@ -105,8 +106,8 @@ export class ClassicJoin {
   }
 
   /**
-   * During a rebalance only the members that have joined count, so that a group above its maximum size
-   * shrinks to it.
+   * During a rebalance only members that have rejoined count toward the limit, so that an oversized group
+   * shrinks.
    */
   #accepts(group: ClassicGroup, memberId: string): boolean {
     const most = Math.min(this.#state.config.maxGroupSize, GROUP_LIMITS.members);
@@ -249,7 +250,7 @@ export class ClassicJoin {
       case 'PreparingRebalance':
         return rejoin();
       case 'CompletingRebalance':
-        // The member may have missed the answer to its first attempt.
+        // The member may have missed the response to its first attempt.
         if (!member.matches(request.protocols)) return rejoin();
         answer(joinAnswer(group, memberId, isLeader));
         return NOTHING;
@@ -265,8 +266,8 @@ export class ClassicJoin {
 }
 
 /**
- * What a request says about its sender; version 0 has one timeout for both. The bytes are copied because the
- * request's frame is reused.
+ * Extracts the member's protocols and timeouts. Version 0 has no separate rebalance timeout. The metadata is
+ * copied because the request buffer is reused.
  */
 function joined(request: JoinGroupRequest, { apiVersion }: Caller) {
   return {
@@ -281,9 +282,9 @@ function joinedBefore({ protocols, rebalanceTimeoutMs, sessionTimeoutMs }: Class
 }
 
 /**
- * The answer to a static member that replaces its former self. From version 9 it can be told that it is the
- * leader and must skip the assignment. Earlier versions receive the previous leader's id, since a member that
- * believes it is the leader would compute a new assignment.
+ * Builds the response for a static member that rejoined under a new member id. From version 9 on, a leader is
+ * instructed to skip the assignment. Older versions get the previous leader's id instead, because a member
+ * that sees itself as the leader would compute a new assignment.
  */
 function takenOver(
   group: ClassicGroup,
@@ -298,14 +299,14 @@ function takenOver(
   return { ...joinAnswer(group, member.memberId, isLeader), skipAssignment: isLeader };
 }
 
-/** The group's record contains the metadata of one protocol. */
+/** Returns the size of the largest protocol metadata, because the group record stores only one protocol's. */
 function metadataBytes({ protocols }: JoinGroupRequest): number {
   let bytes = 0;
   for (const { metadata } of protocols) bytes = Math.max(bytes, metadata.length);
   return bytes;
 }
 
-/** A UUID in Java's text form. */
+/** Formats a UUID like Java's `UUID.toString()`. */
 function uuidText(uuid: string): string {
   const hex = Buffer.from(uuid, 'base64url').toString('hex');
   return [hex.slice(0, 8), hex.slice(8, 12), hex.slice(12, 16), hex.slice(16, 20), hex.slice(20)].join('-');

@@ -7,12 +7,12 @@ import { ClassicGroup } from './classic-group.ts';
 import type { ClassicMember } from './classic-member.ts';
 import type { ClassicRebalance } from './classic-rebalance.ts';
 
-/** Answer to LeaveGroup in the form of version 3: one entry for each member. */
+/** LeaveGroup response in the version 3 format, with one entry per member. */
 export type LeaveAnswer = InputOf<typeof LeaveGroupResponse>;
 type Identity = LeaveGroupRequest['members'][number];
 
 /**
- * LeaveGroup, normalized to the form of version 3. An administrator may remove a static member by its
+ * Handles a LeaveGroup request normalized to version 3. An admin client may remove a static member by
  * instance id alone.
  */
 export function leaveGroup(

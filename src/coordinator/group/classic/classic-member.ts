@@ -4,9 +4,7 @@ import type { SyncGroupResponse } from '../../../protocol/messages/sync-group.ts
 import type { InputOf } from '../../../protocol/schema.ts';
 import type { Answer } from '../../runtime/coordinator-result.ts';
 
-/** Answer to JoinGroup. */
 export type JoinAnswer = InputOf<typeof JoinGroupResponse>;
-/** Answer to SyncGroup. */
 export type SyncAnswer = InputOf<typeof SyncGroupResponse>;
 
 /** A protocol that a member supports, with its metadata; the coordinator owns the bytes. */
@@ -15,7 +13,6 @@ export interface MemberProtocol {
   readonly metadata: Buffer;
 }
 
-/** No assignment. */
 export const NO_ASSIGNMENT: Buffer = Buffer.alloc(0);
 
 /** Initial state of a member of a classic group. */
@@ -24,7 +21,7 @@ export interface MemberInit {
   /** Set for a static member (KIP-345). */
   readonly groupInstanceId: string | null;
   readonly clientId: string;
-  /** With the leading slash of Java's addresses. */
+  /** Includes the leading slash of Java's `InetAddress.toString()`. */
   readonly clientHost: string;
   readonly rebalanceTimeoutMs: number;
   readonly sessionTimeoutMs: number;
@@ -34,8 +31,8 @@ export interface MemberInit {
 }
 
 /**
- * A member of a classic group. Its pending requests (a JoinGroup that waits for other members, a SyncGroup
- * that waits for the leader) exist as long as the shard is loaded.
+ * A member of a classic group. Its pending requests (a JoinGroup waiting for the other members, a SyncGroup
+ * waiting for the leader) are held in memory only while the shard is loaded.
  */
 export class ClassicMember {
   readonly memberId: string;
@@ -48,13 +45,13 @@ export class ClassicMember {
   protocols: readonly MemberProtocol[];
   assignment: Buffer;
   /**
-   * True until the member's first JoinGroup is answered: before that it does not know its id and cannot send
+   * True until the member's first JoinGroup completes. Until then it does not know its id and cannot send
    * heartbeats.
    */
   isNew = false;
   awaitingJoin: Answer<JoinAnswer> | null = null;
   awaitingSync: Answer<SyncAnswer> | null = null;
-  /** Session timeout; set by the group. */
+  /** Set by the group. */
   session: CallbackTimer | null = null;
 
   constructor(init: MemberInit) {
@@ -70,14 +67,13 @@ export class ClassicMember {
   }
 
   /**
-   * True while a request of the member is pending: that counts as a heartbeat, except for a new member, whose
-   * client may have disconnected.
+   * A pending request is treated as a heartbeat, except for a new member, whose client may have disconnected.
    */
   get hasSatisfiedHeartbeat(): boolean {
     return !this.isNew && (this.awaitingJoin !== null || this.awaitingSync !== null);
   }
 
-  /** Its metadata for a protocol, or undefined when it does not support the protocol. */
+  /** Returns the member's metadata for a protocol, or undefined if the member does not support it. */
   metadata(protocolName: string): Buffer | undefined {
     return this.protocols.find(({ name }) => name === protocolName)?.metadata;
   }

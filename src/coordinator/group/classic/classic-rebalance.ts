@@ -6,12 +6,12 @@ import type { GroupState } from '../group-state.ts';
 import type { ClassicGroup } from './classic-group.ts';
 import { type ClassicMember, type JoinAnswer, NO_ASSIGNMENT } from './classic-member.ts';
 
-/** Records or nothing; classic groups answer through the callbacks of pending requests. */
+/** A result without a response: classic groups respond through the callbacks of their pending requests. */
 export type ClassicResult = CoordinatorResult<never>;
 
 /**
- * Moves a classic group from one generation to the next: `begin` → members join → `completeJoin` → the
- * leader's SyncGroup → stable. It also handles the timeouts of members and of the rebalance.
+ * Drives a classic group from one generation to the next: `prepareRebalance` → members join → `completeJoin`
+ * → the leader's SyncGroup → Stable. Also handles the session and rebalance timeouts.
  */
 export class ClassicRebalance {
   readonly #state: GroupState;
@@ -20,26 +20,26 @@ export class ClassicRebalance {
     this.#state = state;
   }
 
-  /** Sets the callbacks of the group's timers; called once for every classic group. */
+  /** Creates the group's timers. Called once per group. */
   arm(group: ClassicGroup): void {
     group.joinTimer = this.#timer(group, () => this.completeJoin(group));
     group.syncTimer = this.#timer(group, () => this.#syncExpired(group));
     for (const member of group.members.values()) this.watch(group, member);
   }
 
-  /** Creates a member's session timer; `keepSession` starts it. */
+  /** Creates a member's session timer; `resetSessionTimeout` starts it. */
   watch(group: ClassicGroup, member: ClassicMember): void {
     member.session = this.#timer(group, () => this.#sessionExpired(group, member));
   }
 
-  /** Issues a member id that must join within the session timeout. */
+  /** Registers an issued member id, which expires unless the member joins within the session timeout. */
   addPending(group: ClassicGroup, memberId: string, sessionTimeoutMs: number): void {
     const timer = this.#timer(group, () => this.#pendingExpired(group, memberId));
     group.pendingMembers.set(memberId, timer);
     this.#state.context.schedule(timer, sessionTimeoutMs);
   }
 
-  /** Starts a rebalance if the state allows one, else completes the current one if possible. */
+  /** Starts a rebalance if the state allows it; otherwise tries to complete the current join phase. */
   beginOrComplete(group: ClassicGroup): ClassicResult {
     return group.canRebalance ? this.begin(group) : this.maybeCompleteJoin(group);
   }
@@ -62,8 +62,8 @@ export class ClassicRebalance {
   }
 
   /**
-   * Completes the join phase when all members have joined. The first rebalance of a group waits for the
-   * initial rebalance delay nevertheless.
+   * Completes the join phase if all members have joined. A group's first rebalance always waits for the
+   * initial rebalance delay.
    */
   maybeCompleteJoin(group: ClassicGroup): ClassicResult {
     if (group.state !== 'PreparingRebalance' || group.previousState === 'Empty') return NOTHING;
@@ -71,7 +71,8 @@ export class ClassicRebalance {
   }
 
   /**
-   * Continues with the members that have joined. Static members may join later, until their sessions expire.
+   * Completes the join phase with the members that have rejoined. Static members are kept until their
+   * sessions expire.
    */
   completeJoin(group: ClassicGroup): ClassicResult {
     const { context } = this.#state;
@@ -87,7 +88,7 @@ export class ClassicRebalance {
     }
     group.nextGeneration();
     if (group.state === 'Empty') {
-      // A failed write does no harm: after a reload the previous generation would return, without active
+      // A failed write is harmless: a reload would restore the previous generation, which has no active
       // members.
       return recorded([group.record(new Map())], () => {});
     }
@@ -101,13 +102,13 @@ export class ClassicRebalance {
     return NOTHING;
   }
 
-  /** Handles a member's SyncGroup; after the last one the sync timeout is cancelled. */
+  /** Records a member's SyncGroup, and cancels the sync timeout after the last one. */
   synced(group: ClassicGroup, memberId: string): void {
     group.pendingSync.delete(memberId);
     if (group.pendingSync.size === 0) this.#state.context.cancel(this.#syncTimer(group));
   }
 
-  /** Sets every member's assignment and answers the pending SyncGroup requests. */
+  /** Sets every member's assignment and completes the pending SyncGroup requests. */
   propagate(group: ClassicGroup, assignments: ReadonlyMap<string, Buffer>): void {
     for (const member of group.members.values()) {
       member.assignment = assignments.get(member.memberId) ?? NO_ASSIGNMENT;
@@ -125,7 +126,7 @@ export class ClassicRebalance {
     }
   }
 
-  /** Clears all assignments and answers the pending SyncGroup requests with the error. */
+  /** Clears all assignments and fails the pending SyncGroup requests with `errorCode`. */
   resetAssignment(group: ClassicGroup, errorCode: ErrorCode): void {
     assert(group.state === 'CompletingRebalance', 'assignments are reset while they are awaited');
     for (const member of group.members.values()) {
@@ -134,15 +135,15 @@ export class ClassicRebalance {
     }
   }
 
-  /** Removes a member whose client may still wait for an answer. */
+  /** Removes a member and fails its pending requests. */
   removeMember(group: ClassicGroup, member: ClassicMember): void {
     group.answerJoin(member, failedJoin('', ErrorCode.UNKNOWN_MEMBER_ID));
-    // Kafka does not answer a pending SyncGroup here; the client would wait until its request times out.
+    // Kafka leaves a pending SyncGroup unanswered here, so its client waits until the request times out.
     group.answerSync(member, { errorCode: ErrorCode.UNKNOWN_MEMBER_ID, assignment: NO_ASSIGNMENT });
     group.remove(member.memberId);
   }
 
-  // Deadlines.
+  // Timeouts.
 
   #sessionExpired(group: ClassicGroup, member: ClassicMember): ClassicResult {
     if (group.members.get(member.memberId) !== member || member.hasSatisfiedHeartbeat) return NOTHING;
@@ -198,8 +199,8 @@ export class ClassicRebalance {
   }
 
   /**
-   * A timer that does nothing after the group was replaced or deleted. It fires again unless that change is
-   * committed, because a rollback restores the group.
+   * Creates a timer that does nothing once the group has been replaced or deleted. If that change is rolled
+   * back, which restores the group, the timer fires again.
    */
   #timer(group: ClassicGroup, work: () => ClassicResult): CallbackTimer {
     const { context, groups } = this.#state;
@@ -214,8 +215,8 @@ export class ClassicRebalance {
 }
 
 /**
- * The current generation as the answer to a member that has joined; the leader's answer lists the members
- * too.
+ * Builds a successful JoinGroup response for the current generation. Only the leader's response lists the
+ * members.
  */
 export function joinAnswer(group: ClassicGroup, memberId: string, withMembers: boolean): JoinAnswer {
   const protocol = group.protocolName ?? '';
@@ -237,7 +238,6 @@ export function joinAnswer(group: ClassicGroup, memberId: string, withMembers: b
   };
 }
 
-/** The answer to a refused JoinGroup. */
 export function failedJoin(memberId: string, errorCode: ErrorCode): JoinAnswer {
   return {
     errorCode,

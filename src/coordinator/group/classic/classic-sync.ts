@@ -7,7 +7,7 @@ import { ClassicGroup } from './classic-group.ts';
 import { type ClassicMember, NO_ASSIGNMENT, type SyncAnswer } from './classic-member.ts';
 import type { ClassicRebalance, ClassicResult } from './classic-rebalance.ts';
 
-/** SyncGroup of classic groups. */
+/** Handles SyncGroup for classic groups. */
 export class ClassicSync {
   readonly #state: GroupState;
   readonly #rebalance: ClassicRebalance;
@@ -18,8 +18,8 @@ export class ClassicSync {
   }
 
   /**
-   * Handles the request. `answer` is called once: immediately, or when the leader's assignment is committed.
-   * The request's bytes are copied where they are kept.
+   * Calls `respond` exactly once, either immediately or when the leader's assignment is committed. Copies any
+   * request bytes that it retains.
    */
   sync(request: SyncGroupRequest, answer: Answer<SyncAnswer>): ClassicResult {
     const refuse = (errorCode: ErrorCode): ClassicResult => {

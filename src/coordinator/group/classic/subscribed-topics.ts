@@ -3,30 +3,30 @@ import { codecOf } from '../../../protocol/codec.ts';
 import { ConsumerProtocolSubscription } from '../../../protocol/messages/consumer-protocol-subscription.ts';
 import { ProtocolError } from '../../../protocol/protocol-error.ts';
 
-/** Topics decoded in one step; takes about a millisecond. */
+/** Number of topics decoded per step, about a millisecond of work. */
 const TOPICS_A_STEP = 2000;
 /**
- * Topic lists that are recognized by their bytes. Most groups have one, and two during a rolling upgrade of
- * their consumers.
+ * Number of encoded topic lists cached to avoid decoding duplicates. Most groups have one distinct list, or
+ * two during a rolling upgrade of their consumers.
  */
 const KNOWN_LISTS = 8;
-/** Bytes of the version before an embedded subscription (formats §19). */
+/** Size of the version prefix of an embedded subscription. */
 const VERSION_BYTES = 2;
 
 /**
- * The topics that the consumers of a classic group subscribe to, read from the metadata of their JoinGroup
- * requests. The metadata can be megabytes, so it is read in steps, or when a caller needs the topics.
+ * The topics that a classic group's consumers subscribe to, parsed from their JoinGroup metadata. The
+ * metadata can be megabytes, so it is parsed incrementally unless a caller needs the topics sooner.
  */
 export class SubscribedTopics {
   #reading: Steps<ReadonlySet<string> | null> | null;
   #topics: ReadonlySet<string> | null = null;
 
-  /** @param metadata of every member, for the protocol of the group's generation */
+  /** @param metadata each member's metadata for the group's selected protocol */
   constructor(metadata: readonly Buffer[]) {
     this.#reading = readTopics(metadata);
   }
 
-  /** Reads one more step; true when all is read. */
+  /** Runs one parsing step. Returns true when parsing is complete. */
   advance(): boolean {
     const step = this.#reading?.next();
     if (step?.done !== true) return this.#reading === null;
@@ -35,7 +35,7 @@ export class SubscribedTopics {
     return true;
   }
 
-  /** The topics of all members; null when a member's metadata cannot be read. */
+  /** The union of all members' topics; null if any member's metadata is malformed. */
   get topics(): ReadonlySet<string> | null {
     if (this.#reading !== null) this.#topics = finishSteps(this.#reading);
     this.#reading = null;
@@ -43,7 +43,7 @@ export class SubscribedTopics {
   }
 }
 
-/** Version 0 is a prefix of every version. */
+/** Decodes every subscription as version 0, which is a prefix of all later versions. */
 function* readTopics(metadata: readonly Buffer[]): Steps<ReadonlySet<string> | null> {
   const topics = new Set<string>();
   const known: Buffer[] = [];
@@ -76,14 +76,14 @@ function decodeTopics(bytes: Buffer): readonly string[] | null {
   }
 }
 
-/** The bytes of the topics in a subscription that can be read. */
+/** Returns the encoded topic list of a valid subscription. */
 function listOf(bytes: Buffer): Buffer {
   let end = VERSION_BYTES + 4;
   for (let left = bytes.readInt32BE(VERSION_BYTES); left > 0; left--) end += 2 + bytes.readInt16BE(end);
   return bytes.subarray(VERSION_BYTES, end);
 }
 
-/** True if the metadata can be read and subscribes to exactly these topics. */
+/** True if the subscription is valid and contains exactly this encoded topic list. */
 function beginsWith(bytes: Buffer, list: Buffer): boolean {
   const userData = VERSION_BYTES + list.length;
   if (bytes.length < userData + 4 || !bytes.subarray(VERSION_BYTES, userData).equals(list)) return false;

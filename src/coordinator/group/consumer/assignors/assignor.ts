@@ -3,27 +3,27 @@ import type { Uuid } from '../../../../base/uuid.ts';
 import type { Partitions } from '../partitions.ts';
 import type { Pace } from './pace.ts';
 
-/** A member as the input of an assignor. */
+/** An assignor's view of a member. */
 export interface MemberSpec {
   readonly memberId: string;
   readonly instanceId: string | null;
-  /** The existing topics that it subscribes to. */
+  /** The subscribed topics that exist. */
   readonly topicIds: ReadonlySet<Uuid>;
-  /** Its previous target assignment. */
+  /** The member's previous target assignment. */
   readonly assignment: Partitions;
 }
 
-/** A group as the input of an assignor. The order of members depends on their ids alone. */
+/** An assignor's view of a group. The order of the members depends only on their ids. */
 export interface GroupSpec {
   readonly members: readonly MemberSpec[];
   /** True if all members subscribe to the same topics. */
   readonly isHomogeneous: boolean;
-  /** Partition count of a topic that has a subscriber. */
+  /** Returns the partition count of a subscribed topic. */
   partitionCount(topicId: Uuid): number;
 }
 
 /**
- * Computes the new target assignment, in slices of the size that `pace` sets; members that are not in the
- * result have no partitions. Pure.
+ * A pure function that computes the new target assignment, yielding whenever `budget` runs out. Members
+ * missing from the result have no partitions.
  */
 export type Assignor = (spec: GroupSpec, pace: Pace) => Steps<ReadonlyMap<string, Partitions>>;

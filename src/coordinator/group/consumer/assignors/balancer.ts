@@ -3,35 +3,34 @@ import { assert } from '../../../../base/assert.ts';
 const NOBODY = -1;
 
 /**
- * Gives partitions to the least loaded members and takes them from the most loaded, without sorting again.
- * Members are sorted by load. The range of members with the same load is known at both ends, and each member
- * of a range is selected once before a member is selected again, so that the loads at the ends change by one
- * at a time.
+ * Picks the least and most loaded members as partitions move between them, without re-sorting. Members are
+ * sorted by load once, and the range of equally loaded members is tracked at each end. Each member of a range
+ * is picked once before any is picked again, so the load at either end changes by one at a time.
  */
 export class Balancer {
   readonly #loads: Int32Array;
   #members: number[] = [];
-  /** End (exclusive) of the members with the least load. */
+  /** Exclusive end of the range of least loaded members. */
   #leastEnd = 0;
   #leastLoad = -1;
   #nextLeast = 0;
   /**
-   * Members from `#mostStart` to `#mostEnd` (exclusive) have the most load; those after it have no partition
-   * to give.
+   * The most loaded members are in `[#mostLoadedStart, #mostLoadedEnd)`. Members after that range have no
+   * partition to give up.
    */
   #mostStart = 0;
   #mostEnd = 0;
   #mostLoad = 1;
   #nextMost = -1;
 
-  /** @param loads partitions of each member; the caller keeps them up to date */
+  /** @param loads partition count per member, which the caller keeps up to date */
   constructor(loads: Int32Array) {
     this.#loads = loads;
   }
 
   /**
-   * Starts with another set of members, at least one; returns the difference between the highest and the
-   * lowest load.
+   * Resets the balancer to a non-empty set of members. Returns the difference between the highest and lowest
+   * load.
    */
   begin(members: readonly number[]): number {
     assert(members.length > 0, 'there is somebody to deal to');
@@ -49,7 +48,7 @@ export class Balancer {
     return most - least;
   }
 
-  /** The member that receives the next partition. */
+  /** Returns the member that should receive the next partition. */
   nextLeastLoaded(): number {
     if (this.#nextLeast >= this.#leastEnd) {
       this.#leastLoad++;
@@ -61,7 +60,7 @@ export class Balancer {
     return this.#members[this.#nextLeast++] as number;
   }
 
-  /** The member that loses the next partition; -1 when there is none. */
+  /** Returns the member that should give up the next partition, or -1 if there is none. */
   nextMostLoaded(): number {
     if (this.#nextMost < this.#mostStart) {
       const isUsedUp = this.#mostEnd <= this.#mostStart && this.#mostStart > 0;
@@ -72,7 +71,7 @@ export class Balancer {
     return this.#nextMost < 0 ? NOBODY : (this.#members[this.#nextMost--] as number);
   }
 
-  /** Excludes the member that `nextMostLoaded` returned last: it has no partition to give. */
+  /** Excludes the member last returned by `nextMostLoaded` because it has no partition to give up. */
   excludeMostLoaded(): void {
     const at = this.#nextMost + 1;
     const last = this.#mostEnd - 1;

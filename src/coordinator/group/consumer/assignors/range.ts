@@ -4,7 +4,7 @@ import { type Partitions, partitionCountOf } from '../partitions.ts';
 import type { GroupSpec, MemberSpec } from './assignor.ts';
 import type { Pace } from './pace.ts';
 
-/** How much of a topic has been assigned. */
+/** Assignment progress for one topic. */
 interface Range {
   readonly partitionCount: number;
   quota: number;
@@ -13,10 +13,10 @@ interface Range {
 }
 
 /**
- * The `range` assignor: each topic is divided into contiguous ranges of partitions, one for each subscriber;
- * if the division has a remainder, the first subscribers get one partition more. Static members come first,
- * ordered by instance id, then the others, ordered by member id. So topics with the same partition count are
- * divided alike, and static members keep their partitions.
+ * The `range` assignor. Each topic is divided into one contiguous partition range per subscriber, and the
+ * first subscribers get one extra partition if the division is uneven. Static members come first, ordered by
+ * instance id, followed by dynamic members ordered by member id. As a result, topics with equal partition
+ * counts are co-partitioned and static members keep their partitions.
  */
 export function* assignRange(spec: GroupSpec, pace: Pace): Steps<ReadonlyMap<string, Partitions>> {
   const members = [...spec.members].sort(byInstanceThenMember);

@@ -6,24 +6,24 @@ import type { GroupSpec } from './assignor.ts';
 import { Balancer } from './balancer.ts';
 import type { Pace } from './pace.ts';
 
-/** Maximum number of passes over all topics before an assignment counts as balanced. */
+/** Maximum number of balancing passes over all topics. */
 const MAX_ROUNDS = 16;
 const NOBODY = -1;
 
-/** A topic during the assignment. */
+/** Assignment state of one topic. */
 interface Topic {
   readonly topicId: Uuid;
   /** Index of the member that owns each partition. */
   readonly owners: Int32Array;
-  /** Indexes of its subscribers. */
+  /** Indexes of the subscribed members. */
   readonly subscribers: number[];
 }
 
 /**
- * `uniform` for members that subscribe to different topics. Members keep the partitions of topics that they
- * subscribe to. Free partitions go to the least loaded subscriber, starting with the topics that have the
- * most partitions for each subscriber. Then topics are balanced one by one, from the most to the least loaded
- * of their subscribers, until a whole pass moves nothing.
+ * The `uniform` assignor for members with different subscriptions. Members keep their partitions of topics
+ * they still subscribe to. Unassigned partitions go to the least loaded subscriber, starting with the topics
+ * that have the most partitions per subscriber. Each topic is then balanced by moving partitions from its
+ * most to its least loaded subscribers, until a full pass moves nothing.
  */
 export function* assignUniformHeterogeneous(
   spec: GroupSpec,
@@ -49,7 +49,7 @@ export function* assignUniformHeterogeneous(
   return yield* targetsOf(spec, topics, pace);
 }
 
-/** The topics that have subscribers, sorted by partitions for each subscriber, highest first. */
+/** Returns the subscribed topics in descending order of partitions per subscriber. */
 function* topicsOf(spec: GroupSpec, pace: Pace): Steps<Topic[]> {
   const topics = new Map<Uuid, Topic>();
   for (const [index, { topicIds }] of spec.members.entries()) {
@@ -101,7 +101,7 @@ function give({ owners }: Topic, partition: number, member: number, loads: Int32
   loads[member] = (loads[member] as number) + 1;
 }
 
-/** Repeats passes until no partition has moved for a whole pass. */
+/** Balances the topics repeatedly until a full pass moves no partition. */
 function* balance(
   topics: readonly Topic[],
   { balancer, loads }: { readonly balancer: Balancer; readonly loads: Int32Array },
@@ -130,7 +130,7 @@ function balanceTopic(topic: Topic, balancer: Balancer, loads: Int32Array): numb
   while (!balancer.isBalanced) {
     let most = balancer.nextMostLoaded();
     while (most !== NOBODY && (owned.get(most)?.length ?? 0) === 0) {
-      // Its load comes from other topics: it has no partition of this one.
+      // This member's load comes entirely from other topics.
       balancer.excludeMostLoaded();
       most = balancer.nextMostLoaded();
     }

@@ -18,10 +18,10 @@ interface Unfilled {
 }
 
 /**
- * `uniform` for members that subscribe to the same topics. The quota is the total number of partitions
- * divided by the number of members. Members keep their partitions up to the quota; the remainder goes, one
- * each, to the first members that already own one more than the quota. The other partitions fill up the
- * remaining members. O(partitions + members).
+ * The `uniform` assignor for members with identical subscriptions. The quota is the total partition count
+ * divided by the member count. Members keep their partitions up to the quota, and the remainder goes, one
+ * each, to the first members that already own more than the quota. Unassigned partitions then fill up the
+ * members below their quota. Runs in O(partitions + members).
  */
 export function* assignUniformHomogeneous(
   spec: GroupSpec,
@@ -67,7 +67,6 @@ export function* assignUniformHomogeneous(
   return targets;
 }
 
-/** Finds the partitions without an owner. */
 function* findFree(spec: GroupSpec, partitionCounts: ReadonlyMap<Uuid, number>, pace: Pace): Steps<Free> {
   const assigned = new Map<Uuid, Uint8Array>();
   for (const [topicId, count] of partitionCounts) assigned.set(topicId, new Uint8Array(count));
@@ -90,8 +89,8 @@ function* findFree(spec: GroupSpec, partitionCounts: ReadonlyMap<Uuid, number>, 
 }
 
 /**
- * What a member keeps of its previous target within the quota, and the rest of the quota; the other
- * partitions become free. An unchanged assignment keeps its map, which saves a large group a thousand maps.
+ * Returns the part of a member's previous target that fits the quota, and the unused quota. Excess partitions
+ * are added to `unassigned`. An unchanged assignment reuses its map, which avoids an allocation per member.
  */
 function keep(
   { assignment }: MemberSpec,
@@ -122,7 +121,7 @@ function keep(
   return { assignment: changed ?? assignment, quota: left };
 }
 
-/** The partitions of a member with some of the free ones. */
+/** Returns `previous` plus the unassigned partitions in `[start, end)`. */
 function filled(
   before: Partitions,
   free: Free,
