@@ -127,7 +127,10 @@ export class ClassicGroup implements Group {
   }
 
   transitionTo(state: ClassicGroupState): void {
-    assert(PREVIOUS_STATES[state].includes(this.state), `a group does not go from ${this.state} to ${state}`);
+    assert(
+      PREVIOUS_STATES[state].includes(this.state),
+      `invalid group state transition from ${this.state} to ${state}`,
+    );
     this.previousState = this.state;
     this.state = state;
     this.stateSinceMs = this.#context.wallMs;
@@ -137,11 +140,11 @@ export class ClassicGroup implements Group {
 
   add(member: ClassicMember): void {
     if (member.groupInstanceId !== null) {
-      assert(!this.staticMembers.has(member.groupInstanceId), 'a static member is there once');
+      assert(!this.staticMembers.has(member.groupInstanceId), 'static member is already in the group');
       this.staticMembers.set(member.groupInstanceId, member.memberId);
     }
     if (this.members.size === 0) this.protocolType = member.protocolType;
-    assert(this.protocolType === member.protocolType, 'members have the protocol type of their group');
+    assert(this.protocolType === member.protocolType, "member protocol type must match the group's");
     this.leaderId ??= member.memberId;
     this.members.set(member.memberId, member);
     this.#count(member.protocols, 1);
@@ -259,11 +262,11 @@ export class ClassicGroup implements Group {
    * support.
    */
   selectProtocol(): string {
-    assert(this.members.size > 0, 'an empty group has no protocol');
+    assert(this.members.size > 0, 'cannot select a protocol for an empty group');
     const votes = new Map<string, number>();
     for (const { protocols } of this.members.values()) {
       const choice = protocols.find(({ name }) => this.#speakers.get(name) === this.members.size);
-      assert(choice !== undefined, 'a member speaks a protocol that all speak');
+      assert(choice !== undefined, 'members must have a protocol in common');
       votes.set(choice.name, (votes.get(choice.name) ?? 0) + 1);
     }
     let best = '';
@@ -432,15 +435,16 @@ export class ClassicGroup implements Group {
       const { groupInstanceId } = member;
       assert(
         groupInstanceId === null || this.staticMembers.get(groupInstanceId) === member.memberId,
-        'static members are found by their instance ids',
+        'static member must be indexed by its instance id',
       );
     }
-    assert(awaiting === this.#awaitingJoin, 'parked JoinGroups are counted');
+    assert(awaiting === this.#awaitingJoin, 'pending JoinGroup count must match the members');
     assert(
       this.state === 'Empty' || this.state === 'Dead' ? this.members.size === 0 : true,
-      'an empty group has no members',
+      'an empty or dead group must have no members',
     );
-    assert(this.leaderId === null || this.members.has(this.leaderId), 'the leader is a member');
-    for (const memberId of this.pendingSync) assert(this.members.has(memberId), 'who is to sync is a member');
+    assert(this.leaderId === null || this.members.has(this.leaderId), 'leader must be a group member');
+    for (const memberId of this.pendingSync)
+      assert(this.members.has(memberId), 'pending sync entry must be a group member');
   }
 }

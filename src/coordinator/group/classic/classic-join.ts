@@ -180,7 +180,7 @@ export class ClassicJoin {
     group.update(member, joined(request, caller), answer);
     if (group.state === 'CompletingRebalance') return this.#rebalance.begin(group);
     if (group.state !== 'Stable') {
-      assert(group.state === 'PreparingRebalance', 'a group with a static member is not empty');
+      assert(group.state === 'PreparingRebalance', 'a group with a static member cannot be empty');
       return this.#rebalance.maybeCompleteJoin(group);
     }
     if (group.protocolName !== group.selectProtocol()) return this.#rebalance.beginOrComplete(group);

@@ -128,7 +128,7 @@ export class ClassicRebalance {
 
   /** Clears all assignments and fails the pending SyncGroup requests with `errorCode`. */
   resetAssignment(group: ClassicGroup, errorCode: ErrorCode): void {
-    assert(group.state === 'CompletingRebalance', 'assignments are reset while they are awaited');
+    assert(group.state === 'CompletingRebalance', 'assignments can only be reset in CompletingRebalance');
     for (const member of group.members.values()) {
       member.assignment = NO_ASSIGNMENT;
       if (group.answerSync(member, { errorCode, assignment: NO_ASSIGNMENT })) group.keepSession(member);

@@ -33,7 +33,7 @@ export class Balancer {
    * load.
    */
   begin(members: readonly number[]): number {
-    assert(members.length > 0, 'there is somebody to deal to');
+    assert(members.length > 0, 'balancer needs at least one member');
     this.#members = [...members].sort((a, b) => this.#load(a) - this.#load(b) || a - b);
     const count = this.#members.length;
     const least = this.#loadAt(0);

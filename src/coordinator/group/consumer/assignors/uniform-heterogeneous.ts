@@ -153,7 +153,7 @@ function* targetsOf(
   for (const { topicId, owners } of topics) {
     owners.forEach((owner, partition) => {
       const target = targets[owner];
-      assert(target !== undefined, 'a partition with subscribers has an owner');
+      assert(target !== undefined, 'every partition of a subscribed topic must have an owner');
       const numbers = target.get(topicId);
       if (numbers === undefined) target.set(topicId, [partition]);
       else numbers.push(partition);

@@ -58,12 +58,12 @@ export function* assignUniformHomogeneous(
   let at = 0;
   for (const { memberId, quota } of unfilled) {
     const before = targets.get(memberId);
-    assert(before !== undefined, 'who is to be filled is a member');
+    assert(before !== undefined, 'unfilled member must have a target assignment');
     targets.set(memberId, filled(before, free, { start: at, end: at + quota }));
     at += quota;
     if (pace.isOver(1 + before.size + quota)) yield;
   }
-  assert(at >= free.numbers.length, 'no partition is left over');
+  assert(at >= free.numbers.length, 'all partitions must be assigned');
   return targets;
 }
 
