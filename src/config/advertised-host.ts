@@ -1,11 +1,10 @@
 import type { NodeListeners } from './listener-config.ts';
 
 /**
- * Makes a configuration in which this machine's name, where it is advertised, is the canonical one. That is
- * only looked up if it is needed.
- *
- * @param make makes the configuration for a name of this machine
- * @param names the name that the machine gives itself, and how the canonical one is found
+ * Builds a configuration that advertises the canonical host name. The DNS lookup is skipped unless a listener
+ * advertises the local host name.
+ * @param make builds the configuration for a host name
+ * @param names the local host name and a function that resolves it to the canonical name
  */
 export async function configureForHost<Config extends { readonly listeners: NodeListeners }>(
   make: (hostName: string) => Config,

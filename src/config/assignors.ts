@@ -3,7 +3,7 @@ import { nearestName } from './nearest.ts';
 
 const PACKAGE = 'org.apache.kafka.coordinator.group.assignor';
 
-/** Assignors that there are, by each name that Kafka accepts for them: a short one and that of the class. */
+/** The built-in assignors, keyed by both names that Kafka accepts: the short name and the class name. */
 export const SERVER_ASSIGNORS = {
   'group.consumer.assignors': new Map([
     ['uniform', 'uniform'],
@@ -20,8 +20,8 @@ export const SERVER_ASSIGNORS = {
 type AssignorConfig = keyof typeof SERVER_ASSIGNORS;
 
 /**
- * Assignors that are asked for and not there. Groups would be assigned by another one: Kafka does not start
- * either when it lacks the class.
+ * Returns a problem for each configured assignor that does not exist. Kafka also fails to start in this case;
+ * falling back to another assignor would silently change group assignments.
  */
 export function missingAssignors(config: ConfigReader): (readonly [AssignorConfig, string])[] {
   const problems: (readonly [AssignorConfig, string])[] = [];

@@ -1,36 +1,38 @@
 import type { ConfigReader } from './config-reader.ts';
 import { configError } from './settings.ts';
 
-/** The authorizer that keeps access rights in the metadata, by the name of Kafka's class. */
+/** Class name of Kafka's authorizer that stores ACLs in the cluster metadata. */
 export const STANDARD_AUTHORIZER = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer';
 
-/** Settings of that authorizer; Kafka's table of broker configs does not have them. */
+/** Settings of the standard authorizer. They are not part of Kafka's broker config definitions. */
 export const AuthorizerSetting = {
   SUPER_USERS: 'super.users',
   ALLOW_WITHOUT_ACL: 'allow.everyone.if.no.acl.found',
 } as const;
 
-/** What an authorizer is configured with. */
 export interface AuthorizerConfig {
-  /** Principals that may do everything, such as `User:admin`. */
+  /** Principals that bypass all ACL checks, such as `User:admin`. */
   readonly superUsers: ReadonlySet<string>;
-  /** Whether resources that no access right is about are open to everyone. */
+  /** Whether everyone may access a resource that has no ACLs. */
   readonly allowsWithoutAcl: boolean;
 }
 
-/** Why the authorizer that is asked for cannot be had; null if it can. */
+/** Returns why the configured authorizer is unsupported, or null if it is supported. */
 export function authorizerProblem(config: ConfigReader): string | null {
   const name = config.get('authorizer.class.name').trim();
   if (name === '' || name === STANDARD_AUTHORIZER) return null;
   return `Odradek does not load Java classes; allowed: ${STANDARD_AUTHORIZER}, or no value, which allows everything to everyone`;
 }
 
-/** A configuration with what was set under names that its tables do not have. */
+/** A `ConfigReader` that also exposes settings without a config definition. */
 interface SettingsReader extends ConfigReader {
   settingText(name: string): string | undefined;
 }
 
-/** How the authorizer is configured; null if there is none. @throws BrokerError `CONFIG_INVALID` */
+/**
+ * Returns the authorizer's configuration, or null if authorization is disabled.
+ * @throws BrokerError `CONFIG_INVALID`
+ */
 export function authorizerConfig(config: SettingsReader): AuthorizerConfig | null {
   if (config.get('authorizer.class.name').trim() === '') return null;
   const { SUPER_USERS, ALLOW_WITHOUT_ACL } = AuthorizerSetting;

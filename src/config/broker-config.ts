@@ -16,15 +16,15 @@ import { complaint, configError, DEVELOPMENT_ORIGIN, type Settings, withoutSecre
 import { findUnsupported } from './support.ts';
 import { NO_VALUE, Password, type TypedValue } from './values.ts';
 
-/** What a configuration takes from the machine. */
+/** Host properties that a configuration depends on. */
 export interface HostInfo {
-  /** This machine's name, advertised for listeners on every interface. */
+  /** The host name to advertise for listeners bound to all interfaces. */
   readonly hostName: string;
-  /** Absolute; relative directories are below it. */
+  /** Absolute path against which relative directories are resolved. */
   readonly workingDirectory: string;
-  /** What `config.providers` read for dynamic configs; without it their variables stay unresolved. */
+  /** Sources that `config.providers` use for dynamic configs. If absent, variables stay unresolved. */
   readonly providers?: ProviderSources | undefined;
-  /** The file that `KAFKA_OPTS` names, for listeners without `sasl.jaas.config`. */
+  /** The JAAS file named in `KAFKA_OPTS`, used by listeners without `sasl.jaas.config`. */
   readonly jaasFile?: JaasFile | null;
 }
 
@@ -32,33 +32,29 @@ const HOUR_MS = 3_600_000;
 const MINUTE_MS = 60_000;
 
 /**
- * The configuration of one node, checked as a whole when it is made: every value has its type, is in its
- * range, and the values fit together.
+ * The configuration of one node. The constructor validates the type and range of every value and the
+ * constraints between values.
  */
 export class BrokerConfig implements ConfigReader {
-  /** Lines for the log: settings that have no effect. */
+  /** Warnings to log at startup, such as for settings that have no effect. */
   readonly warnings: readonly string[];
   /**
-   * One line for each Java class that enforces something in Kafka and is not loaded here; `--check` fails on
-   * them.
+   * One message per configured Java plugin that Kafka would enforce but Odradek cannot load. Any entry makes
+   * `--check` fail.
    */
   readonly pluginProblems: readonly string[];
   readonly listeners: NodeListeners;
-  /** Absolute paths of the data directories, at least one, all different. */
+  /** Absolute paths of the data directories. Never empty and free of duplicates. */
   readonly logDirs: readonly string[];
-  /** Absolute path of the directory of the metadata log; need not be one of `logDirs`. */
+  /** Absolute path of the metadata log directory, which need not be one of `logDirs`. */
   readonly metadataLogDir: string;
-  /** Fixed voters; empty where none are named. */
+  /** The static voter set; empty if `controller.quorum.voters` is not set. */
   readonly quorumVoters: readonly QuorumVoter[];
-  /** `controller.quorum.bootstrap.servers`. */
+  /** Parsed from `controller.quorum.bootstrap.servers`. */
   readonly quorumServers: readonly QuorumServer[];
-  /** This machine's name, as it was given. */
   readonly hostName: string;
 
-  /**
-   * Most connections at a time of single addresses, by host or address; `max.connections.per.ip` holds for
-   * all others.
-   */
+  /** Connection limits by host or IP address. `max.connections.per.ip` applies to all other addresses. */
   readonly maxConnectionsPerIp: ReadonlyMap<string, number>;
 
   readonly #settings: Settings;
@@ -66,7 +62,8 @@ export class BrokerConfig implements ConfigReader {
   readonly #values: ReadonlyMap<string, TypedValue>;
 
   /**
-   * @throws BrokerError `CONFIG_INVALID`, with one line per problem: name, value, origin and what is allowed.
+   * @throws BrokerError `CONFIG_INVALID`, with one line per problem giving the setting's name, value and
+   * origin, and the allowed values
    */
   constructor(settings: Settings, hostInfo: HostInfo) {
     const hide = (line: string) => withoutSecrets(settings, line);
@@ -112,7 +109,10 @@ export class BrokerConfig implements ConfigReader {
     this.warnings = [...read.warnings, ...unknownListenerWarnings(this, settings)].map(hide);
   }
 
-  /** This configuration with dynamic configs over its own settings. @throws BrokerError as the constructor */
+  /**
+   * Returns this configuration with dynamic overrides applied.
+   * @throws BrokerError `CONFIG_INVALID` if the result is invalid
+   */
   with(overrides: Settings): BrokerConfig {
     if (overrides.size === 0) return this;
     const { providers } = this.#hostInfo;
@@ -121,66 +121,66 @@ export class BrokerConfig implements ConfigReader {
     return new BrokerConfig(new Map([...this.#settings, ...resolved]), this.#hostInfo);
   }
 
-  /** Names of all settings, known or not. */
+  /** Returns the names of all settings, including unknown ones. */
   settingNames(): Iterable<string> {
     return this.#settings.keys();
   }
 
   /**
-   * The text that a setting was given, undefined where it was not; `broker.id` and `node.id` stand for one
-   * another.
+   * Returns the unparsed value of a setting, or undefined if it is not set. `broker.id` and `node.id` are
+   * synonyms.
    */
   settingText(name: string): string | undefined {
     const synonym = name === 'broker.id' ? 'node.id' : name === 'node.id' ? 'broker.id' : name;
     return (this.#settings.get(name) ?? this.#settings.get(synonym))?.text;
   }
 
-  /** The value of a config, set or default. A LONG past 2^53 is the nearest number. */
+  /** Returns the configured or default value. A LONG above 2^53 is rounded to the nearest number. */
   get<K extends BrokerConfigName>(name: K): BrokerConfigValue<K> {
     return this.typed(name).value as BrokerConfigValue<K>;
   }
 
   /**
-   * The value in Kafka's spelling, exact also for a LONG past 2^53; null if there is none, `[hidden]` for a
-   * password.
+   * Returns the value formatted as Kafka formats it, which is exact even for a LONG above 2^53. Returns null
+   * if there is no value and `[hidden]` for a password.
    */
   text(name: BrokerConfigName): string | null {
     return this.typed(name).text;
   }
 
-  /** Both forms of the value. */
+  /** Returns both the parsed value and its string form. */
   typed(name: BrokerConfigName): TypedValue {
     const definition: ConfigDefinition = brokerConfigs[name];
     return this.#values.get(name) ?? defaultOf(definition) ?? NO_VALUE;
   }
 
-  /** True if a setting gives the value and not the default. */
+  /** Whether the config is set explicitly. */
   isSet(name: BrokerConfigName): boolean {
     return this.#values.has(name);
   }
 
-  /** True if the value comes from the development profile and not from the user. */
+  /** Whether the value comes from the development profile rather than from the user. */
   isFromProfile(name: BrokerConfigName): boolean {
     return this.#settings.get(name)?.origin === DEVELOPMENT_ORIGIN;
   }
 
-  /** The value for one listener: what `listener.name.{listener}.{name}` sets goes before `name`. */
+  /** Returns the value for a listener. `listener.name.{listener}.{name}` takes precedence over `name`. */
   getForListener<K extends BrokerConfigName>(listenerName: string, name: K): BrokerConfigValue<K> {
     const own = this.#values.get(`listener.name.${listenerName.toLowerCase()}.${name}`);
     return own === undefined ? this.get(name) : (own.value as BrokerConfigValue<K>);
   }
 
-  /** True if `listener.name.{listener}.{name}` is set. */
+  /** Whether `listener.name.{listener}.{name}` is set. */
   isSetForListener(listenerName: string, name: BrokerConfigName): boolean {
     return this.#values.has(`listener.name.${listenerName.toLowerCase()}.${name}`);
   }
 
-  /** `node.id`, or `broker.id` where only that is set. */
+  /** `node.id`, falling back to `broker.id`. */
   get nodeId(): number {
     return this.get('node.id');
   }
 
-  /** `odradek.cluster.id`, and whether existing directories must have it. */
+  /** `odradek.cluster.id`, and whether already formatted directories must match it. */
   get clusterId(): { readonly id: string | null; readonly isRequired: boolean } {
     const setting = this.#settings.get('odradek.cluster.id');
     return {
@@ -189,65 +189,60 @@ export class BrokerConfig implements ConfigReader {
     };
   }
 
-  /** See `HostInfo`. */
   get jaasFile(): JaasFile | null {
     return this.#hostInfo.jaasFile ?? null;
   }
 
-  /** `broker.rack`. */
   get rack(): string | null {
     return this.get('broker.rack');
   }
 
-  /** True if `process.roles` has broker. */
   get isBroker(): boolean {
     return this.get('process.roles').includes('broker');
   }
 
-  /** True if `process.roles` has controller. */
   get isController(): boolean {
     return this.get('process.roles').includes('controller');
   }
 
-  /** `controller.listener.names` in capitals. */
+  /** `controller.listener.names` in upper case. */
   get controllerListenerNames(): readonly string[] {
     return this.get('controller.listener.names').map((name) => name.toUpperCase());
   }
 
-  /**
-   * How long records are kept: the first that is set of `log.retention.ms`, `.minutes`, `.hours`; -1 for
-   * ever.
-   */
+  /** Retention time from `log.retention.ms`, `.minutes` or `.hours`, in that order; -1 means unlimited. */
   get logRetentionMs(): number {
     const minutes = this.get('log.retention.minutes');
     const coarse = minutes === null ? this.get('log.retention.hours') * HOUR_MS : minutes * MINUTE_MS;
     return Math.max(-1, this.get('log.retention.ms') ?? coarse);
   }
 
-  /** Age at which a segment rolls: `log.roll.ms`, else `log.roll.hours`. */
+  /** Age at which a segment is rolled: `log.roll.ms`, falling back to `log.roll.hours`. */
   get logRollMs(): number {
     return this.get('log.roll.ms') ?? this.get('log.roll.hours') * HOUR_MS;
   }
 
-  /** Random part of it: `log.roll.jitter.ms`, else `log.roll.jitter.hours`. */
+  /** Maximum jitter of the roll time: `log.roll.jitter.ms`, falling back to `log.roll.jitter.hours`. */
   get logRollJitterMs(): number {
     return this.get('log.roll.jitter.ms') ?? this.get('log.roll.jitter.hours') * HOUR_MS;
   }
 
-  /** Longest time without a flush: `log.flush.interval.ms`, else `log.flush.scheduler.interval.ms`. */
+  /**
+   * Maximum time between flushes: `log.flush.interval.ms`, falling back to `log.flush.scheduler.interval.ms`.
+   */
   get logFlushIntervalMs(): number {
     return this.get('log.flush.interval.ms') ?? this.get('log.flush.scheduler.interval.ms');
   }
 
-  /** Address of the admin port; null if there is none. Port 0 takes any free one. */
+  /** Address of the admin HTTP server, or null if it is disabled. Port 0 selects a free port. */
   get admin(): { readonly host: string; readonly port: number } | null {
     const port = this.get('odradek.admin.port');
     return port < 0 ? null : { host: this.get('odradek.admin.host'), port };
   }
 
   /**
-   * What was set, sorted by name, as messages may show it: no passwords, and variables in place of what they
-   * stand for.
+   * The explicitly set configs, sorted by name and safe to print: passwords are hidden and provider variables
+   * appear unresolved.
    */
   get given(): { readonly name: string; readonly text: string; readonly origin: string }[] {
     return [...this.#settings]
@@ -255,13 +250,13 @@ export class BrokerConfig implements ConfigReader {
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(([name, setting]) => {
         const { value, text } = this.#values.get(name) ?? NO_VALUE;
-        // A secret may be written beside a variable.
+        // A password may contain a literal secret next to a variable, so hide its unresolved form too.
         const written = value instanceof Password ? undefined : setting.written;
         return { name, text: written ?? text ?? '', origin: setting.origin };
       });
   }
 
-  /** A line that tells a problem of a config, with the value it has and where that was set. */
+  /** Formats an error message for a config, including its value and origin. */
   complaint(name: BrokerConfigName, problem: string): string {
     const setting = this.#settings.get(name);
     if (setting !== undefined) return withoutSecrets(this.#settings, complaint(name, setting, problem));
@@ -290,13 +285,13 @@ export class BrokerConfig implements ConfigReader {
   }
 }
 
-/** `broker.id` and `node.id` are the same; either gives the other. */
+/** `broker.id` and `node.id` are synonyms; setting either one sets both. */
 function withSynonyms(values: ReadonlyMap<string, TypedValue>): ReadonlyMap<string, TypedValue> {
   const id = values.get('node.id') ?? values.get('broker.id');
   return id === undefined ? values : new Map([['node.id', id], ['broker.id', id], ...values]);
 }
 
-/** Configs without a default that nobody set; not those that were set to something bad. */
+/** Reports required configs that are not set. Configs set to an invalid value have already been reported. */
 function missing(
   settings: Settings,
   values: ReadonlyMap<string, TypedValue>,

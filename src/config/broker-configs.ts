@@ -11,7 +11,7 @@ import { serverConfigs } from './tables/server.ts';
 import { shareGroupConfigs } from './tables/share-groups.ts';
 import { transactionConfigs } from './tables/transactions.ts';
 
-/** Every broker config of Kafka 4.2, by name. */
+/** All broker configs of Kafka 4.2, by name. */
 export const kafkaBrokerConfigs = {
   ...serverConfigs,
   ...networkConfigs,
@@ -25,23 +25,21 @@ export const kafkaBrokerConfigs = {
   ...remoteStorageConfigs,
 };
 
-/** Everything that a broker can be configured with: Kafka's configs and Odradek's own. */
+/** All broker configs: Kafka's plus the Odradek-specific ones. */
 export const brokerConfigs = { ...kafkaBrokerConfigs, ...odradekConfigs };
 
-/** A name in `brokerConfigs`. */
 export type BrokerConfigName = keyof typeof brokerConfigs;
 
-/** The type of the value of a broker config. */
 export type BrokerConfigValue<K extends BrokerConfigName> = ValueOf<(typeof brokerConfigs)[K]>;
 
 const byName: ReadonlyMap<string, ConfigDefinition> = new Map(Object.entries(brokerConfigs));
 
-/** The definition of a broker config, undefined for a name that is none. */
+/** Returns the definition of a broker config, or undefined for an unknown name. */
 export function brokerConfigByName(name: string): ConfigDefinition | undefined {
   return byName.get(name);
 }
 
-/** Names of all broker configs, each part of the table in alphabetical order. */
+/** Returns the names of all broker configs, in alphabetical order within each table. */
 export function brokerConfigNames(): Iterable<string> {
   return byName.keys();
 }

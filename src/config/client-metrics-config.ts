@@ -2,7 +2,7 @@ import { RE2JS } from 're2js';
 import { readText } from './definition.ts';
 import { clientMetricsConfigs } from './tables/client-metrics.ts';
 
-/** What a pattern of `match` may look at. */
+/** Client attributes that a `match` pattern can refer to. */
 const MATCHED: ReadonlySet<string> = new Set([
   'client_instance_id',
   'client_id',
@@ -15,17 +15,17 @@ const MATCHED: ReadonlySet<string> = new Set([
 const MIN_INTERVAL_MS = 100;
 const MAX_INTERVAL_MS = 3_600_000;
 
-/** What is wrong with configs of client metrics, for the client. */
+/** A validation error to return to the client. */
 export interface ClientMetricsProblem {
   /**
-   * True for what Kafka calls an invalid request and not an invalid config: an unknown name, an interval out
-   * of range.
+   * True if Kafka reports INVALID_REQUEST rather than INVALID_CONFIG, which it does for an unknown name or an
+   * out-of-range interval.
    */
   readonly isRequest: boolean;
   readonly message: string;
 }
 
-/** Checks all configs of a client metrics subscription (KIP-714); null if they are valid. */
+/** Validates the configs of a client metrics subscription (KIP-714). Returns null if they are valid. */
 export function clientMetricsProblem(entries: ReadonlyMap<string, string>): ClientMetricsProblem | null {
   for (const name of entries.keys()) {
     if (!Object.hasOwn(clientMetricsConfigs, name)) {
@@ -54,14 +54,14 @@ function isInterval(ms: number): boolean {
   return ms >= MIN_INTERVAL_MS && ms <= MAX_INTERVAL_MS;
 }
 
-/** An attribute of clients, `=`, and a regular expression. */
+/** Whether the text has the form `attribute=regex`. */
 function isPattern(text: string): boolean {
   const [attribute = '', regex = '', ...more] = text.split('=');
   if (regex === '' || more.some((part) => part !== '')) return false;
   return MATCHED.has(attribute.trim()) && isRegularExpression(regex.trim());
 }
 
-/** Java's syntax has all of RE2 and, beyond that, much of JavaScript's. */
+/** Approximates Java's regex syntax, which includes all of RE2's and much of JavaScript's. */
 function isRegularExpression(text: string): boolean {
   return [() => RE2JS.compile(text), () => new RegExp(text, 'u')].some((compile) => {
     try {

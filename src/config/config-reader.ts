@@ -1,12 +1,12 @@
 import type { BrokerConfigName, BrokerConfigValue } from './broker-configs.ts';
 
-/** Typed reading of broker configs: the part of `BrokerConfig` that rules about it need. */
+/** Typed access to broker configs: the subset of `BrokerConfig` that validation needs. */
 export interface ConfigReader {
-  /** The value, set or default. */
+  /** Returns the configured or default value. */
   get<K extends BrokerConfigName>(name: K): BrokerConfigValue<K>;
-  /** True if a setting gives the value and not the default. */
+  /** Whether the config is set explicitly. */
   isSet(name: BrokerConfigName): boolean;
 }
 
-/** Takes a problem that stops the start: of which config, and what is wrong. */
+/** Reports a problem with the named config that prevents startup. */
 export type ReportProblem = (name: BrokerConfigName, problem: string) => void;

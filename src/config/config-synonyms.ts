@@ -1,10 +1,10 @@
-/** Where the value of a broker config comes from, and under which other names it may be set. */
+/** Resolves the source of a broker config's value and the synonyms under which it can be set. */
 import type { BrokerConfig } from './broker-config.ts';
 import { brokerConfigByName } from './broker-configs.ts';
 import type { ConfigDefinition } from './definition.ts';
 import type { ConfigTexts } from './dynamic-broker-configs.ts';
 
-/** Sources of config values, formats §30. */
+/** Config source ids, as returned by DescribeConfigs. */
 export const ConfigSource = {
   TOPIC: 1,
   DYNAMIC_BROKER: 2,
@@ -15,23 +15,23 @@ export const ConfigSource = {
   GROUP: 8,
 } as const;
 
-/** A value that a config has in one place. */
+/** The value of a config from one source. */
 export interface ConfigSynonym {
   readonly name: string;
-  /** Null for a secret, and for what may be one. */
+  /** Null if the value is, or might be, sensitive. */
   readonly value: string | null;
   /** One of `ConfigSource`. */
   readonly source: number;
 }
 
-/** Names of one config in several units, in order of precedence. */
+/** Configs that express the same value in different units, in order of precedence. */
 const UNITS: readonly (readonly string[])[] = [
   ['log.roll.ms', 'log.roll.hours'],
   ['log.roll.jitter.ms', 'log.roll.jitter.hours'],
   ['log.retention.ms', 'log.retention.minutes', 'log.retention.hours'],
 ];
 
-/** Configs of a listener whose names have a SASL mechanism before them. */
+/** Listener configs whose names are prefixed with a SASL mechanism. */
 const MECHANISM_CONFIGS = [
   'sasl.jaas.config',
   'sasl.login.callback.handler.class',
@@ -43,8 +43,8 @@ const MECHANISM_CONFIGS = [
 const LISTENER_CONFIG = /^listener\.name\.[^.]*\.(.*)$/s;
 
 /**
- * Names under which a broker config may be set, its own among them; a listener's config falls back to the
- * broker's.
+ * Returns all names under which a broker config can be set, including `name` itself. A listener config falls
+ * back to the broker-wide config.
  */
 export function synonymsOf(name: string): readonly string[] {
   const units = UNITS.find((names) => names.includes(name));
@@ -56,8 +56,8 @@ export function synonymsOf(name: string): readonly string[] {
 }
 
 /**
- * The definition of a broker config, with or without the prefix of a listener; undefined for a name that no
- * broker knows.
+ * Returns the definition of a broker config, with or without a listener prefix, or undefined for an unknown
+ * name.
  */
 export function brokerConfigDefinition(name: string): ConfigDefinition | undefined {
   for (const synonym of synonymsOf(name)) {
@@ -67,16 +67,16 @@ export function brokerConfigDefinition(name: string): ConfigDefinition | undefin
   return undefined;
 }
 
-/** The values that a broker's configs have, wherever they are set. */
+/** Looks up a broker's config values in all sources: dynamic, static and default. */
 export class BrokerSynonyms {
   readonly #atStart: BrokerConfig;
   readonly #common: ConfigTexts;
   readonly #own: ConfigTexts;
 
   /**
-   * @param atStart what the broker was started with
-   * @param common what is set for all brokers while they run
-   * @param own what is set for this broker while it runs
+   * @param staticConfig the configuration that the broker started with
+   * @param clusterConfigs cluster-wide dynamic configs
+   * @param perBrokerConfigs dynamic configs of this broker
    */
   constructor(atStart: BrokerConfig, common: ConfigTexts, own: ConfigTexts) {
     this.#atStart = atStart;
@@ -84,13 +84,13 @@ export class BrokerSynonyms {
     this.#own = own;
   }
 
-  /** Names of all that is set anywhere, known or not. */
+  /** Returns the names set in any source, including unknown ones. */
   names(): Set<string> {
     const dynamic = [...this.#common, ...this.#own].map(([name]) => name);
     return new Set([...this.#atStart.settingNames(), ...dynamic]);
   }
 
-  /** True if a config is set anywhere. */
+  /** Whether the config is set statically or dynamically. */
   isSet(name: string): boolean {
     return [this.#own.get(name), this.#common.get(name), this.#atStart.settingText(name)].some(
       (text) => text !== undefined,
@@ -98,8 +98,8 @@ export class BrokerSynonyms {
   }
 
   /**
-   * Each value of a config with its source, the one in force first; empty where the config has none under its
-   * own name.
+   * Returns the values of a config with their sources, effective value first. Empty if the config has no
+   * value under its own name.
    */
   of(name: string): ConfigSynonym[] {
     const definition = brokerConfigDefinition(name);

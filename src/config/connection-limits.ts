@@ -1,5 +1,6 @@
 /**
- * Reads `max.connections.per.ip.overrides`: `host:count` separated by commas; what is wrong goes to `report`.
+ * Parses `max.connections.per.ip.overrides`, a comma-separated list of `host:count`. Malformed entries are
+ * passed to `report`.
  */
 export function parseConnectionLimits(text: string, report: (problem: string) => void): Map<string, number> {
   const limits = new Map<string, number>();

@@ -1,6 +1,6 @@
 /**
- * Defaults of the container image. They are the lowest layer: as `ENV KAFKA_...` lines they would override a
- * mounted configuration file, including its secured listeners.
+ * Defaults for the container image. They have the lowest precedence; as `ENV KAFKA_...` lines they would
+ * override a mounted configuration file, including its secured listeners.
  */
 import { type Endpoint, formatEndpoint, isWildcard, parseEndpoint } from './listeners.ts';
 import type { ProviderSources } from './providers.ts';
@@ -15,15 +15,18 @@ const DATA_DIRECTORY = '/var/lib/odradek';
 const MOUNTED_FILE = '/mnt/shared/config/server.properties';
 const DEFAULT_LISTENER: Endpoint = { listenerName: 'PLAINTEXT', host: '0.0.0.0', port: 9092 };
 
-/** The configuration file to use without `--config`; undefined outside the image or if none is mounted. */
+/**
+ * Returns the configuration file to use without `--config`, or undefined outside the image or if no file is
+ * mounted.
+ */
 export function mountedConfigFile({ environment, kindOf }: ProviderSources): string | undefined {
   const isMounted = environment[PROFILE_VARIABLE] === 'container' && kindOf(MOUNTED_FILE) === 'file';
   return isMounted ? MOUNTED_FILE : undefined;
 }
 
 /**
- * The defaults that fit what the user has set; empty outside the image.
- * @param given settings from the file, the environment and the flags
+ * Returns the container defaults, adapted to the user's settings. Empty outside the image.
+ * @param userSettings settings from the file, the environment and the flags
  */
 export function containerSettings(
   environment: Readonly<Record<string, string | undefined>>,
@@ -32,16 +35,16 @@ export function containerSettings(
   if (environment[PROFILE_VARIABLE] !== 'container') return new Map();
   const defaults: Record<string, string> = { 'odradek.admin.port': '9644', ...listenerDefaults(given) };
   if (!given.has('log.dir')) defaults['log.dirs'] = DATA_DIRECTORY;
-  // Kafka's image formats empty storage with the cluster id, also with a mounted file.
+  // Kafka's image formats empty storage with the cluster id, even when a configuration file is mounted.
   if (given.has('odradek.cluster.id')) defaults['odradek.auto.format'] = 'true';
   return settingsFrom(defaults, ORIGIN);
 }
 
 /**
- * Older images kept their data in the volume unless `KAFKA_LOG_DIRS` or a flag named other directories. Such
- * a volume stays in use while those of a file or another variable are unformatted, since formatting them
- * would hide its data.
- * @returns settings that rank above `given`
+ * Older images stored data in the volume unless `KAFKA_LOG_DIRS` or a flag named other directories. If that
+ * volume is formatted and the directories named by a file or another variable are not, keep using the volume:
+ * formatting the new directories would hide the existing data.
+ * @returns settings that take precedence over `userSettings`
  */
 export function volumeInUse({ environment, kindOf }: ProviderSources, given: Settings): Settings {
   const name = given.has('log.dirs') ? 'log.dirs' : 'log.dir';
@@ -56,25 +59,25 @@ export function volumeInUse({ environment, kindOf }: ProviderSources, given: Set
 
 function listenerDefaults(given: Settings): Record<string, string> {
   const advertised = brokerEndpoints(given, 'advertised.listeners');
-  // A single plaintext listener stays on the exposed port, whichever port the host publishes it on.
+  // A single plaintext listener binds to the exposed port, regardless of the port that the host publishes.
   const fallback =
     advertised === null || isSinglePlaintext(advertised)
       ? [DEFAULT_LISTENER]
       : advertised.map((endpoint) => ({ ...endpoint, host: DEFAULT_LISTENER.host }));
   const defaults: Record<string, string> = { listeners: fallback.map(formatEndpoint).join() };
   const listeners = brokerEndpoints(given, 'listeners') ?? fallback;
-  // Kafka's default, the listeners themselves, is invalid for 0.0.0.0.
+  // Kafka advertises `listeners` by default, but 0.0.0.0 cannot be advertised.
   const needsHost = isSinglePlaintext(listeners)
     ? listeners.some(({ host }) => isWildcard(host))
     : listeners.some(({ host }) => host === DEFAULT_LISTENER.host);
   if (!needsHost) return defaults;
-  // Other nodes cannot reach localhost. An empty host stands for the container's host name.
+  // Other nodes cannot reach localhost. An empty host means the container's host name.
   const host = namesOtherControllers(given) ? '' : 'localhost';
   const reachable = listeners.map((each) => (isWildcard(each.host) ? { ...each, host } : each));
   return { ...defaults, 'advertised.listeners': reachable.map(formatEndpoint).join() };
 }
 
-/** The endpoints of a setting without the controller listeners; null if it is not set. */
+/** Returns the endpoints in a setting, excluding controller listeners, or null if it is not set. */
 function brokerEndpoints(given: Settings, name: string): Endpoint[] | null {
   if (!given.has(name)) return null;
   const controllers = listOf(given, 'controller.listener.names').map((each) => each.toUpperCase());

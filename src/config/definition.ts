@@ -12,39 +12,41 @@ import {
   withoutRepeats,
 } from './values.ts';
 
-/** How much a config matters to most users. */
 export type Importance = 'HIGH' | 'MEDIUM' | 'LOW';
 
-/** Whether a broker config can change while the broker runs, and for whom. */
+/** Whether a broker config can be updated dynamically, and in which scope. */
 export type UpdateMode = 'read-only' | 'per-broker' | 'cluster-wide' | 'dynamic-only';
 
-/** One config. `V` is the type of its value in the program, null included where it may be without one. */
+/**
+ * The definition of one config. `V` is the type of its parsed value and includes null if the config is
+ * optional.
+ */
 export interface ConfigDefinition<V extends ConfigValue | null = ConfigValue | null> {
   readonly type: ConfigType;
-  /** The default; undefined where a value must be given. */
+  /** Undefined if the config is required. */
   readonly defaultValue: V | undefined;
-  /** The default in Kafka's spelling; null: no value; undefined: must be given. */
+  /**
+   * The default formatted as Kafka formats it. Null means no value; undefined means the config is required.
+   */
   readonly defaultText: string | null | undefined;
   readonly rule: Rule | null;
-  /** True for a LIST that must have an element when it is set. */
+  /** Whether a LIST must have at least one element when it is set. */
   readonly nonEmpty: boolean;
   readonly importance: Importance;
   readonly updateMode: UpdateMode;
-  /** True for configs that are not for users; they are not listed unless set. */
+  /** Internal configs are not meant for users and are listed only when set. */
   readonly internal: boolean;
-  /** One sentence. */
+  /** A one-sentence description. */
   readonly doc: string;
 }
 
-/** Configs by name. */
 export type ConfigTable = Readonly<Record<string, ConfigDefinition>>;
 
-/** The type of a config's value. */
 export type ValueOf<D> = D extends ConfigDefinition<infer V> ? V : never;
 
 /**
- * A row of a table: what is left out is null, `read-only`, false, and a missing `default` means that a value
- * must be given.
+ * The fields of a config table entry. Omitted fields default to null, `read-only` or false. Omitting
+ * `default` makes the config required.
  */
 interface Row<D> {
   readonly default?: D;
@@ -56,71 +58,65 @@ interface Row<D> {
   readonly doc: string;
 }
 
-/** `T`, and null for a row whose default is null. */
+/** `T`, or `T | null` if the default is null. */
 type OrNull<T extends ConfigValue, R> = R extends { readonly default: null } ? T | null : T;
 
-/** The largest LONG, past what a number holds exactly. */
+/** The maximum LONG, as a string because a number cannot represent it exactly. */
 export const LONG_MAX = '9223372036854775807';
 
-/** A BOOLEAN config. */
 export function boolean(row: Row<boolean>): ConfigDefinition<boolean> {
   return define<boolean>('BOOLEAN', row, row.default === undefined ? undefined : String(row.default));
 }
 
-/** An INT config: 32 bits. */
+/** Defines a 32-bit integer config. */
 export function int<R extends Row<number | null>>(row: R): ConfigDefinition<OrNull<number, R>> {
   return define<OrNull<number, R>>('INT', row, textOf(row.default));
 }
 
-/** A SHORT config: 16 bits. */
+/** Defines a 16-bit integer config. */
 export function short(row: Row<number>): ConfigDefinition<number> {
   return define<number>('SHORT', row, textOf(row.default));
 }
 
-/** A LONG config: 64 bits; a default past 2^53 is given as text. */
+/** Defines a 64-bit integer config. Pass a default above 2^53 as a string. */
 export function long<R extends Row<number | string | null>>(row: R): ConfigDefinition<OrNull<number, R>> {
   return define<OrNull<number, R>>('LONG', row, textOf(row.default));
 }
 
-/** A DOUBLE config. */
 export function double(row: Row<number>): ConfigDefinition<number> {
   return define<number>('DOUBLE', row, row.default === undefined ? undefined : doubleText(row.default));
 }
 
-/** A STRING config. */
 export function string<R extends Row<string | null>>(row: R): ConfigDefinition<OrNull<string, R>> {
   return define<OrNull<string, R>>('STRING', row, textOf(row.default));
 }
 
-/** A CLASS config: the name of a Java class. */
+/** Defines a CLASS config, whose value is a Java class name. */
 export function javaClass<R extends Row<string | null>>(row: R): ConfigDefinition<OrNull<string, R>> {
   return define<OrNull<string, R>>('CLASS', row, textOf(row.default));
 }
 
-/** A LIST config; the default as text with commas. */
+/** Defines a LIST config. The default is a comma-separated string. */
 export function list<R extends Row<string | null>>(row: R): ConfigDefinition<OrNull<readonly string[], R>> {
   return define<OrNull<readonly string[], R>>('LIST', row, textOf(row.default));
 }
 
-/** A PASSWORD config; it has no default. */
+/** Defines a PASSWORD config. Its default is always null. */
 export function password(row: Row<null>): ConfigDefinition<Password | null> {
   return define<Password | null>('PASSWORD', row, null);
 }
 
-/** A typed value, or what is wrong with the text: a phrase to follow the config's name and value. */
+/** A parsed value, or a problem phrased to follow the config's name and value in an error message. */
 export type Checked =
   | { readonly typed: TypedValue; readonly problem: null }
   | { readonly typed: null; readonly problem: string };
 
-/**
- * Reads a text that somebody has set as a value of the config. An element of a list that comes again is left
- * out.
- */
+/** Parses and validates a user-supplied value. Duplicate list elements are dropped. */
 export function readText(definition: ConfigDefinition, text: string): Checked {
   return checkText(definition, definition.type === 'LIST' ? withoutRepeats(text) : text);
 }
 
-/** Holds a text against the type and the rule of the config. */
+/** Validates a string against the config's type and rule. */
 export function checkText(definition: ConfigDefinition, text: string): Checked {
   const typed = parseValue(definition.type, text);
   const { rule } = definition;
@@ -136,7 +132,7 @@ export function checkText(definition: ConfigDefinition, text: string): Checked {
   return { typed, problem: null };
 }
 
-/** The default as a typed value; null where a value must be given. */
+/** Returns the default as a typed value, or null if the config is required. */
 export function defaultOf(definition: ConfigDefinition): TypedValue | null {
   if (definition.defaultText === undefined || definition.defaultValue === undefined) return null;
   if (definition.defaultText === null || definition.defaultValue === null) return NO_VALUE;

@@ -2,7 +2,7 @@ import { BrokerConfig, type HostInfo } from './broker-config.ts';
 import { type ProviderSources, resolveVariables } from './providers.ts';
 import { DEVELOPMENT_ORIGIN, overlay, type Settings, settingsFrom } from './settings.ts';
 
-/** The part of the development profile that is unsafe for a member of a cluster. */
+/** The part of the development profile that is unsafe in a multi-node cluster. */
 const SINGLE_NODE_DEFAULTS: Readonly<Record<string, string>> = {
   'offsets.topic.replication.factor': '1',
   'transaction.state.log.replication.factor': '1',
@@ -13,9 +13,9 @@ const SINGLE_NODE_DEFAULTS: Readonly<Record<string, string>> = {
 };
 
 /**
- * What a start without `--config` takes in place of a file: one node that is broker and controller, reachable
- * from this machine only, with its data below the working directory. It has no listener for controllers,
- * since it is its quorum alone.
+ * The settings used when no `--config` file is given: a single combined broker and controller that listens on
+ * loopback and stores its data under the working directory. It needs no controller listener because it is the
+ * only voter.
  */
 export const DEVELOPMENT_PROFILE: Readonly<Record<string, string>> = {
   'process.roles': 'broker,controller',
@@ -28,8 +28,8 @@ export const DEVELOPMENT_PROFILE: Readonly<Record<string, string>> = {
 };
 
 /**
- * The development profile as the lowest layer; `above` it lies what users gave, which may name this node in
- * the former way.
+ * Returns the development profile for use as the lowest layer. Its `node.id` is dropped if `userSettings`
+ * identifies the node by the legacy `broker.id`.
  */
 export function developmentSettings(above: Settings): Settings {
   const settings = new Map(settingsFrom(DEVELOPMENT_PROFILE, DEVELOPMENT_ORIGIN));
@@ -37,7 +37,7 @@ export function developmentSettings(above: Settings): Settings {
   return settings;
 }
 
-/** The settings for a member of a cluster, where Kafka's defaults replace the single-node ones. */
+/** Removes the single-node defaults so that a cluster member gets Kafka's defaults instead. */
 export function withoutSingleNodeDefaults(settings: Settings): Settings {
   return new Map(
     [...settings].filter(
@@ -47,8 +47,9 @@ export function withoutSingleNodeDefaults(settings: Settings): Settings {
 }
 
 /**
- * A development configuration with `overrides` over it, for embedding and tests: nothing is read from the
- * environment but what `providers` are asked for. @throws BrokerError `CONFIG_INVALID`
+ * Builds a development configuration with `overrides` applied, for embedded brokers and tests. The
+ * environment is read only through `providers`.
+ * @throws BrokerError `CONFIG_INVALID`
  */
 export function developmentConfig(
   overrides: Readonly<Record<string, string>>,

@@ -1,7 +1,6 @@
 /**
- * Broker configs that are set while brokers run: for all brokers, or for one. What comes of them is a
- * `BrokerConfig` like that of a start, so every check of a start holds for them too; the rules here are about
- * the change itself.
+ * Dynamic broker configs, set cluster-wide or per broker. Applying them yields a new `BrokerConfig`, so all
+ * startup validation applies to them too. This file adds the rules for the update itself.
  */
 import { BrokerError } from '../base/broker-error.ts';
 import { printable } from '../base/printable.ts';
@@ -12,19 +11,17 @@ import { FIXED_WHILE_RUNNING } from './effects.ts';
 import type { Setting, Settings } from './settings.ts';
 import { namesStoreFile, storeFileProblem } from './store-files.ts';
 
-/** Names and values that are set for one resource. */
+/** The unparsed configs of one resource. */
 export interface ConfigTexts extends Iterable<readonly [string, string]> {
-  /** The value of a name, undefined where it is not set. */
   get(name: string): string | undefined;
 }
 
-/** For whom a config is set: all brokers, or one. */
 export type ConfigScope = 'all-brokers' | 'one-broker';
 
 /** Returns why a running node cannot switch to a configuration, or null if it can. */
 export type ConfigValidator = (next: BrokerConfig) => string | null;
 
-/** Stores of keys and certificates change while a broker runs only for single listeners. */
+/** Keystore and truststore configs, which can be updated dynamically only with a listener prefix. */
 const LISTENER_STORES: ReadonlySet<string> = new Set([
   'ssl.keystore.type',
   'ssl.keystore.location',
@@ -38,14 +35,14 @@ const LISTENER_STORES: ReadonlySet<string> = new Set([
   'ssl.truststore.certificates',
 ]);
 
-/** Configs of a listener that may be the same on all brokers. */
+/** Listener configs that can also be set cluster-wide. */
 const LISTENER_LIMITS: ReadonlySet<string> = new Set([
   'max.connections',
   'max.connection.creation.rate',
   'num.network.threads',
 ]);
 
-/** Numbers of threads, which at most double or halve at a time. */
+/** Thread counts, which a single update can at most double or halve. */
 const THREAD_COUNTS = [
   'background.threads',
   'log.cleaner.threads',
@@ -58,25 +55,28 @@ const THREAD_COUNTS = [
   'remote.log.reader.threads',
 ] as const satisfies readonly BrokerConfigName[];
 
-/** Configs that name Java classes, of which none can be loaded. */
+/** Configs that name Java classes, which Odradek cannot load. */
 const JAVA_CLASSES = [
   'metric.reporters',
   'principal.builder.class',
 ] as const satisfies readonly BrokerConfigName[];
 
-/** How clients of a listener log in, also by one mechanism: all of it is read at the start. */
+/** A listener's SASL configs, with or without a mechanism prefix. They are read only at startup. */
 const LOGIN_CONFIG = /^(?:[^.]+\.)?sasl\./;
 
 const LISTENER_CONFIG = /^listener\.name\.[^.]*\.(.*)$/s;
 
-/** Longest value of a client that a message repeats. */
+/** Maximum length of a client-supplied value quoted in an error message. */
 const MAX_SHOWN_LENGTH = 200;
 
 const ORIGIN = 'set while the broker runs';
 
-/** The effective configuration of one broker. Every dynamic config is read from the result of `inForce`. */
+/**
+ * Computes the effective configuration of one broker. Dynamic configs must be read from the result of
+ * `effectiveConfig`.
+ */
 export class DynamicBrokerConfigs {
-  /** What the broker was started with. */
+  /** The configuration that the broker started with. */
   readonly atStart: BrokerConfig;
   #common: ConfigTexts = new Map<string, string>();
   #own: ConfigTexts = new Map<string, string>();
@@ -88,8 +88,8 @@ export class DynamicBrokerConfigs {
   }
 
   /**
-   * The configuration in force with what is set for all brokers and, above that, for this one. A value that
-   * is not valid has no effect. The last answer is kept: maps that are the same are taken to be equal.
+   * Returns the static configuration overlaid with the cluster-wide and then the per-broker configs. Invalid
+   * values are ignored. The last result is cached by the identity of the two maps.
    */
   inForce(common: ConfigTexts, own: ConfigTexts): BrokerConfig {
     if (common !== this.#common || own !== this.#own) {
@@ -101,9 +101,10 @@ export class DynamicBrokerConfigs {
   }
 
   /**
-   * Why what is set in a scope cannot become `proposed`, for the client's eyes; null if it can.
-   * @param stored what is set for all brokers, and for this one
-   * @param validate checks the result against what is running, such as TLS listeners
+   * Checks whether the configs in `scope` can be replaced by `proposed`. Returns an error message for the
+   * client, or null if the update is valid.
+   * @param stored the current cluster-wide and per-broker configs
+   * @param validate checks the result against running components, such as TLS listeners
    */
   problem(
     scope: ConfigScope,
@@ -115,7 +116,7 @@ export class DynamicBrokerConfigs {
     const before = scope === 'all-brokers' ? common : own;
     for (const [name, text] of proposed) {
       const problem = dynamicConfigProblem(scope, name, text);
-      // What was stored when it was allowed does not stand in the way of other changes.
+      // A stored value that is no longer allowed must not block unrelated updates.
       if (problem !== null && before.get(name) !== text) return problem;
     }
     const settings = scope === 'all-brokers' ? overrides(proposed, own) : overrides(common, proposed);
@@ -140,8 +141,8 @@ export class DynamicBrokerConfigs {
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
     }
-    // Values that do not fit together were let in by other rules or under another file: each that still fits
-    // has its effect.
+    // The values conflict, so they were accepted under different rules or a different static configuration.
+    // Apply them one by one and skip those that fail.
     let config = this.atStart;
     for (const setting of settings) {
       try {
@@ -154,7 +155,7 @@ export class DynamicBrokerConfigs {
   }
 }
 
-/** Why one config cannot be set while brokers run, whatever else is set; null if it can. */
+/** Validates a single dynamic config in isolation. Returns an error message, or null if it is valid. */
 export function dynamicConfigProblem(scope: ConfigScope, name: string, text: string): string | null {
   const ofListener = LISTENER_CONFIG.exec(name)?.[1];
   const definition = brokerConfigByName(ofListener ?? name);
@@ -188,8 +189,8 @@ function valueProblem(name: string, definition: ConfigDefinition, text: string):
 }
 
 /**
- * What is set while brokers run, as settings over those of the start. Names that no broker knows have no
- * effect, nor has what is not valid.
+ * Converts dynamic configs to settings that override the static ones. Unknown names and invalid values are
+ * dropped.
  */
 function overrides(common: ConfigTexts, own: ConfigTexts): Settings {
   const settings = new Map<string, Setting>();
@@ -207,7 +208,7 @@ function overrides(common: ConfigTexts, own: ConfigTexts): Settings {
   return settings;
 }
 
-/** Why a running broker cannot go from one configuration to the other. */
+/** Returns why a running broker cannot switch from `current` to `next`, or null if it can. */
 function changeProblem(current: BrokerConfig, next: BrokerConfig): string | null {
   for (const name of THREAD_COUNTS) {
     const problem = threadProblem(name, current.get(name), next.get(name));
@@ -227,7 +228,7 @@ function changeProblem(current: BrokerConfig, next: BrokerConfig): string | null
   return retention !== null && localRetentionProblem(current) === null ? retention : null;
 }
 
-/** Why a listener cannot take the keys and certificates that the next configuration names for it. */
+/** Returns why a listener cannot use the keystore or truststore named in `next`, or null if all can. */
 function storeProblem(
   configs: Readonly<Record<'atStart' | 'current' | 'next', BrokerConfig>>,
 ): string | null {
@@ -239,8 +240,8 @@ function storeProblem(
 }
 
 /**
- * Errors about a store repeat its path, and a variable in the path can stand for any secret that a provider
- * can read. The client chooses the rest of the text, so masking the value would not be reliable.
+ * Keystore errors quote the path, and a variable in the path can resolve to any secret that a provider can
+ * read. The client controls the rest of the text, so masking the value would not be reliable.
  */
 function withoutResolvedPaths(problem: string | null, settings: Settings): string | null {
   if (problem === null) return null;
@@ -275,7 +276,7 @@ function listenerProblem(listener: string, current: BrokerConfig, next: BrokerCo
   );
 }
 
-/** What is kept here of a log with remote storage is part of what is kept at all. */
+/** With tiered storage, local retention must not exceed total retention. */
 function localRetentionProblem(config: BrokerConfig): string | null {
   const limits = [
     [

@@ -1,7 +1,7 @@
 /**
- * Settings that are read and checked but do nothing in this version. The start warns of those that are set,
- * and docs/configuration.md marks them. tools/tidy/effects.test.ts holds this table against the sources: what
- * comes to be read leaves it.
+ * Configs that are parsed and validated but have no effect in this version. Setting one logs a warning at
+ * startup, and docs/configuration.md marks them. tools/tidy/effects.test.ts checks this table against the
+ * source code, so remove an entry once the config is implemented.
  */
 import type { BrokerConfigName } from './broker-configs.ts';
 import type { Settings } from './settings.ts';
@@ -9,12 +9,12 @@ import { warnOfUnsignedTokens } from './unsigned-tokens.ts';
 import type { GroupConfigName } from './tables/group.ts';
 import type { TopicConfigName } from './tables/topic.ts';
 
-/** Settings that have no effect for one reason. */
+/** A set of configs that have no effect for the same reason. */
 interface Ineffective<Name extends string> {
-  /** A phrase to follow "no effect: ". */
+  /** Phrased to follow "no effect: ". */
   readonly why: string;
   readonly names: readonly Name[];
-  /** Beginnings of names, for parts that are missing as a whole. */
+  /** Name prefixes, for features that are missing entirely. */
   readonly prefixes?: readonly string[];
 }
 
@@ -23,7 +23,6 @@ const NO_STREAMS_GROUPS = 'this version has no streams groups';
 const NO_TIERED_STORAGE = 'this version has no tiered storage';
 const NO_CLIENT_METRICS = 'this version takes no metrics of clients';
 
-/** Broker settings without effect. */
 const BROKERS: readonly Ineffective<BrokerConfigName>[] = [
   {
     why: 'Odradek does not load Java classes',
@@ -125,7 +124,6 @@ const BROKERS: readonly Ineffective<BrokerConfigName>[] = [
   },
 ];
 
-/** Configs of topics without effect. */
 const TOPICS: readonly Ineffective<TopicConfigName>[] = [
   {
     why: NO_TIERED_STORAGE,
@@ -134,13 +132,11 @@ const TOPICS: readonly Ineffective<TopicConfigName>[] = [
   },
 ];
 
-/** Configs of groups without effect. */
 const GROUPS: readonly Ineffective<GroupConfigName>[] = [
   { why: NO_SHARE_GROUPS, names: [], prefixes: ['share.'] },
   { why: NO_STREAMS_GROUPS, names: [], prefixes: ['streams.'] },
 ];
 
-/** Tables of configs without effect, by what they configure. */
 const INEFFECTIVE = {
   broker: BROKERS,
   topic: TOPICS,
@@ -149,10 +145,10 @@ const INEFFECTIVE = {
   clientMetrics: [{ why: NO_CLIENT_METRICS, names: [], prefixes: [''] }],
 } as const satisfies Readonly<Record<string, readonly Ineffective<string>[]>>;
 
-/** What a config can be one of. */
+/** The kind of resource that a config applies to. */
 export type ConfigKind = keyof typeof INEFFECTIVE;
 
-/** Why a config has no effect; null for one that acts. */
+/** Returns why a config has no effect, or null if it has an effect. */
 export function whyIneffective(kind: ConfigKind, name: string): string | null {
   const reasons: readonly Ineffective<string>[] = INEFFECTIVE[kind];
   const found = reasons.find(
@@ -162,7 +158,8 @@ export function whyIneffective(kind: ConfigKind, name: string): string | null {
 }
 
 /**
- * Values that ask for nothing but what this version does anyway: they are in the files that come with Kafka.
+ * Values from Kafka's sample configuration files. They match this version's behavior, so they cause no
+ * warning.
  */
 const HARMLESS: ReadonlyMap<string, string> = new Map([
   ['share.coordinator.state.topic.min.isr', '1'],
@@ -170,9 +167,9 @@ const HARMLESS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * One line for each reason for which settings of a broker have no effect, and those of
- * `warnOfUnsignedTokens`.
- * @param isDefault true for a setting without a value, or with its default
+ * Returns one warning per reason for broker settings that have no effect, followed by the warnings about
+ * callback handlers and unsecured tokens.
+ * @param isDefault whether a setting is empty or equal to its default
  */
 export function warnOfIneffective(settings: Settings, isDefault: (name: string) => boolean): string[] {
   const byReason = new Map<string, string[]>();
@@ -187,7 +184,9 @@ export function warnOfIneffective(settings: Settings, isDefault: (name: string) 
   return [...lines, ...warnOfHandlers(settings), ...warnOfUnsignedTokens(settings)];
 }
 
-/** Classes that check what clients log in with; those for OAUTHBEARER are known by name. */
+/**
+ * Warns about SASL server callback handlers. OAUTHBEARER handlers are exempt: they are recognized by name.
+ */
 function warnOfHandlers(settings: Settings): string[] {
   return [...settings]
     .filter(
@@ -199,7 +198,7 @@ function warnOfHandlers(settings: Settings): string[] {
     .map(([name, { origin }]) => `${name} (${origin}) has no effect: Odradek does not load Java classes`);
 }
 
-/** Settings that Kafka changes while a broker runs, and this version only at its start. */
+/** Configs that Kafka can update dynamically but this version reads only at startup. */
 export const FIXED_WHILE_RUNNING: ReadonlySet<string> = new Set<BrokerConfigName>([
   'config.providers',
   'listener.security.protocol.map',

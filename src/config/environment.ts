@@ -1,13 +1,13 @@
-/** Settings in environment variables, named as in Kafka's container images. */
+/** Reads settings from environment variables, using the naming scheme of Kafka's container images. */
 import { SECRET_VARIABLES } from './image-secrets.ts';
 import { addSetting, type Setting, type Settings } from './settings.ts';
 
 const PREFIX = 'KAFKA_';
 
-/** What Bitnami's images put before the name. */
+/** The prefix used by Bitnami's images. */
 const BITNAMI_PREFIX = 'KAFKA_CFG_';
 
-/** Variables with the prefix that are for Kafka's scripts, its JVM or its images, and no settings. */
+/** `KAFKA_` variables that configure Kafka's scripts, JVM or images rather than the broker. */
 export const IGNORED_VARIABLES: ReadonlySet<string> = new Set([
   'KAFKA_BASE_DIR',
   'KAFKA_CERTS_DIR',
@@ -38,25 +38,26 @@ export const IGNORED_VARIABLES: ReadonlySet<string> = new Set([
   'KAFKA_VOLUME_DIR',
 ]);
 
-/** Beginnings of such variables: Log4j's, and those that Kubernetes sets for a service named `kafka`. */
+/** Prefixes of ignored variables: Log4j's, and those that Kubernetes sets for a service named `kafka`. */
 export const IGNORED_VARIABLE_PREFIXES: readonly string[] = ['KAFKA_LOG4J', 'KAFKA_PORT', 'KAFKA_SERVICE_'];
 
-/** What Kubernetes sets for a service whose name begins with `kafka-`. */
+/** Matches the variables that Kubernetes sets for a service whose name starts with `kafka-`. */
 const SERVICE_VARIABLE = /_SERVICE_(HOST|PORT)(_\w+)?$|_PORT_\d+_(TCP|UDP|SCTP)(_\w+)?$/;
 const SERVICE_ADDRESS = /^(tcp|udp|sctp):\/\//;
 
 /**
- * The cluster id that a format writes, in the variables of container images, the first that is not empty. As
- * there, a directory that is formatted keeps its own.
+ * Set from the first non-empty variable in `CLUSTER_ID_VARIABLES`. As in Kafka's images, that id is used only
+ * for formatting; an already formatted directory keeps its own.
  */
 const CLUSTER_ID = 'odradek.cluster.id';
 const CLUSTER_ID_VARIABLES = ['KAFKA_CLUSTER_ID', 'KAFKA_KRAFT_CLUSTER_ID', 'CLUSTER_ID'];
 
 /**
- * The settings among the environment's variables: `KAFKA_LOG_DIRS` is `log.dirs`. Without the prefix and in
- * small letters, one underscore is a dot, two are an underscore, three a hyphen. `KAFKA_CFG_LOG_DIRS` is the
- * same; where both are set `KAFKA_LOG_DIRS` counts, as in Bitnami's images. Variables such as `LOG_DIR`,
- * `JMX_PORT` or `JAVA_HOME`, which Kafka's scripts read, have no such prefix and no effect.
+ * Converts environment variables to settings, for example `KAFKA_LOG_DIRS` to `log.dirs`. The name is
+ * stripped of its prefix and lowercased; `_` becomes a dot, `__` an underscore and `___` a hyphen.
+ *
+ * `KAFKA_CFG_LOG_DIRS` is also accepted. If both are set, `KAFKA_LOG_DIRS` wins, as in Bitnami's images.
+ * Unprefixed variables that Kafka's scripts read, such as `LOG_DIR`, `JMX_PORT` or `JAVA_HOME`, are ignored.
  */
 export function environmentSettings(variables: Readonly<Record<string, string | undefined>>): Settings {
   const settings = new Map<string, Setting>();
@@ -68,7 +69,7 @@ export function environmentSettings(variables: Readonly<Record<string, string | 
   ]) {
     if (text === undefined || isIgnored(variable, text)) continue;
     const name = isBitnami(variable)
-      ? // Bitnami's names have single underscores only.
+      ? // Bitnami's names use only single underscores.
         settingName(variable.slice(BITNAMI_PREFIX.length)).replace(/sasl\.(ssl|plaintext)/g, 'sasl_$1')
       : settingName(variable.slice(PREFIX.length));
     if (name !== '') addSetting(settings, name, { text, origin: variable, isVariable: true });
@@ -79,12 +80,12 @@ export function environmentSettings(variables: Readonly<Record<string, string | 
   return settings;
 }
 
-/** True if a cluster id is for new directories only, and not what existing ones must have. */
+/** Whether a cluster id applies only when formatting new directories, so existing ones need not match it. */
 export function isForFormat({ origin }: Setting): boolean {
   return CLUSTER_ID_VARIABLES.includes(origin);
 }
 
-/** The variable of a setting, with the prefix of `like`. */
+/** Returns the environment variable for a setting, with the same prefix as the variable `sibling`. */
 export function variableOf(name: string, like: string): string {
   const words = name.replaceAll('_', '__').replaceAll('-', '___').replaceAll('.', '_');
   return (like.startsWith(BITNAMI_PREFIX) ? BITNAMI_PREFIX : PREFIX) + words.toUpperCase();

@@ -2,12 +2,14 @@ import type { BrokerConfig } from './broker-config.ts';
 import { readText, defaultOf } from './definition.ts';
 import { dynamicGroupConfigs, type GroupConfigDefinition } from './tables/group.ts';
 
-/** A member must be able to miss a heartbeat. */
+/**
+ * Group protocols whose session timeout must exceed the heartbeat interval, so a member can miss a heartbeat.
+ */
 const PROTOCOLS = ['consumer', 'share', 'streams'];
 
 /**
- * Checks all configs of a group together against the broker's bounds, as Kafka's `GroupConfig.validate`; what
- * is not set counts with its default. Returns what is wrong, for the client, or null.
+ * Validates a group's configs together against the broker's bounds, like Kafka's `GroupConfig.validate`.
+ * Unset configs take their defaults. Returns an error message for the client, or null.
  */
 export function validateGroupConfigs(
   broker: BrokerConfig,

@@ -1,6 +1,4 @@
-/**
- * The variables with which Kafka's container images name keystores and the files that hold their passwords.
- */
+/** Supports the variables that Kafka's container images use to name keystores and their password files. */
 import { posix } from 'node:path';
 import { decodePropertiesFile } from './properties.ts';
 import type { ProviderSources } from './providers.ts';
@@ -9,7 +7,7 @@ import { configError, type Setting, type Settings } from './settings.ts';
 const SECRETS_DIRECTORY = '/etc/kafka/secrets';
 const PROTOCOL_SETTINGS = ['listeners', 'advertised.listeners', 'listener.security.protocol.map'];
 
-/** The setting that each variable stands for. */
+/** Maps each variable to the setting it provides. */
 export const SECRET_VARIABLES: ReadonlyMap<string, string> = new Map([
   ['KAFKA_SSL_KEYSTORE_FILENAME', 'ssl.keystore.location'],
   ['KAFKA_SSL_TRUSTSTORE_FILENAME', 'ssl.truststore.location'],
@@ -19,7 +17,7 @@ export const SECRET_VARIABLES: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * The settings that these variables stand for.
+ * Returns the settings provided by `SECRET_VARIABLES`.
  * @param explicit settings that take precedence; no file is read for them
  * @throws BrokerError `CONFIG_INVALID` if a password file cannot be read and a listener may use TLS
  */

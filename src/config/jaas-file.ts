@@ -1,4 +1,4 @@
-/** The JAAS file that `-Djava.security.auth.login.config` in `KAFKA_OPTS` names. */
+/** The JAAS file named by `-Djava.security.auth.login.config` in `KAFKA_OPTS`. */
 import { type JaasLogin, parseJaasFile } from './jaas.ts';
 import { decodePropertiesFile } from './properties.ts';
 import type { ProviderSources } from './providers.ts';
@@ -6,21 +6,24 @@ import { configError } from './settings.ts';
 
 const PROPERTY = 'java.security.auth.login.config';
 
-/** A JAAS file. As in Java, it is read only if a login is needed from it. */
+/** A JAAS file. As in Java, it is not read until a section is needed. */
 export interface JaasFile {
   readonly path: string;
-  /** The logins of the first of these sections that exists. @throws BrokerError `CONFIG_INVALID` */
+  /**
+   * Returns the entries of the first named section that exists.
+   * @throws BrokerError `CONFIG_INVALID`
+   */
   section(...names: readonly string[]): readonly JaasLogin[];
 }
 
-/** The file that the environment names; null if it names none. */
+/** Returns the JAAS file named in the environment, or null if there is none. */
 export function jaasFileOf({ environment, readFile }: ProviderSources): JaasFile | null {
   const properties = new Map<string, string>();
   for (const [, name = '', value = ''] of (environment['KAFKA_OPTS'] ?? '').matchAll(
     /(?:^|[\s"'])-D([^\s=]+)=(\S*)/g,
   ))
     properties.set(name, value.replace(/^["']|["']$/g, ''));
-  // A second equals sign tells Java to read no other file, and the value may be a URL.
+  // The value may be a URL. A second equals sign tells Java to read no other file.
   const path = properties.get(PROPERTY)?.replace(/^=?(file:(\/\/)?)?/, '');
   if (!path) return null;
   const expand = (value: string): string =>
@@ -45,15 +48,15 @@ export function jaasFileOf({ environment, readFile }: ProviderSources): JaasFile
   };
 }
 
-/** The login whose module implements a mechanism; null if the section has none. */
+/** Returns the entry whose login module implements the mechanism, or null if the section has none. */
 export function loginOfMechanism(section: readonly JaasLogin[], mechanism: string): JaasLogin | null {
   const suffix = `.${mechanism.replace(/-.*/, '')}LoginModule`.toLowerCase();
   return section.find(({ module }) => module.toLowerCase().endsWith(suffix)) ?? null;
 }
 
 /**
- * The login of a client. As in Kafka, the first module with a user name supplies it for PLAIN and SCRAM
- * alike.
+ * Returns the entry that a client authenticates with. As in Kafka, the first module with a `username` option
+ * supplies the credentials for both PLAIN and SCRAM.
  */
 export function clientLoginOf(section: readonly JaasLogin[], mechanism: string): JaasLogin | null {
   const named =

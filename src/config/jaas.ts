@@ -1,23 +1,23 @@
 /**
- * The notation of `sasl.jaas.config`: a login module, a control flag and options, such as
+ * Parser for the JAAS syntax of `sasl.jaas.config`: a login module, a control flag and options, such as
  * `org.apache.kafka.common.security.plain.PlainLoginModule required username="anna" password="secret";`.
  */
 
-/** A login as it is written. */
+/** One login module entry. */
 export interface JaasLogin {
-  /** Name of a Java class, which says what the options mean. */
+  /** Class name of the login module, which determines the meaning of the options. */
   readonly module: string;
   readonly options: ReadonlyMap<string, string>;
 }
 
-/** A text that is not in the notation. The message repeats nothing of it but names of options. */
+/** A JAAS syntax error. The message never quotes option values, since they may be secrets. */
 export class JaasError extends Error {
   override readonly name = 'JaasError';
 }
 
 const FLAGS = ['required', 'requisite', 'sufficient', 'optional'];
 
-/** Comments and white space, then one word, text in quotes, or sign. */
+/** Skips comments and whitespace, then matches one word, quoted string or punctuation character. */
 const TOKEN =
   /(?:\s|\/\/[^\r\n]*|\/\*[\s\S]*?\*\/)*(?:([\w.$\u00a1-\uffff-]+)|"((?:[^"\\\n]|\\.)*)"|'((?:[^'\\\n]|\\.)*)'|(.))/y;
 const REST = /(?:\s|\/\/[^\r\n]*|\/\*[\s\S]*?\*\/)*$/y;
@@ -33,12 +33,15 @@ const ESCAPES: Readonly<Record<string, string>> = {
 };
 
 interface Token {
-  /** A word or the text between quotes; null for a sign. */
+  /** A word or the content of a quoted string; null for punctuation. */
   readonly text: string | null;
   readonly sign: string;
 }
 
-/** Reads one login. @throws JaasError */
+/**
+ * Parses exactly one login module entry.
+ * @throws JaasError
+ */
 export function parseJaasLogin(text: string): JaasLogin {
   const tokens = tokensOf(text);
   const login = takeLogin(tokens);
@@ -46,7 +49,10 @@ export function parseJaasLogin(text: string): JaasLogin {
   return login;
 }
 
-/** Reads a JAAS file: sections such as `KafkaServer { ... };`, each with its logins. @throws JaasError */
+/**
+ * Parses a JAAS file into its sections, such as `KafkaServer { ... };`.
+ * @throws JaasError
+ */
 export function parseJaasFile(text: string): Map<string, JaasLogin[]> {
   const tokens = tokensOf(text);
   const sections = new Map<string, JaasLogin[]>();
@@ -64,7 +70,7 @@ export function parseJaasFile(text: string): Map<string, JaasLogin[]> {
   return sections;
 }
 
-/** Removes one login, up to its semicolon, from the front of the tokens. */
+/** Consumes one entry, including its semicolon, from the front of `tokens`. */
 function takeLogin(tokens: Token[]): JaasLogin {
   const next = (): Token => tokens.shift() ?? { text: null, sign: '' };
   const module = next().text;
@@ -103,7 +109,7 @@ function tokensOf(text: string): Token[] {
   }
 }
 
-/** As in Java: a backslash stands before a letter with a meaning, octal digits, or the character itself. */
+/** Resolves Java escapes: a backslash followed by a control letter, octal digits or a literal character. */
 function unescaped(text: string): string {
   return text.replace(/\\([0-3]?[0-7]{1,2}|[\s\S])/g, (_, escaped: string) =>
     /^[0-7]/.test(escaped) ? String.fromCharCode(Number.parseInt(escaped, 8)) : (ESCAPES[escaped] ?? escaped),
