@@ -34,7 +34,7 @@ export function missingAssignors(config: ConfigReader): (readonly [AssignorConfi
       const allowed = [...new Set(known.values())].join(', ');
       problems.push([
         name,
-        `there is no assignor ${wanted}${hint}, and Odradek does not load Java classes; allowed: ${allowed}`,
+        `unknown assignor ${wanted}${hint}; Odradek does not load Java classes; allowed: ${allowed}`,
       ]);
     }
   }

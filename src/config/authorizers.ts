@@ -21,7 +21,10 @@ export interface AuthorizerConfig {
 export function authorizerProblem(config: ConfigReader): string | null {
   const name = config.get('authorizer.class.name').trim();
   if (name === '' || name === STANDARD_AUTHORIZER) return null;
-  return `Odradek does not load Java classes; allowed: ${STANDARD_AUTHORIZER}, or no value, which allows everything to everyone`;
+  return (
+    `Odradek does not load Java classes; allowed: ${STANDARD_AUTHORIZER}, or an empty value to disable ` +
+    'authorization'
+  );
 }
 
 /** A `ConfigReader` that also exposes settings without a config definition. */
@@ -42,7 +45,7 @@ export function authorizerConfig(config: SettingsReader): AuthorizerConfig | nul
     .filter((user) => user !== '');
   const wrong = superUsers.find((user) => !/^[^:]+:./.test(user));
   if (wrong !== undefined) {
-    const problem = `"${wrong}" is no principal; write each as User:NAME, with semicolons between them`;
+    const problem = `"${wrong}" is not a principal; use User:NAME and separate entries with semicolons`;
     throw configError([`${SUPER_USERS} = "${superUsers.join(';')}" is not valid; ${problem}`]);
   }
   const allows = (config.settingText(ALLOW_WITHOUT_ACL) ?? 'false').trim().toLowerCase();

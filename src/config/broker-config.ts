@@ -83,7 +83,8 @@ export class BrokerConfig implements ConfigReader {
     this.listeners = this.#deriveListeners(hostInfo, report);
     const dirs = this.get('log.dirs') ?? this.get('log.dir');
     this.logDirs = dirs.map((dir) => posix.resolve(hostInfo.workingDirectory, dir));
-    if (new Set(this.logDirs).size < this.logDirs.length) report('log.dirs', 'a directory is there twice');
+    if (new Set(this.logDirs).size < this.logDirs.length)
+      report('log.dirs', 'a directory is listed more than once');
     this.metadataLogDir = posix.resolve(
       hostInfo.workingDirectory,
       this.get('metadata.log.dir') ?? this.logDirs[0] ?? '',
@@ -305,6 +306,6 @@ function missing(
     absent.push(...warnings.filter((warning) => suggests(warning, name)));
   }
   if (absent.length > 0 && settings.has('zookeeper.connect'))
-    absent.push('These settings are for a cluster with ZooKeeper, which there is none of since Kafka 4');
+    absent.push('This configuration is for a ZooKeeper cluster, but ZooKeeper mode was removed in Kafka 4.0');
   return absent;
 }

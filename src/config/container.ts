@@ -53,7 +53,9 @@ export function volumeInUse({ environment, kindOf }: ProviderSources, given: Set
   const isExplicit = name === 'log.dirs' && (origin === 'KAFKA_LOG_DIRS' || origin.startsWith('--'));
   const isFormatted = (path: string): boolean => kindOf(`${path}/meta.properties`) === 'file';
   if (isExplicit || !isFormatted(DATA_DIRECTORY) || listOf(given, name).some(isFormatted)) return new Map();
-  const warning = `${name} (${origin}) is ignored: ${DATA_DIRECTORY} has data and those directories are not formatted. Set KAFKA_LOG_DIRS to use them anyway`;
+  const warning =
+    `${name} (${origin}) is ignored: ${DATA_DIRECTORY} contains data and the configured directories are ` +
+    'not formatted. Set KAFKA_LOG_DIRS to use them anyway';
   return new Map([['log.dirs', { text: DATA_DIRECTORY, origin: ORIGIN, warning }]]);
 }
 

@@ -124,8 +124,7 @@ export function checkText(definition: ConfigDefinition, text: string): Checked {
     const both = rule === null ? '' : `, ${rule.allowed}`;
     return { typed: null, problem: `allowed: ${describeType(definition.type)}${both}` };
   }
-  if (definition.nonEmpty && typed.text === '')
-    return { typed: null, problem: 'allowed: a list that is not empty' };
+  if (definition.nonEmpty && typed.text === '') return { typed: null, problem: 'allowed: a non-empty list' };
   if (rule !== null && !rule.accepts(typed.value)) {
     return { typed: null, problem: `allowed: ${rule.allowed}` };
   }
@@ -164,6 +163,6 @@ function define<V extends ConfigValue | null>(
 function defaultValue(type: ConfigType, text: string | null | undefined): ConfigValue | null | undefined {
   if (text === null || text === undefined) return text;
   const typed = parseValue(type, text);
-  assert(typed !== null && typed.text === text, `default ${text} is not written as a ${type}`);
+  assert(typed !== null && typed.text === text, `default ${text} is not a canonical ${type}`);
   return typed.value;
 }

@@ -69,7 +69,7 @@ const LISTENER_CONFIG = /^listener\.name\.[^.]*\.(.*)$/s;
 /** Maximum length of a client-supplied value quoted in an error message. */
 const MAX_SHOWN_LENGTH = 200;
 
-const ORIGIN = 'set while the broker runs';
+const ORIGIN = 'dynamic config';
 
 /**
  * Computes the effective configuration of one broker. Dynamic configs must be read from the result of
@@ -177,7 +177,7 @@ export function dynamicConfigProblem(scope: ConfigScope, name: string, text: str
 }
 
 function fixed(name: string): string {
-  return `${name} cannot be changed while the broker runs: set it in its configuration and start it again`;
+  return `Cannot update ${name} dynamically: change the static configuration and restart the broker`;
 }
 
 function valueProblem(name: string, definition: ConfigDefinition, text: string): string | null {
@@ -295,8 +295,7 @@ function localRetentionProblem(config: BrokerConfig): string | null {
   for (const [localName, local, name, all] of limits) {
     if (all < 0 || local === -2) continue;
     if (local === -1) return `Invalid value -1 for ${localName}: ${name} is ${all}`;
-    if (local > all)
-      return `Invalid value ${local} for ${localName}: it must not be more than ${name}, ${all}`;
+    if (local > all) return `Invalid value ${local} for ${localName}: it must not exceed ${name} (${all})`;
   }
   return null;
 }

@@ -18,10 +18,10 @@ interface Ineffective<Name extends string> {
   readonly prefixes?: readonly string[];
 }
 
-const NO_SHARE_GROUPS = 'this version has no share groups';
-const NO_STREAMS_GROUPS = 'this version has no streams groups';
-const NO_TIERED_STORAGE = 'this version has no tiered storage';
-const NO_CLIENT_METRICS = 'this version takes no metrics of clients';
+const NO_SHARE_GROUPS = 'share groups are not supported';
+const NO_STREAMS_GROUPS = 'streams groups are not supported';
+const NO_TIERED_STORAGE = 'tiered storage is not supported';
+const NO_CLIENT_METRICS = 'client metrics are not collected';
 
 const BROKERS: readonly Ineffective<BrokerConfigName>[] = [
   {
@@ -36,7 +36,7 @@ const BROKERS: readonly Ineffective<BrokerConfigName>[] = [
     ],
   },
   {
-    why: 'one thread does this work',
+    why: 'this work runs on a single thread',
     names: [
       'background.threads',
       'group.coordinator.threads',
@@ -54,7 +54,7 @@ const BROKERS: readonly Ineffective<BrokerConfigName>[] = [
     ],
   },
   {
-    why: 'metrics are counted since the start',
+    why: 'metrics are cumulative since startup',
     names: [
       'controller.performance.always.log.threshold.ms',
       'controller.performance.sample.period.ms',
@@ -66,7 +66,7 @@ const BROKERS: readonly Ineffective<BrokerConfigName>[] = [
   },
   { why: NO_CLIENT_METRICS, names: ['telemetry.max.bytes'] },
   {
-    why: 'this version does not act on it',
+    why: 'not implemented in this version',
     names: [
       'controller.socket.timeout.ms',
       'early.start.listeners',
@@ -79,7 +79,7 @@ const BROKERS: readonly Ineffective<BrokerConfigName>[] = [
     ],
   },
   {
-    why: 'this version has no transactions of two phases',
+    why: 'two-phase commit is not supported',
     names: ['transaction.two.phase.commit.enable'],
   },
   { why: NO_SHARE_GROUPS, names: [], prefixes: ['group.share.', 'share.'] },
@@ -99,7 +99,7 @@ const BROKERS: readonly Ineffective<BrokerConfigName>[] = [
     ],
   },
   {
-    why: 'there are no Java implementations to choose from',
+    why: 'Java security providers are not used',
     names: [
       'security.providers',
       'ssl.engine.factory.class',
@@ -113,13 +113,13 @@ const BROKERS: readonly Ineffective<BrokerConfigName>[] = [
     why: 'Odradek does not load Java classes',
     names: ['sasl.client.callback.handler.class', 'sasl.login.class'],
   },
-  { why: 'this version has no Kerberos', names: [], prefixes: ['sasl.kerberos.'] },
+  { why: 'Kerberos is not supported', names: [], prefixes: ['sasl.kerberos.'] },
   {
     why: 'expired tokens are removed within a minute',
     names: ['delegation.token.expiry.check.interval.ms'],
   },
   {
-    why: 'metadata is written at once, and what comes during a flush shares the next',
+    why: 'metadata is written immediately, and records that arrive during a flush share the next flush',
     names: ['controller.quorum.append.linger.ms'],
   },
 ];

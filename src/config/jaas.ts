@@ -88,8 +88,8 @@ function takeLogin(tokens: Token[]): JaasLogin {
       throw new JaasError(
         options.size === 0
           ? 'its first option is not written as name="value"'
-          : `after ${[...options.keys()].at(-1) ?? ''} comes no option written as name="value"; ` +
-              'a value with other signs than letters, digits, ".", "_" and "-" stands in quotes',
+          : `expected name="value" after option ${[...options.keys()].at(-1) ?? ''}; quote values that ` +
+              'contain characters other than letters, digits, ".", "_" and "-"',
       );
     options.set(name, value);
   }
