@@ -41,13 +41,15 @@ import type { Membership } from './membership.ts';
 import { NO_EPOCH } from './partition-epochs.ts';
 import { Refusal } from './refusal.ts';
 
-/** Removes members, which may convert the group to a classic group. */
+/** Removes members, which may downgrade the group to a classic group. */
 export type RemoveMembers = <R>(
   group: ConsumerGroup,
   leaving: { readonly members: readonly ConsumerMember[]; readonly response: R | null },
 ) => CoordinatorResult<R>;
 
-/** From this version, a new dynamic member receives its id first and then joins with it (KIP-394). */
+/**
+ * From this version on, a new dynamic member is first issued an id and must then rejoin with it (KIP-394).
+ */
 const FIRST_VERSION_WITH_REQUIRED_MEMBER_ID = 4;
 
 /** A JoinGroup in progress. */
@@ -59,10 +61,10 @@ interface Join {
 }
 
 /**
- * Members of a consumer group that use the classic protocol (KIP-848, "Online Migration"). JoinGroup performs
- * one reconciliation step and returns the member epoch as the generation; the following SyncGroup returns the
- * member's assignment; Heartbeat tells the member when to rejoin. There is no leader: the coordinator
- * computes the assignment.
+ * Handles requests from consumer group members that use the classic protocol (KIP-848, "Online Migration").
+ * JoinGroup performs one reconciliation step and returns the member epoch as the generation; the following
+ * SyncGroup returns the member's assignment; Heartbeat tells the member when to rejoin. There is no leader,
+ * because the coordinator computes the assignment.
  */
 export class ClassicMembers {
   readonly #state: GroupState;
@@ -87,14 +89,14 @@ export class ClassicMembers {
     this.#remove = parts.remove;
   }
 
-  /** JoinGroup; `answer` is called once. */
+  /** Calls `respond` exactly once. */
   join(
     group: ConsumerGroup,
     caller: Caller,
     received: JoinGroupRequest,
     answer: Answer<JoinAnswer>,
   ): ClassicResult {
-    // Version 0 has one timeout for both.
+    // Version 0 has no separate rebalance timeout.
     const request =
       caller.apiVersion === 0 ? { ...received, rebalanceTimeoutMs: received.sessionTimeoutMs } : received;
     const refuse = (errorCode: ErrorCode, memberId = ''): ClassicResult => {
@@ -183,7 +185,7 @@ export class ClassicMembers {
   ): ClassicResult {
     const { draft, member, downgraded } = joined;
     const { groupId, sessionTimeoutMs, rebalanceTimeoutMs } = request;
-    // Starts the session timeout here, since the client may never learn whether the records were committed.
+    // Start the session timeout now, since the client may never learn whether the records were committed.
     if (downgraded === null) this.#sessions.keep(groupId, member.memberId, sessionTimeoutMs);
     return {
       ...NOTHING,
@@ -208,7 +210,7 @@ export class ClassicMembers {
     };
   }
 
-  /** SyncGroup; `answer` is called once the member's assignment is committed. */
+  /** Calls `respond` once the member's assignment is committed. */
   sync(group: ConsumerGroup, request: SyncGroupRequest, answer: Answer<SyncAnswer>): ClassicResult {
     const { groupId } = group;
     const refuse = (errorCode: ErrorCode): ClassicResult => {
@@ -243,7 +245,6 @@ export class ClassicMembers {
     };
   }
 
-  /** Heartbeat. */
   heartbeat(group: ConsumerGroup, request: HeartbeatRequest): CoordinatorResult<HeartbeatAnswer> {
     const member = classicMember(group, request);
     if (member instanceof Refusal) return refused(member.errorCode);
@@ -257,7 +258,7 @@ export class ClassicMembers {
     return answered({ errorCode: ErrorCode.REBALANCE_IN_PROGRESS });
   }
 
-  /** LeaveGroup, normalized to the form of version 3. */
+  /** Handles a LeaveGroup request normalized to version 3. */
   leave(
     group: ConsumerGroup,
     request: Pick<LeaveGroupRequest, 'groupId' | 'members'>,
@@ -273,9 +274,7 @@ export class ClassicMembers {
   }
 }
 
-/**
- * Members of the classic protocol must have a protocol in common, as if one of them computed the assignment.
- */
+/** Classic members must have a protocol in common, just as they must in a classic group. */
 function supports(group: ConsumerGroup, { protocolType, protocols }: JoinGroupRequest): boolean {
   const { classicProtocols, classicMemberCount } = group.data;
   return (
@@ -288,7 +287,7 @@ function firstProtocol(classic: ClassicMemberMetadata) {
   return classic?.supportedProtocols[0];
 }
 
-/** The member with the data of its JoinGroup. The bytes are copied because the request's frame is reused. */
+/** Applies a JoinGroup request to the member. The metadata is copied because the request buffer is reused. */
 function updatedMember(member: ConsumerMember, { caller, request, subscription }: Join): ConsumerMember {
   return {
     ...member,
@@ -297,7 +296,7 @@ function updatedMember(member: ConsumerMember, { caller, request, subscription }
     rebalanceTimeoutMs:
       request.rebalanceTimeoutMs === -1 ? member.rebalanceTimeoutMs : request.rebalanceTimeoutMs,
     subscribedTopicNames: sortedNames(subscription.topics),
-    // Classic clients evaluate patterns themselves.
+    // Classic clients resolve regular expressions themselves.
     subscribedTopicRegex: '',
     clientId: caller.clientId,
     clientHost: `/${caller.clientHost}`,
@@ -330,7 +329,10 @@ function classicMember(
   return new Refusal(ErrorCode.ILLEGAL_GENERATION, `Member ${memberId} is in epoch ${member.memberEpoch}.`);
 }
 
-/** Finds the member to remove; an administrator may name a static member by its instance id alone. */
+/**
+ * Looks up a member by member id or instance id. With `mayOmitId`, the instance id alone is enough, as when
+ * an admin client removes a static member.
+ */
 function leavingMember(
   group: ConsumerGroup,
   memberId: string,
@@ -345,7 +347,7 @@ function leavingMember(
   return checkInstance(known, said, groupInstanceId) ?? (known as ConsumerMember);
 }
 
-/** True while another member still owns a partition of its target. */
+/** True if another member still owns a partition in this member's target assignment. */
 function waitsForOthers(group: ConsumerGroup, member: ConsumerMember): boolean {
   for (const [topicId, numbers] of group.data.targetAssignment.get(member.memberId) ?? []) {
     const assigned = member.assigned.get(topicId) ?? [];

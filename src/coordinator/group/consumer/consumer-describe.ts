@@ -6,15 +6,15 @@ import type { GroupState } from '../group-state.ts';
 import { ConsumerGroup } from './consumer-group.ts';
 import { NO_PARTITIONS, type Partitions } from './partitions.ts';
 
-/** One group in the answer to ConsumerGroupDescribe. */
+/** One group in a ConsumerGroupDescribe response. */
 export type DescribedConsumerGroup = InputOf<typeof ConsumerGroupDescribeResponse>['groups'][number];
 type Assignment = DescribedConsumerGroup['members'][number]['assignment'];
 
-/** Member types in the protocol. */
+/** Wire values of the member type. */
 const CLASSIC_MEMBER = 0;
 const CONSUMER_MEMBER = 1;
 
-/** A consumer group with its members, as committed. */
+/** Describes the committed state of a consumer group. */
 export function describeConsumerGroup(state: GroupState, groupId: string): DescribedConsumerGroup {
   const group = state.context.committed(state.groups).get(groupId);
   if (!(group instanceof ConsumerGroup)) {
@@ -46,7 +46,6 @@ export function describeConsumerGroup(state: GroupState, groupId: string): Descr
   };
 }
 
-/** The answer for a group that cannot be described. */
 export function failedDescription(
   groupId: string,
   errorCode: ErrorCode,
@@ -64,7 +63,7 @@ export function failedDescription(
   };
 }
 
-/** Leaves out deleted topics. */
+/** Adds topic names and omits deleted topics. */
 function named(partitions: Partitions, image: MetadataImage): Assignment {
   const topicPartitions: Assignment['topicPartitions'][number][] = [];
   for (const [topicId, numbers] of partitions) {

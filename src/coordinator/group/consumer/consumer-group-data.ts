@@ -4,13 +4,13 @@ import type { PartitionEpochs } from './partition-epochs.ts';
 import type { Partitions } from './partitions.ts';
 import type { ResolvedRegex } from './resolved-regex.ts';
 
-/** How many members subscribe to a topic by name, and how many patterns of the group match it. */
+/** How many members subscribe to a topic by name, and how many of the group's regexes match it. */
 export interface SubscriptionCount {
   readonly byName: number;
   readonly byRegex: number;
 }
 
-/** Counts by name; names with a count of zero are absent. */
+/** Reference counts by name. Entries are removed when they reach zero. */
 export type Counts = PersistentMap<string, number>;
 
 /** The state of a consumer group. The maps from `serverAssignors` on are derived from the members. */
@@ -19,9 +19,9 @@ export interface ConsumerGroupData {
   readonly groupEpoch: number;
   /** See `topic-hash.ts`. */
   readonly metadataHash: bigint;
-  /** Epoch of the target assignment, -1 for none. */
+  /** Epoch of the target assignment; -1 if there is none. */
   readonly assignmentEpoch: number;
-  /** True until the partition metadata record of an earlier version is deleted. */
+  /** True while a legacy partition metadata record exists for the group. */
   readonly hasPartitionMetadataRecord: boolean;
   readonly members: PersistentMap<string, ConsumerMember>;
   readonly targetAssignment: PersistentMap<string, Partitions>;
@@ -31,11 +31,11 @@ export interface ConsumerGroupData {
   readonly subscribedRegexes: Counts;
   readonly subscribedTopics: PersistentMap<string, SubscriptionCount>;
   /**
-   * Replaced by another object whenever a topic is added to `subscribedTopics` or removed, so that values
-   * derived from the topics can be cached.
+   * Identity token that is replaced whenever a topic is added to or removed from `subscribedTopics`. It
+   * serves as the cache key for values derived from the set of topics.
    */
   readonly topicSet: object;
-  /** Epoch of the member that owns a partition or still has to revoke it. */
+  /** For each partition, the epoch of the member that owns it or has yet to revoke it. */
   readonly partitionEpochs: PartitionEpochs;
   readonly classicMemberCount: number;
   readonly classicProtocols: Counts;

@@ -20,12 +20,10 @@ import { epochOf } from './partition-epochs.ts';
  */
 export type ConsumerGroupState = 'Empty' | 'Assigning' | 'Reconciling' | 'Stable';
 
-/** From this version, members of the consumer protocol can commit. */
+/** First OffsetCommit version that members using the consumer protocol may send. */
 const FIRST_COMMIT_VERSION_WITH_MEMBER_EPOCH = 9;
 
-/**
- * A consumer group (KIP-848), immutable: `replay-consumer-record.ts` derives the next state from a record.
- */
+/** An immutable consumer group (KIP-848). `applyConsumerRecord` derives the next state from a record. */
 export class ConsumerGroup implements Group {
   readonly type = 'consumer';
   readonly protocolTypeText = 'consumer';
@@ -36,7 +34,6 @@ export class ConsumerGroup implements Group {
     this.data = data;
   }
 
-  /** A new group without members. */
   static empty(groupId: string): ConsumerGroup {
     return new ConsumerGroup({
       groupId,
@@ -58,7 +55,7 @@ export class ConsumerGroup implements Group {
     });
   }
 
-  /** A copy of the group with changes. */
+  /** Returns a copy of the group with `changes` applied. */
   with(changes: Partial<ConsumerGroupData>): ConsumerGroup {
     return new ConsumerGroup({ ...this.data, ...changes });
   }
@@ -101,19 +98,18 @@ export class ConsumerGroup implements Group {
     return this.data.members.size === 0;
   }
 
-  /** The member that has an instance id, or undefined. */
   staticMember(instanceId: string | null): ConsumerMember | undefined {
     if (instanceId === null) return undefined;
     const memberId = this.data.staticMembers.get(instanceId);
     return memberId === undefined ? undefined : this.data.members.get(memberId);
   }
 
-  /** Epoch of the member that owns a partition, `NO_EPOCH` if there is none. */
+  /** Returns the epoch of the partition's owner, or `NO_EPOCH` if it has none. */
   partitionEpoch(topicId: Uuid, partition: number): number {
     return epochOf(this.data.partitionEpochs, topicId, partition);
   }
 
-  /** The assignor that most members prefer, `fallback` when no member has a preference. */
+  /** Returns the assignor that most members prefer, or `fallback` if no member has a preference. */
   preferredAssignor(fallback: string): string {
     let best: string | null = null;
     for (const name of [...this.data.serverAssignors.keys()].sort()) {
@@ -173,7 +169,6 @@ export class ConsumerGroup implements Group {
     for (const tombstone of groupTombstones(this.data)) records.push(tombstone);
   }
 
-  /** Asserts the invariants that hold between two events. */
   checkInvariants(): void {
     const owners = new Set<string>();
     for (const [memberId, member] of this.data.members) {

@@ -27,8 +27,8 @@ import { upgrade } from './upgrade.ts';
 const TYPES: ReadonlySet<unknown> = new Set(CONSUMER_RECORD_TYPES);
 
 /**
- * All consumer groups of a shard: their requests, their records, and what happens when the shard is loaded
- * and when topics change.
+ * Manages the consumer groups of a shard: handles requests, replays records, and reacts to loading and to
+ * topic changes.
  */
 export class ConsumerGroups {
   readonly #state: GroupState;
@@ -37,7 +37,7 @@ export class ConsumerGroups {
   readonly #membership: Membership;
   readonly #heartbeat: ConsumerHeartbeat;
   readonly #classicSide: ClassicSide;
-  /** Requests of members that use the classic protocol. */
+  /** Handles requests from members that use the classic protocol. */
   readonly classicMembers: ClassicMembers;
 
   constructor(state: GroupState, classicSide: ClassicSide) {
@@ -62,7 +62,7 @@ export class ConsumerGroups {
     });
   }
 
-  /** ConsumerGroupHeartbeat; the request has passed `checkHeartbeat`. */
+  /** The request must already have passed `validateHeartbeat`. */
   heartbeat(
     caller: ConsumerCaller,
     request: ConsumerGroupHeartbeatRequest,
@@ -86,9 +86,7 @@ export class ConsumerGroups {
     return new GroupDraft(ConsumerGroup.empty(groupId), records);
   }
 
-  /**
-   * Removes members. When all remaining members use the classic protocol, the group becomes a classic group.
-   */
+  /** Removes members, and downgrades the group if all remaining members use the classic protocol. */
   #remove<R>(
     group: ConsumerGroup,
     leaving: { readonly members: readonly ConsumerMember[]; readonly response: R | null },
@@ -105,17 +103,17 @@ export class ConsumerGroups {
 
   // Records.
 
-  /** Replays a record if it belongs to a consumer group; false if it does not. */
+  /** Replays a consumer group record. Returns false if the record is of another type. */
   replay(record: CoordinatorRecord): boolean {
     if (!TYPES.has(record.type)) return false;
     const { groups } = this.#state;
     const { groupId } = record.key as unknown as { readonly groupId: string };
     const present = groups.get(groupId);
     if (!(present instanceof ConsumerGroup)) {
-      // The record that deletes the group came earlier, or the group is not a consumer group.
+      // The group has already been deleted, or is not a consumer group.
       if (record.value === null) return true;
-      // A group that was created by offset commits alone becomes a consumer group: its offsets may precede
-      // the group's records.
+      // Only a simple group may be replaced: it was created by offset commits that precede the group's
+      // records.
       if (present instanceof ClassicGroup && !present.isSimple) return true;
     }
     const group = present instanceof ConsumerGroup ? present : ConsumerGroup.empty(groupId);
@@ -127,7 +125,10 @@ export class ConsumerGroups {
     return true;
   }
 
-  /** Starts the session timeouts. Topics may have been created while the shard was not loaded. */
+  /**
+   * Starts the session timers and invalidates resolved regexes, since topics may have been created while the
+   * shard was unloaded.
+   */
   onLoaded(): void {
     this.#regexes.topicsCreated(this.#state.metadata().provenance.offset);
     for (const group of this.#all()) {
@@ -138,7 +139,7 @@ export class ConsumerGroups {
     }
   }
 
-  /** Handles changed topics. @param createdVersion image version if topics were created, else null */
+  /** @param createdVersion the metadata image version if topics were created, otherwise null */
   topicsChanged(createdVersion: number | null): void {
     this.#membership.topicsChanged();
     if (createdVersion !== null) this.#regexes.topicsCreated(createdVersion);
@@ -148,7 +149,6 @@ export class ConsumerGroups {
     for (const group of this.#state.groups.view().values()) if (group instanceof ConsumerGroup) yield group;
   }
 
-  /** Asserts the invariants that hold between two events. */
   checkInvariants(): void {
     for (const group of this.#all()) group.checkInvariants();
   }

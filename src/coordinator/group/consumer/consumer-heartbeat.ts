@@ -24,21 +24,19 @@ import { holdsAll, samePartitions, topicPartitionsOf, type TopicPartitions } fro
 import { Refusal } from './refusal.ts';
 import type { TopicFilter } from './regex-resolver.ts';
 
-/** Answer to ConsumerGroupHeartbeat. */
 export type ConsumerHeartbeatAnswer = InputOf<typeof ConsumerGroupHeartbeatResponse>;
 
-/** The client that sends a heartbeat. */
+/** The client that sent a heartbeat. */
 export interface ConsumerCaller {
   readonly clientId: string;
-  /** Address of the client. */
   readonly clientHost: string;
   readonly mayDescribe: TopicFilter;
 }
 
-/** Opens a group for changes: an existing group, a new one, or a converted classic group. */
+/** Returns a draft of an existing group, a new group, or a classic group that is being upgraded. */
 export type OpenGroup = (groupId: string, isJoining: boolean) => GroupDraft | Refusal;
 
-/** ConsumerGroupHeartbeat: a member joins, continues or leaves. */
+/** Handles ConsumerGroupHeartbeat, which members send to join a group, stay in it and leave it. */
 export class ConsumerHeartbeat {
   readonly #state: GroupState;
   readonly #membership: Membership;
@@ -62,7 +60,7 @@ export class ConsumerHeartbeat {
     this.#fence = parts.fence;
   }
 
-  /** Handles a request that has passed `checkHeartbeat`. */
+  /** The request must already have passed `validateHeartbeat`. */
   heartbeat(
     caller: ConsumerCaller,
     request: ConsumerGroupHeartbeatRequest,
@@ -73,7 +71,7 @@ export class ConsumerHeartbeat {
     return result instanceof Refusal ? refuse(result) : result;
   }
 
-  // Joining and continuing.
+  // Joins and regular heartbeats.
 
   #goOn(
     caller: ConsumerCaller,
@@ -105,7 +103,6 @@ export class ConsumerHeartbeat {
     return written(draft.records, this.#answer(groupId, request, member, now));
   }
 
-  /** The existing member, or a new one. */
   #member(
     draft: GroupDraft,
     memberId: string,
@@ -187,7 +184,7 @@ export class ConsumerHeartbeat {
   }
 }
 
-/** Why no other member may join, or null. */
+/** Returns a rejection if the group is full and `memberId` is not already a member. */
 export function fullness(group: ConsumerGroup, memberId: string, maxSize: number): Refusal | null {
   const most = Math.min(maxSize, GROUP_LIMITS.members);
   if (group.members.size < most || (memberId !== '' && group.members.has(memberId))) return null;
@@ -197,7 +194,7 @@ export function fullness(group: ConsumerGroup, memberId: string, maxSize: number
   );
 }
 
-/** Why a static member's instance id is refused, or null. */
+/** Returns a rejection if the instance id is unknown or belongs to another member. */
 export function checkInstance(
   known: ConsumerMember | undefined,
   memberId: string,
@@ -213,8 +210,8 @@ export function checkInstance(
 }
 
 /**
- * A member may be one epoch behind, since it may have missed an answer, if it owns only partitions that are
- * assigned to it.
+ * Accepts the previous epoch too, since the member may have missed a response, provided that it owns only
+ * partitions that are still assigned to it.
  */
 function checkEpoch(
   member: ConsumerMember,

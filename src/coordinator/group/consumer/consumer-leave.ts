@@ -9,8 +9,8 @@ import { NO_PARTITIONS } from './partitions.ts';
 import { groupHash } from './topic-hash.ts';
 
 /**
- * Removes members: their partitions become free and the group epoch is raised. Their timers stay set and have
- * no effect when they expire, because the members may return until the records are committed.
+ * Removes members, releasing their partitions and bumping the group epoch. Their timers are not canceled,
+ * because a rollback may restore the members; a timer that fires for a removed member has no effect.
  */
 export function removeMembers<R>(
   state: GroupState,
@@ -33,8 +33,8 @@ export function removeMembers<R>(
 }
 
 /**
- * A static member leaves temporarily: until its session expires, another member with its instance id may
- * replace it and take over its assignment.
+ * Handles a static member that leaves temporarily. Until its session expires, a member with the same instance
+ * id can replace it and take over its assignment.
  */
 export function leaveForAWhile<R>(
   group: ConsumerGroup,

@@ -30,7 +30,7 @@ export const LEAVE_GROUP_EPOCH = -1;
 /** Member epoch that a static member sends to leave temporarily. */
 export const LEAVE_GROUP_STATIC_EPOCH = -2;
 
-/** A member of a consumer group; immutable. */
+/** An immutable member of a consumer group. */
 export interface ConsumerMember {
   readonly memberId: string;
   readonly memberEpoch: number;
@@ -42,11 +42,11 @@ export interface ConsumerMember {
   /** Maximum time for revoking partitions; -1 until the member has sent it. */
   readonly rebalanceTimeoutMs: number;
   readonly clientId: string;
-  /** With the leading slash of Java's addresses. */
+  /** Includes the leading slash of Java's `InetAddress.toString()`. */
   readonly clientHost: string;
   /** Sorted, without duplicates. */
   readonly subscribedTopicNames: readonly string[];
-  /** Empty or null for none. */
+  /** Empty or null if the member has no regex subscription. */
   readonly subscribedTopicRegex: string | null;
   readonly serverAssignor: string | null;
   readonly assigned: Partitions;
@@ -54,7 +54,6 @@ export interface ConsumerMember {
   readonly classic: ClassicMemberMetadata;
 }
 
-/** A new member without a subscription. */
 export function newConsumerMember(memberId: string): ConsumerMember {
   return {
     memberId,
@@ -75,7 +74,7 @@ export function newConsumerMember(memberId: string): ConsumerMember {
   };
 }
 
-/** The member with the subscription in a record. */
+/** Applies a member metadata record to the member. */
 export function withSubscription(
   member: ConsumerMember,
   value: ConsumerGroupMemberMetadataValue,
@@ -94,7 +93,7 @@ export function withSubscription(
   };
 }
 
-/** The member with the current assignment in a record; null is a tombstone. */
+/** Applies a current assignment record to the member. A null value is a tombstone. */
 export function withCurrentAssignment(
   member: ConsumerMember,
   value: ConsumerGroupCurrentMemberAssignmentValue | null,
@@ -120,17 +119,16 @@ export function withCurrentAssignment(
 
 const STATES: ReadonlySet<number> = new Set(Object.values(MemberState));
 
-/** True if it has its whole assignment of that epoch. */
+/** True if the member has its complete assignment for `assignmentEpoch`. */
 export function isReconciledTo(member: ConsumerMember, assignmentEpoch: number): boolean {
   return member.state === MemberState.STABLE && member.memberEpoch === assignmentEpoch;
 }
 
-/** True if it subscribes with a pattern. */
 export function hasRegex(member: ConsumerMember): boolean {
   return member.subscribedTopicRegex !== null && member.subscribedTopicRegex !== '';
 }
 
-/** True if both have the same subscription data, whatever their assignments are. */
+/** Compares the fields stored in the member metadata record. */
 export function sameSubscription(a: ConsumerMember, b: ConsumerMember): boolean {
   return (
     a.instanceId === b.instanceId &&
@@ -145,7 +143,7 @@ export function sameSubscription(a: ConsumerMember, b: ConsumerMember): boolean 
   );
 }
 
-/** True if both have the same epochs, state and partitions. */
+/** Compares the fields stored in the current assignment record. */
 export function sameCurrentAssignment(a: ConsumerMember, b: ConsumerMember): boolean {
   return (
     a.memberEpoch === b.memberEpoch &&
@@ -161,7 +159,7 @@ export function sameNames(a: readonly string[], b: readonly string[]): boolean {
   return a === b || (a.length === b.length && a.every((name, i) => name === b[i]));
 }
 
-/** Names, sorted and without duplicates. */
+/** Sorts and deduplicates the names. Returns the input array if it is already in that form. */
 export function sortedNames(names: readonly string[]): readonly string[] {
   for (let i = 1; i < names.length; i++) {
     if ((names[i - 1] as string) >= (names[i] as string)) return [...new Set(names)].sort();
@@ -169,7 +167,7 @@ export function sortedNames(names: readonly string[]): readonly string[] {
   return names;
 }
 
-/** True if a list made by `sortedNames` contains a name. */
+/** Binary search in a list returned by `sortedNames`. */
 export function hasName(names: readonly string[], name: string): boolean {
   let start = 0;
   let end = names.length;

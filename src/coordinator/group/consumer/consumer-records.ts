@@ -38,7 +38,7 @@ import type { ResolvedRegex } from './resolved-regex.ts';
 
 /** Type 3: a consumer group, its epoch and its metadata hash. */
 export const CONSUMER_GROUP_METADATA = recordType(ConsumerGroupMetadataKey, ConsumerGroupMetadataValue, 0);
-/** Type 4: written by earlier versions; this version writes only its tombstone. Its fields are not read. */
+/** Type 4: legacy partition metadata. Only its tombstone is written, and its fields are ignored. */
 export const CONSUMER_GROUP_PARTITION_METADATA = recordType(
   ConsumerGroupPartitionMetadataKey,
   ConsumerGroupPartitionMetadataValue,
@@ -68,14 +68,13 @@ export const CONSUMER_GROUP_CURRENT = recordType(
   ConsumerGroupCurrentMemberAssignmentValue,
   0,
 );
-/** Type 16: the topics that match a pattern. */
+/** Type 16: the topics that match a regex. */
 export const CONSUMER_GROUP_REGEX = recordType(
   ConsumerGroupRegularExpressionKey,
   ConsumerGroupRegularExpressionValue,
   0,
 );
 
-/** All record types of consumer groups. */
 export const CONSUMER_RECORD_TYPES: readonly RecordType[] = [
   CONSUMER_GROUP_METADATA,
   CONSUMER_GROUP_PARTITION_METADATA,
@@ -86,7 +85,6 @@ export const CONSUMER_RECORD_TYPES: readonly RecordType[] = [
   CONSUMER_GROUP_REGEX,
 ] as unknown as readonly RecordType[];
 
-/** Sets the group epoch. */
 export function groupEpochRecord(groupId: string, epoch: number, metadataHash: bigint): CoordinatorRecord {
   return coordinatorRecord(CONSUMER_GROUP_METADATA, { groupId }, { epoch, metadataHash });
 }
@@ -96,7 +94,6 @@ export function groupEpochTombstone(groupId: string): CoordinatorRecord {
   return coordinatorRecord(CONSUMER_GROUP_METADATA, { groupId }, null);
 }
 
-/** Deletes the partition metadata that an earlier version wrote. */
 export function partitionMetadataTombstone(groupId: string): CoordinatorRecord {
   return coordinatorRecord(CONSUMER_GROUP_PARTITION_METADATA, { groupId }, null);
 }
@@ -120,7 +117,6 @@ export function memberRecord(groupId: string, member: ConsumerMember): Coordinat
   );
 }
 
-/** Deletes a member. */
 export function memberTombstone(groupId: string, memberId: string): CoordinatorRecord {
   return coordinatorRecord(CONSUMER_GROUP_MEMBER, { groupId, memberId }, null);
 }
@@ -130,12 +126,10 @@ export function targetEpochRecord(groupId: string, assignmentEpoch: number): Coo
   return coordinatorRecord(CONSUMER_GROUP_TARGET_EPOCH, { groupId }, { assignmentEpoch });
 }
 
-/** Deletes the epoch of the target assignment. */
 export function targetEpochTombstone(groupId: string): CoordinatorRecord {
   return coordinatorRecord(CONSUMER_GROUP_TARGET_EPOCH, { groupId }, null);
 }
 
-/** Sets a member's target assignment. */
 export function targetRecord(groupId: string, memberId: string, partitions: Partitions): CoordinatorRecord {
   return coordinatorRecord(
     CONSUMER_GROUP_TARGET,
@@ -144,7 +138,6 @@ export function targetRecord(groupId: string, memberId: string, partitions: Part
   );
 }
 
-/** Deletes a member's target assignment. */
 export function targetTombstone(groupId: string, memberId: string): CoordinatorRecord {
   return coordinatorRecord(CONSUMER_GROUP_TARGET, { groupId, memberId }, null);
 }
@@ -164,12 +157,10 @@ export function currentRecord(groupId: string, member: ConsumerMember): Coordina
   );
 }
 
-/** Deletes a member's current assignment. */
 export function currentTombstone(groupId: string, memberId: string): CoordinatorRecord {
   return coordinatorRecord(CONSUMER_GROUP_CURRENT, { groupId, memberId }, null);
 }
 
-/** Sets the topics that match a pattern. */
 export function regexRecord(groupId: string, regex: string, resolved: ResolvedRegex): CoordinatorRecord {
   return coordinatorRecord(
     CONSUMER_GROUP_REGEX,
@@ -178,7 +169,7 @@ export function regexRecord(groupId: string, regex: string, resolved: ResolvedRe
   );
 }
 
-/** Deletes a pattern that no member uses. */
+/** Deletes a regex that no member uses anymore. */
 export function regexTombstone(groupId: string, regex: string): CoordinatorRecord {
   return coordinatorRecord(CONSUMER_GROUP_REGEX, { groupId, regularExpression: regex }, null);
 }

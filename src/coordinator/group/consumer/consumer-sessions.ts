@@ -6,21 +6,20 @@ import type { GroupState } from '../group-state.ts';
 import { ConsumerGroup } from './consumer-group.ts';
 import { type ConsumerMember, MemberState } from './consumer-member.ts';
 
-/** Removes a member whose timeout has expired. */
+/** Removes a member that has left or timed out. */
 export type Fence = (group: ConsumerGroup, member: ConsumerMember) => CoordinatorResult<unknown>;
 
-/** Delay before a revocation timeout is handled again after a failed write. */
+/** Delay before retrying a revocation timeout whose write failed. */
 const FENCE_RETRY_MS = 500;
 
-/** The timeouts of a member. */
 type Kind = 'session' | 'rebalance' | 'join' | 'sync';
 
-/** Timers of one member; null if never started. */
+/** A member's timers; null if never started. */
 type Deadlines = Record<Kind, CallbackTimer | null>;
 
 /**
- * Timeouts of the members of consumer groups. They are not durable and not rolled back: an expired timer
- * checks whether its reason still holds, and a request of the member restarts it.
+ * Tracks the timeouts of consumer group members. Timers are neither durable nor rolled back, so a timer that
+ * fires first checks that its condition still holds. Requests from the member restart them.
  */
 export class ConsumerSessions {
   readonly #state: GroupState;
@@ -32,13 +31,11 @@ export class ConsumerSessions {
     this.#fence = fence;
   }
 
-  /** Session timeout of a group's members. */
   sessionTimeoutMs(groupId: string): number {
     const { consumer } = this.#state.config;
     return this.#ofGroup(groupId, 'consumer.session.timeout.ms') ?? consumer.sessionTimeoutMs;
   }
 
-  /** Heartbeat interval of a group's members. */
   heartbeatIntervalMs(groupId: string): number {
     const { consumer } = this.#state.config;
     return this.#ofGroup(groupId, 'consumer.heartbeat.interval.ms') ?? consumer.heartbeatIntervalMs;
@@ -49,15 +46,11 @@ export class ConsumerSessions {
     return text === undefined ? null : Number(text);
   }
 
-  /** Restarts a member's session timeout. */
   keep(groupId: string, memberId: string, timeoutMs: number = this.sessionTimeoutMs(groupId)): void {
     this.#set(groupId, memberId, 'session', timeoutMs, () => true);
   }
 
-  /**
-   * Starts the timeout for revoking partitions. Members of the classic protocol have a timeout for rejoining
-   * instead.
-   */
+  /** Starts the timeout for revoking partitions. Classic members get a join timeout instead. */
   watchRevocation(groupId: string, member: ConsumerMember): void {
     if (member.classic !== null || member.state !== MemberState.UNREVOKED_PARTITIONS) return;
     const { memberEpoch } = member;
@@ -70,19 +63,18 @@ export class ConsumerSessions {
     );
   }
 
-  /** Starts the timeout for a classic member to rejoin, unless it is running already. */
+  /** Starts the timeout for a classic member to rejoin, unless it is already running. */
   awaitJoin(groupId: string, member: ConsumerMember): void {
     if (this.#members.get(keyOf(groupId, member.memberId))?.join?.scheduled === true) return;
     this.#set(groupId, member.memberId, 'join', member.rebalanceTimeoutMs, ({ classic }) => classic !== null);
   }
 
-  /** Starts the timeout for a classic member to fetch its assignment after it has joined. */
+  /** Starts the timeout for a classic member to send SyncGroup after it has joined. */
   awaitSync(groupId: string, memberId: string, timeoutMs: number): void {
     this.#stop(groupId, memberId, 'join');
     this.#set(groupId, memberId, 'sync', timeoutMs, ({ classic }) => classic !== null);
   }
 
-  /** Handles a classic member that has fetched its assignment. */
   synced(groupId: string, memberId: string): void {
     this.#stop(groupId, memberId, 'sync');
   }
@@ -107,8 +99,8 @@ export class ConsumerSessions {
   }
 
   /**
-   * An uncommitted record may have removed the member, and a rollback would restore it without a timer. Waits
-   * for the pending records, and restarts the session timeout unless they are committed.
+   * An uncommitted record may have removed the member, and a rollback would restore it without a timer. Wait
+   * for the pending records and restart the session timeout if they fail.
    */
   #awaitRemoval(groupId: string, memberId: string): CoordinatorResult<unknown> {
     return {
@@ -129,12 +121,12 @@ export class ConsumerSessions {
     const member = group instanceof ConsumerGroup ? group.members.get(memberId) : undefined;
     if (member === undefined) return this.#awaitRemoval(groupId, memberId);
     if (!holds(member)) return NOTHING;
-    // If the record cannot be written, the member gets another session timeout.
+    // If the write fails, the member gets another session timeout.
     this.keep(groupId, memberId);
     return this.#fence(group as ConsumerGroup, member);
   }
 
-  /** Heartbeats never restart the revocation timeout, so it must outlive a rollback. */
+  /** Heartbeats never restart the revocation timeout, so it must survive a rollback. */
   #retryOnFailure(
     key: string,
     timer: CallbackTimer,

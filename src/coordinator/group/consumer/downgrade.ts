@@ -14,12 +14,12 @@ import {
   topicPartitionsOf,
 } from './partitions.ts';
 
-/** The classic side of a converted consumer group. */
+/** Takes over a consumer group that has been downgraded to a classic group. */
 export interface ClassicSide {
   /**
-   * Once the records are replayed, session timeouts start, and also a rebalance if `rebalance` is true;
-   * nothing happens if the records are rolled back. @param protocols all protocols that the members support;
-   * the record contains only one
+   * Once the records are replayed, starts the session timers and, if `rebalance` is set, a rebalance. Does
+   * nothing if the records are rolled back.
+   * @param init `protocols` has all protocols that each member supports, since the record stores only one
    */
   adopt(
     groupId: string,
@@ -28,9 +28,7 @@ export interface ClassicSide {
   ): void;
 }
 
-/**
- * True if all remaining members use the classic protocol and the group may be converted to a classic group.
- */
+/** True if all remaining members use the classic protocol and the config allows a downgrade. */
 export function mayDowngrade(
   state: GroupState,
   group: ConsumerGroup,
@@ -48,8 +46,8 @@ export function mayDowngrade(
 }
 
 /**
- * True if the group can be converted to a classic group once a static member of the classic protocol replaces
- * its last member of the consumer protocol.
+ * True if the group can be downgraded once a static classic member replaces the last member that uses the
+ * consumer protocol.
  */
 export function mayDowngradeReplacing(
   state: GroupState,
@@ -66,15 +64,16 @@ export function mayDowngradeReplacing(
 }
 
 /**
- * The records that convert a consumer group with active members to a classic group. The generation is the
- * group epoch. The timers of the consumer group's members stay set and have no effect when they expire. Null
- * if a member's metadata cannot be read.
+ * Returns the records that convert a non-empty consumer group to a classic group, or null if a member's
+ * metadata is malformed. The group epoch becomes the generation. The consumer members' timers keep running
+ * but have no effect when they fire.
  *
- * The record assigns to each member the partitions that it owns, while Kafka assigns its target. If the group
- * rebalances, this assignment is read only when the group becomes a consumer group again before the rebalance
- * completes; then no member may receive a partition that another still owns. Without a rebalance all members
- * have reached their targets.
- * @param leaving ids of members that are left out
+ * Each member is assigned the partitions it currently owns, whereas Kafka assigns its target. If the group
+ * rebalances, this assignment is read only if the group is upgraded again before the rebalance completes, and
+ * then no member may receive a partition that another still owns. If it does not rebalance, all members have
+ * already reached their targets.
+ *
+ * @param change `leaving` has the ids of the members to omit
  */
 export function downgrade(
   parts: {
@@ -102,13 +101,13 @@ export function downgrade(
     const owned = ownedBy(group.members.get(member.memberId) as ConsumerMember);
     assignments.set(member.memberId, writeAssignment(owned, state.metadata(), subscription.version));
   }
-  // Members without a leader tell a reader of the record that a rebalance was pending.
+  // A record with members but no leader indicates on replay that a rebalance is pending.
   if (change.rebalance) classic.leaderId = null;
   classicSide.adopt(groupId, groupEpoch, { protocols, rebalance: change.rebalance });
   return [...groupTombstones(group.data), classic.record(assignments)];
 }
 
-/** True if every member is in the group epoch, has its target assignment, and waits for no other member. */
+/** True if every member is stable at the group epoch and has its target assignment. */
 export function isReconciled(group: ConsumerGroup): boolean {
   for (const [memberId, member] of group.members) {
     const target = group.data.targetAssignment.get(memberId) ?? NO_PARTITIONS;
@@ -118,7 +117,7 @@ export function isReconciled(group: ConsumerGroup): boolean {
   return true;
 }
 
-/** The partitions that a member owns, including those whose revocation it has not confirmed. */
+/** Returns the partitions that a member owns, including those pending revocation. */
 function ownedBy({ assigned, pendingRevocation }: ConsumerMember): Partitions {
   if (pendingRevocation.size === 0) return assigned;
   return partitionsFrom([...topicPartitionsOf(assigned), ...topicPartitionsOf(pendingRevocation)]);

@@ -6,21 +6,21 @@ import { ConsumerProtocolSubscription } from '../../../protocol/messages/consume
 import { ProtocolError } from '../../../protocol/protocol-error.ts';
 import { type Partitions, partitionsFrom, type TopicPartitions } from './partitions.ts';
 
-/** Bytes of the version before the embedded message (formats §19). */
+/** Size of the version prefix of an embedded message. */
 const VERSION_BYTES = 2;
-/** Highest version of both messages; newer versions start with the same fields. */
+/** Highest known version of both messages. Later versions start with the same fields. */
 const HIGHEST_VERSION = 3;
 
-/** What a classic consumer sends when it joins. */
+/** The subscription that a classic consumer embeds in its JoinGroup request. */
 export interface EmbeddedSubscription {
   readonly version: number;
   readonly topics: readonly string[];
   readonly rackId: string | null;
-  /** By name; includes topics that have been deleted since. */
+  /** Owned partitions by topic name. May include deleted topics. */
   readonly owned: readonly { readonly topic: string; readonly partitions: readonly number[] }[];
 }
 
-/** Reads a subscription; null for one that is malformed. */
+/** Returns null if the subscription is malformed. */
 export function readSubscription(metadata: Buffer): EmbeddedSubscription | null {
   const version = versionOf(metadata);
   if (version === null) return null;
@@ -29,10 +29,10 @@ export function readSubscription(metadata: Buffer): EmbeddedSubscription | null 
   return { version, topics: read.topics, rackId: read.rackId, owned: read.ownedPartitions };
 }
 
-/** Why an assignment cannot be converted: it cannot be read, or a custom assignor has added its own data. */
+/** Why an assignment cannot be converted: it is malformed, or contains user data from a custom assignor. */
 export type AssignmentProblem = 'malformed' | 'custom assignor';
 
-/** Reads the partitions of an assignment; partitions that do not exist are left out. */
+/** Decodes an assignment, omitting partitions that do not exist. */
 export function readAssignment(assignment: Buffer, image: MetadataImage): Partitions | AssignmentProblem {
   if (assignment.length === 0) return new Map();
   const version = versionOf(assignment);
@@ -47,7 +47,7 @@ export function readAssignment(assignment: Buffer, image: MetadataImage): Partit
   return partitionsFrom(there);
 }
 
-/** Writes an assignment; deleted topics are left out. */
+/** Encodes an assignment, omitting deleted topics. */
 export function writeAssignment(partitions: Partitions, image: MetadataImage, version: number): Buffer {
   const assignedPartitions: { topic: string; partitions: number[] }[] = [];
   for (const [topicId, numbers] of partitions) {
@@ -62,7 +62,7 @@ export function writeAssignment(partitions: Partitions, image: MetadataImage, ve
   return bytes;
 }
 
-/** Converts topic names to topic ids; topics and partitions that do not exist are left out. */
+/** Converts topic names to topic ids, omitting unknown topics. */
 export function withIds(list: EmbeddedSubscription['owned'], image: MetadataImage): TopicPartitions[] {
   const found: { topicId: Uuid; partitions: readonly number[] }[] = [];
   for (const { topic, partitions } of list) {

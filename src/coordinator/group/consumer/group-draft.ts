@@ -4,14 +4,14 @@ import type { ConsumerGroup } from './consumer-group.ts';
 import { applyConsumerRecord } from './replay-consumer-record.ts';
 
 /**
- * The changes of one operation: the records, and the group after they are applied. They take effect when the
- * shard replays the records.
+ * Accumulates the records of one operation together with the group state they produce. The changes take
+ * effect only when the shard replays the records.
  */
 export class GroupDraft {
   readonly records: CoordinatorRecord[];
   #group: ConsumerGroup;
 
-  /** @param before records to write first that do not belong to the consumer group */
+  /** @param initialRecords records to write first, which are not applied to the consumer group */
   constructor(group: ConsumerGroup, before: readonly CoordinatorRecord[] = []) {
     this.#group = group;
     this.records = [...before];

@@ -10,7 +10,9 @@ import {
   targetTombstone,
 } from './consumer-records.ts';
 
-/** The records that delete a group, in an order in which no record refers to a deleted one. */
+/**
+ * Returns the tombstones that delete a group, ordered so that no remaining record refers to a deleted one.
+ */
 export function groupTombstones(data: ConsumerGroupData): CoordinatorRecord[] {
   const { groupId } = data;
   const memberIds = [...data.members.keys()];
@@ -25,7 +27,6 @@ export function groupTombstones(data: ConsumerGroupData): CoordinatorRecord[] {
   ];
 }
 
-/** The records that remove one member. */
 export function memberTombstones(groupId: string, memberId: string): CoordinatorRecord[] {
   return [
     currentTombstone(groupId, memberId),

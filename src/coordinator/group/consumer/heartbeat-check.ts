@@ -3,10 +3,13 @@ import type { ConsumerGroupHeartbeatRequest } from '../../../protocol/messages/c
 import { LEAVE_GROUP_EPOCH, LEAVE_GROUP_STATIC_EPOCH } from './consumer-member.ts';
 import { Refusal } from './refusal.ts';
 
-/** From this version, a consumer creates its own member id (KIP-1082). */
+/** From this version on, a consumer generates its own member id (KIP-1082). */
 const FIRST_VERSION_WITH_OWN_MEMBER_ID = 1;
 
-/** Validates the fields of a ConsumerGroupHeartbeat without the group's state; null if they are valid. */
+/**
+ * Validates a ConsumerGroupHeartbeat request without consulting the group's state. Returns null if it is
+ * valid.
+ */
 export function checkHeartbeat(
   request: ConsumerGroupHeartbeatRequest,
   apiVersion: number,
