@@ -172,34 +172,34 @@ export class ConsumerGroup implements Group {
   checkInvariants(): void {
     const owners = new Set<string>();
     for (const [memberId, member] of this.data.members) {
-      assert(member.memberId === memberId, 'members are found by their ids');
+      assert(member.memberId === memberId, 'member must be indexed by its id');
       assert(
         member.memberEpoch <= Math.max(this.data.groupEpoch, 0),
-        'no member is ahead of the epoch of its group',
+        'member epoch must not exceed the group epoch',
       );
       for (const held of [member.assigned, member.pendingRevocation]) {
         for (const [topicId, numbers] of held) {
           for (const number of numbers) {
             const key = `${topicId}-${number}`;
-            assert(!owners.has(key), `${key} is owned by one member`);
+            assert(!owners.has(key), `${key} must have only one owner`);
             owners.add(key);
             assert(
               this.partitionEpoch(topicId, number) === member.memberEpoch,
-              `${key} has its owner's epoch`,
+              `epoch of ${key} must match its owner's epoch`,
             );
           }
         }
       }
     }
     for (const memberId of this.data.staticMembers.values()) {
-      assert(this.data.members.has(memberId), 'static members are members');
+      assert(this.data.members.has(memberId), 'static member must be a group member');
     }
     const targets = new Set<string>();
     for (const target of this.data.targetAssignment.values()) {
       for (const [topicId, numbers] of target) {
         for (const number of numbers) {
           const key = `${topicId}-${number}`;
-          assert(!targets.has(key), `${key} is in one target`);
+          assert(!targets.has(key), `${key} must be in only one target assignment`);
           targets.add(key);
         }
       }

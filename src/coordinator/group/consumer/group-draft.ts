@@ -25,7 +25,7 @@ export class GroupDraft {
   push(...records: readonly CoordinatorRecord[]): void {
     for (const record of records) {
       const next = applyConsumerRecord(this.#group, record);
-      assert(next !== null, 'a draft does not delete its group');
+      assert(next !== null, 'a draft must not delete its group');
       this.#group = next;
       this.records.push(record);
     }
