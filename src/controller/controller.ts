@@ -41,17 +41,13 @@ import { alterScramCredentials } from './security/scram-credentials.ts';
 import { createPartitions, createTopics, deleteTopics } from './topics.ts';
 import { alterReassignments, listReassignments } from './reassign-partitions.ts';
 
-/** What a controller is made with. */
 export interface ControllerOptions {
   readonly clusterId: string;
   readonly configRules: ConfigRules;
   readonly random: Random;
-  /**
-   * Id of the broker in this very process, null without one: when the controller starts, earlier incarnations
-   * of it are gone.
-   */
+  /** Id of the broker in the same process, or null. Its earlier incarnations are known to have exited. */
   readonly colocatedBrokerId: number | null;
-  /** Left out where there is no quorum that could be asked: `kraft.version` stays 0. */
+  /** If omitted, `kraft.version` is fixed at 0. */
   readonly kraftVersion?: KraftVersionSource;
 }
 
@@ -62,18 +58,18 @@ const FIXED_KRAFT_VERSION: KraftVersionSource = {
 };
 
 /**
- * The controller: decides what changes, as records, and knows the state they make. Pure: no clock, no I/O.
- * Its owner
+ * The controller state machine. It turns requests into metadata records and maintains the state that results
+ * from replaying them. It has no clock and does no I/O. The owner drives it as follows:
  *
- *     replays what is in the log         replay(record, offset) … completeBatch(provenance)
- *     leads                              activate(nowMs): append the records it gives
- *     asks                               handle(request, nowMs): append the records, then at once replay them and completeBatch,
- *                                        so that the next request sees them; answer when they are committed
- *     lets time pass                     at nextDeadlineMs(): tick(nowMs), append as above
- *     learns what is committed           release(offset)
- *     loses the lead, or a write fails   rollbackTo(committed offset), deactivate()
+ * - For each batch in the log, call `replay` for every record and then `completeBatch`.
+ * - On gaining leadership, call `activate` and append the returned records.
+ * - For each request, call `handle` and append the records. Replay them immediately so that the next request
+ *   sees them, and send the response once they are committed.
+ * - At `nextDeadlineMs()`, call `tick` and append its records in the same way.
+ * - When records are committed, call `release`.
+ * - On loss of leadership or a failed write, call `rollbackTo` with the committed offset, then `deactivate`.
  *
- * While it is not active it only replays.
+ * A standby controller only replays records.
  */
 export class Controller {
   readonly #context: ControllerContext;
@@ -100,45 +96,40 @@ export class Controller {
     this.#expiredTokens = new ExpiredTokens(this.#context);
   }
 
-  /** True between `activate` and `deactivate`. */
   get isActive(): boolean {
     return this.#active;
   }
 
-  /** Brokers that it has fenced because they were silent. */
+  /** Number of brokers fenced because their session expired. */
   get timedOutHeartbeats(): number {
     return this.#context.heartbeats.timedOutCount;
   }
 
-  /** The state with all records replayed in whole batches, committed or not. */
+  /** The image as of the last complete batch, including uncommitted records. */
   get image(): MetadataImage {
     return this.#state.image;
   }
 
-  /** Offset that the next record must be given. */
   get nextOffset(): number {
     return this.#state.nextOffset;
   }
 
   /**
-   * Takes the record at `offset`, the only way the state changes. @throws BrokerError when it cannot be
-   * applied.
+   * Applies the record at `offset`. Replaying records is the only way to change the metadata state.
+   * @throws BrokerError if the record cannot be applied
    */
   replay(record: MetadataRecord, offset: number): void {
     this.#state.replay(record, offset);
   }
 
-  /**
-   * Ends the batch whose last offset `provenance` names; control batches too, though none of their records
-   * were replayed.
-   */
+  /** Completes the batch that ends at `provenance.offset`. Must also be called for control batches. */
   completeBatch(provenance: MetadataProvenance): MetadataPublication {
     return finishSteps(this.#state.completeBatch(provenance));
   }
 
   /**
-   * As `completeBatch`, for what may be large, while it does not lead: nothing else is asked of the
-   * controller until it is done.
+   * Incremental version of `completeBatch` for large backlogs on a standby controller. No other method may be
+   * called until it finishes.
    */
   *completeBatches(provenance: MetadataProvenance): Steps<MetadataPublication> {
     assert(!this.#active, 'a controller that leads completes its batches at once');
@@ -146,28 +137,30 @@ export class Controller {
   }
 
   /**
-   * Goes to the state of a snapshot, while it does not lead: what was not committed is forgotten. `image` is
-   * above all that was released.
+   * Loads a snapshot on a standby controller, discarding uncommitted state. The image's offset must be higher
+   * than the last released offset.
    */
   *loadSnapshot(image: MetadataImage): Steps<MetadataPublication> {
     assert(!this.#active, 'a controller that leads loads no snapshot');
     return yield* this.#state.loadSnapshot(image);
   }
 
-  /** All up to `offset`, the end of a batch, is committed: nothing will be rolled back past it. */
+  /**
+   * Marks everything up to `offset`, the last offset of a batch, as committed, so that it cannot be rolled
+   * back.
+   */
   release(offset: number): void {
     this.#state.release(offset);
   }
 
-  /** Forgets all records above `offset`, the end of a batch. */
+  /** Discards all records after `offset`, which must be the last offset of a batch. */
   rollbackTo(offset: number): void {
     this.#state.rollbackTo(offset);
   }
 
   /**
-   * Begins to lead, with the whole log replayed. Returns the records due first: those of a new cluster (from
-   * `bootstrap`) if the log has none, the end of a transaction left open, leaders for partitions that could
-   * have one.
+   * Makes this the active controller. The entire log must have been replayed. The returned records abort any
+   * open transaction, then bootstrap the cluster if the log is empty or else elect any missing leaders.
    */
   activate(nowMs: number, bootstrap: readonly MetadataRecord[]): ControllerResult<null> {
     assert(!this.#active, 'the controller is active already');
@@ -185,22 +178,21 @@ export class Controller {
     return { records, reason: 'controller activation', response: null };
   }
 
-  /** The connection of a broker is gone: its session ends sooner, unless it is heard of again. */
+  /** Called when a broker's connection closes. Its session expires early unless another heartbeat arrives. */
   brokerLost(brokerId: number, brokerEpoch: number, nowMs: number): void {
     this.#context.heartbeats.lost(brokerId, brokerEpoch, nowMs);
   }
 
-  /** See `BrokerHeartbeats.arrived`. May be called while another request is being handled. */
+  /** See `BrokerHeartbeats.onHeartbeatReceived`. May be called while another request is being handled. */
   heartbeatArrived(brokerId: number, brokerEpoch: number, nowMs: number): void {
     this.#context.heartbeats.arrived(brokerId, brokerEpoch, nowMs);
   }
 
-  /** Stops leading. */
   deactivate(): void {
     this.#active = false;
   }
 
-  /** Answers a request. Nothing has changed until its records are replayed. */
+  /** Handles a request. The state does not change until the returned records are replayed. */
   handle<K extends ControllerApiKey>(
     request: ControllerRequest<K>,
     nowMs: number,
@@ -209,22 +201,20 @@ export class Controller {
   }
 
   /**
-   * As `handle`, for what may be large. Nothing else may change the state before the end; a controller that
-   * stops leading is not asked to go on.
+   * Incremental version of `handle` for large requests. The state must not change until it finishes, and the
+   * caller must abandon it if the controller loses leadership.
    */
   *handleInSteps<K extends ControllerApiKey>(
     request: ControllerRequest<K>,
     nowMs: number,
   ): Steps<ControllerResult<ControllerApis[K]['response']>> {
     assert(this.#active, 'a controller that does not lead answers nothing');
-    // The compiler cannot follow that the case chosen by the key has the key's response.
+    // The compiler cannot infer that the dispatched handler returns the response type for `K`.
     const result = yield* this.#dispatch(request as AnyRequest, nowMs);
     return result as ControllerResult<ControllerApis[K]['response']>;
   }
 
-  /**
-   * Does what time has made due at `nowMs`. To be called again while `nextDeadlineMs()` is not after `nowMs`.
-   */
+  /** Runs the next task that is due. Call it repeatedly while `nextDeadlineMs() <= nowMs`. */
   tick(nowMs: number): ControllerResult<null> {
     assert(this.#active, 'a controller that does not lead has no deadlines');
     const { heartbeats, configRules } = this.#context;
@@ -234,8 +224,8 @@ export class Controller {
     if (removed !== null) return { records: removed, response: null };
     const deadlineMs = heartbeats.nextDeadlineMs(this.#state.image);
     if (deadlineMs === null || deadlineMs > nowMs) return { records: [], response: null };
-    // A timer this late means that this process stood still, and heartbeats may be waiting to be read:
-    // brokers are not to blame.
+    // A timer this late means that the controller itself stalled and may have unread heartbeats, so do not
+    // fence.
     if (deadlineMs > 0 && nowMs - deadlineMs > configRules.brokerSessionTimeoutMs / 2) {
       heartbeats.extendAll(nowMs);
       return { records: [], response: null };
@@ -246,7 +236,7 @@ export class Controller {
     return { records: fencing, reason: 'broker session expired', response: null };
   }
 
-  /** When `tick` has something to do, monotonic; null for never. */
+  /** Monotonic time at which `tick` is next due, or null if nothing is scheduled. */
   nextDeadlineMs(): number | null {
     if (!this.#active) return null;
     const heartbeatMs = this.#context.heartbeats.nextDeadlineMs(this.#state.image) ?? Infinity;
@@ -258,7 +248,7 @@ export class Controller {
     return nextMs === Infinity ? null : nextMs;
   }
 
-  /** Asserts what must hold between two calls. Costs O(state); for tests and the simulator. */
+  /** Costs O(state). Used by tests and the simulator. */
   checkInvariants(): void {
     this.#state.checkInvariants();
   }
@@ -318,5 +308,5 @@ export class Controller {
   }
 }
 
-/** A request of any kind, told apart by its key. */
+/** Union of all request types, discriminated by `apiKey`. */
 type AnyRequest = { [K in ControllerApiKey]: ControllerRequest<K> }[ControllerApiKey];

@@ -13,14 +13,14 @@ type Request = ControllerApis[typeof ApiKey.ELECT_LEADERS]['request'];
 type TopicResult = ControllerApis[typeof ApiKey.ELECT_LEADERS]['response']['replicaElectionResults'][number];
 type PartitionResult = TopicResult['partitionResult'][number];
 
-/** Election types of the request, by their numbers (KIP-460). */
+/** Election types, indexed by their protocol code (KIP-460). */
 const ELECTIONS: readonly Election[] = ['preferred', 'unclean'];
-/** Partitions looked at between two points where the loop may have its turn. */
+/** Number of partitions to process before yielding to the event loop. */
 const PARTITIONS_A_SLICE = 64;
 
 /**
- * ElectLeaders (KIP-183, 460): makes the preferred replicas leaders, or any replica where there is no leader.
- * Where all partitions are asked for, those that need no election are left out of the answer.
+ * Handles ElectLeaders (KIP-183, KIP-460) for preferred and unclean elections. If the request covers all
+ * partitions, the response omits those that need no election.
  */
 export function* electLeaders(
   context: ControllerContext,
@@ -48,12 +48,12 @@ export function* electLeaders(
   return { records: elections.records, response };
 }
 
-/** The elections of one request. */
+/** Runs the elections for one request and collects their records. */
 class Elections {
   readonly records: MetadataRecord[] = [];
   readonly #context: ControllerContext;
   readonly #election: Election;
-  /** Outcomes by topic and partition, so that a partition which is named twice is changed once. */
+  /** Outcomes by partition, so that a partition listed twice is changed only once. */
   readonly #outcomes = new Map<string, ApiError>();
   #rules: { readonly topic: string; readonly value: ReturnType<typeof topicRules> } | null = null;
 
@@ -107,7 +107,7 @@ class Elections {
     return apiError(ErrorCode.NONE);
   }
 
-  /** Partitions of a topic come in a row. */
+  /** Caches the rules of the most recent topic, since partitions are grouped by topic. */
   #rulesOf(topic: string): ReturnType<typeof topicRules> {
     if (this.#rules?.topic !== topic) this.#rules = { topic, value: topicRules(this.#context, topic) };
     return this.#rules.value;

@@ -16,18 +16,18 @@ import { type ApiError, type ControllerResult, apiError } from './controller-req
 
 type FeatureUpdate = ControllerApis[typeof ApiKey.UPDATE_FEATURES]['request']['featureUpdates'][number];
 
-/** Kinds of update in UpdateFeatures. */
+/** Protocol codes for the upgrade type in UpdateFeatures. */
 const UPGRADE = 1;
 const SAFE_DOWNGRADE = 2;
 const UNSAFE_DOWNGRADE = 3;
 
-/** Levels by feature, as they would be with all updates of the request. */
+/** Feature levels that would result from applying all updates in the request. */
 type ProposedLevels = ReadonlyMap<string, number>;
 
 /**
- * UpdateFeatures (KIP-584, 1022): all updates or none. A level must be supported by this controller and every
- * registered node; lowering one must be asked for as such, `metadata.version` goes down only to a level that
- * reads all that the present one writes, `kraft.version` never.
+ * Handles UpdateFeatures (KIP-584, KIP-1022) atomically. Each level must be supported by this controller and
+ * by every registered node, and downgrades must be requested explicitly. `metadata.version` can be downgraded
+ * only if no metadata would be lost, and `kraft.version` cannot be downgraded at all.
  */
 export function updateFeatures(
   context: ControllerContext,
@@ -91,8 +91,8 @@ function changes(context: ControllerContext, updates: readonly FeatureUpdate[]):
 }
 
 /**
- * With eligible leader replicas all nodes must agree on `min.insync.replicas`: the cluster states it, and no
- * broker has one of its own.
+ * ELR requires all nodes to agree on `min.insync.replicas`. Sets the cluster-level value if it is missing and
+ * removes broker-level overrides.
  */
 function minInsyncReplicasForAll(context: ControllerContext): MetadataRecord[] {
   const { configs, cluster } = context.state.image;
@@ -158,7 +158,7 @@ function currentLevel({ state, kraftVersion }: ControllerContext, feature: strin
   return feature === KRAFT_VERSION_FEATURE ? kraftVersion.level : state.image.features.level(feature);
 }
 
-/** Who of the cluster cannot work at that level; null when all can. */
+/** Returns a message naming a node that does not support `level`, or null if all nodes support it. */
 function whyNotSupported(image: MetadataImage, feature: string, level: number): string | null {
   const known = supportedFeature(feature);
   const local = outOfRange('The controller', level, known?.minLevel ?? 0, known?.maxLevel ?? 0);

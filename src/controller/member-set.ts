@@ -1,33 +1,31 @@
 import { type MutableSet, PersistentSet } from '../base/timeline-set.ts';
 
-/** So many members are kept as a list; a broker seldom has more partitions of one topic. */
+/** Largest set stored as an array. A broker rarely hosts more partitions of one topic than this. */
 const MAX_LISTED = 32;
 
 /**
- * An immutable set of partition numbers, small in memory while it has few members: mostly there is one, which
- * stands for itself. Null without any.
+ * A memory-efficient immutable set of partition ids. The empty set is null, and the common case of a single
+ * member is stored as a plain number.
  */
 export type MemberSet = number | readonly number[] | PersistentSet<number> | null;
 
-/** The members. */
 export function membersOf(set: MemberSet): Iterable<number> {
   if (set === null) return [];
   return typeof set === 'number' ? [set] : set;
 }
 
-/** A set that is changed in place, so that many changes cost little more than one. */
+/** Mutable builder for a `MemberSet`, which avoids a copy per change. */
 export class MemberSetEdit {
-  /** Used while there are few members; never the list of an immutable set. */
+  /** Used while the set is small. Never shared with an existing `MemberSet`. */
   #few: number[] = [];
   #many: MutableSet<number> | null = null;
 
-  /** Starts from `set`, which stays as it is. */
+  /** Does not modify `set`. */
   constructor(set: MemberSet) {
     if (set instanceof PersistentSet) this.#many = set.toMutable();
     else this.#few = [...membersOf(set)];
   }
 
-  /** Takes a member in. */
   add(member: number): void {
     if (this.#many !== null) return this.#many.add(member);
     if (this.#few.includes(member)) return undefined;
@@ -36,7 +34,6 @@ export class MemberSetEdit {
     return undefined;
   }
 
-  /** Takes a member out, if it is there. */
   delete(member: number): void {
     if (this.#many !== null) return this.#many.delete(member);
     const at = this.#few.indexOf(member);
@@ -44,7 +41,7 @@ export class MemberSetEdit {
     return undefined;
   }
 
-  /** What the set is now; to be called once, at the end. */
+  /** Returns the resulting set. The builder must not be used afterwards. */
   finish(): MemberSet {
     if (this.#many !== null) return this.#many.size === 0 ? null : this.#many.freeze();
     const [first] = this.#few;

@@ -16,36 +16,35 @@ import {
   partitionRecordVersion,
 } from '../metadata/metadata-version.ts';
 
-/** What is wanted of a partition; what is left out stays. */
+/** The desired state of a partition. Omitted fields are left unchanged. */
 export interface PartitionTarget {
-  /** In-sync replicas; the builder may still shrink them to an elected leader. */
+  /** An election may still shrink the ISR to just the new leader. */
   readonly isr?: readonly number[];
-  /** Replicas that came back without what they had acknowledged: they are no eligible leaders any more. */
+  /** Replicas that may have lost acknowledged records and must be excluded from the ELR. */
   readonly uncleanShutdown?: readonly number[];
   readonly leaderRecoveryState?: number;
-  /** Replicas, and which of them a reassignment adds or removes. */
   readonly assignment?: Assignment;
-  /** New directories of replicas by broker id. */
+  /** New log directories, keyed by broker id. */
   readonly directories?: ReadonlyMap<number, Uuid>;
 }
 
 /**
- * Who may lead when a leader is looked for.
- * - `preferred`: the first replica, if it may lead; else as `online`
- * - `online`: the present leader if it may go on, else the first replica that has all acknowledged records
- * - `unclean`: as `online`, and if there is none any replica, though records are lost then
+ * Leader election strategy.
+ * - `preferred`: the first replica if it is eligible; otherwise like `online`
+ * - `online`: the current leader if it is eligible; otherwise the first replica with all acknowledged records
+ * - `unclean`: like `online`, but falls back to any available replica at the risk of data loss
  */
 export type Election = 'preferred' | 'online' | 'unclean';
 
-/** What decides over a partition besides its own state. */
+/** Inputs to a partition change other than the partition's own state. */
 export interface PartitionRules {
   readonly metadataVersion: MetadataVersion;
-  /** Eligible leader replicas are kept (the feature is on). */
+  /** Whether the eligible leader replicas feature is enabled. */
   readonly elrEnabled: boolean;
-  /** The topic's `min.insync.replicas`; a partition with fewer replicas needs all of them. */
+  /** The topic's `min.insync.replicas`. The effective value is capped at the replication factor. */
   readonly minIsr: number;
   readonly election: Election;
-  /** True for a broker that may lead this partition: unfenced, not shutting down, its directory online. */
+  /** Whether the broker is unfenced, is not shutting down, and has the replica in an online directory. */
   readonly mayLead: (brokerId: number) => boolean;
 }
 
@@ -53,15 +52,18 @@ type ChangeRecord = MetadataRecordOf<'PartitionChangeRecord'>;
 type ChangeValue = { -readonly [K in keyof ChangeRecord['value']]: ChangeRecord['value'][K] };
 
 /**
- * The record that brings a partition to the target, electing a leader where it has none that may lead; null
- * when nothing changes.
+ * Returns the record that moves a partition to `target`, electing a new leader if necessary, or null if
+ * nothing changes. A reassignment completes with the change that adds its last required replica to the ISR.
  *
- * With eligible leader replicas (KIP-966) an ISR may become empty: who leaves an ISR that is below
- * `min.insync.replicas` stays eligible, for nothing was acknowledged that it does not have. Election order:
- * the present leader if it may go on (in a preferred election the first replica comes before it); the first
- * replica in the ISR (or, if that is empty, eligible) that may lead; the last known leader when it alone may
- * have everything (its log is then taken as it is, state RECOVERING); in an unclean election any replica that
- * may lead. A reassignment ends with the change that brings the last of its replicas into the ISR.
+ * With eligible leader replicas (ELR, KIP-966), the ISR may become empty. A replica that leaves the ISR
+ * remains eligible while the ISR is below `min.insync.replicas`, because no new records can be committed.
+ *
+ * The leader is the first acceptable candidate in this order:
+ * 1. The preferred replica, in a preferred election.
+ * 2. The current leader.
+ * 3. The first replica in the ISR, or in the ELR if the ISR is empty.
+ * 4. The last known leader, if both the ISR and the ELR are empty. The partition becomes RECOVERING.
+ * 5. Any replica, in an unclean election.
  */
 export function changePartition(
   topicId: Uuid,
@@ -97,7 +99,7 @@ export function changePartition(
   if (!sameList(removingReplicas, partition.removingReplicas))
     change.removingReplicas = [...removingReplicas];
   if (!sameList(addingReplicas, partition.addingReplicas)) change.addingReplicas = [...addingReplicas];
-  // Those that are removed must learn of it.
+  // Bump the leader epoch so that the removed replicas notice the change.
   const isRemoval = partition.replicas.some((replica) => !replicas.includes(replica));
   if (change.leader === NO_LEADER_CHANGE && isRemoval) change.leader = partition.leader;
   if (!sameList(elr, partition.elr)) change.eligibleLeaderReplicas = [...elr];
@@ -125,7 +127,7 @@ export function changePartition(
   return metadataRecord('PartitionChangeRecord', change, partitionRecordVersion(rules.metadataVersion));
 }
 
-/** The record that begins a new epoch of the partition's present leader. */
+/** Returns a record that bumps the leader epoch without changing the leader. */
 export function renewLeader(
   topicId: Uuid,
   partitionId: number,
@@ -137,8 +139,8 @@ export function renewLeader(
 }
 
 /**
- * Who stays eligible outside the ISR: nobody while the ISR is large enough, else also those who just left it,
- * but for unclean ones.
+ * The ELR is empty while the ISR has at least `minIsr` members. Otherwise it also gains the replicas that
+ * just left the ISR, and excludes any that shut down uncleanly.
  */
 function targetElr(
   partition: PartitionRegistration,
@@ -182,7 +184,7 @@ function electLeader(
   return any === undefined ? { leader: NO_LEADER, unclean: false } : { leader: any, unclean: true };
 }
 
-/** Remembers the leader that a partition loses without a successor, until there is one. */
+/** Records the last known leader when a partition goes offline, and clears it when a leader is elected. */
 function updateLastKnownLeader(
   change: ChangeValue,
   partition: PartitionRegistration,

@@ -8,15 +8,18 @@ import { ErrorCode } from '../base/errors.ts';
 import { type ApiError, apiError } from './controller-request.ts';
 import { PARTITIONS_A_SLICE, placeReplicas } from './placement.ts';
 
-/** The directory of a new replica: a broker of several chooses one itself and reports it. */
+/**
+ * Returns the log directory for a new replica. A broker with several directories picks one and reports it
+ * later.
+ */
 export function defaultDirectory(context: ControllerContext, brokerId: number): Uuid {
   const logDirs = context.state.image.cluster.broker(brokerId)?.logDirs ?? [];
   return logDirs.length === 1 ? (logDirs[0] as Uuid) : UNASSIGNED_DIRECTORY;
 }
 
 /**
- * The record of a new partition: its active replicas are in sync, the first of them leads. There is at least
- * one.
+ * Returns the record for a new partition. The active replicas form the ISR and the first becomes the leader,
+ * so at least one replica must be active.
  */
 export function newPartition(
   context: ControllerContext,
@@ -47,7 +50,7 @@ export function newPartition(
   );
 }
 
-/** The records of new partitions, numbered from `firstId` on. */
+/** Returns the records for new partitions with consecutive ids starting at `firstId`. */
 export function* newPartitions(
   context: ControllerContext,
   topicId: Uuid,
@@ -62,13 +65,15 @@ export function* newPartitions(
   return records;
 }
 
-/** Places new partitions on the registered brokers, each with an active replica; or why that cannot be. */
+/**
+ * Assigns new partitions to registered brokers, with at least one active replica each, or returns an error.
+ */
 export function* placePartitions(
   context: ControllerContext,
   partitionCount: number,
   replicationFactor: number,
 ): Steps<number[][] | ApiError> {
-  // One that is shutting down is about to leave; once it is fenced it may come back.
+  // Skip brokers in controlled shutdown. Fenced brokers remain usable because they may come back.
   const brokers = [...context.state.image.cluster.brokers.values()].filter(
     ({ fenced, inControlledShutdown }) => fenced || !inControlledShutdown,
   );
@@ -80,9 +85,7 @@ export function* placePartitions(
   );
 }
 
-/**
- * What is wrong with the replicas a client chose for a new partition, or null. `replicationFactor` null: any.
- */
+/** Like `validateReplicas`, but also requires an active replica, since the partition is new. */
 export function assignmentProblem(
   context: ControllerContext,
   partitionId: number,
@@ -95,7 +98,10 @@ export function assignmentProblem(
   return apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, why);
 }
 
-/** What is wrong with a list of replicas whoever is there now, or null. `replicationFactor` null: any. */
+/**
+ * Validates a manual assignment, whether or not its brokers are active. A null `replicationFactor` allows any
+ * size.
+ */
 export function replicasProblem(
   context: ControllerContext,
   replicas: readonly number[],

@@ -5,30 +5,30 @@ import { type ControllerContext, mayLeadOf, topicRules } from './controller-cont
 import { changePartition } from './partition-change.ts';
 import type { TopicIdPartition } from './replica-index.ts';
 
-/** Leaders that are moved in one batch. */
 const MAX_MOVES = 512;
-/** Partitions that are looked at in one call. */
+/** Maximum number of partitions examined per call. */
 const MAX_LOOKS = 4096;
 
 /**
- * The elections that the active controller holds from time to time: partitions without a leader get one where
- * their topic allows an unclean election (`unclean.leader.election.interval.ms`), and preferred replicas that
- * are in sync again take the lead (`leader.imbalance.check.interval.seconds`, KIP-183).
+ * Elections that the active controller runs periodically:
+ * - Unclean elections for leaderless partitions whose topic allows them
+ *   (`unclean.leader.election.interval.ms`).
+ * - Preferred leader elections (`leader.imbalance.check.interval.seconds`, KIP-183).
  */
 export class PeriodicElections {
   readonly #context: ControllerContext;
-  /** When partitions without a leader are looked at, monotonic. */
+  /** Monotonic time of the next unclean election round. */
   #uncleanMs = 0;
-  /** When partitions that are not led by their preferred replica are looked at; Infinity for never. */
+  /** Monotonic time of the next preferred election round; Infinity if disabled. */
   #preferredMs = Infinity;
-  /** What is left of them to look at now; null between two rounds. */
+  /** Imbalanced partitions remaining in the current round; null between rounds. */
   #imbalanced: Iterator<TopicIdPartition> | null = null;
 
   constructor(context: ControllerContext) {
     this.#context = context;
   }
 
-  /** Begins a leadership: both intervals start. */
+  /** Restarts both intervals. Called on controller activation. */
   restart(nowMs: number): void {
     const { uncleanElectionIntervalMs, leaderImbalanceIntervalMs } = this.#context.configRules;
     this.#uncleanMs = nowMs + uncleanElectionIntervalMs;
@@ -36,13 +36,13 @@ export class PeriodicElections {
     this.#imbalanced = null;
   }
 
-  /** When `run` has something to do, monotonic; Infinity for never. */
+  /** Monotonic time at which `run` is next due; Infinity if nothing is scheduled. */
   nextDeadlineMs(): number {
     const uncleanMs = this.#context.state.index.isAnyWithoutLeader ? this.#uncleanMs : Infinity;
     return Math.min(uncleanMs, this.#preferredMs);
   }
 
-  /** The records of the elections that are due, or of as many as one batch may have; null if none is due. */
+  /** Returns the next batch of election records, or null if no round is due. */
   run(nowMs: number): MetadataRecord[] | null {
     if (this.#context.state.index.isAnyWithoutLeader && this.#uncleanMs <= nowMs) {
       const { records, isWhole } = electUncleanLeaders(this.#context);
@@ -68,7 +68,10 @@ export class PeriodicElections {
     return records;
   }
 
-  /** Null if the preferred replica leads already or cannot lead, or if the partition is deleted. */
+  /**
+   * Returns null if the preferred replica is already the leader or is ineligible, or if the partition was
+   * deleted.
+   */
   #electPreferredOf({ topicId, partitionId }: TopicIdPartition): MetadataRecord | null {
     const topic = this.#context.state.image.topics.byId(topicId);
     const partition = topic?.partition(partitionId);

@@ -3,7 +3,7 @@ import type { Random } from '../base/random.ts';
 import type { Steps } from '../base/steps.ts';
 import { type ApiError, apiError } from './controller-request.ts';
 
-/** Partitions placed, or made, between two points where the loop may have its turn. */
+/** Number of partitions to place or create before yielding to the event loop. */
 export const PARTITIONS_A_SLICE = 32;
 
 /** A broker that replicas can be placed on. */
@@ -14,16 +14,16 @@ export interface UsableBroker {
 }
 
 /**
- * Places the replicas of `partitionCount` new partitions in stripes: racks take turns, and within a rack its
- * brokers take turns, each from a random start. The next partition starts one rack further, and every rack
- * that it uses one broker further. So leaders and replicas spread evenly over racks and brokers, and the
- * replicas of a partition over as many racks as there are. Fenced brokers come only when a rack has no others
- * left, and never first. After as many partitions as there are unfenced brokers all is shuffled, so that the
- * same sets do not come again and again.
+ * Places the replicas of new partitions in stripes and returns the broker ids for each partition, with the
+ * preferred leader first.
  *
- *     racks A, B, C with 3 brokers each, replication factor 3:   A0 B0 C0 · B1 C1 A1 · C2 A2 B2
+ * Racks are visited round-robin, as are the brokers within each rack, from random starting points. Each
+ * partition starts at the next rack and advances every rack it uses by one broker. This spreads leaders and
+ * replicas evenly and puts a partition on as many racks as possible. For example, racks A, B and C with three
+ * brokers each and a replication factor of 3 give [A0 B0 C0], [B1 C1 A1], [C2 A2 B2].
  *
- * Returns a list of broker ids per partition, the first being the preferred leader.
+ * A fenced broker is used only when its rack has no unfenced broker left, and never as the preferred leader.
+ * With N unfenced brokers, the order is reshuffled every N partitions so that replica sets do not repeat.
  */
 export function* placeReplicas(
   brokers: readonly UsableBroker[],
@@ -55,12 +55,12 @@ function unreachableFactor(why: string): ApiError {
 class Stripes {
   readonly #racks: Rack[];
   readonly #random: Random;
-  /** The rack that the next partition starts from. */
+  /** Index of the rack at which the next partition starts. */
   #start: number;
 
   constructor(brokers: readonly UsableBroker[], random: Random) {
     const byRack = new Map<string | null, UsableBroker[]>();
-    // In order, so that the same cluster and the same random numbers give the same placement.
+    // Sort so that the placement is deterministic for a given cluster and random seed.
     for (const broker of [...brokers].sort(byRackAndId)) {
       const rack = byRack.get(broker.rack) ?? [];
       byRack.set(broker.rack, rack);
@@ -76,7 +76,7 @@ class Stripes {
     for (const rack of this.#racks) rack.shuffle(this.#random);
   }
 
-  /** Replicas of the next partition. There are at least `count` brokers, and one that is not fenced. */
+  /** Returns the next partition's replicas. Requires at least `count` brokers, including an unfenced one. */
   next(count: number): number[] {
     const start = this.#start++;
     const racks = this.#racks.map((_, i) => this.#racks[(i + start) % this.#racks.length] as Rack);
@@ -94,7 +94,7 @@ class Stripes {
   }
 }
 
-/** The brokers of a rack, of which another one is the first at every turn. */
+/** The brokers in a rack, rotated by one for each partition that uses the rack. */
 class Rack {
   readonly #unfenced: number[];
   readonly #fenced: number[];
@@ -115,7 +115,7 @@ class Rack {
     shuffle(this.#fenced, random);
   }
 
-  /** All brokers in the order in which the next partition takes them. */
+  /** Returns the rack's brokers in the order in which the next partition should use them. */
   nextTurn(): number[] {
     const turn = this.#turn++;
     return [...rotated(this.#unfenced, turn), ...rotated(this.#fenced, turn)];

@@ -5,11 +5,10 @@ import type { ControllerContext } from './controller-context.ts';
 import type { ControllerApis } from '../metadata/channel/controller-apis.ts';
 import type { ControllerResult } from './controller-request.ts';
 
-/** Producer ids in a block. */
 const PRODUCER_ID_BLOCK_SIZE = 1000;
 
 /**
- * AllocateProducerIds (KIP-730): the next block, never given out before, for a broker that shows its epoch.
+ * Handles AllocateProducerIds (KIP-730) by assigning the next unused block to a broker with a current epoch.
  */
 export function allocateProducerIds(
   context: ControllerContext,

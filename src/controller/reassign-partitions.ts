@@ -17,15 +17,14 @@ type AlterResponse = ControllerApis[typeof ApiKey.ALTER_PARTITION_REASSIGNMENTS]
 type ListRequest = ControllerApis[typeof ApiKey.LIST_PARTITION_REASSIGNMENTS]['request'];
 type ListResponse = ControllerApis[typeof ApiKey.LIST_PARTITION_REASSIGNMENTS]['response'];
 
-/** Partitions looked at between two points where the loop may have its turn. */
+/** Number of partitions to reassign before yielding to the event loop. */
 const PARTITIONS_A_SLICE = 64;
-/** The same for partitions that are only asked whether they move. */
+/** Number of partitions to list before yielding to the event loop. */
 const LISTED_A_SLICE = 4096;
 
 /**
- * AlterPartitionReassignments (KIP-455): each partition goes to other replicas, or back to those it had. It
- * has all of them until the new ones are in sync; `completeReassignment` ends that with the change that
- * brings the last.
+ * Handles AlterPartitionReassignments (KIP-455), which starts or cancels reassignments. A partition has both
+ * its old and new replicas until the new ones join the ISR (see `completeReassignment`).
  */
 export function* alterReassignments(
   context: ControllerContext,
@@ -81,7 +80,7 @@ function alterOne(
   const rules = topicRules(context, name);
   const record = changePartition(topic.id, partitionId, partition, target, {
     ...rules,
-    // A move that begins takes no unclean leader.
+    // Starting a reassignment never triggers an unclean election.
     election: replicas === null ? rules.election : 'online',
     mayLead: mayLeadOf(context, partition),
   });
@@ -120,7 +119,7 @@ function cancelled(
   if (!isReassigning(partition)) return apiError(ErrorCode.NO_REASSIGNMENT_IN_PROGRESS);
   const { election, minIsr } = topicRules(context, name);
   const { addingReplicas, isr } = partition;
-  // As in Apache Kafka, although nothing would be lost.
+  // Rejected for compatibility with Apache Kafka, although no data would be lost.
   if (election !== 'unclean' && isr.every((replica) => addingReplicas.includes(replica))) {
     const why = `Unable to revert partition assignment for ${name}:${partitionId} because it would require an unclean leader election.`;
     return apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, why);
@@ -128,7 +127,7 @@ function cancelled(
   return revertReassignment(partition, minIsr);
 }
 
-/** ListPartitionReassignments: where partitions are on their way to other replicas. */
+/** Handles ListPartitionReassignments, which returns the reassignments in progress. */
 export function* listReassignments(
   context: ControllerContext,
   { topics: wanted }: ListRequest,

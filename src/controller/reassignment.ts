@@ -1,10 +1,10 @@
 /**
- * The steps of a reassignment (KIP-455) of one partition: it gets the new replicas beside the old ones, and
- * loses the old ones when the new ones are in sync.
+ * Partition reassignment (KIP-455). The new replicas are added first, and the old ones are removed once the
+ * new ones are in sync.
  */
 import type { PartitionRegistration } from '../metadata/partition-registration.ts';
 
-/** The replicas of a partition, and those of them that are on their way in or out. */
+/** A partition's replicas, including those being added or removed. */
 export type Assignment = Pick<PartitionRegistration, 'replicas' | 'addingReplicas' | 'removingReplicas'>;
 
 /** Replicas and ISR of a partition once its reassignment is complete. */
@@ -13,15 +13,14 @@ export interface CompletedReassignment {
   readonly isr: readonly number[];
 }
 
-/** True while replicas are on their way. */
 export function isReassigning({ addingReplicas, removingReplicas }: Assignment): boolean {
   return addingReplicas.length > 0 || removingReplicas.length > 0;
 }
 
 /**
- * The assignment with which a partition goes to `replicas`. If it is on its way already, it goes there
- * instead: what was being added for the former target is then removed again, and still counts as added, so
- * that a cancellation leaves what there was at first.
+ * Returns the intermediate assignment for moving a partition to `replicas`, replacing any reassignment in
+ * progress. Replicas that only the previous target needed are listed as both adding and removing, so that a
+ * cancellation restores the original assignment.
  */
 export function startReassignment(partition: Assignment, replicas: readonly number[]): Assignment {
   const former = without(partition.replicas, partition.addingReplicas);
@@ -31,9 +30,9 @@ export function startReassignment(partition: Assignment, replicas: readonly numb
 }
 
 /**
- * How a reassignment is taken back. The new replicas go at once if `minIsr` of the former ones are in sync,
- * or no new one is; else they may be the only ones that have what was acknowledged, and go when all former
- * ones are in sync.
+ * Cancels a reassignment. The new replicas are removed immediately if none of them is in sync or if at least
+ * `minIsr` original replicas are. Otherwise they may hold the only copy of acknowledged records, so they stay
+ * until all original replicas are in sync.
  */
 export function revertReassignment(
   partition: Pick<PartitionRegistration, keyof Assignment | 'isr'>,
@@ -59,7 +58,7 @@ export function completeReassignment(
   if (!isReassigning(assignment)) return null;
   const { replicas, addingReplicas, removingReplicas } = assignment;
   const left = { replicas: without(replicas, removingReplicas), isr: without(isr, removingReplicas) };
-  // Replicas of an abandoned target are in both lists, and count as removed only once they are in sync.
+  // Replicas from an abandoned target are in both lists. They count as removals only if they are in sync.
   const added = without(addingReplicas, removingReplicas);
   const removed = without(removingReplicas, without(addingReplicas, isr));
   const required = added.length > 0 && added.length >= removed.length ? added : left.replicas;

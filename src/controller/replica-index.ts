@@ -7,16 +7,15 @@ import { NO_LEADER, type PartitionRegistration } from '../metadata/partition-reg
 import type { TopicsImage } from '../metadata/topics-image.ts';
 import { type MemberSet, MemberSetEdit, membersOf } from './member-set.ts';
 
-/** A partition by topic id and number. */
 export interface TopicIdPartition {
   readonly topicId: Uuid;
   readonly partitionId: number;
 }
 
-/** Partitions taken over between two points where the loop may have its turn. */
+/** Number of partitions to index before yielding to the event loop. */
 const PARTITIONS_A_SLICE = 64;
 
-/** Key of the partitions that are not led by their preferred replica; no broker has it. */
+/** Pseudo broker id for partitions whose leader is not the preferred replica. */
 const IMBALANCED = -2;
 
 type PartitionsByTopic = PersistentMap<Uuid, MemberSet>;
@@ -24,18 +23,18 @@ type PartitionsByTopic = PersistentMap<Uuid, MemberSet>;
 const NO_PARTITIONS: PartitionsByTopic = PersistentMap.empty();
 
 /**
- * Which partitions a broker matters to, kept beside the image so that fencing a broker costs what it holds
- * and not what the cluster holds. Rolls back with its timeline.
+ * Indexes partitions by broker, so that the cost of fencing a broker depends on its own partition count
+ * instead of the cluster's. The index is rolled back with its timeline.
  */
 export class ReplicaIndex {
   /**
-   * Partitions by the brokers in their ISR; those without a leader also under `NO_LEADER`, those led by
-   * another than their preferred replica under `IMBALANCED`.
+   * Partitions by ISR member. Leaderless partitions are also listed under `NO_LEADER`, and partitions with a
+   * non-preferred leader under `IMBALANCED`.
    */
   readonly #isr: TimelineMap<number, PartitionsByTopic>;
-  /** Partitions by their eligible leader replicas. */
+  /** Partitions by ELR member. */
   readonly #elr: TimelineMap<number, PartitionsByTopic>;
-  /** How many partitions a broker leads; brokers that lead none are not here. */
+  /** Number of partitions led by each broker. Zero counts are omitted. */
   readonly #ledCount: TimelineMap<number, number>;
 
   constructor(timeline: Timeline) {
@@ -44,45 +43,37 @@ export class ReplicaIndex {
     this.#ledCount = timeline.createMap();
   }
 
-  /** Partitions that have the broker in their ISR. */
   withIsrMember(brokerId: number): TopicIdPartition[] {
     return [...this.eachWithIsrMember(brokerId)];
   }
 
-  /**
-   * As `withIsrMember`, one after the other: those that are in it now, whatever changes before the last is
-   * taken.
-   */
+  /** Lazy version of `withIsrMember`. It iterates over a snapshot, so later changes do not affect it. */
   eachWithIsrMember(brokerId: number): IterableIterator<TopicIdPartition> {
     return flattened(this.#isr.get(brokerId));
   }
 
-  /** Partitions that have the broker among their eligible leader replicas. */
   withElrMember(brokerId: number): TopicIdPartition[] {
     return [...flattened(this.#elr.get(brokerId))];
   }
 
-  /** Partitions that have no leader. */
   withoutLeader(): TopicIdPartition[] {
     return [...flattened(this.#isr.get(NO_LEADER))];
   }
 
-  /** True if a partition has no leader. */
   get isAnyWithoutLeader(): boolean {
     return flattened(this.#isr.get(NO_LEADER)).next().done !== true;
   }
 
-  /** As `eachWithIsrMember`, the partitions that are led by another than their first replica. */
+  /** Iterates over a snapshot of the partitions whose leader is not the preferred replica. */
   eachImbalanced(): IterableIterator<TopicIdPartition> {
     return flattened(this.#isr.get(IMBALANCED));
   }
 
-  /** True if the broker leads a partition. */
   leadsAny(brokerId: number): boolean {
     return this.#ledCount.has(brokerId);
   }
 
-  /** Takes over what an applied delta changed. What it says meanwhile is of no use. */
+  /** Updates the index from a delta. The index is inconsistent until all steps have finished. */
   *apply(delta: MetadataDelta): Steps<void> {
     if (delta.topics === null) return;
     const edit = { isr: new MembershipEdit(this.#isr), elr: new MembershipEdit(this.#elr) };
@@ -104,7 +95,7 @@ export class ReplicaIndex {
     edit.elr.finish();
   }
 
-  /** Everything the index says, to compare with `expectedIndex`. */
+  /** Returns all index entries as strings, for comparison with `expectedIndex`. */
   describe(): ReadonlySet<string> {
     const facts = new Set<string>();
     for (const [kind, map] of [
@@ -143,7 +134,7 @@ export class ReplicaIndex {
   }
 }
 
-/** What `ReplicaIndex.describe` must give for these topics. */
+/** Returns the expected result of `ReplicaIndex.describe` for `topics`. */
 export function expectedIndex(topics: TopicsImage): ReadonlySet<string> {
   const facts = new Set<string>();
   const led = new Map<number, number>();
@@ -158,7 +149,7 @@ export function expectedIndex(topics: TopicsImage): ReadonlySet<string> {
   return facts;
 }
 
-/** Under which keys a partition stands in the ISR index. */
+/** Returns the keys under which a partition is listed in the ISR index. */
 function isrKeys(partition: PartitionRegistration | null): readonly number[] {
   if (partition === null) return [];
   if (partition.leader === NO_LEADER) return [...partition.isr, NO_LEADER];
@@ -166,8 +157,8 @@ function isrKeys(partition: PartitionRegistration | null): readonly number[] {
 }
 
 /**
- * Changes of one map of memberships, made in place and shared once at the end: a whole cluster may come in
- * one delta, topic by topic.
+ * Accumulates changes to one index in mutable maps and publishes them at the end, since a single delta may
+ * contain the entire cluster.
  */
 class MembershipEdit {
   readonly #map: TimelineMap<number, PartitionsByTopic>;
@@ -177,7 +168,9 @@ class MembershipEdit {
     this.#map = map;
   }
 
-  /** The partition leaves the keys that are only in `before` and comes to those that are only in `after`. */
+  /**
+   * Removes the partition from keys that are only in `before` and adds it to keys that are only in `after`.
+   */
   move(
     { topicId, partitionId }: TopicIdPartition,
     before: readonly number[],
@@ -211,8 +204,8 @@ class MembershipEdit {
 }
 
 /**
- * Changes of the partitions under one key. The topic that is being changed is at hand: its changes come in a
- * row.
+ * Accumulates the changes under one index key. Changes are grouped by topic, so the current topic's builder
+ * is cached.
  */
 class TopicsEdit {
   readonly #topics: MutableMap<Uuid, MemberSet>;

@@ -15,17 +15,17 @@ import type { ControllerContext } from '../controller-context.ts';
 import { apiError, type ControllerResult } from '../controller-request.ts';
 import type { ApiKey } from '../../protocol/api-keys.ts';
 
-/** Most access rights that one request adds or removes: they are written together. */
+/** Maximum number of ACLs that one request can create or delete, since they are written in a single batch. */
 const MAX_CHANGES = 10_000;
 
-/** The one resource of its type. */
+/** Resource type code of the cluster, which has a single fixed resource name. */
 const CLUSTER = 4;
 const CLUSTER_NAME = 'kafka-cluster';
 
 type Creation = ControllerApis[typeof ApiKey.CREATE_ACLS]['request']['creations'][number];
 type FilterResult = ControllerApis[typeof ApiKey.DELETE_ACLS]['response']['filterResults'][number];
 
-/** CreateAcls: each access right for itself; one that is there already is left as it is. */
+/** Handles CreateAcls. Each ACL is validated independently, and creating an existing ACL is a no-op. */
 export function createAcls(
   { state, random }: ControllerContext,
   { creations }: ControllerApis[typeof ApiKey.CREATE_ACLS]['request'],
@@ -48,7 +48,7 @@ export function createAcls(
   return { records: [], response: { throttleTimeMs: 0, results: creations.map(() => tooMany) } };
 }
 
-/** DeleteAcls: removes what matches any of the filters, and says for each what that was. */
+/** Handles DeleteAcls by removing every ACL that matches a filter and reporting the matches per filter. */
 export function deleteAcls(
   { state }: ControllerContext,
   { filters }: ControllerApis[typeof ApiKey.DELETE_ACLS]['request'],
@@ -75,7 +75,7 @@ export function deleteAcls(
   return { records, isAtomic: true, response: { throttleTimeMs: 0, filterResults } };
 }
 
-/** Why there can be no such access right, or null. */
+/** Returns an error message if the ACL is invalid, or null. */
 function creationProblem(creation: Creation): string | null {
   const { resourceType, resourceName, resourcePatternType, operation, permissionType, principal } = creation;
   if (resourceType === CLUSTER && resourceName !== CLUSTER_NAME)
@@ -94,7 +94,7 @@ function isConcrete(code: number, max: number): boolean {
   return code > ANY && code <= max;
 }
 
-/** One text for all access rights that say the same. */
+/** Returns a key that is equal for equivalent ACLs. */
 function textOf(acl: Omit<Acl, 'id'>): string {
   const { resourceType, resourceName, patternType, principal, host, operation, permissionType } = acl;
   return JSON.stringify([

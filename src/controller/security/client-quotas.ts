@@ -14,12 +14,12 @@ type Entry = ControllerApis[typeof ApiKey.ALTER_CLIENT_QUOTAS]['request']['entri
 type Entity = Entry['entity'];
 
 const ENTITY_TYPES: readonly string[] = ['user', 'client-id', 'ip'];
-/** Greatest values of whole numbers, by type. */
+/** Maximum value of each integer config type. */
 const MAX_VALUES: Readonly<Partial<Record<ConfigType, number>>> = { INT: 2 ** 31 - 1, LONG: 2 ** 63 };
-/** How far from a whole number a value may be that has to be one, as in Kafka. */
+/** Tolerance for accepting a floating-point value as an integer, as in Kafka. */
 const ROUNDING = 1e-6;
 
-/** AlterClientQuotas (KIP-546): each entity for itself, all of its changes or none. */
+/** Handles AlterClientQuotas (KIP-546). Each entity is altered atomically and independently of the others. */
 export function alterClientQuotas(
   context: ControllerContext,
   request: ControllerApis[typeof ApiKey.ALTER_CLIENT_QUOTAS]['request'],
@@ -52,7 +52,7 @@ export function alterClientQuotas(
   };
 }
 
-/** Records that make the changes of one entity, or why they cannot be made. */
+/** Returns the records that alter one entity, or an error if any operation is invalid. */
 function changesOf(context: ControllerContext, { entity, ops }: Entry): MetadataRecord[] | ApiError {
   const problem = entityProblem(entity);
   if (problem !== null) return invalid(problem);
@@ -77,7 +77,7 @@ function changesOf(context: ControllerContext, { entity, ops }: Entry): Metadata
   return records;
 }
 
-/** Why no clients are named by this, or null. */
+/** Returns an error message if the entity is invalid, or null. */
 function entityProblem(entity: Entity): string | null {
   if (entity.length === 0) return 'Invalid empty client quota entity';
   const types = new Set<string>();
@@ -94,7 +94,7 @@ function entityProblem(entity: Entity): string | null {
   return null;
 }
 
-/** Why a quota cannot have the value, or null. */
+/** Returns an error message if the quota key or value is invalid, or null. */
 function valueProblem(table: ConfigTable, key: string, value: number): string | null {
   const definition = Object.hasOwn(table, key) ? table[key] : undefined;
   if (definition === undefined) return `Invalid configuration key ${key}`;
