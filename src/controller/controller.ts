@@ -54,7 +54,10 @@ export interface ControllerOptions {
 const FIXED_KRAFT_VERSION: KraftVersionSource = {
   level: 0,
   refusal: () =>
-    apiError(ErrorCode.INVALID_UPDATE_VERSION, 'There is no quorum whose kraft.version could be raised.'),
+    apiError(
+      ErrorCode.INVALID_UPDATE_VERSION,
+      'Cannot upgrade kraft.version: the controller is not attached to a quorum.',
+    ),
 };
 
 /**
@@ -132,7 +135,7 @@ export class Controller {
    * called until it finishes.
    */
   *completeBatches(provenance: MetadataProvenance): Steps<MetadataPublication> {
-    assert(!this.#active, 'a controller that leads completes its batches at once');
+    assert(!this.#active, 'the active controller must complete batches synchronously');
     return yield* this.#state.completeBatch(provenance);
   }
 
@@ -141,7 +144,7 @@ export class Controller {
    * than the last released offset.
    */
   *loadSnapshot(image: MetadataImage): Steps<MetadataPublication> {
-    assert(!this.#active, 'a controller that leads loads no snapshot');
+    assert(!this.#active, 'the active controller cannot load a snapshot');
     return yield* this.#state.loadSnapshot(image);
   }
 
@@ -163,7 +166,7 @@ export class Controller {
    * open transaction, then bootstrap the cluster if the log is empty or else elect any missing leaders.
    */
   activate(nowMs: number, bootstrap: readonly MetadataRecord[]): ControllerResult<null> {
-    assert(!this.#active, 'the controller is active already');
+    assert(!this.#active, 'the controller is already active');
     this.#active = true;
     this.#elections.restart(nowMs);
     this.#expiredTokens.restart(nowMs);
@@ -208,7 +211,7 @@ export class Controller {
     request: ControllerRequest<K>,
     nowMs: number,
   ): Steps<ControllerResult<ControllerApis[K]['response']>> {
-    assert(this.#active, 'a controller that does not lead answers nothing');
+    assert(this.#active, 'only the active controller can handle requests');
     // The compiler cannot infer that the dispatched handler returns the response type for `K`.
     const result = yield* this.#dispatch(request as AnyRequest, nowMs);
     return result as ControllerResult<ControllerApis[K]['response']>;
@@ -216,7 +219,7 @@ export class Controller {
 
   /** Runs the next task that is due. Call it repeatedly while `nextDeadlineMs() <= nowMs`. */
   tick(nowMs: number): ControllerResult<null> {
-    assert(this.#active, 'a controller that does not lead has no deadlines');
+    assert(this.#active, 'only the active controller can run periodic tasks');
     const { heartbeats, configRules } = this.#context;
     const elected = this.#elections.run(nowMs);
     if (elected !== null) return { records: elected, reason: 'periodic leader election', response: null };

@@ -42,7 +42,7 @@ export function updateFeatures(
   const seen = new Set<string>();
   for (const update of updates) {
     const refusal = seen.has(update.feature)
-      ? apiError(ErrorCode.INVALID_REQUEST, `Feature ${update.feature} is named more than once.`)
+      ? apiError(ErrorCode.INVALID_REQUEST, `Feature ${update.feature} is listed more than once.`)
       : updateProblem(context, update, apiVersion, proposed);
     if (refusal !== null) return refused(refusal);
     seen.add(update.feature);

@@ -38,7 +38,7 @@ export function* alterReassignments(
     for (const { partitionIndex, replicas } of partitions) {
       const key = `${name}-${partitionIndex}`;
       const outcome = seen.has(key)
-        ? apiError(ErrorCode.INVALID_REQUEST, `${name}:${partitionIndex} is named more than once.`)
+        ? apiError(ErrorCode.INVALID_REQUEST, `Partition ${name}:${partitionIndex} is listed more than once.`)
         : alterOne(context, name, partitionIndex, replicas, request.allowReplicationFactorChange, records);
       seen.add(key);
       answers.push({ partitionIndex, ...outcome });

@@ -44,7 +44,10 @@ export function createAcls(
   });
   if (records.size <= MAX_CHANGES)
     return { records: [...records.values()], isAtomic: true, response: { throttleTimeMs: 0, results } };
-  const tooMany = apiError(ErrorCode.INVALID_REQUEST, `More than ${MAX_CHANGES} ACLs in one request.`);
+  const tooMany = apiError(
+    ErrorCode.INVALID_REQUEST,
+    `Cannot create more than ${MAX_CHANGES} ACLs in a single request.`,
+  );
   return { records: [], response: { throttleTimeMs: 0, results: creations.map(() => tooMany) } };
 }
 

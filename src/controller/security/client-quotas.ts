@@ -36,7 +36,7 @@ export function alterClientQuotas(
     answered.add(key);
     const isRepeated = (counts.get(key) ?? 0) > 1;
     const changes = isRepeated
-      ? invalid('The entity is in the request more than once; none of its quotas were changed')
+      ? invalid('The entity is listed more than once in the request; none of its quotas were changed')
       : changesOf(context, entry);
     const { entity } = entry;
     if ('errorCode' in changes) {
