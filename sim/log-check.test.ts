@@ -70,6 +70,16 @@ suite('a simulation', () => {
     );
   });
 
+  test('explains an error by its event code, not by its message', () => {
+    const failureOf = (message: string, event: string): string =>
+      failureAfter((check) => {
+        check.injected('corruption');
+        check.logger().error(message, { event });
+      });
+    assert.equal(failureOf('Any text', 'replica.unrepairable'), 'none');
+    assert.match(failureOf('A corrupt batch', 'request.handler_failed'), /no injected fault explains/);
+  });
+
   test('does not let a storage fault explain errors of the next process on a healthy disk', () => {
     const failure = failureAfter((check) => {
       check.injected('storage');

@@ -1,3 +1,4 @@
+import type { LogEvent } from '../src/base/log-events.ts';
 import { createLogger, type Logger } from '../src/base/logger.ts';
 import { describeError, isOperatingError } from '../src/base/printable.ts';
 import { Violation } from './checkers/checker.ts';
@@ -8,8 +9,32 @@ const NO_UNEXPLAINED_ERROR = 'a node logs no error that no injected fault explai
 /** Injected faults that give a node a reason to log an error. */
 export type ErrorCause = 'storage' | 'corruption' | 'lost-writes' | 'no-quorum';
 
-/** What an error line must mention for a fault to explain it. */
-const EXPLAINED: Readonly<Record<ErrorCause, RegExp>> = {
+/** The error events that a fault explains, whatever their fields say. */
+const EXPLAINED_EVENTS: Readonly<Record<ErrorCause, readonly LogEvent[]>> = {
+  storage: [
+    'log_dir.failed',
+    'log_dir.open_failed',
+    'broker.log_dir_offline',
+    'log.offline',
+    'replica.offline',
+    'controller.offline',
+  ],
+  corruption: [
+    'replica.corrupt',
+    'replica.unrepairable',
+    'index.rebuild_failed',
+    'log.transactional_batch_corrupt',
+  ],
+  'lost-writes': [
+    'log.records_missing_in_segment',
+    'log.records_missing_at_end',
+    'log.records_missing_between_segments',
+  ],
+  'no-quorum': ['quorum.unavailable'],
+};
+
+/** What the fields of any other error line, or the error that ends the process, must mention. */
+const EXPLAINED_DETAILS: Readonly<Record<ErrorCause, RegExp>> = {
   storage: /\b(EIO|ENOSPC|EDQUOT|ENOENT|disk)\b|offline|log director|cannot be written/i,
   corruption: /damaged|corrupt/i,
   'lost-writes': /records are missing|missing records/i,
@@ -19,8 +44,8 @@ const EXPLAINED: Readonly<Record<ErrorCause, RegExp>> = {
 /** How the logger prints an exception that is a programming error. */
 const BUG = /\b(AssertionFailure|TypeError|RangeError|ReferenceError): /;
 
-/** A stack trace in a JSON line. Its file names say nothing about the cause. */
-const STACK_FIELD = /"\w+Stack":"(?:[^"\\]|\\.)*"/g;
+/** The message, the event code and stack traces in a JSON line: their words say nothing about the cause. */
+const IGNORED_FIELD = /"(?:message|event|\w+Stack)":"(?:[^"\\]|\\.)*"/g;
 
 /**
  * Fails the run when a node logs a programming error, at any level, or an error that no fault injected on
@@ -77,11 +102,18 @@ export class LogCheck {
   }
 
   #isExplained(text: string): boolean {
-    const withoutStacks = text.replaceAll(STACK_FIELD, '');
-    return [...this.#causes].some((cause) => EXPLAINED[cause].test(withoutStacks));
+    const details = text.replaceAll(IGNORED_FIELD, '');
+    return [...this.#causes].some(
+      (cause) => hasEvent(text, ...EXPLAINED_EVENTS[cause]) || EXPLAINED_DETAILS[cause].test(details),
+    );
   }
 
   #fail(invariant: string, text: string): void {
     this.#world.failInside(new Violation(invariant, `${this.#host}: ${text}`));
   }
+}
+
+/** True if a log line in JSON format has one of these event codes. */
+export function hasEvent(line: string, ...events: readonly LogEvent[]): boolean {
+  return events.some((event) => line.includes(`"event":"${event}"`));
 }

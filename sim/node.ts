@@ -6,7 +6,7 @@ import { Broker } from '../src/node/broker.ts';
 import type { BrokerConfig } from '../src/config/broker-config.ts';
 import { developmentConfig } from '../src/config/development.ts';
 import { Violation } from './checkers/checker.ts';
-import { LogCheck } from './log-check.ts';
+import { hasEvent, LogCheck } from './log-check.ts';
 import { type CrashKind, MachineDisk } from './machine-disk.ts';
 import type { ChoresPlan, DiskPace, FaultPlan } from './scenario.ts';
 import type { HostClock } from './virtual/clock.ts';
@@ -32,7 +32,7 @@ const LATENCY: Readonly<Record<DiskPace, DiskLatency>> = {
   slow: { appendMs: [1, 60], flushMs: [5, 400], flushDirectoryMs: [1, 100], inlineAppends: 0.1 },
 };
 /** What the broker logs of a log that it does not trust. */
-const RECOVERY_LINE = /The log is recovered|not left as the clean marker says|The log is cut where/;
+const RECOVERY_EVENTS = ['log.recovered', 'log.corrupt_after_clean_shutdown', 'log.truncated'] as const;
 
 /** How a node ends. */
 export type StopKind = 'clean' | CrashKind;
@@ -258,5 +258,5 @@ export class SimulatedNode {
 
 /** The metadata log is checked at every start. */
 function isRecovery(line: string): boolean {
-  return RECOVERY_LINE.test(line) && !line.includes('"__cluster_metadata"');
+  return hasEvent(line, ...RECOVERY_EVENTS) && !line.includes('"__cluster_metadata"');
 }

@@ -6,6 +6,7 @@ import { formatNode } from '../../src/node/format/format-node.ts';
 import { initialFeatureLevels } from '../../src/metadata/initial-features.ts';
 import type { InitialVoter } from '../../src/node/format/initial-voters.ts';
 import { Violation } from '../checkers/checker.ts';
+import { hasEvent } from '../log-check.ts';
 import { DATA_DIRECTORY, SECOND_DIRECTORY, SimulatedNode } from '../node.ts';
 import { VirtualCompute } from '../virtual/compute.ts';
 import type { VirtualInternet } from '../virtual/network.ts';
@@ -160,7 +161,7 @@ export class ClusterNode {
   #read(line: string): void {
     if (isWrongDenial(line))
       this.#world.fail(new Violation('an authorized user is never denied', `${this.host}: ${line}`));
-    if (!line.includes('"The controller leads"')) return;
+    if (!hasEvent(line, 'controller.activated')) return;
     const { epoch } = JSON.parse(line) as { readonly epoch: number };
     this.controllerEpoch = epoch;
     this.#world.emit({ kind: 'controller-leads', node: this.host, epoch });

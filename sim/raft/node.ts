@@ -387,7 +387,7 @@ export class SimProcess {
         this.isLeading = false;
         return world.note(this.id, `leads epoch ${effect.epoch} no more`);
       case 'warn':
-        return world.note(this.id, `warns: ${effect.message}`);
+        return world.note(this.id, `warns: ${JSON.stringify(effect.fields)}`);
       case 'fatal':
         return world.fatal(effect.message);
     }

@@ -1,3 +1,4 @@
+import type { LogEvent } from './log-events.ts';
 import { describeError, isOperatingError, printable } from './printable.ts';
 
 /** How much a line matters; a logger drops what lies below its own level. */
@@ -9,7 +10,13 @@ const LOG_LEVELS: readonly LogLevel[] = ['debug', 'info', 'warn', 'error'];
 /** What a line says beside its message. Values may come from clients: they are escaped and bounded here. */
 export type LogFields = Record<string, unknown>;
 
-/** Writes one line per call. Messages are constant sentences; what varies goes into fields. */
+/** The fields of a line that is passed on to a logger as data. */
+export type EventFields = LogFields & { readonly event: LogEvent };
+
+/**
+ * Writes one line per call. The message is constant and variable data goes into fields. The broker sets the
+ * field `event` of every line to a stable code (docs/log-events.md).
+ */
 export interface Logger {
   debug(message: string, fields?: LogFields): void;
   info(message: string, fields?: LogFields): void;
@@ -37,7 +44,7 @@ export interface LoggerOptions {
 const MAX_MESSAGE_LENGTH = 2000;
 /** Longest value of one field; a stack trace may take `MAX_MESSAGE_LENGTH`. */
 export const MAX_FIELD_LENGTH = 400;
-/** Most fields of one line; further ones are dropped. */
+/** Maximum fields per line, not counting `event`; the rest are dropped. */
 export const MAX_FIELDS = 32;
 
 /** Makes a logger over a sink and a clock. */
@@ -106,7 +113,7 @@ export class LineLogger implements Logger {
 type FlatValue = string | number | boolean | null;
 
 /** Makes every field printable and bounded; a bug (an error without a system's code) also gets its stack. */
-function flatten(fields: LogFields): [string, FlatValue][] {
+function flatten({ event, ...fields }: LogFields): [string, FlatValue][] {
   const out: [string, FlatValue][] = [];
   for (const [name, value] of Object.entries(fields)) {
     if (value === undefined) continue;
@@ -116,6 +123,8 @@ function flatten(fields: LogFields): [string, FlatValue][] {
       out.push([`${printable(name, 64)}Stack`, printable(stackFrames(value.stack), MAX_MESSAGE_LENGTH)]);
     }
   }
+  // Last, because scripts match a message together with its first field: `Ready connectTo=`.
+  if (event !== undefined) out.push(['event', flatValue(event)]);
   return out;
 }
 

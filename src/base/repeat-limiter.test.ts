@@ -25,7 +25,7 @@ test('only the first lines of a message pass in an interval, and the rest is tol
   logger.info('Later');
   logger.warn('Bad frame', { i: 1000 });
   assert.deepEqual(lines.slice(3), [
-    'WARN  Held back repeated lines line="Bad frame" suppressed=998',
+    'WARN  Suppressed repeated log lines line="Bad frame" suppressed=998 event=logger.repeats_suppressed',
     'INFO  Later',
     'WARN  Bad frame i=1000',
   ]);
@@ -45,7 +45,9 @@ test('flush tells what is held back, once', () => {
   for (let i = 0; i < 5; i++) limiter.logger.info('Same');
   limiter.flush();
   limiter.flush();
-  assert.deepEqual(lines.slice(2), ['INFO  Held back repeated lines line=Same suppressed=3']);
+  assert.deepEqual(lines.slice(2), [
+    'INFO  Suppressed repeated log lines line=Same suppressed=3 event=logger.repeats_suppressed',
+  ]);
 });
 
 test('the number of messages that are counted is bounded', () => {
@@ -57,7 +59,7 @@ test('the number of messages that are counted is bounded', () => {
     'INFO  A',
     'INFO  A',
     'INFO  B',
-    'INFO  Held back repeated lines line=A suppressed=1',
+    'INFO  Suppressed repeated log lines line=A suppressed=1 event=logger.repeats_suppressed',
     'INFO  C',
   ]);
 });

@@ -21,6 +21,7 @@ export interface RepeatLimiter {
 interface Repeats {
   readonly level: LogLevel;
   readonly message: string;
+  readonly event: unknown;
   readonly startedMs: number;
   lines: number;
 }
@@ -42,7 +43,12 @@ export function limitRepeats(target: Logger, limits: RepeatLimits): RepeatLimite
     open.delete(key);
     const suppressed = repeats.lines - limits.maxPerInterval;
     if (suppressed > 0) {
-      target[repeats.level]('Held back repeated lines', { line: repeats.message, suppressed });
+      target[repeats.level]('Suppressed repeated log lines', {
+        event: 'logger.repeats_suppressed',
+        line: repeats.message,
+        suppressed,
+        suppressedEvent: repeats.event,
+      });
     }
   }
 
@@ -63,7 +69,7 @@ export function limitRepeats(target: Logger, limits: RepeatLimits): RepeatLimite
         if (open.size < maxMessages) break;
         close(oldest, oldestRepeats);
       }
-      repeats = { level, message, startedMs: nowMs, lines: 0 };
+      repeats = { level, message, event: fields?.['event'], startedMs: nowMs, lines: 0 };
       open.set(key, repeats);
     }
     if (++repeats.lines <= limits.maxPerInterval) target[level](message, { ...inherited, ...fields });

@@ -73,7 +73,7 @@ test('readiness names the address to connect to, and a person gets a hint of two
   await process.served;
   assert.equal(process.ready(), 1);
   assert.deepEqual(process.lines.slice(1), [
-    'INFO  Ready connectTo=127.0.0.1:9092 data=/w/odradek-data startMs=123',
+    'INFO  Ready connectTo=127.0.0.1:9092 data=/w/odradek-data startMs=123 event=node.ready',
     '  Connect Kafka clients to 127.0.0.1:9092, for example: echo hello | kcat -b 127.0.0.1:9092 -P -t greetings',
     '  Data is in /w/odradek-data; Ctrl-C stops. What can be set: odradek --help',
   ]);
@@ -85,7 +85,7 @@ test('ports that were left open are told as they were bound, and logs for progra
   process.started();
   await process.served;
   assert.deepEqual(process.lines.slice(1), [
-    'INFO  Ready connectTo=127.0.0.1:40000 admin=127.0.0.1:40001 data=/w/odradek-data startMs=123',
+    'INFO  Ready connectTo=127.0.0.1:40000 admin=127.0.0.1:40001 data=/w/odradek-data startMs=123 event=node.ready',
   ]);
 });
 
@@ -106,7 +106,7 @@ test('the first signal closes the broker and exits with 0', async () => {
   process.closed();
   await turn();
   assert.deepEqual(process.exits, [0]);
-  assert.equal(process.lines.at(-1), 'INFO  Stopped cleanly');
+  assert.match(process.lines.at(-1) ?? '', /^INFO .* event=node\.stopped$/);
 });
 
 test('a second signal exits at once with the number of the signal', async () => {
@@ -157,7 +157,7 @@ test('an end that fails exits with 1', async () => {
   process.closeFailed(new BrokerError('DISK', 'No room'));
   await turn();
   assert.deepEqual(process.exits, [1]);
-  assert.equal(process.lines.at(-1), 'ERROR Could not stop cleanly error="No room"');
+  assert.match(process.lines.at(-1) ?? '', /^ERROR .* error="No room" event=node\.shutdown_failed$/);
 });
 
 test('an error that nothing caught is one line and exits with 1 without closing', async () => {
@@ -166,7 +166,7 @@ test('an error that nothing caught is one line and exits with 1 without closing'
   await process.served;
   process.uncaught(new TypeError('x'));
   assert.deepEqual([process.closes(), process.exits], [0, [1]]);
-  assert.match(process.lines.at(-1) ?? '', /^ERROR Stopping because of an unexpected error.*TypeError: x/);
+  assert.match(process.lines.at(-1) ?? '', /^ERROR .*TypeError: x.* event=node\.uncaught_error$/);
 });
 
 test('a broker that has lost its disks ends the process with status 1 and says why', async () => {
@@ -176,5 +176,8 @@ test('a broker that has lost its disks ends the process with status 1 and says w
   process.storageLost(new BrokerError('STORAGE_LOST', 'All log directories have failed (/w/a)'));
   await turn();
   assert.deepEqual(process.exits, [1]);
-  assert.match(process.lines.at(-1) ?? '', /^ERROR Stopping: All log directories have failed/);
+  assert.match(
+    process.lines.at(-1) ?? '',
+    /^ERROR .*All log directories have failed.* event=node\.storage_failed$/,
+  );
 });

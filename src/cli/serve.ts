@@ -78,39 +78,46 @@ export async function serve(service: Service, system: ServeSystem): Promise<void
   const close = async (running: RunningBroker) => {
     try {
       await running.close();
-      logger.info('Stopped cleanly');
+      logger.info('Stopped cleanly', { event: 'node.stopped' });
       system.exit(0);
     } catch (error) {
-      logger.error('Could not stop cleanly', { error });
+      logger.error('Failed to shut down cleanly', { event: 'node.shutdown_failed', error });
       system.exit(EXIT_FAILURE);
     }
   };
   system.onEndSignal((signal) => {
     if (stopping && (signal === null || system.uptimeMs() < signalledMs + SAME_SIGNAL_MS)) return;
     if (stopping && signal !== null) {
-      logger.warn('Stopping at once', { signal });
+      logger.warn('Received a second signal; stopping immediately', { event: 'node.forced_stop', signal });
       system.exit(EXIT_SIGNAL_BASE + SIGNAL_NUMBERS[signal]);
       return;
     }
     stopping = true;
     signalledMs = system.uptimeMs();
-    if (signal === null) logger.info('Stopping');
-    else logger.info('Stopping; a second signal stops at once', { signal });
+    if (signal === null) logger.info('Shutting down', { event: 'node.stop_requested' });
+    else
+      logger.info('Shutting down; send the signal again to stop immediately', {
+        event: 'node.signal_received',
+        signal,
+      });
     if (broker !== null) void close(broker);
     else starting.abort();
   });
   system.onUncaught((error) => {
-    logger.error('Stopping because of an unexpected error; please report it', { error });
+    logger.error('Stopping because of an unexpected error; please report it', {
+      event: 'node.uncaught_error',
+      error,
+    });
     system.exit(EXIT_FAILURE);
   });
 
-  logger.info('Starting Odradek', { version: VERSION, nodeId: config.nodeId });
-  for (const warning of config.warnings) logger.warn(warning);
+  logger.info('Starting Odradek', { event: 'node.starting', version: VERSION, nodeId: config.nodeId });
+  for (const warning of config.warnings) logger.warn(warning, { event: 'config.warning' });
   try {
     broker = await service.startBroker(starting.signal);
   } catch (error) {
     if (stopping && error instanceof BrokerError && error.code === START_ABANDONED) {
-      logger.info('Stopped while waiting for the other controllers');
+      logger.info('Stopped while waiting for the other controllers', { event: 'node.startup_aborted' });
       system.exit(0);
       return;
     }
@@ -120,7 +127,11 @@ export async function serve(service: Service, system: ServeSystem): Promise<void
   }
   void broker.storageLost.then((error) => {
     // Whoever supervises the process is to see that it does not serve.
-    logger.error(`Stopping: ${error.message}`, { error: error.cause });
+    logger.error('Stopping because of a storage failure', {
+      event: 'node.storage_failed',
+      reason: error.message,
+      error: error.cause,
+    });
     system.exit(EXIT_FAILURE);
   });
   if (stopping) await close(broker);
@@ -134,6 +145,7 @@ function announce(service: Service, system: ServeSystem, broker: RunningBroker):
   const data = config.logDirs.join(',');
   const introduction = service.secured?.introduce(listeners, logger);
   logger.info('Ready', {
+    event: 'node.ready',
     connectTo: addresses.length === 0 ? undefined : addresses.join(','),
     controller: addresses.length === 0 ? broker.controllerAddresses.map(formatAddress).join(',') : undefined,
     admin: broker.adminAddress === null ? undefined : formatAddress(broker.adminAddress),
@@ -142,7 +154,7 @@ function announce(service: Service, system: ServeSystem, broker: RunningBroker):
     startMs: Math.round(system.uptimeMs()),
   });
   system.tellReady((error) =>
-    logger.warn('The service manager could not be told that this is ready', { error }),
+    logger.warn('Failed to notify the service manager of readiness', { event: 'node.notify_failed', error }),
   );
   if (!service.human) return;
   const [address] = addresses;

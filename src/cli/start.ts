@@ -49,9 +49,11 @@ export async function start(flags: StartFlags): Promise<void> {
   const output = processLogger(config, ports.clock);
   const member = flags.member === true ? GroupMember.connect(config.nodeId) : null;
   const logger = member === null ? output.logger : output.logger.child({ nodeId: config.nodeId });
-  for (const warning of warnings) logger.warn(warning);
+  for (const warning of warnings) logger.warn(warning, { event: 'config.warning' });
   // Names may have to be looked up, which the start does not wait for.
-  void openListenerWarnings(config).then((lines) => lines.forEach((line) => logger.warn(line)));
+  void openListenerWarnings(config).then((lines) =>
+    lines.forEach((line) => logger.warn(line, { event: 'config.open_listener' })),
+  );
   const startBroker = async (signal: AbortSignal) => {
     if (secured !== null) {
       refuseLocalCluster(ports.disk, config);
@@ -71,7 +73,8 @@ async function startOn(
   { config, logger, signal }: Pick<BrokerOptions, 'config' | 'logger' | 'signal'>,
 ): Promise<RunningBroker> {
   if (ports.reason !== null)
-    logger.warn('The native addon is not used; plain Node.js serves, at lower speed', {
+    logger.warn('Native addon is not in use; falling back to slower Node.js I/O', {
+      event: 'node.native_addon_unavailable',
       reason: ports.reason,
     });
   lowerEngineThreads();

@@ -74,7 +74,10 @@ export class ControllerRegistrar implements MetadataPublisher {
       this.#isAsking = false;
       const code = response?.errorCode ?? errorCode;
       if (code === ErrorCode.NONE || this.#isClosed) return;
-      logger.debug('The controller is not registered yet', { errorCode: code });
+      logger.debug('Controller registration failed; retrying', {
+        event: 'controller.registration_failed',
+        errorCode: code,
+      });
       this.#retryLater();
     });
   }

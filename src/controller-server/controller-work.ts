@@ -119,7 +119,11 @@ export class ControllerWork {
       if (!(error instanceof ProtocolError)) throw error;
       problem = error.message;
     }
-    this.#options.logger.warn('Rejecting a change that the metadata log cannot store', { reason, problem });
+    this.#options.logger.warn('Rejecting a change that the metadata log cannot store', {
+      event: 'controller.change_rejected',
+      reason,
+      problem,
+    });
     return null;
   }
 

@@ -102,7 +102,13 @@ class EnvelopeSink implements AnswerSink {
   /** Closing the connection would fail the requests of other clients, and the broker would retry this one. */
   failed({ apiKey, apiVersion, connection }: RequestContext, error: unknown): void {
     const { principal } = connection;
-    this.#logger.error('A forwarded request failed', { apiKey, apiVersion, principal, error });
+    this.#logger.error('Failed to handle forwarded request', {
+      event: 'request.forwarded_failed',
+      apiKey,
+      apiVersion,
+      principal,
+      error,
+    });
     if (this.#outer.outcome === 'pending')
       this.#outer.respond({ responseData: null, errorCode: ErrorCode.UNKNOWN_SERVER_ERROR });
   }

@@ -2,7 +2,7 @@ import type { Logger } from '../base/logger.ts';
 import {
   type ClusterEvent,
   clusterEvents,
-  EVENT_LEVELS,
+  CLUSTER_EVENTS,
   type MetadataChange,
 } from '../controller/cluster-events.ts';
 import type { ControllerRequest } from '../controller/controller-request.ts';
@@ -34,17 +34,18 @@ export class EventLog {
   /** Logs the events of a change that has been committed. */
   committed(change: MetadataChange & ChangeCause): void {
     const { reason } = change;
-    const kinds = new Map<ClusterEvent['message'], { count: number; readonly first: ClusterEvent[] }>();
+    const kinds = new Map<ClusterEvent['event'], { count: number; readonly first: ClusterEvent[] }>();
     for (const event of clusterEvents(change)) {
-      const kind = kinds.get(event.message) ?? { count: 0, first: [] };
-      kinds.set(event.message, kind);
+      const kind = kinds.get(event.event) ?? { count: 0, first: [] };
+      kinds.set(event.event, kind);
       if (++kind.count <= MAX_LINES_PER_KIND) kind.first.push(event);
     }
-    for (const [message, { count, first }] of kinds) {
+    for (const [event, { count, first }] of kinds) {
       const examples = first.slice(0, MAX_EXAMPLES).map(({ fields }) => Object.values(fields)[0]);
       const summary = { count, examples: examples.join() };
       const lines = count > MAX_LINES_PER_KIND ? [summary] : first.map(({ fields }) => fields);
-      for (const fields of lines) this.#logger[EVENT_LEVELS[message]](message, { ...fields, reason });
+      const { level, message } = CLUSTER_EVENTS[event];
+      for (const fields of lines) this.#logger[level](message, { event, ...fields, reason });
     }
   }
 
@@ -54,12 +55,11 @@ export class EventLog {
     if (previous?.set === set && previous.epoch === epoch) return;
     this.#voters = { epoch, set };
     if (previous?.epoch !== epoch) return;
-    const log = (message: string, of: VoterSet, notIn: VoterSet): void => {
-      for (const voter of of.voters.filter(({ voterId }) => notIn.get(voterId) === null))
-        this.#logger.info(message, { voter: formatKey(keyOf(voter)), voters: set.ids.join() });
-    };
-    log('Voter added', set, previous.set);
-    log('Voter removed', previous.set, set);
+    const voters = set.ids.join();
+    for (const voter of votersOnlyIn(set, previous.set))
+      this.#logger.info('Voter added', { event: 'quorum.voter_added', voter, voters });
+    for (const voter of votersOnlyIn(previous.set, set))
+      this.#logger.info('Voter removed', { event: 'quorum.voter_removed', voter, voters });
   }
 }
 
@@ -79,4 +79,10 @@ function heartbeatReason(heartbeat: ControllerApis[typeof ApiKey.BROKER_HEARTBEA
   if (wantShutDown) return `controlled shutdown of broker ${brokerId}`;
   if (wantFence) return `broker ${brokerId} asked to be fenced`;
   return `heartbeat from broker ${brokerId}${offlineLogDirs.length > 0 ? ' with offline log directories' : ''}`;
+}
+
+function votersOnlyIn(set: VoterSet, other: VoterSet): string[] {
+  return set.voters
+    .filter(({ voterId }) => other.get(voterId) === null)
+    .map((voter) => formatKey(keyOf(voter)));
 }

@@ -26,7 +26,11 @@ export class LocalForwarding {
   serve(frame: Buffer, client: ForwardContext, done: (response: Buffer | null) => void): void {
     const { principal, clientHost, isTokenAuthenticated = false } = client;
     const fail = (error: unknown): void => {
-      this.#logger.error('A forwarded request failed', { principal, error });
+      this.#logger.error('Failed to handle forwarded request', {
+        event: 'request.forwarded_failed',
+        principal,
+        error,
+      });
       done(null);
     };
     const sink: AnswerSink = {

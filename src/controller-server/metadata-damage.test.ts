@@ -82,7 +82,7 @@ test('after a crash the log is cut where its batches end to be whole, and so it 
 });
 
 test('a damaged quorum-state is refused by its name, or is one that a node may go on from; epochs never go back behind the log', () => {
-  expectErrors(/The controller cannot take the lead/, /The controller goes offline/);
+  expectErrors('controller.activation_failed', 'controller.offline');
   const machine = stopped();
   const path = `${machine.logPath}/quorum-state`;
   const whole = machine.disk.readFile(path);

@@ -261,7 +261,7 @@ test('damaged snapshots are removed while the log has everything', () => {
 });
 
 test('a damaged snapshot is refused by its name when nothing else has what is in it', () => {
-  expectErrors(/The controller cannot take the lead/, /The controller goes offline/);
+  expectErrors('controller.activation_failed', 'controller.offline');
   const { machine } = stoppedWithSnapshots();
   damageSnapshots(machine, 0.7);
   for (const { name } of machine.disk.list(machine.logPath)) {

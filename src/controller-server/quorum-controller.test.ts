@@ -176,7 +176,7 @@ test('a broker of this very process need not wait for the end of its former sess
 });
 
 test('a full disk makes the controller resign: state as committed, NOT_CONTROLLER, and a new epoch once there is room', () => {
-  expectErrors(/Writing to the log failed/);
+  expectErrors('log.append_failed');
   const machine = new Machine();
   const driver = machine.start();
   machine.joinBroker();
@@ -204,7 +204,7 @@ test('a full disk makes the controller resign: state as committed, NOT_CONTROLLE
 });
 
 test('a failed flush takes the controller offline for good', () => {
-  expectErrors(/The controller goes offline/);
+  expectErrors('controller.offline');
   const machine = new Machine();
   const driver = machine.start();
   machine.joinBroker();
@@ -220,7 +220,7 @@ test('a failed flush takes the controller offline for good', () => {
 });
 
 test('a start on a disk that takes nothing fails by name and can be tried again', () => {
-  expectErrors(/The metadata log was not closed well/);
+  expectErrors('metadata.log_close_failed');
   const machine = new Machine();
   machine.start();
   machine.stop();
@@ -231,7 +231,7 @@ test('a start on a disk that takes nothing fails by name and can be tried again'
 });
 
 test('a quorum that this version cannot be a part of is refused', () => {
-  expectErrors(/The controller cannot take the lead/, /The controller goes offline/);
+  expectErrors('controller.activation_failed', 'controller.offline');
   const machine = new Machine();
   machine.start();
   machine.stop();
@@ -256,7 +256,7 @@ test('a quorum that this version cannot be a part of is refused', () => {
 });
 
 test('a node that was formatted as the one dynamic voter leads, and its files say so; another directory of it does not', () => {
-  expectErrors(/The controller cannot take the lead/, /The controller goes offline/);
+  expectErrors('controller.activation_failed', 'controller.offline');
   const machine = new Machine();
   machine.start();
   const { directoryId } = machine.directory as LogDirectory;
@@ -376,7 +376,7 @@ test('what was answered survives every crash, and a restart finds a state that t
 });
 
 test('through failing writes what was answered stays, and state, publications and log agree in the end', () => {
-  expectErrors(/Writing to the log failed/);
+  expectErrors('log.append_failed');
   let resigned = 0;
   for (let seed = 1; seed <= rounds(20); seed++) {
     const random = new Random(seed);

@@ -247,7 +247,11 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     this.#snapshots.close();
     this.#leaveDirectory();
     this.#log.close((error) => {
-      if (error !== null) this.#logger.error('The metadata log was not closed well', { error });
+      if (error !== null)
+        this.#logger.error('Failed to close the metadata log cleanly', {
+          event: 'metadata.log_close_failed',
+          error,
+        });
       done();
     });
   }
@@ -423,7 +427,11 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     assert(fits, 'the first records of a leader fit a batch');
     lead.firstEndOffset = this.#controller.nextOffset;
     this.#doubtUnreached();
-    this.#logger.info('The controller leads', { epoch, metadataOffset: epochStartOffset });
+    this.#logger.info('Became the active controller', {
+      event: 'controller.activated',
+      epoch,
+      metadataOffset: epochStartOffset,
+    });
   }
 
   /** A controller that did not answer in the election is a process that may have been a broker, too. */
@@ -464,13 +472,19 @@ export class QuorumController extends RequestChannel implements MetadataSource {
       return this.#cannotWrite(error.message);
     }
     if (!(error instanceof BrokerError)) throw error;
-    this.#logger.error('The controller cannot take the lead', { error });
+    this.#logger.error('Failed to become the active controller', {
+      event: 'controller.activation_failed',
+      error,
+    });
     return this.#goOffline(error);
   }
 
   #goOffline(cause: Error): void {
     if (this.#isOver()) return;
-    this.#logger.error('The controller goes offline: the metadata log failed', { error: cause });
+    this.#logger.error('Metadata log failed; taking the controller offline', {
+      event: 'controller.offline',
+      error: cause,
+    });
     this.#stop('offline', ErrorCode.KAFKA_STORAGE_ERROR);
     const error = metadataLogFailure(this.#options, cause);
     if (this.#opened === null) this.#options.onFailed?.(error);

@@ -7,30 +7,33 @@ import { NO_LEADER, type PartitionRegistration, RECOVERING } from '../metadata/p
 import { sameList } from '../metadata/shared-lists.ts';
 import { isReassigning } from './reassignment.ts';
 
-/** Log level of each event, keyed by log message. */
-export const EVENT_LEVELS = {
-  'Broker registered': 'info',
-  'Broker unregistered': 'info',
-  'Broker unfenced': 'info',
-  'Broker fenced': 'warn',
-  'Broker entered controlled shutdown': 'info',
-  'Broker shut down': 'info',
-  'Broker log directory offline': 'warn',
-  'Controller registered': 'info',
-  'Topic created': 'info',
-  'Topic deleted': 'info',
-  'Partition leader elected': 'info',
-  'Unclean leader elected; acknowledged records may be lost': 'warn',
-  'Partition offline': 'warn',
-  'ISR shrunk': 'info',
-  'ISR expanded': 'info',
-  'Reassignment started': 'info',
-  'Reassignment completed': 'info',
-  'Reassignment cancelled': 'info',
+/** The log level and message of each event. */
+export const CLUSTER_EVENTS = {
+  'controller.broker_registered': { level: 'info', message: 'Broker registered' },
+  'controller.broker_unregistered': { level: 'info', message: 'Broker unregistered' },
+  'controller.broker_unfenced': { level: 'info', message: 'Broker unfenced' },
+  'controller.broker_fenced': { level: 'warn', message: 'Broker fenced' },
+  'controller.broker_shutting_down': { level: 'info', message: 'Broker entered controlled shutdown' },
+  'controller.broker_shut_down': { level: 'info', message: 'Broker shut down' },
+  'controller.log_dir_offline': { level: 'warn', message: 'Broker log directory offline' },
+  'controller.controller_registered': { level: 'info', message: 'Controller registered' },
+  'controller.topic_created': { level: 'info', message: 'Topic created' },
+  'controller.topic_deleted': { level: 'info', message: 'Topic deleted' },
+  'controller.leader_elected': { level: 'info', message: 'Partition leader elected' },
+  'controller.unclean_leader_elected': {
+    level: 'warn',
+    message: 'Unclean leader elected; acknowledged records may be lost',
+  },
+  'controller.partition_offline': { level: 'warn', message: 'Partition offline' },
+  'controller.isr_shrunk': { level: 'info', message: 'ISR shrunk' },
+  'controller.isr_expanded': { level: 'info', message: 'ISR expanded' },
+  'controller.reassignment_started': { level: 'info', message: 'Reassignment started' },
+  'controller.reassignment_completed': { level: 'info', message: 'Reassignment completed' },
+  'controller.reassignment_cancelled': { level: 'info', message: 'Reassignment cancelled' },
 } as const;
 
 export interface ClusterEvent {
-  readonly message: keyof typeof EVENT_LEVELS;
+  readonly event: keyof typeof CLUSTER_EVENTS;
   /** The first field identifies the node, topic or partition. */
   readonly fields: LogFields;
 }
@@ -52,13 +55,16 @@ export function* clusterEvents(change: MetadataChange): IterableIterator<Cluster
     yield* brokerEvents(before.cluster.broker(id), after.cluster.broker(id), change.isShutdown);
   for (const { type, value } of records) {
     if (type === 'RegisterControllerRecord') {
-      yield { message: 'Controller registered', fields: { controllerId: value.controllerId } };
+      yield { event: 'controller.controller_registered', fields: { controllerId: value.controllerId } };
     } else if (type === 'TopicRecord') {
       const partitions = after.topics.byId(value.topicId)?.partitionCount;
-      yield { message: 'Topic created', fields: { topic: value.name, topicId: value.topicId, partitions } };
+      yield {
+        event: 'controller.topic_created',
+        fields: { topic: value.name, topicId: value.topicId, partitions },
+      };
     } else if (type === 'RemoveTopicRecord') {
       const topic = before.topics.byId(value.topicId)?.name;
-      yield { message: 'Topic deleted', fields: { topic, topicId: value.topicId } };
+      yield { event: 'controller.topic_deleted', fields: { topic, topicId: value.topicId } };
     } else if (type === 'PartitionChangeRecord') {
       const topic = after.topics.byId(value.topicId);
       const previous = before.topics.partition(value.topicId, value.partitionId);
@@ -87,18 +93,18 @@ function* brokerEvents(
   if (broker === undefined) return;
   const fields = { brokerId: broker.id, brokerEpoch: broker.epoch };
   if (after === undefined) {
-    yield { message: 'Broker unregistered', fields };
+    yield { event: 'controller.broker_unregistered', fields };
   } else if (before?.epoch !== after.epoch) {
     const listeners = after.endpoints.map(({ name, host, port }) => `${name}://${host}:${port}`).join();
-    yield { message: 'Broker registered', fields: { ...fields, listeners } };
+    yield { event: 'controller.broker_registered', fields: { ...fields, listeners } };
   } else {
-    if (before.fenced && !after.fenced) yield { message: 'Broker unfenced', fields };
+    if (before.fenced && !after.fenced) yield { event: 'controller.broker_unfenced', fields };
     if (!before.fenced && after.fenced)
-      yield { message: isShutdown ? 'Broker shut down' : 'Broker fenced', fields };
+      yield { event: isShutdown ? 'controller.broker_shut_down' : 'controller.broker_fenced', fields };
     if (!before.inControlledShutdown && after.inControlledShutdown)
-      yield { message: 'Broker entered controlled shutdown', fields };
+      yield { event: 'controller.broker_shutting_down', fields };
     for (const directoryId of before.logDirs.filter((id) => !after.logDirs.includes(id)))
-      yield { message: 'Broker log directory offline', fields: { ...fields, directoryId } };
+      yield { event: 'controller.log_dir_offline', fields: { ...fields, directoryId } };
   }
 }
 
@@ -111,7 +117,7 @@ function* partitionEvents(
   if (reassignment !== null) {
     const replicas = after.replicas.filter((id) => !after.removingReplicas.includes(id)).join();
     yield {
-      message: reassignment,
+      event: reassignment,
       fields: { partition, replicas, previousReplicas: before.replicas.join() },
     };
   }
@@ -119,19 +125,17 @@ function* partitionEvents(
   const { leader, leaderEpoch } = after;
   if (leader === before.leader) {
     if (before.isr.some((id) => !after.isr.includes(id)))
-      yield { message: 'ISR shrunk', fields: { partition, ...isr } };
+      yield { event: 'controller.isr_shrunk', fields: { partition, ...isr } };
     else if (after.isr.length > before.isr.length)
-      yield { message: 'ISR expanded', fields: { partition, ...isr } };
+      yield { event: 'controller.isr_expanded', fields: { partition, ...isr } };
   } else if (leader === NO_LEADER) {
     const fields = { partition, previousLeader: before.leader, ...isr, elr: after.elr.join() };
-    yield { message: 'Partition offline', fields };
+    yield { event: 'controller.partition_offline', fields };
   } else {
     const wasInSync = before.isr.includes(leader) || before.elr.includes(leader);
     const isUnclean = after.leaderRecoveryState === RECOVERING && !wasInSync;
     yield {
-      message: isUnclean
-        ? 'Unclean leader elected; acknowledged records may be lost'
-        : 'Partition leader elected',
+      event: isUnclean ? 'controller.unclean_leader_elected' : 'controller.leader_elected',
       fields: { partition, leader, previousLeader: before.leader, leaderEpoch, ...isr },
     };
   }
@@ -140,14 +144,14 @@ function* partitionEvents(
 function reassignmentEvent(
   before: PartitionRegistration,
   after: PartitionRegistration,
-): ClusterEvent['message'] | null {
+): ClusterEvent['event'] | null {
   const isUnchanged =
     sameList(before.replicas, after.replicas) &&
     sameList(before.addingReplicas, after.addingReplicas) &&
     sameList(before.removingReplicas, after.removingReplicas);
   if (isUnchanged) return null;
-  if (isReassigning(after)) return 'Reassignment started';
+  if (isReassigning(after)) return 'controller.reassignment_started';
   const original = before.replicas.filter((id) => !before.addingReplicas.includes(id));
   const isReverted = isReassigning(before) && sameList(original, after.replicas);
-  return isReverted ? 'Reassignment cancelled' : 'Reassignment completed';
+  return isReverted ? 'controller.reassignment_cancelled' : 'controller.reassignment_completed';
 }

@@ -198,7 +198,7 @@ async function startNode(options: StartOptions, hold: LoopHold): Promise<Parts> 
   const config = await configOf(options, dataDirectory);
   const logger = loggerOver(options.logger);
   for (const warning of await checkMembership(config, { isFormatted, hasSoleVoter, isOwnHost }))
-    logger.warn(warning);
+    logger.warn(warning, { event: 'config.warning' });
   const prefer = config.get('odradek.io') === 'portable' ? 'portable' : 'addon';
   const ports = createPorts({ prefer, background: true });
   const lost = Promise.withResolvers<BrokerError>();

@@ -126,7 +126,7 @@ export class ClusterNode {
       logger,
       signal: giveUp.signal,
       onStorageLost: (error) => {
-        logger.error('Stopping: the disks are lost', { error });
+        logger.error('Stopping because of a storage failure', { event: 'node.storage_failed', error });
         void this.stop().catch(() => undefined);
       },
     });

@@ -1,4 +1,5 @@
 /** TLS as the network takes it: of a listener, and of connections to others. */
+import type { EventFields } from '../base/logger.ts';
 
 /**
  * Keys and certificates: in a file, or as PEM texts in place. The settings that messages name are those of
@@ -49,7 +50,7 @@ export interface TlsClientSettings extends TlsSettings {
 }
 
 /** What a side tells of its work: one line each, with details. */
-export type TlsReport = (level: 'info' | 'warn', message: string, details: Record<string, unknown>) => void;
+export type TlsReport = (level: 'info' | 'warn', message: string, details: EventFields) => void;
 
 /**
  * Returns why a running side cannot switch to these settings, or null if it can.

@@ -152,7 +152,7 @@ suite('the lane of a log', () => {
   });
 
   test('a failed write takes back everything reserved behind it, and the places are used again', () => {
-    expectErrors(/Writing to the log failed/);
+    expectErrors('log.append_failed');
     const harness = new LogHarness({ disk: SLOW }).open();
     const log = harness.log();
     harness.produce(log, harness.batch(2));
@@ -173,7 +173,7 @@ suite('the lane of a log', () => {
   });
 
   test('a full disk refuses writes, stays readable, and takes writes again when there is room', () => {
-    expectErrors(/Writing to the log failed/);
+    expectErrors('log.append_failed');
     const harness = new LogHarness().open();
     const log = harness.log();
     harness.produce(log, harness.batch(5));
@@ -186,7 +186,7 @@ suite('the lane of a log', () => {
   });
 
   test('a log whose failed write could not be cut back goes offline, and says so', () => {
-    expectErrors(/Log is offline until the broker restarts/);
+    expectErrors('log.offline');
     const harness = new LogHarness({ disk: { ...SLOW, shortWrites: 1 } }).open();
     const log = harness.log();
     const other = harness.log('other');
@@ -326,7 +326,7 @@ suite('batches of a leader', () => {
   });
 
   test('a bug met while a batch is published takes the log offline, and the append fails', () => {
-    expectErrors(/Log is offline until the broker restarts/);
+    expectErrors('log.offline');
     const harness = new LogHarness().open();
     const log = harness.log();
     harness.produce(log, harness.batch(1));

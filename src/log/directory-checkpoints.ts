@@ -154,11 +154,19 @@ export class DirectoryCheckpoints {
           // Nothing can be lost any more, and the next broker on the directory may be another.
           forgetBoot(disk, this.directory.path);
         } catch (failure) {
-          logger.warn('The record of the boot could not be removed', { path, error: failure });
+          logger.warn('Failed to delete the boot ID file', {
+            event: 'log_dir.boot_id_delete_failed',
+            path,
+            error: failure,
+          });
         }
         return disk.replaceFile(path, Buffer.from(formatCleanShutdown(brokerEpoch)), (markerError) => {
           if (markerError !== null) {
-            logger.warn('The clean shutdown marker could not be written', { path, error: markerError });
+            logger.warn('Failed to write the clean shutdown marker; the next startup will run log recovery', {
+              event: 'log_dir.shutdown_marker_write_failed',
+              path,
+              error: markerError,
+            });
           }
           done();
         });
@@ -247,7 +255,7 @@ export class DirectoryCheckpoints {
       this.#texts.set(file, text);
       return null;
     }
-    logger.warn('A checkpoint could not be written', { path, error });
+    logger.warn('Failed to write checkpoint file', { event: 'log_dir.checkpoint_write_failed', path, error });
     if (!isShortage(error)) this.directory.fail(error);
     return error;
   }

@@ -130,7 +130,8 @@ function* findLogs(
     if (parsed.state === 'delete') {
       deleted.push(path);
     } else if (parsed.state !== 'live') {
-      logger.warn('A directory is passed by: a replica that was set aside, or a copy without its original', {
+      logger.warn('Ignoring the directory of a stray replica, or of a future replica without a current log', {
+        event: 'log_dir.stray_directory_ignored',
         path,
       });
     } else {
@@ -173,7 +174,11 @@ function readCheckpoint(resources: LogResources, directory: LogDirectory, file: 
     if (disk.exists(path)) entries = parseOffsetCheckpoint(disk.readFile(path).toString());
   } catch (error) {
     if (!(error instanceof CheckpointFormatError)) throw error;
-    logger.warn('A checkpoint cannot be read; the logs are taken to have none', { path, error });
+    logger.warn('Failed to parse checkpoint file; treating it as empty', {
+      event: 'log_dir.checkpoint_corrupt',
+      path,
+      error,
+    });
   }
   return new Map(
     entries.map(({ topic, partition, offset }) => [

@@ -70,7 +70,7 @@ test('a new flush.ms or flush.messages counts for what is not flushed yet, witho
 });
 
 test('a failed flush is not tried again: the directory goes offline with all its logs', () => {
-  expectErrors(/A log directory goes offline/);
+  expectErrors('log_dir.failed');
   const harness = new LogHarness({ disk: SLOW });
   const offline: string[] = [];
   harness.managerOptions = { onDirectoryOffline: (directory) => offline.push(directory.path) };
@@ -117,7 +117,7 @@ test('a flush for which there is no room beside the log is made up for later', (
 });
 
 test('a write that was in flight when the log went offline is not acknowledged', () => {
-  expectErrors(/A log directory goes offline/);
+  expectErrors('log_dir.failed');
   const harness = new LogHarness({ disk: { latency: { ...SSD_LATENCY, inlineAppends: 0 } } }).open();
   const log = harness.log();
   const codes: number[] = [];
@@ -160,7 +160,7 @@ test('a flush makes a new segment durable by its name too', () => {
 });
 
 test('a roll whose flush fails at once fails the append, and nothing else', () => {
-  expectErrors(/A log directory goes offline/);
+  expectErrors('log_dir.failed');
   const harness = new LogHarness({ config: { segmentBytes: 300 } }).open();
   const log = harness.log();
   harness.produce(log, harness.batch(harness.records(1, 150)));

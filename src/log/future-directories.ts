@@ -54,14 +54,20 @@ export function settleFutures(
         disk.removeTree(path);
         unfinished.push({ topic, partition, directory });
       } else if (deleted.has(key)) {
-        logger.info('A replica that was moved takes its place', { path });
+        logger.info('Completing an interrupted replica move by promoting the future replica', {
+          event: 'log_dir.future_replica_promoted',
+          path,
+        });
         disk.rename(path, `${directory.path}/${key}`);
         live.add(key);
       }
     }
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
-    logger.warn('Replicas on their way between directories are left as they are', { error });
+    logger.warn('Failed to recover interrupted replica moves; leaving the future replicas in place', {
+      event: 'log_dir.future_replica_recovery_failed',
+      error,
+    });
     for (const directory of directories)
       if (`${error.path}/`.startsWith(`${directory.path}/`)) directory.fail(error);
   }

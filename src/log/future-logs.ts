@@ -152,7 +152,11 @@ export class FutureLogs {
     const { directory } = log;
     disk.flushDirectory(directory.path, (error) => {
       if (error !== null && isShortage(error) && !log.offline) {
-        logger.warn('The move of a replica waits for want of room', { path: log.path, error });
+        logger.warn('Replica move delayed: out of disk space or file descriptors; retrying', {
+          event: 'replica.move_delayed',
+          path: log.path,
+          error,
+        });
         clock.schedule(clock.monotonicMs() + RETRY_MS, () => this.#flushNames(log, done));
         return;
       }

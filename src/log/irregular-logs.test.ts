@@ -211,7 +211,7 @@ suite('offset gaps with cleanup.policy=delete', () => {
     });
 
   test('are corruption if a base offset is out of order', () => {
-    expectErrors(/Records are missing in a segment/);
+    expectErrors('log.records_missing_in_segment');
     for (const wrongOffset of [0, 3, 500]) {
       const harness = openSegments({ 0: [0, 1, 2, 3, 4] });
       const reported = watchCorruption(harness);
@@ -259,7 +259,11 @@ suite('a gap before the next segment', () => {
 
   for (const [evidence, [indexIntervalBytes, firstLost, lose]] of Object.entries(LOSSES))
     test(`is corruption, also after a restart, if ${evidence}`, () => {
-      expectErrors(/Records are missing/);
+      expectErrors(
+        'log.records_missing_in_segment',
+        'log.records_missing_at_end',
+        'log.records_missing_between_segments',
+      );
       const { harness, batches } = written(indexIntervalBytes);
       lose(harness);
       harness.open().log();
@@ -272,7 +276,11 @@ suite('a gap before the next segment', () => {
     });
 
   test('is corruption if recovery finds index entries in it', () => {
-    expectErrors(/Records are missing/);
+    expectErrors(
+      'log.records_missing_in_segment',
+      'log.records_missing_at_end',
+      'log.records_missing_between_segments',
+    );
     const { harness } = written(1);
     truncate(harness, BATCH_BYTES);
     for (const name of ['.kafka_cleanshutdown', 'recovery-point-offset-checkpoint'])
@@ -284,7 +292,11 @@ suite('a gap before the next segment', () => {
 
   for (const recoveryPoint of ['kept', 'lost'])
     test(`is corruption after a kill if indexes lie in it, with the recovery point ${recoveryPoint}`, () => {
-      expectErrors(/Records are missing/);
+      expectErrors(
+        'log.records_missing_in_segment',
+        'log.records_missing_at_end',
+        'log.records_missing_between_segments',
+      );
       const { harness, batches } = written(4096);
       harness.open().crash('process');
       harness.disk.remove(pathOf(3));
@@ -298,7 +310,11 @@ suite('a gap before the next segment', () => {
 
   for (const when of ['at once', 'after a restart'])
     test(`is corruption ${when} if a timestamp lookup rebuilt the index that had an entry in it`, () => {
-      expectErrors(/Records are missing/);
+      expectErrors(
+        'log.records_missing_in_segment',
+        'log.records_missing_at_end',
+        'log.records_missing_between_segments',
+      );
       const { harness, batches } = written(4096);
       truncate(harness, 2 * BATCH_BYTES);
       const log = harness.open().log();
@@ -324,11 +340,18 @@ suite('a gap before the next segment', () => {
     const reported = watchCorruption(harness.open());
     for (let i = 0; i < 2; i++) assert.deepEqual(offsetsOf(harness.log()), [0, 1, 2, 6, 7, 8]);
     assert.deepEqual(reported, []);
-    assert.equal(warn.mock.calls.filter((call) => call.arguments[0].startsWith('Offset gap')).length, 1);
+    assert.equal(
+      warn.mock.calls.filter((call) => call.arguments[1]?.['event'] === 'log.offset_gap').length,
+      1,
+    );
   });
 
   test('is reported by a read that starts above the last index entry', () => {
-    expectErrors(/Records are missing/);
+    expectErrors(
+      'log.records_missing_in_segment',
+      'log.records_missing_at_end',
+      'log.records_missing_between_segments',
+    );
     const { harness } = written(4096);
     truncate(harness, BATCH_BYTES);
     const timeIndex = pathOf(3).replace('.log', '.timeindex');
@@ -341,7 +364,11 @@ suite('a gap before the next segment', () => {
   });
 
   test('is no longer reported once the leader has the same gap', () => {
-    expectErrors(/Records are missing/);
+    expectErrors(
+      'log.records_missing_in_segment',
+      'log.records_missing_at_end',
+      'log.records_missing_between_segments',
+    );
     const { harness, batches } = written(1);
     truncate(harness, BATCH_BYTES);
     for (const offset of [4, 5]) batches.delete(offset);

@@ -52,7 +52,8 @@ export function* clearLeftovers(
     );
     if (range.isSound || isBegun) yield* finishSwaps(disk, path, swaps, range);
     else {
-      logger.warn('What a cleaner had made is damaged and is removed; what it was made of is there', {
+      logger.warn('Deleting corrupt cleaned segment; the original segments are intact', {
+        event: 'cleaner.corrupt_segment_deleted',
         path,
       });
       for (const { name } of swaps) disk.remove(`${path}/${name}`);

@@ -45,7 +45,8 @@ export class LoadProgress {
     const { clock, logger } = this.#environment;
     const tookMs = Math.round(clock.monotonicMs() - this.#startMs);
     if (this.#bytesChecked === 0 && tookMs < LINE_MS) return;
-    logger.info('The logs are loaded', {
+    logger.info('Loaded logs', {
+      event: 'log.loaded',
       logs: this.#logsLoaded,
       checkedBytes: this.#bytesChecked,
       tookMs,
@@ -57,7 +58,8 @@ export class LoadProgress {
     const nowMs = clock.monotonicMs();
     if (nowMs < this.#lineMs) return;
     this.#lineMs = nowMs + LINE_MS;
-    logger.info('Logs are being loaded', {
+    logger.info('Loading logs', {
+      event: 'log.loading',
       loaded: this.#logsLoaded,
       logs: this.#logs,
       checkedBytes: this.#bytesChecked,

@@ -142,7 +142,8 @@ export class LogCore implements IndexOwner {
   }
 
   spillEnded(error: DiskError | null): void {
-    if (error !== null && !this.offline) this.logger.warn('An index could not be written', { error });
+    if (error !== null && !this.offline)
+      this.logger.warn('Failed to write index', { event: 'index.write_failed', error });
     this.background.end();
   }
 
@@ -180,7 +181,11 @@ export class LogCore implements IndexOwner {
   markBroken(cause: Error): void {
     this.broken = true;
     this.directory.hasBrokenLog = true;
-    this.logger.error('Log is offline until the broker restarts', { path: this.place.path, error: cause });
+    this.logger.error('Log is offline until the broker restarts', {
+      event: 'log.offline',
+      path: this.place.path,
+      error: cause,
+    });
     this.reportFailure(cause);
   }
 
@@ -190,7 +195,11 @@ export class LogCore implements IndexOwner {
     const isCleaned = this.config.cleanupPolicy.includes('compact') || this.offsets.cleaned > 0;
     if (isCleaned || this.#holed.has(segment)) return;
     this.#holed.add(segment);
-    this.logger.error('Records are missing in a segment', { segment: segment.file.path, offset });
+    this.logger.error('Records are missing from a segment', {
+      event: 'log.records_missing_in_segment',
+      segment: segment.file.path,
+      offset,
+    });
     this.damaged(offset, 'records are missing');
   }
 
@@ -198,6 +207,7 @@ export class LogCore implements IndexOwner {
     if (segment.isGapLogged) return;
     segment.isGapLogged = true;
     this.logger.warn('Offset gap between segments; expected only if the topic was compacted earlier', {
+      event: 'log.offset_gap',
       segment: segment.file.path,
       nextOffset: next.baseOffset,
     });
@@ -206,7 +216,7 @@ export class LogCore implements IndexOwner {
   /** A read at `offset` failed. Unless resources ran out, that is corruption, which a replica can repair. */
   readFailed(offset: number, error: DiskError): void {
     if (this.offline) return;
-    this.failures.error('Reading the log failed', { offset, error });
+    this.failures.error('Failed to read from log', { event: 'log.read_failed', offset, error });
     if (isShortage(error)) return this.reportFailure(error);
     const { segments } = this;
     (this.unreadable ??= new WeakSet()).add(segments.at(Math.max(segments.floor(offset), 0)) as Segment);
@@ -234,12 +244,20 @@ export class LogCore implements IndexOwner {
       // A segment that could not be gone through stays among them: it is told of and tried once.
       if (error === null && isRebuilt === true) {
         this.#rebuilding.delete(segment);
-        this.logger.warn('An index did not fit its log and was rebuilt', { segment: segment.file.path });
+        this.logger.warn('Rebuilt an index that did not match its segment', {
+          event: 'index.rebuilt',
+          segment: segment.file.path,
+        });
       } else if (error instanceof DiskError && isShortage(error)) {
         this.#rebuilding.delete(segment);
-        this.failures.warn('An index is not rebuilt for want of room', { segment: segment.file.path, error });
+        this.failures.warn('Index rebuild postponed: out of disk space or file descriptors', {
+          event: 'index.rebuild_postponed',
+          segment: segment.file.path,
+          error,
+        });
       } else
-        this.logger.error('An index could not be rebuilt: its log is damaged', {
+        this.logger.error('Failed to rebuild index: the segment is corrupt or unreadable', {
+          event: 'index.rebuild_failed',
           segment: segment.file.path,
           error,
         });

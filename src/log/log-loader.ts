@@ -72,7 +72,12 @@ function* load(loading: Loading): Steps<PartitionLog> {
   const promised = Math.max(checkpointed.recoveryPoint, checkpointed.highWatermark, loading.logStartOffset);
   const lacksRecords = logEndOffset < promised;
   if (lacksRecords)
-    loading.logger.error('Records are missing at the end of the log', { path, logEndOffset, promised });
+    loading.logger.error('Records are missing at the end of the log', {
+      event: 'log.records_missing_at_end',
+      path,
+      logEndOffset,
+      promised,
+    });
   if (segments.length === 0 || logEndOffset < logStartOffset) {
     for (const segment of segments.toReversed()) segment.discard();
     segments = [createSegment(disk, path, logStartOffset, clock.wallMs())];
@@ -147,7 +152,11 @@ function* prepare(resources: LogResources, scanner: BatchScanner, request: LoadR
   // Segments below the log start were on their way out: some may have gone, and what is left of them is no
   // log.
   while (bases[1] !== undefined && bases[1] <= logStartOffset) {
-    logOf.info('A segment below the log start is removed', { baseOffset: bases[0], logStartOffset });
+    logOf.info('Deleting segment below the log start offset', {
+      event: 'log.segment_below_start_deleted',
+      baseOffset: bases[0],
+      logStartOffset,
+    });
     removeSegmentFiles(disk, path, bases.shift() as number);
   }
   const irregularities = new Irregularities(textOf(IRREGULARITIES_FILE) ?? '');
@@ -187,8 +196,15 @@ function logStartOf(request: LoadRequest, epochs: LeaderEpochCache | null, logge
   const { logStartOffset } = request.checkpointed;
   const first = epochs?.entries[0]?.startOffset ?? logStartOffset;
   if (!request.trusted || first >= logStartOffset) return logStartOffset;
-  const facts = { file: LOG_START_FILE, logStartOffset, firstOffset: first };
-  logger.warn('The checkpoint of log starts says more than the log: it begins where its epochs do', facts);
+  logger.warn(
+    'Checkpointed log start offset is ahead of the leader epoch cache; using the start offset of the first epoch',
+    {
+      event: 'log.start_offset_checkpoint_ignored',
+      file: LOG_START_FILE,
+      logStartOffset,
+      firstOffset: first,
+    },
+  );
   return first;
 }
 
@@ -199,7 +215,10 @@ function readEpochs(text: string | null, logger: Logger): LeaderEpochCache | nul
     return new LeaderEpochCache(parseEpochCheckpoint(text));
   } catch (error) {
     if (!(error instanceof CheckpointFormatError)) throw error;
-    logger.warn('The leader epoch checkpoint cannot be read and is rebuilt', { error });
+    logger.warn('Failed to parse the leader epoch checkpoint; rebuilding it', {
+      event: 'log.epoch_checkpoint_corrupt',
+      error,
+    });
     return null;
   }
 }
@@ -229,7 +248,7 @@ function readTopicId(loading: Loading): { readonly topicId: Uuid; readonly isWri
     return { topicId: parsePartitionMetadata(text), isWritten: true };
   } catch (error) {
     if (!(error instanceof CheckpointFormatError)) throw error;
-    logger.warn('partition.metadata cannot be read', { error });
+    logger.warn('Failed to parse partition.metadata', { event: 'log.partition_metadata_corrupt', error });
     return otherwise;
   }
 }
@@ -252,8 +271,9 @@ function* loadSegments(loading: Loading): Steps<Found> {
     if (end !== null && end.torn) {
       // Not what a clean stop leaves behind.
       loading.logger.warn(
-        'A segment was not left as the clean marker says; it is cut where its batches end to be whole, if they do',
+        'Segment is inconsistent despite a clean shutdown; truncating at the first invalid batch, if any',
         {
+          event: 'log.corrupt_after_clean_shutdown',
           segment: end.segment.file.path,
           logEndOffset: end.endOffset,
         },

@@ -174,5 +174,6 @@ export function openUnindexed(loading: Loading, baseOffset: number, txnIndex: Tr
 export function* replaceIndexes(loading: Loading, segment: Segment): Steps<void> {
   segment.seal();
   const error = yield* awaitDisk((done) => segment.replaceIndexes(done));
-  if (error !== null) loading.logger.warn('Rebuilt indexes could not be written', { error });
+  if (error !== null)
+    loading.logger.warn('Failed to write rebuilt indexes', { event: 'index.rebuilt_write_failed', error });
 }

@@ -35,7 +35,7 @@ test('what was prepared for a log that is not made after all is taken away, and 
 });
 
 test('a log directory that is gone is not made anew with a log: it goes offline', () => {
-  expectErrors(/A log directory goes offline/);
+  expectErrors('log_dir.failed');
   const { harness, manager } = twoDirectories();
   harness.disk.removeTree('/a');
   const [a] = manager.directories;

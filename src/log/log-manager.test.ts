@@ -221,7 +221,7 @@ suite('the log manager', () => {
   });
 
   test('a directory that cannot be read goes offline, the others serve; without any the start fails', () => {
-    expectErrors(/A log directory goes offline/);
+    expectErrors('log_dir.failed');
     const harness = new LogHarness(TWO).open();
     for (let i = 0; i < 4; i++) harness.produce(harness.log('t', i), harness.batch(1));
     const onB = [...(harness.manager?.all() ?? [])].filter((log) => log.directory.path === '/b').length;
@@ -252,7 +252,7 @@ suite('the log manager', () => {
     ['open', '/b/meta'],
   ] as const) {
     test(`without descriptors there is no start, and the next one has every log: ${operation} ${path}`, () => {
-      expectErrors(/A log directory goes offline/);
+      expectErrors('log_dir.failed');
       const harness = new LogHarness(TWO).open();
       for (let i = 0; i < 4; i++) harness.produce(harness.log('t', i), harness.batch(i + 1));
       for (const log of harness.manager?.all() ?? []) log.highWatermark = log.logEndOffset;
@@ -277,7 +277,7 @@ suite('the log manager', () => {
   }
 
   test('a directory that vanishes is noticed within seconds', () => {
-    expectErrors(/A log directory goes offline/);
+    expectErrors('log_dir.failed');
     const harness = new LogHarness(TWO);
     const gone: string[] = [];
     harness.managerOptions = { onDirectoryOffline: (directory) => gone.push(directory.path) };
@@ -295,7 +295,7 @@ suite('the log manager', () => {
   });
 
   test('no marker is left in a directory of which a log could not be closed well', () => {
-    expectErrors(/A log directory goes offline/, /A log could not be closed well/);
+    expectErrors('log_dir.failed', 'log.close_failed');
     const harness = new LogHarness(TWO).open();
     for (let i = 0; i < 2; i++) harness.produce(harness.log('t', i), harness.batch(1));
     harness.disk.faults.add({ operation: 'flush', pathPrefix: '/a/t' });

@@ -263,7 +263,12 @@ export class LogManager {
     const { disk, logger } = this.#environment;
     const record = (then: () => void): void =>
       recordBoot(disk, directory.path, (error) => {
-        if (error !== null) logger.warn('The boot could not be recorded', { path: directory.path, error });
+        if (error !== null)
+          logger.warn('Failed to write the boot ID file', {
+            event: 'log_dir.boot_id_write_failed',
+            path: directory.path,
+            error,
+          });
         then();
       });
     if (gapped.length === 0) return record(done);
@@ -412,7 +417,8 @@ export class LogManager {
   setAside(log: PartitionLog): void {
     const { topic, partition, directory } = log;
     const target = `${directory.path}/${strayDirectoryName(topic, partition, this.#environment.random)}`;
-    this.#environment.logger.warn('A log belongs to no topic of the cluster and is set aside', {
+    this.#environment.logger.warn('Renaming stray log that belongs to no topic in the cluster metadata', {
+      event: 'log.stray_renamed',
       path: log.path,
       newPath: target,
     });
@@ -467,7 +473,11 @@ export class LogManager {
   }
 
   #directoryFailed(directory: LogDirectory, cause: Error): void {
-    this.#environment.logger.error('A log directory goes offline', { path: directory.path, error: cause });
+    this.#environment.logger.error('Log directory failed; taking it offline', {
+      event: 'log_dir.failed',
+      path: directory.path,
+      error: cause,
+    });
     this.#options.onDirectoryOffline?.(directory, cause);
   }
 
@@ -508,7 +518,11 @@ export class LogManager {
       yield* log.retain(nowMs);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      this.#environment.logger.warn('Old segments could not be deleted', { path: log.path, error });
+      this.#environment.logger.warn('Failed to delete old segments', {
+        event: 'log.retention_failed',
+        path: log.path,
+        error,
+      });
     }
   }
 
@@ -529,7 +543,8 @@ export class LogManager {
     const { clock, logger } = this.#environment;
     const closed = (log: PartitionLog, error: DiskError | null): void => {
       if (error !== null || log.directory.offline) failed.add(log.directory);
-      if (error !== null) logger.error('A log could not be closed well', { path: log.path, error });
+      if (error !== null)
+        logger.error('Failed to close log cleanly', { event: 'log.close_failed', path: log.path, error });
     };
     const finish = (): void => this.#finishClose(options, failed, done);
     const closeLogs = (): void => new LogCloser(clock, [...this.#logs.values()], closed, finish).start();

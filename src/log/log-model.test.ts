@@ -327,12 +327,12 @@ function run(seed: number, steps: number, disk: VirtualDiskOptions): void {
 const [first, last] = (process.env['LOG_SEEDS'] ?? `0-${rounds(30)}`).split('-').map(Number);
 
 test('a log on an instant disk is the model of it, whatever happens', () => {
-  expectErrors(/Writing to the log failed/);
+  expectErrors('log.append_failed');
   for (let seed = first as number; seed < (last as number); seed++) run(seed, 80, {});
 });
 
 test('a log on a slow disk is the model of it, whatever happens', () => {
-  expectErrors(/Writing to the log failed/);
+  expectErrors('log.append_failed');
   for (let seed = first as number; seed < (last as number); seed++) {
     run(seed, 80, { latency: SSD_LATENCY, shortWrites: 0.1 });
   }

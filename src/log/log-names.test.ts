@@ -78,7 +78,7 @@ suite('a log, its name and what the checkpoints say of it', () => {
   });
 
   test('a disk that fails under the identity of a log takes the directory offline, and nothing is acknowledged', () => {
-    expectErrors(/A log directory goes offline/);
+    expectErrors('log_dir.failed');
     const harness = new LogHarness({ disk: { latency: SLOW } }).open();
     harness.disk.faults.add({ operation: 'flush', pathPrefix: METADATA });
     const log = harness.log();

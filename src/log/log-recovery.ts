@@ -38,7 +38,11 @@ function* recoverOne(
   const found = yield* recoverSegment(segment, context);
   const { damagedOffset } = found;
   if (damagedOffset >= 0)
-    logger.error('A batch of a transaction is damaged', { segment: segment.file.path, damagedOffset });
+    logger.error('Found a corrupt transactional batch during log recovery', {
+      event: 'log.transactional_batch_corrupt',
+      segment: segment.file.path,
+      damagedOffset,
+    });
   return { segment, ...found };
 }
 
@@ -73,7 +77,12 @@ export function* recoverFrom(
     }
     if (i > 0 && !follows(baseOffset, logEndOffset, request, mayLackItsEnd)) {
       refuse(loading, baseOffset, `it does not follow on what ends at offset ${logEndOffset}`);
-      logger.warn('Segments that do not follow on are removed', { path, baseOffset, logEndOffset });
+      logger.warn('Deleting segments that are not contiguous with the log end offset', {
+        event: 'log.noncontiguous_segments_deleted',
+        path,
+        baseOffset,
+        logEndOffset,
+      });
       removeSegments(loading, bases.slice(i));
       break;
     }
@@ -85,18 +94,7 @@ export function* recoverFrom(
     logEndOffset = endOffset;
     request.onChecked?.(segment.file.sizeBytes);
     if (tornBytes > 0) {
-      refuse(
-        loading,
-        baseOffset,
-        `its last ${tornBytes} bytes, from offset ${logEndOffset} on, are no whole batches`,
-      );
-      logger.warn('The log is cut where its batches end to be whole', {
-        baseOffset,
-        logEndOffset,
-        tornBytes,
-      });
-      segment.file.truncate(segment.sizeBytes);
-      segment.markChanged();
+      truncateInvalidTail(loading, segment, logEndOffset, tornBytes);
       // What was preallocated and not used leaves no gap.
       if (bases[i + 1] !== logEndOffset) {
         removeSegments(loading, bases.slice(i + 1));
@@ -108,8 +106,35 @@ export function* recoverFrom(
     if (next !== undefined) yield* settleSealed(loading, segment, Math.max(next, logEndOffset));
   }
   if (first < bases.length)
-    logger.debug('The log is recovered', { path, logEndOffset, segments: bases.length - first });
+    logger.debug('Recovered log', {
+      event: 'log.recovered',
+      path,
+      logEndOffset,
+      segments: bases.length - first,
+    });
   return { segments, logEndOffset };
+}
+
+function truncateInvalidTail(
+  loading: Loading,
+  segment: Segment,
+  logEndOffset: number,
+  tornBytes: number,
+): void {
+  const { baseOffset } = segment;
+  refuse(
+    loading,
+    baseOffset,
+    `its last ${tornBytes} bytes, from offset ${logEndOffset} on, are no whole batches`,
+  );
+  loading.logger.warn('Truncating log at the first invalid batch', {
+    event: 'log.truncated',
+    baseOffset,
+    logEndOffset,
+    tornBytes,
+  });
+  segment.file.truncate(segment.sizeBytes);
+  segment.markChanged();
 }
 
 /** Segment `i` is kept although `previous` ends before it. */
@@ -119,7 +144,8 @@ function keepGap(
   i: number,
 ): void {
   const baseOffset = loading.bases[i] as number;
-  loading.logger.info('Offsets are missing between two segments, as after compaction', {
+  loading.logger.info('Found an offset gap between segments during log recovery; assuming compaction', {
+    event: 'log.recovery_offset_gap',
     baseOffset,
     logEndOffset: previous.endOffset,
   });
@@ -177,5 +203,9 @@ function* settleSealed(loading: Loading, segment: Segment, nextOffset: number): 
   const { clock } = loading.resources.environment;
   if (producers.size === 0 || snapshots.offsets.includes(nextOffset)) return;
   const error = yield* awaitDisk((done) => snapshots.write(nextOffset, producers, clock, done));
-  if (error !== null) logger.warn('A producer snapshot could not be written', { error });
+  if (error !== null)
+    logger.warn('Failed to write producer state snapshot', {
+      event: 'log.producer_snapshot_write_failed',
+      error,
+    });
 }

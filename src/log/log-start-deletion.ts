@@ -107,7 +107,10 @@ export class LogStartDeletion {
       yield* snapshots.removeBelow(segments.first.baseOffset);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      logger.warn('An old producer snapshot could not be removed', { error });
+      logger.warn('Failed to delete old producer state snapshot', {
+        event: 'log.producer_snapshot_delete_failed',
+        error,
+      });
     }
     const { disk } = resources.environment;
     const error = yield* awaitDisk((done) => disk.flushDirectory(place.path, done));

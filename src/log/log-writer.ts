@@ -113,13 +113,19 @@ export class LogWriter implements LaneHost {
       segment.preallocate(Math.min(config.segmentBytes, MAX_RELATIVE));
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      logger.warn('A segment could not be preallocated; it grows as it is written', { error });
+      logger.warn('Failed to preallocate segment; it will grow on demand', {
+        event: 'log.preallocation_failed',
+        error,
+      });
     }
   }
 
   /** Not lost: indexes stay in memory and are written at the next flush, recovery does without a snapshot. */
   readonly #besideFailed = (error: DiskError): void => {
-    this.#core.logger.warn('A file beside the log could not be written', { error });
+    this.#core.logger.warn('Failed to write an index or producer state snapshot; no records are lost', {
+      event: 'log.auxiliary_write_failed',
+      error,
+    });
   };
 
   publishBatch(segment: Segment, batch: BatchView, reserved: boolean): void {
@@ -181,7 +187,10 @@ export class LogWriter implements LaneHost {
     if (isReadOnly(error)) this.#core.directory.fail(error);
     else if (error.code === 'ECUT') this.#breakDown(error);
     else {
-      this.#core.failures.error('Writing to the log failed; nothing of it was kept', { error });
+      this.#core.failures.error('Failed to append to log; the write was rolled back', {
+        event: 'log.append_failed',
+        error,
+      });
       this.#core.reportFailure(error);
     }
   }

@@ -95,7 +95,8 @@ function* openAll(
     if (meta === null && !options.formatBlank) throw notFormatted(path, 'it has no meta.properties');
     const directoryId = meta?.directoryId ?? randomUuid(random);
     if (meta?.directoryId === null)
-      environment.logger.warn('A log directory without an id is given one', {
+      environment.logger.warn('Assigning a directory ID to a log directory that has none', {
+        event: 'log_dir.id_assigned',
         path: `${path}/${META_PROPERTIES_FILE}`,
         directoryId,
       });
@@ -120,7 +121,11 @@ function* openAll(
     }
   }
   for (const [path, cause] of failed) {
-    environment.logger.error('A log directory cannot be used and is offline', { path, error: cause });
+    environment.logger.error('Failed to open log directory; marking it offline', {
+      event: 'log_dir.open_failed',
+      path,
+      error: cause,
+    });
     const unknown = { wasClean: false, markerBrokerEpoch: -1, mayLackWrites: true };
     const facts: DirectoryFacts = { path, directoryId: ZERO_UUID, clusterId, ...unknown };
     const directory = new LogDirectory(facts, locks.get(path) ?? { release: () => undefined });

@@ -66,7 +66,7 @@ suite('preallocation', () => {
   });
 
   test('no room to preallocate does not keep a log from being written', () => {
-    expectErrors(/A log could not be closed well/);
+    expectErrors('log.close_failed');
     const harness = preallocating();
     harness.disk.faults.add({ operation: 'truncate', code: 'ENOSPC' });
     const log = harness.log();

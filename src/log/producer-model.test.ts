@@ -143,7 +143,7 @@ function restart(harness: LogHarness, producers: readonly Producer[], stop: () =
 }
 
 test('idempotent producers write each record once and in order, through retries, failing disks and restarts', () => {
-  expectErrors(/Writing to the log failed/);
+  expectErrors('log.append_failed');
   for (let seed = 0; seed < rounds(40); seed++) {
     try {
       run(seed);
@@ -154,7 +154,7 @@ test('idempotent producers write each record once and in order, through retries,
 });
 
 test('a retry that meets its first attempt on the way is answered like it, well or badly', () => {
-  expectErrors(/Writing to the log failed/);
+  expectErrors('log.append_failed');
   const harness = new LogHarness({ disk: { latency: { ...SSD_LATENCY, inlineAppends: 0 } } }).open();
   const log = harness.log();
   harness.produce(log, harness.batch(1));

@@ -205,7 +205,7 @@ suite('after a crash', () => {
   });
 
   test('segments after a cut are removed', () => {
-    expectErrors(/Records are missing at the end of the log/);
+    expectErrors('log.records_missing_at_end');
     const { harness, bases } = closedLog();
     harness.open();
     harness.crash('process');
@@ -366,7 +366,7 @@ suite('after a clean stop', () => {
   }
 
   test('a segment that is gone empty is told of, and what follows is served', () => {
-    expectErrors(/Records are missing before the next segment/, /Records are missing in a segment/);
+    expectErrors('log.records_missing_between_segments', 'log.records_missing_in_segment');
     const { harness, records } = indexedLog();
     put(harness, fileOf(0, '.log'), '');
     harness.open();
@@ -519,7 +519,7 @@ suite('checkpoints', () => {
   });
 
   test('a log that ends below its checkpointed start has lost its records: it goes on, empty, at that start', () => {
-    expectErrors(/Records are missing at the end of the log/);
+    expectErrors('log.records_missing_at_end');
     const { harness } = closedLog();
     const { logEndOffset } = harness.open().log();
     harness.crash('process');
@@ -536,7 +536,7 @@ suite('checkpoints', () => {
   });
 
   test('a log that has lost its records keeps its start through the next loss of power, without a checkpoint of it', () => {
-    expectErrors(/Records are missing at the end of the log/);
+    expectErrors('log.records_missing_at_end');
     for (let seed = 0; seed < 20; seed++) {
       const { harness } = closedLog(seed);
       harness.open();

@@ -138,7 +138,10 @@ export class SegmentDeleter {
       if (!(error instanceof DiskError)) throw error;
       // One that was cleaned twice within the delay took the place of its predecessor.
       if (error.code === 'ENOENT') return;
-      this.#environment.logger.warn('A file of a deleted segment could not be removed', { error });
+      this.#environment.logger.warn('Failed to remove a file of a deleted segment', {
+        event: 'log.segment_delete_failed',
+        error,
+      });
     }
   }
 }

@@ -216,7 +216,7 @@ suite('rolling', () => {
   });
 
   test('a roll that finds no room changes nothing, and the next one works', () => {
-    expectErrors(/Writing to the log failed/);
+    expectErrors('log.append_failed');
     const harness = new LogHarness({ config: { segmentBytes: 300 } }).open();
     const log = harness.log();
     harness.produce(log, harness.batch(harness.records(1, 200)));
@@ -232,7 +232,7 @@ suite('rolling', () => {
   });
 
   test('a directory that is gone is noticed at the roll: the log goes offline and nothing is acknowledged', () => {
-    expectErrors(/A log directory goes offline/, /Writing to the log failed/);
+    expectErrors('log_dir.failed', 'log.append_failed');
     const harness = new LogHarness({ config: { segmentBytes: 300 } }).open();
     const log = harness.log();
     harness.produce(log, harness.batch(harness.records(1, 200)));
@@ -347,7 +347,7 @@ suite('reading', () => {
   });
 
   test('at the tail a read touches no file', () => {
-    expectErrors(/Reading the log failed/);
+    expectErrors('log.read_failed');
     const harness = new LogHarness().open();
     const log = harness.log();
     for (let i = 0; i < 50; i++) harness.produce(log, harness.batch(2));

@@ -78,7 +78,7 @@ suite('logs that sleep', () => {
   });
 
   test('are mended when they are woken: who waits for the disk is told then', () => {
-    expectErrors(/Records are missing at the end of the log/);
+    expectErrors('log.records_missing_at_end');
     const harness = stopped({ disk: { latency: SSD_LATENCY } }).open();
     woken(harness, 1).advanceLogStart(7);
     harness.close();
@@ -97,7 +97,7 @@ suite('logs that sleep', () => {
   });
 
   test('make a stop unclean that comes while they are being mended', () => {
-    expectErrors(/Records are missing at the end of the log/);
+    expectErrors('log.records_missing_at_end');
     const harness = stopped({ disk: { latency: SSD_LATENCY } }).open();
     woken(harness, 1).advanceLogStart(7);
     harness.close();
@@ -140,7 +140,7 @@ suite('logs that sleep', () => {
   });
 
   test('are gone once their directory is offline', () => {
-    expectErrors(/A log directory goes offline/);
+    expectErrors('log_dir.failed');
     const harness = stopped().open();
     harness.directories[0]?.fail(new Error('gone'));
     let isDone = false;

@@ -136,7 +136,11 @@ export class SleepingLogs {
     const { clock, disk } = environment;
     const { topic, partition, place } = sleeping;
     const { path } = place;
-    failures.logger.warn('A log cannot be loaded for want of room and is tried again', { path, error });
+    failures.logger.warn('Failed to load log: out of disk space or file descriptors; retrying', {
+      event: 'log.load_postponed',
+      path,
+      error,
+    });
     logFailure.listener?.({ topic, partition, path, error });
     // The attempt may have changed what is in its directory.
     const again = { ...sleeping, entries: () => disk.list(path) };

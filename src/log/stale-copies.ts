@@ -90,7 +90,11 @@ function rename({ disk, logger, random }: LogEnvironment, { topic, partition, di
   const newPath = `${directory.path}/${strayDirectoryName(topic, partition, random)}`;
   disk.rename(path, newPath);
   directory.listing?.changed();
-  logger.warn('Renamed the duplicate log of a deleted topic', { path, newPath });
+  logger.warn('Renamed the duplicate log of a deleted topic', {
+    event: 'log.duplicate_renamed',
+    path,
+    newPath,
+  });
 }
 
 /** Runs `act` on an online directory, which goes offline if its disk fails. */

@@ -72,7 +72,10 @@ export class TopicIdBarrier {
    * other error fails the log directory, as a failed fsync does.
    */
   #onWriteFailed(error: DiskError): void {
-    this.#core.logger.warn('partition.metadata could not be written', { error });
+    this.#core.logger.warn('Failed to write partition.metadata', {
+      event: 'log.partition_metadata_write_failed',
+      error,
+    });
     if (this.#core.offline) return;
     this.#needsMetadataWrite = true;
     this.#lane.refuseHeld('The identity of the log cannot be written');

@@ -146,7 +146,7 @@ suite('what a log checks of producers', () => {
   });
 
   test('a marker on its way counts like one in the log, until its write fails', () => {
-    expectErrors(/Writing to the log failed/);
+    expectErrors('log.append_failed');
     const bench = new Bench({ disk: { latency: { ...SSD_LATENCY, inlineAppends: 0 } } });
     const { harness, log } = bench;
     assert.equal(bench.append(bench.transactional(0)), 'NONE');

@@ -25,7 +25,11 @@ export class TreeRemover {
       runSteps(clock, this.#remove(path), (error) => {
         if (error === null) return;
         if (!(error instanceof DiskError)) throw error;
-        logger.warn('The directory of a deleted log could not be removed', { path, error });
+        logger.warn('Failed to remove the directory of a deleted log', {
+          event: 'log.directory_delete_failed',
+          path,
+          error,
+        });
       });
     });
     this.#timers.add(timer);

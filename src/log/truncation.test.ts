@@ -168,7 +168,7 @@ test('a cut whose checkpoints cannot be taken back is not made', () => {
 });
 
 test('a cut that fails half way takes the log offline, and the start after it finds a log that is right', () => {
-  expectErrors(/Log is offline until the broker restarts/);
+  expectErrors('log.offline');
   const harness = new LogHarness({ config: CONFIG }).open();
   const log = harness.log();
   for (let i = 0; i < 32; i++) harness.produce(log, harness.batch(2));

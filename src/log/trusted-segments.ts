@@ -35,7 +35,11 @@ export function checkSealedEnd(
   if (irregularities.has(`gap-after ${baseOffset}`)) return;
   if (torn || indexedOffset >= endOffset) irregularities.add(`lost-after ${baseOffset}`);
   if (irregularities.has(`lost-after ${baseOffset}`))
-    logger.error('Records are missing before the next segment', { segment: file.path, offset: endOffset });
+    logger.error('Records are missing before the next segment', {
+      event: 'log.records_missing_between_segments',
+      segment: file.path,
+      offset: endOffset,
+    });
 }
 
 /** The last offset in the index files of a segment, before they may be rebuilt. @throws DiskError */
@@ -144,9 +148,17 @@ export function* rebuildTransactions(loading: Loading, segments: readonly Segmen
   const { lostTransactions, snapshots, scanner, logger, resources } = loading;
   for (const [i, { baseOffset, txnIndex }] of segments.entries()) {
     if (!lostTransactions.has(baseOffset)) continue;
-    logger.warn('An index of aborted transactions is not sound and is rebuilt', { path: txnIndex.path });
+    logger.warn('Rebuilding corrupt transaction index', {
+      event: 'index.transaction_index_corrupt',
+      path: txnIndex.path,
+    });
     const source = { snapshots, scanner, nowMs: resources.environment.clock.wallMs() };
     const error = yield* rebuildTransactionIndex(source, segments, i);
-    if (error !== null) logger.warn('A rebuilt index could not be written', { path: txnIndex.path, error });
+    if (error !== null)
+      logger.warn('Failed to write rebuilt transaction index', {
+        event: 'index.transaction_index_write_failed',
+        path: txnIndex.path,
+        error,
+      });
   }
 }

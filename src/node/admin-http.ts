@@ -36,7 +36,7 @@ function metrics({ metrics: page, logger }: AdminSources, respond: (response: Ht
   page.render().then(
     ({ contentType, body }) => respond({ status: 200, contentType, body }),
     (error: unknown) => {
-      logger.error('The metrics page could not be made', { error });
+      logger.error('Failed to render metrics', { event: 'metrics.render_failed', error });
       respond(text(500, 'the metrics could not be read\n'));
     },
   );

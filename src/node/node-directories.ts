@@ -32,11 +32,8 @@ export async function openNodeDirectories(
   const kept = directories[0]?.clusterId ?? '';
   if (id !== null && id !== kept)
     environment.logger.warn(
-      'The data directories keep their cluster id; the given one is for new directories',
-      {
-        clusterId: kept,
-        given: id,
-      },
+      'Ignoring the given cluster ID: the log directories are already formatted with another',
+      { event: 'node.cluster_id_ignored', clusterId: kept, given: id },
     );
   return directories;
 }

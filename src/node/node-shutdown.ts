@@ -117,7 +117,9 @@ export class NodeShutdown {
   /** Has `drain` answer what is pending; connections that take longer than `timeoutMs` are closed. */
   async #within(drain: (done: () => void) => void, abort: () => void, timeoutMs: number): Promise<void> {
     const timer = new CallbackTimer(() => {
-      this.#options.logger.warn('Requests were still pending; their connections are closed');
+      this.#options.logger.warn('Timed out waiting for in-flight requests; closing their connections', {
+        event: 'node.drain_timed_out',
+      });
       abort();
     });
     this.#options.wheel.schedule(timer, this.#options.clock.monotonicMs() + timeoutMs);

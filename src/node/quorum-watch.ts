@@ -50,7 +50,8 @@ export class QuorumWatch {
   }
 
   #available(): void {
-    if (this.#problem !== null) this.#options.logger.info('The metadata quorum is available again');
+    if (this.#problem !== null)
+      this.#options.logger.info('Metadata quorum is available again', { event: 'quorum.available' });
     this.#problem = null;
     this.#lostSinceMs = null;
   }
@@ -62,10 +63,18 @@ export class QuorumWatch {
     if (forMs < toleranceMs) return;
     const why = diagnose();
     if (this.#problem === null) {
-      logger.warn('No contact with a leader of the metadata quorum', { forMs, why });
+      logger.warn('No contact with the metadata quorum leader', {
+        event: 'quorum.leader_unreachable',
+        forMs,
+        why,
+      });
       this.#nextErrorMs = this.#lostSinceMs + ERROR_AFTER_MS;
     } else if (nowMs >= this.#nextErrorMs) {
-      logger.error('The metadata quorum is unavailable; leaders and topics cannot change', { forMs, why });
+      logger.error('Metadata quorum is unavailable; leader elections and topic changes are blocked', {
+        event: 'quorum.unavailable',
+        forMs,
+        why,
+      });
       this.#nextErrorMs = nowMs + ERROR_AFTER_MS;
     }
     this.#problem = why;

@@ -126,7 +126,11 @@ export class MetadataObserver implements MetadataSource {
     this.#snapshots.close();
     this.#leaveDirectory();
     this.#log.close((error) => {
-      if (error !== null) this.#logger.error('The metadata log was not closed well', { error });
+      if (error !== null)
+        this.#logger.error('Failed to close the metadata log cleanly', {
+          event: 'metadata.log_close_failed',
+          error,
+        });
       done();
     });
   }
@@ -206,7 +210,10 @@ export class MetadataObserver implements MetadataSource {
     this.#stop();
     const error = metadataLogFailure(this.#options, cause);
     if (this.#opened !== null) return this.#reportOpened(error);
-    this.#logger.error('The metadata log failed; this node can no longer apply metadata', { error: cause });
+    this.#logger.error('Metadata log failed; this node can no longer apply metadata updates', {
+      event: 'metadata.log_failed',
+      error: cause,
+    });
     return this.#options.onFailed?.(error);
   }
 

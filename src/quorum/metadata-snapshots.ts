@@ -157,10 +157,10 @@ export class MetadataSnapshots {
         return { id, preamble };
       } catch (error) {
         if (!(error instanceof BrokerError) || error.code !== 'METADATA_CORRUPT') throw error;
-        this.#logger.warn(
-          'A snapshot of the metadata is damaged; an older one, or the log, is read instead',
-          { error },
-        );
+        this.#logger.warn('Metadata snapshot is corrupt; falling back to an older snapshot or the log', {
+          event: 'metadata.snapshot_corrupt',
+          error,
+        });
         damage ??= error;
         if (isReached) damaged.push(id);
         target.reset();
@@ -223,10 +223,10 @@ export class MetadataSnapshots {
 
   *#restartLog(id: SnapshotId): Steps<void> {
     const log = this.#log;
-    this.#logger.warn('The metadata log does not reach its newest snapshot and begins anew after it', {
-      logEndOffset: log.logEndOffset,
-      snapshot: snapshotFileName(id),
-    });
+    this.#logger.warn(
+      'Metadata log ends before the latest snapshot; truncating it fully and restarting at the snapshot',
+      { event: 'metadata.log_reset', logEndOffset: log.logEndOffset, snapshot: snapshotFileName(id) },
+    );
     const error = yield* awaitDisk((done) => log.truncateFullyAndStartAt(id.endOffset, done));
     if (error !== null) throw error;
   }
@@ -317,7 +317,10 @@ export class MetadataSnapshots {
   #failed(error: unknown): void {
     if (!(error instanceof DiskError)) throw error;
     if (this.#closed) return;
-    this.#logger.warn('A snapshot of the metadata could not be written; it is tried again later', { error });
+    this.#logger.warn('Failed to write metadata snapshot; will retry', {
+      event: 'metadata.snapshot_write_failed',
+      error,
+    });
     this.#isDue = true;
     this.#newBytes++;
     this.#retryAtMs = this.#environment.clock.monotonicMs() + CLEAN_INTERVAL_MS;
@@ -350,7 +353,8 @@ export class MetadataSnapshots {
     const error = yield* awaitDisk((done) => writer.freeze(done));
     if (error !== null) throw error;
     this.#timestamps.set(snapshotFileName(id), lastContainedLogTimestampMs);
-    this.#logger.info('A snapshot of the metadata was written', {
+    this.#logger.info('Wrote metadata snapshot', {
+      event: 'metadata.snapshot_written',
       file: snapshotFileName(id),
       sizeBytes: writer.sizeBytes,
     });
@@ -383,7 +387,10 @@ export class MetadataSnapshots {
       }
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      this.#logger.warn('Old snapshots of the metadata could not be deleted', { error });
+      this.#logger.warn('Failed to delete old metadata snapshots', {
+        event: 'metadata.retention_failed',
+        error,
+      });
     }
   }
 
@@ -429,7 +436,10 @@ export class MetadataSnapshots {
         unlink();
       } catch (error) {
         if (!(error instanceof DiskError)) throw error;
-        this.#logger.warn('A deleted snapshot of the metadata could not be removed', { error });
+        this.#logger.warn('Failed to remove the file of a deleted metadata snapshot', {
+          event: 'metadata.snapshot_delete_failed',
+          error,
+        });
       }
     });
     this.#unlinks.set(timer, unlink);

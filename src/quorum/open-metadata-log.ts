@@ -71,7 +71,11 @@ function keepMarker(environment: LogEnvironment, directory: LogDirectory, done: 
   const marker = Buffer.from(formatCleanShutdown(directory.markerBrokerEpoch));
   environment.disk.replaceFile(path, marker, (error) => {
     if (error !== null)
-      environment.logger.warn('The marker of the clean stop could not be put back', { path, error });
+      environment.logger.warn('Failed to restore the clean shutdown marker of the metadata log directory', {
+        event: 'metadata.shutdown_marker_restore_failed',
+        path,
+        error,
+      });
     done();
   });
 }

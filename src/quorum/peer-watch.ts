@@ -31,7 +31,11 @@ export class PeerWatch {
     const trouble = this.#troubles.get(address);
     if (trouble === undefined) return;
     this.#troubles.delete(address);
-    if (trouble.isTold) this.#logger.info('Requests to a quorum member succeed again', { address });
+    if (trouble.isTold)
+      this.#logger.info('Requests to a quorum member are succeeding again', {
+        event: 'quorum.peer_reachable',
+        address,
+      });
   }
 
   /** The last failure of each peer that has not responded since. */
@@ -63,6 +67,10 @@ export class PeerWatch {
     this.#troubles.set(address, trouble);
     if (trouble.isTold || nowMs < trouble.sinceMs + TELL_AFTER_MS) return;
     trouble.isTold = true;
-    this.#logger.warn('Requests to a quorum member keep failing', { address, why });
+    this.#logger.warn('Requests to a quorum member keep failing', {
+      event: 'quorum.peer_unreachable',
+      address,
+      why,
+    });
   }
 }

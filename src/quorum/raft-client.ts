@@ -123,7 +123,11 @@ export class RaftClient {
       },
       onFlushed: (ticket) => this.on((nowMs) => this.machine.flushed(ticket, nowMs)),
       onWriteFailed: (endOffset, why) => {
-        this.#logger.warn('The metadata log cannot be written', { why, epoch: this.machine.epoch });
+        this.#logger.warn('Failed to write to the metadata log', {
+          event: 'metadata.log_write_failed',
+          why,
+          epoch: this.machine.epoch,
+        });
         this.on((nowMs) => this.machine.writeFailed(endOffset, nowMs));
         cannotWrite('log', why);
       },
@@ -326,7 +330,7 @@ export class RaftClient {
         // `onProgress` follows.
         return undefined;
       case 'warn':
-        return this.#logger.warn(`The quorum: ${effect.message}`);
+        return this.#logger.warn(effect.message, effect.fields);
       case 'fatal':
         return this.#listener.onBroken(new BrokerError('METADATA_CORRUPT', effect.message));
     }
@@ -373,7 +377,10 @@ export class RaftClient {
       done(filledAnswer(effect, this.#log, this.#store));
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      this.#logger.warn('A snapshot could not be read for another member', { error });
+      this.#logger.warn('Failed to read metadata snapshot for a FetchSnapshot request', {
+        event: 'metadata.snapshot_read_failed',
+        error,
+      });
       done({ ...effect.body, errorCode: ErrorCode.UNKNOWN_SERVER_ERROR });
     }
   }

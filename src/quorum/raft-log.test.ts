@@ -47,7 +47,7 @@ test('what is appended after a cut stays, also when the cut has to wait for a fl
 });
 
 test('an append that fails before a cut leaves no gap behind it', () => {
-  expectErrors(/Writing to the log failed/);
+  expectErrors('log.append_failed');
   for (const cutAt of [1, 2]) {
     const { harness, log, raftLog, append, places, failures, flushed } = openRaftLog(1, DEFERRED);
     append(0, 1);

@@ -157,7 +157,10 @@ export class RaftDownloads {
   }
 
   #failed(error: Error): void {
-    this.#logger.warn('A snapshot of the metadata could not be fetched; it is tried again', { error });
+    this.#logger.warn('Failed to fetch metadata snapshot; retrying', {
+      event: 'metadata.snapshot_fetch_failed',
+      error,
+    });
     if (error instanceof DiskError) this.#writeFailed(error);
   }
 }

@@ -129,9 +129,13 @@ export function adopt(quorum: Quorum, told: ToldLeader): boolean {
     return false;
   }
   if (!isConsistent(quorum, told)) {
-    quorum.warn(
-      `a message names ${told.leaderId} as leader of epoch ${told.epoch}; this node knows ${quorum.leaderId} of epoch ${quorum.epoch}`,
-    );
+    quorum.warn('Peer reported a leader that conflicts with the known leader of the epoch', {
+      event: 'raft.leader_conflict',
+      reportedLeaderId: told.leaderId,
+      reportedEpoch: told.epoch,
+      leaderId: quorum.leaderId,
+      epoch: quorum.epoch,
+    });
     return false;
   }
   if (told.epoch > quorum.epoch) {
@@ -199,7 +203,7 @@ export function readCommon(quorum: Quorum, errorCode: ErrorCode, told: ToldLeade
   if (errorCode === ErrorCode.BROKER_NOT_AVAILABLE || errorCode === ErrorCode.INVALID_VOTER_KEY)
     return 'failed';
   if (errorCode === ErrorCode.INVALID_REQUEST) {
-    quorum.warn('a peer refuses a request of this node as invalid');
+    quorum.warn('Peer rejected a Raft request with INVALID_REQUEST', { event: 'raft.invalid_request' });
     return 'failed';
   }
   return 'read';

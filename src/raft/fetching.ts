@@ -144,9 +144,13 @@ function appendFetched(quorum: Quorum, correlationId: number, batches: readonly 
       batch.epoch >= log.lastEpoch &&
       batch.epoch <= quorum.epoch;
     if (!fits) {
-      quorum.warn(
-        `the leader sent a batch at ${batch.baseOffset} of epoch ${batch.epoch} that does not continue the log at ${log.endOffset} of epoch ${log.lastEpoch}`,
-      );
+      quorum.warn('Leader sent a batch that is not contiguous with the local log', {
+        event: 'raft.unexpected_batch',
+        baseOffset: batch.baseOffset,
+        batchEpoch: batch.epoch,
+        logEndOffset: log.endOffset,
+        lastEpoch: log.lastEpoch,
+      });
       break;
     }
     log.append(batch.epoch, batch.endOffset - batch.baseOffset);

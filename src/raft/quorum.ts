@@ -1,4 +1,5 @@
 import { assert } from '../base/assert.ts';
+import type { EventFields } from '../base/logger.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
 import { type ElectionState, FIRST_ELECTION_STATE, NO_NODE, sameElection } from './election-state.ts';
 import { LogState } from './log-state.ts';
@@ -387,8 +388,8 @@ export class Quorum {
     return ++this.#correlationId;
   }
 
-  warn(message: string): void {
-    this.emit({ type: 'warn', message });
+  warn(message: string, fields: EventFields): void {
+    this.emit({ type: 'warn', message, fields });
   }
 
   fail(message: string): void {

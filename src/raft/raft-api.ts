@@ -1,3 +1,4 @@
+import type { EventFields } from '../base/logger.ts';
 import type { ErrorCode } from '../base/errors.ts';
 import type { Random } from '../base/random.ts';
 import type { Uuid } from '../base/uuid.ts';
@@ -213,7 +214,7 @@ export type RaftEffect =
   | { readonly type: 'leader'; readonly leaderId: number; readonly epoch: number }
   | { readonly type: 'lead'; readonly epoch: number; readonly epochStartOffset: number }
   | { readonly type: 'stop-leading'; readonly epoch: number }
-  | { readonly type: 'warn'; readonly message: string }
+  | { readonly type: 'warn'; readonly message: string; readonly fields: EventFields }
   | { readonly type: 'fatal'; readonly message: string };
 
 /** What a driver must know of a snapshot that was fetched and frozen. */

@@ -365,7 +365,8 @@ export class RaftMachine {
   #warnOfCluster({ destination: { host, port } }: SentRequest): void {
     const { clusterId } = this.#quorum.options;
     this.#quorum.warn(
-      `${host}:${port} belongs to another cluster; the directories of this node are of ${clusterId} (meta.properties)`,
+      'Peer belongs to another cluster; compare cluster.id in meta.properties on both nodes',
+      { event: 'raft.cluster_id_mismatch', peer: `${host}:${port}`, localClusterId: clusterId },
     );
   }
 

@@ -86,9 +86,10 @@ export function readSnapshotAnswer(
     position + lengthBytes <= size &&
     lengthBytes > 0;
   if (!isNext) {
-    quorum.warn(
-      `the leader's piece of snapshot ${download.id.endOffset}-${download.id.epoch} does not continue it`,
-    );
+    quorum.warn('Leader sent a snapshot chunk that does not continue the download', {
+      event: 'raft.unexpected_snapshot_chunk',
+      snapshot: `${download.id.endOffset}-${download.id.epoch}`,
+    });
     abandonDownload(quorum, role);
     return 'failed';
   }

@@ -236,6 +236,11 @@ class Run {
         return `lead epoch=${effect.epoch} from ${effect.epochStartOffset}`;
       case 'stop-leading':
         return `stop-leading epoch=${effect.epoch}`;
+      case 'warn': {
+        const { event, ...fields } = effect.fields;
+        const details = Object.entries(fields).map(([name, value]) => `${name}=${String(value)}`);
+        return ['warn:', event, ...details].join(' ');
+      }
       default:
         return `${effect.type}: ${effect.message}`;
     }

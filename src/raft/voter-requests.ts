@@ -74,7 +74,8 @@ export function readUpdateAnswer(
   if (errorCode === ErrorCode.UNSUPPORTED_VERSION) return settle(quorum);
   if (errorCode === ErrorCode.VOTER_NOT_FOUND && quorum.history.kraftVersion === 0)
     quorum.warn(
-      `the leader ${quorum.leaderId} does not count this node as a voter: controller.quorum.voters must be the same on all nodes, and names ${quorum.voters.ids.join(', ')} here`,
+      'Leader does not list this node as a voter; controller.quorum.voters must be the same on all nodes',
+      { event: 'raft.voter_set_mismatch', leaderId: quorum.leaderId, localVoters: quorum.voters.ids.join() },
     );
   const reading = readCommon(quorum, errorCode, told);
   if (reading !== 'read') return reading;

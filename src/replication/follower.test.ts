@@ -190,7 +190,7 @@ test('a leader counts no fetch of a broker without a replica, of a former proces
 });
 
 test('a follower whose disk is full keeps what it has, and goes on once there is room', () => {
-  expectErrors(/Writing to the log failed/);
+  expectErrors('log.append_failed');
   const pair = new Pair();
   for (let i = 0; i < 5; i++) pair.write('leader', 1, 30_000);
   const { disk } = pair.harness;

@@ -167,11 +167,15 @@ export class ConnectionAdmission {
 
   #refuse(connection: Applicant): void {
     const { listener, peerHost } = connection;
-    this.#options.peerLogger.info('Refused a connection: its address has as many as it may have', {
-      address: peerHost,
-      allowed: this.#options.quotas.maxOf(peerHost),
-      listener,
-    });
+    this.#options.peerLogger.info(
+      'Rejected connection: too many connections from this address (max.connections.per.ip)',
+      {
+        event: 'connection.limit_exceeded',
+        address: peerHost,
+        allowed: this.#options.quotas.maxOf(peerHost),
+        listener,
+      },
+    );
     if ('handshake' in connection) connection.handshake.abort();
     else this.#options.refuse(connection);
   }
@@ -181,7 +185,8 @@ export class ConnectionAdmission {
     const { listener, peerHost } = connection;
     const close = (): void =>
       'handshake' in connection ? connection.handshake.abort() : network.close(connection.id, 'now');
-    peerLogger.info('Refused a connection: its address opens more a second than its quota allows', {
+    peerLogger.info('Rejected connection: this address exceeded its connection_creation_rate quota', {
+      event: 'connection.rate_exceeded',
       address: peerHost,
       listener,
     });

@@ -4,11 +4,15 @@ import type { Connection } from './connection.ts';
 import type { RequestContext } from './request-context.ts';
 
 const BEFORE_LOGIN =
-  'sasl.server.max.receive.size bounds requests before the login; the client may be set up without SASL';
+  'sasl.server.max.receive.size limits requests before authentication; the client may not be configured for SASL';
 
 /** A peer sent something that is no request. */
 export function logMalformed(logger: Logger, connection: Connection, reason: string): void {
-  logger.warn('Closed a connection that sent a malformed request', { reason, ...placeOf(connection) });
+  logger.warn('Closing connection after a malformed request', {
+    event: 'connection.malformed_request',
+    reason,
+    ...placeOf(connection),
+  });
 }
 
 /** The network closed a connection for what its peer did, or for a range that could not be sent whole. */
@@ -18,7 +22,12 @@ export function logClosed(
   why: { readonly reason: string; readonly detail: string },
 ): void {
   const hint = connection.awaitsLogin && why.reason === 'frame-size' ? { hint: BEFORE_LOGIN } : {};
-  logger.warn('Closed a connection', { ...why, ...hint, ...placeOf(connection) });
+  logger.warn('Closed connection after a protocol or transfer error', {
+    event: 'connection.aborted',
+    ...why,
+    ...hint,
+    ...placeOf(connection),
+  });
 }
 
 /** A handler threw. @param context the request, null if it had none yet */
@@ -28,7 +37,8 @@ export function logHandlerFailure(
   context: RequestContext | null,
   error: unknown,
 ): void {
-  logger.error('A request handler failed; its connection is closed', {
+  logger.error('Request handler failed; closing the connection', {
+    event: 'request.handler_failed',
     apiKey: context?.apiKey,
     apiVersion: context?.apiVersion,
     correlationId: context?.correlationId,

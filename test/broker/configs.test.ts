@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { ErrorCode } from '../../src/base/errors.ts';
+import { isEvent } from '../harness/logged-events.ts';
 import { DescribeConfigs, IncrementalAlterConfigs } from './apis.ts';
 import { Bench } from './records.ts';
 import { testInWorlds } from './worlds.ts';
@@ -94,9 +95,7 @@ testInWorlds(
   'a stored min.insync.replicas that overrides the file is reported',
   async (world) => {
     const warnings = () =>
-      world.lines
-        .filter(({ message }) => message.includes('overrides the static'))
-        .map(({ fields }) => fields);
+      world.lines.filter(isEvent('config.static_overridden')).map(({ fields }) => fields);
     await world.wait((await world.start({ 'min.insync.replicas': '1' })).close());
     assert.deepEqual(warnings(), []);
     await world.start({ 'min.insync.replicas': '2' });

@@ -200,7 +200,7 @@ test('one connection does not wait for another', () => {
 });
 
 test('a handler that throws costs its connection and nothing else, with one line', () => {
-  expectErrors(/A request handler failed/);
+  expectErrors('request.handler_failed');
   const { network, counters, lines, open } = set();
   const bad = open();
   const good = open();

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { ErrorCode } from '../../src/base/errors.ts';
+import { isEvent } from '../harness/logged-events.ts';
 import { DescribeProducers, IncrementalAlterConfigs } from './apis.ts';
 import { batchOf, Bench, compute, recordsIn, valuesOf } from './records.ts';
 import { buildBatch } from '../../src/records/builder.ts';
@@ -64,11 +65,12 @@ testInWorlds(
     for (const value of ['1234567', '7654321'])
       assert.equal(await set(bench, 'remote.fetch.max.wait.ms', value), ErrorCode.NONE);
     await world.pass(20);
-    const told = world.lines
-      .map(({ message }) => message)
-      .filter((message) => message.includes('remote.fetch.max.wait.ms'));
-    assert.equal(told.length, 1, told.join('\n'));
-    assert.match(told[0] ?? '', /has no effect: this version has no tiered storage/);
-    assert.doesNotMatch(told[0] ?? '', /1234567/);
+    const warnings = world.lines.filter(isEvent('config.dynamic_ignored'));
+    assert.deepEqual(
+      warnings.map(({ fields }) => fields['setting']),
+      ['remote.fetch.max.wait.ms'],
+    );
+    assert.match(String(warnings[0]?.fields['why']), /no tiered storage/);
+    assert.doesNotMatch(JSON.stringify(warnings), /1234567/);
   },
 );

@@ -18,7 +18,7 @@ function testWithDisk(title: string, run: (world: VirtualTestWorld) => Promise<v
 testWithDisk(
   'a full disk refuses records, stays readable, and takes records again when there is room',
   async (world) => {
-    expectErrors(/Writing to the log failed/);
+    expectErrors('log.append_failed');
     const bench = await Bench.open(world);
     await bench.createTopic('t');
     await bench.produce('t', batchOf(['before']));
@@ -39,7 +39,7 @@ testWithDisk(
 testWithDisk(
   'a failed write loses nothing that was acknowledged and reuses no offset that was',
   async (world) => {
-    expectErrors(/Writing to the log failed/);
+    expectErrors('log.append_failed');
     const bench = await Bench.open(world);
     await bench.createTopic('t');
     const acknowledged = new Map<number, string>();
@@ -67,7 +67,7 @@ testWithDisk(
 testWithDisk(
   'after a failed flush the directory is offline: nothing is acknowledged, and health says so',
   async (world) => {
-    expectErrors(/A log directory goes offline/, /A log directory failed and is offline/);
+    expectErrors('log_dir.failed', 'broker.log_dir_offline');
     const bench = await Bench.open(world, { 'metadata.log.dir': '/metadata', 'odradek.admin.port': '0' });
     await bench.createTopic('t', 1, { 'flush.messages': '1' });
     await bench.produce('t', batchOf(['before']));
@@ -153,7 +153,7 @@ testWithDisk('producers keep their place over the end of the process', async (wo
 });
 
 testWithDisk('a metadata log that cannot be written answers instead of hanging', async (world) => {
-  expectErrors(/Writing to the log failed/);
+  expectErrors('log.append_failed');
   const bench = await Bench.open(world, { 'metadata.log.dir': '/metadata' });
   await bench.createTopic('t');
   const lift = world.disk.faults.add({ operation: 'append', pathPrefix: '/metadata' });

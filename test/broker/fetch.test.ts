@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
+import { isEvent } from '../harness/logged-events.ts';
 import { DeleteTopics, Fetch } from './apis.ts';
 import { batchOf, Bench, recordsIn, valuesOf } from './records.ts';
 import { testInWorlds, virtualWorld } from './worlds.ts';
@@ -471,8 +472,5 @@ testInWorlds('a close answers what waits and leaves the marker', async (world) =
   await world.wait(closing);
   assert.ok(world.nowMs() - startMs < 5000);
   await bench.startAgain();
-  assert.equal(
-    world.lines.some(({ message }) => message === 'The logs are loaded'),
-    false,
-  );
+  assert.equal(world.lines.some(isEvent('log.loaded')), false);
 });

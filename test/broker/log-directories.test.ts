@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
+import { isEvent } from '../harness/logged-events.ts';
 import { DeleteTopics, DescribeLogDirs } from './apis.ts';
 import { batchOf, Bench } from './records.ts';
 import { type VirtualTestWorld, virtualWorld } from './worlds.ts';
@@ -64,7 +65,7 @@ testWithDisk(
 testWithDisk(
   'a directory that fails takes its partitions along and no others; they come back with it',
   async (world) => {
-    expectErrors(/A log directory goes offline/, /A log directory failed and is offline/);
+    expectErrors('log_dir.failed', 'broker.log_dir_offline');
     const bench = await Bench.open(world, SETTINGS);
     await bench.createTopic('t', 6, { 'flush.messages': '1' });
     for (let partition = 0; partition < 6; partition++) {
@@ -89,10 +90,7 @@ testWithDisk(
       if (lost.includes(partition)) assert.notEqual(errorCode, ErrorCode.NONE);
       else assert.equal(errorCode, ErrorCode.NONE);
     }
-    assert.equal(
-      bench.world.lines.filter(({ message }) => message === 'A log directory goes offline').length,
-      1,
-    );
+    assert.equal(bench.world.lines.filter(isEvent('log_dir.failed')).length, 1);
     lift();
     await bench.restart(SETTINGS);
     await world.pass(1000);
@@ -106,7 +104,7 @@ testWithDisk(
 testWithDisk(
   'a directory that fails before the controller knows what is in it loses its leaders all the same',
   async (world) => {
-    expectErrors(/A log directory goes offline/, /A log directory failed and is offline/);
+    expectErrors('log_dir.failed', 'broker.log_dir_offline');
     const bench = await Bench.open(world, SETTINGS);
     const lift = world.disk.faults.add({ operation: 'flush', pathPrefix: '/data/c/t-' });
     await bench.createTopic('t', 3, { 'flush.messages': '1' });
@@ -205,12 +203,7 @@ for (const [what, fault] of [
   testWithDisk(
     `a directory ${what} at the start is offline: its partitions have no leader, and no empty log takes their place`,
     async (world) => {
-      expectErrors(
-        /A log directory goes offline/,
-        /A log directory failed and is offline/,
-        /A partition has no log and is offline/,
-        /A log directory cannot be used and is offline/,
-      );
+      expectErrors('log_dir.failed', 'broker.log_dir_offline', 'replica.offline', 'log_dir.open_failed');
       const bench = await Bench.open(world, SETTINGS);
       await bench.createTopic('t', 6);
       for (let partition = 0; partition < 6; partition++)
@@ -269,7 +262,7 @@ testWithDisk(
 );
 
 testWithDisk('a partition for whose log there is no room takes records once there is', async (world) => {
-  expectErrors(/A partition has no log and is offline/);
+  expectErrors('replica.offline');
   const bench = await Bench.open(world);
   const liftFault = world.disk.faults.add({
     operation: 'makeDirectory',
@@ -287,19 +280,19 @@ testWithDisk('a partition for whose log there is no room takes records once ther
       (await bench.produce('late', batchOf(['in time']), { partition })).errorCode,
       ErrorCode.NONE,
     );
-  assert.equal(world.lines.filter(({ message }) => message.startsWith('A partition has no log')).length, 3);
+  assert.equal(world.lines.filter(isEvent('replica.offline')).length, 3);
   bench.broker.checkInvariants();
 });
 
 testWithDisk('a full disk is told of now and then, not with every record that is refused', async (world) => {
-  expectErrors(/Writing to the log failed/);
+  expectErrors('log.append_failed');
   const bench = await Bench.open(world);
   await bench.createTopic('t', 3);
   await bench.produce('t', batchOf(['before']));
   const liftFault = world.disk.faults.add({ operation: 'append', code: 'ENOSPC', pathPrefix: '/data/t-0' });
   for (let i = 0; i < 50; i++)
     assert.equal((await bench.produce('t', batchOf([`${i}`]))).errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
-  const told = world.lines.filter(({ message }) => message.startsWith('Writing to the log failed'));
+  const told = world.lines.filter(isEvent('log.append_failed'));
   assert.ok(told.length > 0 && told.length <= 10, `${told.length} lines`);
   liftFault();
   assert.equal((await bench.produce('t', batchOf(['after']))).errorCode, ErrorCode.NONE);
@@ -309,7 +302,7 @@ testWithDisk('a full disk is told of now and then, not with every record that is
 testWithDisk(
   'a partition whose directory is removed under the broker takes no more records, and others do',
   async (world) => {
-    expectErrors(/Log is offline until the broker restarts/);
+    expectErrors('log.offline');
     const bench = await Bench.open(world, { 'log.dirs': '/data' });
     await bench.createTopic('t', 2);
     for (let partition = 0; partition < 2; partition++)
@@ -327,11 +320,7 @@ testWithDisk(
 testWithDisk(
   'a log that was moved into a directory that cannot be read now is not replaced where the controller has it',
   async (world) => {
-    expectErrors(
-      /A log directory goes offline/,
-      /A log directory failed and is offline/,
-      /A partition has no log and is offline/,
-    );
+    expectErrors('log_dir.failed', 'broker.log_dir_offline', 'replica.offline');
     const settings = { ...SETTINGS, 'log.dirs': '/data/a,/data/b' };
     const bench = await Bench.open(world, settings);
     await bench.createTopic('t', 2);
@@ -354,7 +343,7 @@ testWithDisk(
 );
 
 testWithDisk('a new log goes into another directory if the first one fails under it', async (world) => {
-  expectErrors(/A log directory goes offline/, /A log directory failed and is offline/);
+  expectErrors('log_dir.failed', 'broker.log_dir_offline');
   const bench = await Bench.open(world, SETTINGS);
   const lift = world.disk.faults.add({ operation: 'makeDirectory', pathPrefix: '/data/b/' });
   await bench.createTopic('t', 6);

@@ -1,10 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
+import { isEvent } from '../harness/logged-events.ts';
 import { AlterReplicaLogDirs, DeleteTopics, DescribeLogDirs, IncrementalAlterConfigs } from './apis.ts';
 import { batchOf, Bench } from './records.ts';
 import { type VirtualTestWorld, virtualWorld } from './worlds.ts';
 import { expectErrors } from '../harness/error-guard.ts';
+
+const isDirectoryOffline = isEvent(
+  'log_dir.failed',
+  'log_dir.open_failed',
+  'broker.log_dir_offline',
+  'controller.log_dir_offline',
+);
 
 const SETTINGS = { 'log.dirs': '/data/a,/data/b', 'metadata.log.dir': '/metadata' };
 const HEX = '0123456789abcdef0123456789abcdef';
@@ -147,11 +155,7 @@ testWithDisk('asking for the present directory cancels a move', async (world) =>
 });
 
 testWithDisk('what cannot be moved is refused with the code of Apache Kafka', async (world) => {
-  expectErrors(
-    /A log directory goes offline/,
-    /A log directory failed and is offline/,
-    /A replica could not be moved/,
-  );
+  expectErrors('log_dir.failed', 'broker.log_dir_offline', 'replica.move_failed');
   const bench = await Bench.open(world, SETTINGS);
   await bench.createTopic('t');
   assert.equal(await move(bench, '/elsewhere'), ErrorCode.LOG_DIR_NOT_FOUND);
@@ -220,11 +224,7 @@ testWithDisk('a topic that is deleted while it moves leaves nothing behind', asy
 });
 
 testWithDisk('a rename that fails half way leaves the replica where it was', async (world) => {
-  expectErrors(
-    /A replica could not be moved/,
-    /A log directory goes offline/,
-    /A log directory failed and is offline/,
-  );
+  expectErrors('replica.move_failed', 'log_dir.failed', 'broker.log_dir_offline');
   const bench = await Bench.open(world, SETTINGS);
   await bench.createTopic('t');
   const values = await fill(bench, 20);
@@ -270,7 +270,7 @@ for (const operation of ['open', 'flushDirectory'] as const) {
   testWithDisk(
     `a move waits for descriptors or leaves the replica where it was: ${operation}`,
     async (world) => {
-      expectErrors(/A replica could not be moved/);
+      expectErrors('replica.move_failed');
       const bench = await Bench.open(world, SETTINGS);
       await bench.createTopic('t');
       const values = await fill(bench, 20);
@@ -291,7 +291,7 @@ for (const operation of ['open', 'flushDirectory'] as const) {
         assert.deepEqual(await bench.readAll('t'), values);
         bench.broker.checkInvariants();
       }
-      assert.ok(!world.lines.some(({ message }) => /directory.*offline/.test(message)));
+      assert.ok(!world.lines.some(isDirectoryOffline));
     },
   );
 }
@@ -318,7 +318,7 @@ test('a replica that is sent back at any moment of its move, and again, is where
     await world.pass(3000);
     assert.deepEqual(await places(bench), [ways.at(-1)], `moment ${moment}`);
     assert.deepEqual(await bench.readAll('t'), values);
-    assert.ok(!world.lines.some(({ message }) => /directory.*offline/.test(message)));
+    assert.ok(!world.lines.some(isDirectoryOffline));
     await world.end();
   }
 });

@@ -10,6 +10,7 @@ import tls from 'node:tls';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { type KeyPair, makeAuthority, makeCertificate } from '../../src/io/node/tls/authority.ts';
 import type { Broker } from '../../src/node/broker.ts';
+import { isEvent } from '../harness/logged-events.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 import { authority, certificateFor } from '../harness/tls.ts';
 import { eventually } from '../harness/wait.ts';
@@ -117,9 +118,7 @@ test('a dynamic password comes from a config provider, and a keystore that is go
   await restarted.close();
   rmSync(path);
   assert.ok(await presents(await world.start(settings), first));
-  assert.ok(
-    world.lines.some(({ message }) => message.includes('dynamic TLS configuration cannot be loaded')),
-  );
+  assert.ok(world.lines.some(isEvent('tls.dynamic_config_invalid')));
 });
 
 test('an error about a dynamic store does not reveal what its variables stand for', async (t) => {

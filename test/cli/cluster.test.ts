@@ -18,7 +18,7 @@ test('odradek cluster and log-dirs', async (t) => {
 });
 
 test('a log directory that cannot be used is told to be offline', async (t) => {
-  expectErrors(/A log directory cannot be used and is offline/);
+  expectErrors('log_dir.open_failed');
   const directory = temporaryDirectory('offline');
   const good = join(directory.path, 'good');
   writeFileSync(join(directory.path, 'file'), '');

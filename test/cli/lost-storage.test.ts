@@ -20,7 +20,7 @@ test('the process ends with status 1 and says why when its data directory is rem
   await broker.process.start();
   rmSync(broker.dataDirectory, { recursive: true });
   assert.deepEqual(await broker.process.waitEnd(END_TIMEOUT_MS), { code: 1, signal: null });
-  assert.match(broker.process.lines.join('\n'), /Stopping: All log directories have failed/);
+  assert.match(broker.process.lines.join('\n'), /All log directories have failed.*"node\.storage_failed"/);
 });
 
 test('one of several directories may go, the one with the metadata may not', async (t) => {

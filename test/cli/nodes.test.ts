@@ -5,6 +5,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import process from 'node:process';
 import { test, type TestContext } from 'node:test';
+import type { LogEvent } from '../../src/base/log-events.ts';
 import { BrokerProcess } from '../harness/broker-process.ts';
 import { Cli } from '../harness/cli.ts';
 import { expectErrors } from '../harness/error-guard.ts';
@@ -19,10 +20,10 @@ import { eventually, sleep } from '../harness/wait.ts';
 const WAIT = { timeoutMs: 15_000, intervalMs: 25 };
 
 // The cleanup of a test kills the command, which its nodes log after that test has ended.
-expectErrors(/the process that started this node has ended/);
+expectErrors('node.parent_exited');
 
 interface Line {
-  readonly message: string;
+  readonly event: LogEvent;
   readonly nodeId?: number;
   readonly pid?: number;
   readonly connectTo?: string;
@@ -64,13 +65,13 @@ class StartedNodes {
 
   async start(): Promise<void> {
     this.process.launch();
-    await this.said('The cluster is ready');
+    await this.said('cluster.ready');
   }
 
-  /** The last line with this message, once it is there. */
-  async said(message: string): Promise<Line> {
-    const find = () => linesOf(this.process).findLast((line) => line.message.startsWith(message));
-    return await eventually(message, find, WAIT);
+  /** Waits for a line with this event code and returns the latest. */
+  async said(event: LogEvent): Promise<Line> {
+    const find = () => linesOf(this.process).findLast((line) => line.event === event);
+    return await eventually(event, find, WAIT);
   }
 
   pid(nodeId: number): number {
@@ -89,7 +90,7 @@ function linesOf(own: BrokerProcess): Line[] {
 /** Nodes and process ids as the log tells them. */
 function nodesOf(own: BrokerProcess): { readonly nodeId: number; readonly pid: number }[] {
   return linesOf(own)
-    .filter(({ message }) => message === 'Starting a node')
+    .filter(({ event }) => event === 'cluster.node_starting')
     .map(({ nodeId = 0, pid = 0 }) => ({ nodeId, pid }));
 }
 
@@ -113,7 +114,7 @@ for (const nodeId of [1, 2, 3].slice(0, rounds(3)))
     const pidFile = join(cluster.directory, `node${nodeId}.pid`);
     assert.equal(Number(readFileSync(pidFile, 'latin1')), cluster.pid(nodeId));
     process.kill(cluster.pid(nodeId), 'SIGKILL');
-    const { startAgain = '' } = await cluster.said('A node has ended; the others go on');
+    const { startAgain = '' } = await cluster.said('cluster.node_exited');
     assert.equal(existsSync(pidFile), false);
 
     const [other = 0] = [1, 2, 3].filter((id) => id !== nodeId);
@@ -142,7 +143,7 @@ for (const nodeId of [1, 2, 3].slice(0, rounds(3)))
 test('one signal stops all nodes cleanly, and a second start takes their data up', async (t) => {
   const cluster = await StartedNodes.prepare(t, ['--set', 'num.partitions=6', '--admin-port', '0']);
   await cluster.start();
-  const { connectTo } = await cluster.said('The cluster is ready');
+  const { connectTo } = await cluster.said('cluster.ready');
   assert.equal(connectTo, cluster.ports.map((port) => `127.0.0.1:${port}`).join());
   const settings = statSync(join(cluster.directory, 'node1.properties'));
   assert.equal(settings.mode & 0o777, 0o600, 'there may be passwords in it');
@@ -192,7 +193,7 @@ test('no node outlives the command, and a second signal ends all at once', async
   // A node that does not answer cannot be waited for.
   process.kill(first, 'SIGSTOP');
   cluster.process.signal('SIGINT');
-  await cluster.said('Stopping all nodes');
+  await cluster.said('cluster.stopping');
   await sleep(400);
   cluster.process.signal('SIGINT');
   assert.deepEqual(await cluster.process.waitEnd(5_000), { code: 130, signal: null });
@@ -200,7 +201,7 @@ test('no node outlives the command, and a second signal ends all at once', async
 });
 
 test('a node that cannot start ends the others, and the command says why', async (t) => {
-  expectErrors(/A node did not start/);
+  expectErrors('cluster.node_start_failed');
   const cluster = await StartedNodes.prepare(t);
   const other = createServer();
   await new Promise<void>((resolve) => other.listen(cluster.ports[1], '127.0.0.1', resolve));

@@ -12,7 +12,13 @@ import { realPorts } from '../harness/own-client.ts';
 import { eventually } from '../harness/wait.ts';
 import { allInSync, cliOf, metricsOf, partitionsOf, prepareOwn, REPLICATED, SOON } from './own-cluster.ts';
 
-expectErrors(/A replica has a damaged batch/, /Records are missing/, /A damaged batch cannot be repaired/);
+expectErrors(
+  'replica.corrupt',
+  'log.records_missing_in_segment',
+  'log.records_missing_at_end',
+  'log.records_missing_between_segments',
+  'replica.unrepairable',
+);
 
 const TOPIC = 'orders';
 /** From one small record a batch to nearly a megabyte. */

@@ -17,7 +17,11 @@ import { eventually } from '../harness/wait.ts';
 import { SOON } from './own-cluster.ts';
 import { startWithDirectories } from './own-directories.ts';
 
-expectErrors(/log director.*ENOENT/);
+expectErrors(
+  { event: 'log_dir.failed', matching: /ENOENT/ },
+  { event: 'log_dir.open_failed', matching: /ENOENT/ },
+  { event: 'broker.log_dir_offline', matching: /ENOENT/ },
+);
 
 const IDS = [1, 2, 3];
 const PARTITIONS = 6;

@@ -49,6 +49,9 @@ test('internal topics that keep single-node durability in a cluster are reported
   await cluster.createTopic('__transaction_state', [[1, 2, 3]], { 'min.insync.replicas': '1' });
   await cluster.pass(1000);
   const log = cluster.lines.join('\n');
-  assert.match(log, /replication factor of a single node.*__consumer_offsets/);
-  assert.match(log, /overrides the static.*alter topic __transaction_state -c min\.insync\.replicas=2/);
+  assert.match(log, /__consumer_offsets.*"topic\.internal_single_node_default"/);
+  assert.match(
+    log,
+    /alter topic __transaction_state -c min\.insync\.replicas=2.*"config\.static_overridden"/,
+  );
 });

@@ -6,6 +6,7 @@ import process from 'node:process';
 import { test, type TestContext } from 'node:test';
 import { BrokerProcess } from '../harness/broker-process.ts';
 import { Cli } from '../harness/cli.ts';
+import { isEvent } from '../harness/logged-events.ts';
 import { ODRADEK_PROGRAM } from '../harness/odradek-broker.ts';
 import { run } from '../harness/run.ts';
 import { freePort, temporaryDirectory } from '../harness/temporary.ts';
@@ -86,13 +87,9 @@ test('a controller that was formatted to join later does not begin a cluster of 
   await first.format('--standalone');
   await second.format('--no-initial-controllers');
   second.process.launch();
-  await eventually(
-    'the node is starting',
-    () => second.process.lines.some((line) => line.includes('Starting')),
-    {
-      timeoutMs: 10_000,
-    },
-  );
+  await eventually('the node is starting', () => second.process.lines.some(isEvent('node.starting')), {
+    timeoutMs: 10_000,
+  });
   await first.process.start();
   await first.cli.text(['topics', 'create', 'orders']);
   await eventually(
@@ -100,5 +97,5 @@ test('a controller that was formatted to join later does not begin a cluster of 
     async () => (await second.cli.call(['topics', 'list'])).stdout.includes('orders'),
     { timeoutMs: 30_000 },
   );
-  assert.ok(!second.process.lines.some((line) => line.includes('The controller leads')));
+  assert.ok(!second.process.lines.some(isEvent('controller.activated')));
 });

@@ -1,6 +1,7 @@
 // Internal topics with fewer replicas than configured are reported, and raised by one command.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { isEvent } from '../harness/logged-events.ts';
 import { eventually } from '../harness/wait.ts';
 import { cliOf, partitionsOf, prepareOwn, REPLICATED, SOON } from './own-cluster.ts';
 
@@ -31,7 +32,7 @@ test('an internal topic with too few replicas is reported by a command and once 
   const setting = 'offsets.topic.replication.factor';
   assert.deepEqual(lackingTopics, [{ topic: OFFSETS, replicas: 1, configured: 3, setting }]);
   const warnings = (): readonly string[] =>
-    cluster.node(2).process.lines.filter((line) => line.includes('has fewer replicas than configured'));
+    cluster.node(2).process.lines.filter(isEvent('topic.internal_under_replicated'));
   await eventually('the leader warns', () => warnings().length === 1, SOON);
 
   await cli.text(['topics', 'reassign', '--internal']);

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeCluster } from '../harness/cluster/node-cluster.ts';
+import { eventOf, isEvent } from '../harness/logged-events.ts';
 import { eventually, untilHolds } from '../harness/wait.ts';
 import { cliOf, metricsOf, prepareOwn } from './own-cluster.ts';
 
@@ -94,10 +95,10 @@ test('a node that waits for the other controllers stops when it is asked to', as
   await cluster.format();
   const { process: node } = cluster.node(1);
   node.launch();
-  await eventually('the node is starting', () => node.lines.some((line) => line.includes('Starting')), {
+  await eventually('the node is starting', () => node.lines.some(isEvent('node.starting')), {
     timeoutMs: 10_000,
   });
   await sleep(500);
   assert.equal((await node.stop()).code, 0);
-  assert.match(node.lines.at(-1) ?? '', /while waiting for the other controllers/);
+  assert.equal(eventOf(node.lines.at(-1) ?? ''), 'node.startup_aborted');
 });

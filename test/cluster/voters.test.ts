@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cli } from '../harness/cli.ts';
 import { untilKnown } from '../harness/cluster/elections.ts';
+import { eventOf, isEvent } from '../harness/logged-events.ts';
 import { prepareOdradek } from '../harness/odradek-broker.ts';
 import type { NodeCluster } from '../harness/cluster/node-cluster.ts';
 import { eventually } from '../harness/wait.ts';
@@ -40,8 +41,11 @@ test('controllers join by themselves, and one that is removed while it runs stay
   // It would ask to join within two seconds.
   await sleep(3_000);
   assert.deepEqual(await votersOf(cluster), [1, 2]);
-  const voterEvents = cluster.node(1).process.lines.flatMap((line) => /Voter \w+/.exec(line) ?? []);
-  assert.deepEqual(voterEvents, ['Voter added', 'Voter added', 'Voter removed']);
+  const voterEvents = cluster
+    .node(1)
+    .process.lines.filter(isEvent('quorum.voter_added', 'quorum.voter_removed'))
+    .map(eventOf);
+  assert.deepEqual(voterEvents, ['quorum.voter_added', 'quorum.voter_added', 'quorum.voter_removed']);
   await cluster.node(3).process.stop();
   await cluster.start([3]);
   await votersBecome(cluster, [1, 2, 3]);
@@ -109,10 +113,7 @@ test('controllers whose settings or directories do not fit together say so', asy
   await cluster.start();
   await eventually(
     'somebody notices that the voters are not the same',
-    () =>
-      cluster.nodes.some(({ process: { lines } }) =>
-        lines.some((line) => line.includes('controller.quorum.voters must be the same on all nodes')),
-      ),
+    () => cluster.nodes.some(({ process: { lines } }) => lines.some(isEvent('raft.voter_set_mismatch'))),
     { timeoutMs: 15_000 },
   );
   await other.process.stop();
@@ -123,7 +124,9 @@ test('controllers whose settings or directories do not fit together say so', asy
   await eventually(
     'the controller of another cluster says so',
     () =>
-      other.process.lines.find((line) => /belongs to another cluster; .* AAAAAAAAAAAAAAAAAAAAAQ/.test(line)),
+      other.process.lines
+        .filter(isEvent('raft.cluster_id_mismatch'))
+        .find((line) => line.includes('AAAAAAAAAAAAAAAAAAAAAQ')),
     { timeoutMs: 15_000 },
   );
   await cliOf(cluster, 4).text(['topics', 'create', 'a']);

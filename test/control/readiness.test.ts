@@ -2,16 +2,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectErrors } from '../harness/error-guard.ts';
+import { isEvent } from '../harness/logged-events.ts';
 import { type VirtualNode, VirtualNodes } from './virtual-nodes.ts';
 
-const NO_LEADER = 'No contact with a leader of the metadata quorum';
-
 function diagnosisOf({ lines }: VirtualNode): string {
-  return String(lines.find(({ message }) => message === NO_LEADER)?.fields['why']);
+  return String(lines.find(isEvent('quorum.leader_unreachable'))?.fields['why']);
 }
 
 test('a lost quorum fails /readyz and is logged, until it is back', async () => {
-  expectErrors(/metadata quorum is unavailable/);
+  expectErrors('quorum.unavailable');
   const settings = { 'controller.quorum.retry.backoff.ms': '500' };
   const cluster = await VirtualNodes.start({ brokers: [1], controllers: [7, 8, 9], settings });
   const survivors = [cluster.node(1), cluster.node(7)];
@@ -22,9 +21,7 @@ test('a lost quorum fails /readyz and is logged, until it is back', async () => 
     assert.equal(status, 503);
     assert.match(String(body), /metadata quorum is unavailable: .*n[89]:9093/);
     assert.equal((await node.http('/healthz')).status, 200);
-    assert.deepEqual(node.logged('error'), [
-      'The metadata quorum is unavailable; leaders and topics cannot change',
-    ]);
+    assert.deepEqual(node.logged('error'), ['quorum.unavailable']);
   }
   for (const id of [8, 9]) cluster.node(id).thaw();
   await cluster.pass(6000);

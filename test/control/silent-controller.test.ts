@@ -99,6 +99,6 @@ test('a request that cannot be re-encoded fails alike, without retries, on every
     const response = client.expect(99);
     client.sendRaw(frame);
     assert.ok((await cluster.timed(response)) < 100);
-    assert.ok(node.logged('warn').includes('Request to the controller failed and is not retried'));
+    assert.ok(node.logged('warn').includes('broker.controller_request_failed'));
   }
 });

@@ -20,6 +20,7 @@ import { batchOf } from '../broker/records.ts';
 import { TestClient } from '../broker/test-client.ts';
 import type { LoggedLine } from '../broker/worlds.ts';
 import { reportLog } from '../harness/error-guard.ts';
+import { eventOf } from '../harness/logged-events.ts';
 
 const CLUSTER_ID = 'q1Sh-9_ISia_zwGINzRvyQ';
 
@@ -134,9 +135,9 @@ export class VirtualNode {
     return new Promise((resolve) => this.#admin?.({ method: 'GET', path }, resolve));
   }
 
-  /** The messages logged at a level. */
-  logged(level: string): string[] {
-    return this.lines.filter((line) => line.level === level).map(({ message }) => message);
+  /** The event codes of the lines logged at this level. */
+  logged(level: string): unknown[] {
+    return this.lines.filter((line) => line.level === level).map(eventOf);
   }
 
   #logger(): Logger {

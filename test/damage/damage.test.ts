@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { Random } from '../../src/base/random.ts';
 import { Bench } from '../broker/records.ts';
+import { isEvent } from '../harness/logged-events.ts';
 import { rounds, SEED as DEFAULT_SEED } from '../harness/rounds.ts';
 import { virtualWorld } from '../broker/worlds.ts';
 import { type Damage, damageText, type DirectoryImage, someDamages } from './damages.ts';
@@ -14,15 +15,15 @@ import { restore, startOn } from './start.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 
 expectErrors(
-  /Records are missing in a segment/,
-  /A replica has a damaged batch/,
-  /A damaged batch cannot be repaired/,
-  /Records are missing at the end of the log/,
-  /Records are missing before the next segment/,
-  /The controller cannot take the lead/,
-  /The controller goes offline/,
-  /A batch of a transaction is damaged/,
-  /A coordinator cannot be loaded/,
+  'log.records_missing_in_segment',
+  'replica.corrupt',
+  'replica.unrepairable',
+  'log.records_missing_at_end',
+  'log.records_missing_between_segments',
+  'controller.activation_failed',
+  'controller.offline',
+  'log.transactional_batch_corrupt',
+  'coordinator.load_failed',
 );
 
 /** Cases of each directory, picked by the seed; `npm run damage` tries all. */
@@ -190,7 +191,7 @@ test('once the damaged file of a coordinator is removed groups go on from what i
   await restore(world, new Map([...image].filter(([name]) => name !== path)));
   const bench = await Bench.open(world, SETTINGS);
   assert.equal(await groups.check(bench), 'less');
-  assert.ok(!world.lines.some(({ message }) => message.startsWith('A coordinator cannot be loaded')));
+  assert.ok(!world.lines.some(isEvent('coordinator.load_failed')));
   await groups.write(bench, 1);
   assert.equal(await groups.check(bench), 'whole');
   await world.end();

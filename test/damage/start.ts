@@ -4,20 +4,23 @@ import { BrokerError } from '../../src/base/broker-error.ts';
 import { BATCH_HEADER_BYTES } from '../../src/records/batch.ts';
 import { Bench } from '../broker/records.ts';
 import { type LoggedLine, type VirtualTestWorld, virtualWorld } from '../broker/worlds.ts';
+import { isEvent } from '../harness/logged-events.ts';
 import { damaged, type Damage, type DirectoryImage } from './damages.ts';
 import { writeOn } from './reading.ts';
 import type { Content, Outcome } from './content.ts';
 import { SETTINGS, type Sample } from './sample.ts';
 
-/** What is said for as long as it is so: nobody but the user can mend it. */
-const LASTING = [
-  'A replica has a damaged batch',
-  'A damaged batch cannot be repaired',
-  'Records are missing',
-  'Offset gap between segments',
-  'An index could not be rebuilt: its log is damaged',
-  'A coordinator cannot be loaded',
-];
+/** Events that recur at every startup until an operator intervenes. */
+const isLasting = isEvent(
+  'replica.corrupt',
+  'replica.unrepairable',
+  'log.records_missing_in_segment',
+  'log.records_missing_at_end',
+  'log.records_missing_between_segments',
+  'log.offset_gap',
+  'index.rebuild_failed',
+  'coordinator.load_failed',
+);
 /** Bytes of a batch that no crc covers: base offset, length, epoch, magic. */
 const UNCOVERED_BYTES = 17;
 
@@ -111,10 +114,6 @@ export async function restore(world: VirtualTestWorld, image: DirectoryImage): P
   }
   await world.pass(1000);
   world.disk.crash('process');
-}
-
-function isLasting({ message }: LoggedLine): boolean {
-  return LASTING.some((text) => message.startsWith(text));
 }
 
 function isAlarm({ level }: LoggedLine): boolean {

@@ -5,16 +5,26 @@
 import assert from 'node:assert/strict';
 import { afterEach, before, beforeEach, type TestContext } from 'node:test';
 import { AssertionFailure } from '../../src/base/assert.ts';
+import type { LogEvent } from '../../src/base/log-events.ts';
 import { type LogFields, nullLogger } from '../../src/base/logger.ts';
 import { describeError } from '../../src/base/printable.ts';
+import { eventOf } from './logged-events.ts';
 
+/** A summary of suppressed repeats counts as the event that was repeated. */
+const SUPPRESSED_EVENT = /"suppressedEvent":"([^"]+)"/;
 /** How the logger and Node print an exception that is a programming error. */
 const BUG = /\b(TypeError|RangeError|ReferenceError)( \[\w+\])?: /;
 
+/**
+ * An event code; a code together with a pattern that the line must match; or only a pattern, for assertion
+ * failures and for an injected fault such as ENOSPC that many events may report.
+ */
+export type ExpectedError = LogEvent | RegExp | { readonly event: LogEvent; readonly matching: RegExp };
+
 /** Descriptions by the error object or log line. */
 const unexpected = new Map<unknown, string>();
-const expectedInFile: RegExp[] = [];
-let expectedInTest: RegExp[] | null = null;
+const expectedInFile: ExpectedError[] = [];
+let expectedInTest: ExpectedError[] | null = null;
 /** Benchmarks and chaos runs use the harness without the guard. */
 let isInstalled = false;
 
@@ -22,8 +32,8 @@ let isInstalled = false;
  * Declares error logs and assertion failures that a test provokes. Inside a test this lasts until the next
  * top-level test; at the top of a file it covers the whole file.
  */
-export function expectErrors(...patterns: RegExp[]): void {
-  (expectedInTest ?? expectedInFile).push(...patterns);
+export function expectErrors(...expected: ExpectedError[]): void {
+  (expectedInTest ?? expectedInFile).push(...expected);
 }
 
 /** Declares that the test itself provoked and caught this assertion failure. */
@@ -37,13 +47,13 @@ export function reportLog(level: string, message: string, fields: LogFields = {}
   const details = Object.entries(fields).map(([name, value]) =>
     value instanceof Error ? `${name}=${value.stack}` : `${name}=${String(value)}`,
   );
-  report({}, [`Error log: ${message}`, ...details].join(' '));
+  report({}, [`Error log: ${message}`, ...details].join(' '), fields['suppressedEvent'] ?? fields['event']);
 }
 
 /** To be called with every output line of a broker process. */
 export function reportOutputLine(processName: string, line: string): void {
   if (line.includes('"level":"error"') || line.includes('AssertionFailure') || BUG.test(line))
-    report({}, `Error log of ${processName}: ${line}`);
+    report({}, `Error log of ${processName}: ${line}`, SUPPRESSED_EVENT.exec(line)?.[1] ?? eventOf(line));
 }
 
 /** Installs the guard in this test process. */
@@ -74,10 +84,12 @@ function isBug(value: unknown): boolean {
   return typeof text === 'string' && BUG.test(text);
 }
 
-function report(key: unknown, description: string): void {
-  const isExpected = [...expectedInFile, ...(expectedInTest ?? [])].some((pattern) =>
-    pattern.test(description),
-  );
+function report(key: unknown, description: string, event?: unknown): void {
+  const isExpected = [...expectedInFile, ...(expectedInTest ?? [])].some((expected) => {
+    if (typeof expected === 'string') return expected === event;
+    if (expected instanceof RegExp) return expected.test(description);
+    return expected.event === event && expected.matching.test(description);
+  });
   if (isInstalled && !isExpected) unexpected.set(key, description);
 }
 

@@ -3,12 +3,14 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
+import type { LogEvent } from '../../src/base/log-events.ts';
 import { Admin } from '../../src/client/admin.ts';
 import { Consumer } from '../../src/client/consumer.ts';
 import { AlterReplicaLogDirs, Metadata, Produce } from '../broker/apis.ts';
 import { batchOf } from '../broker/records.ts';
 import { TestClient } from '../broker/test-client.ts';
 import type { BrokerProcess } from './broker-process.ts';
+import { isEvent } from './logged-events.ts';
 import { prepareOdradek } from './odradek-broker.ts';
 import { realPorts } from './own-client.ts';
 import { temporaryDirectory } from './temporary.ts';
@@ -189,9 +191,9 @@ export class FaultBench {
     }
   }
 
-  /** Lines of the broker's log that contain a text. */
-  lines(text: string): string[] {
-    return this.broker.lines.filter((line) => line.includes(text));
+  /** The broker's log lines with this event code. */
+  lines(event: LogEvent): string[] {
+    return this.broker.lines.filter(isEvent(event));
   }
 
   /** Stops the broker however it is doing and starts it again. */

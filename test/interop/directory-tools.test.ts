@@ -81,7 +81,7 @@ const FAILED: readonly Step[] = [
 ];
 
 test('tools for log directories print the same against nodes of both kinds', async (t) => {
-  expectErrors(/A log directory goes offline/, /A log directory failed and is offline/);
+  expectErrors('log_dir.failed', 'broker.log_dir_offline');
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const directory = temporaryDirectory('directory-tools');

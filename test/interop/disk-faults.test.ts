@@ -12,7 +12,7 @@ import { FaultInjection } from '../harness/fault-injection.ts';
 import { type FragileDisk, mountFragileDisk, mountSmallDisk } from '../harness/mounts.ts';
 import { eventually } from '../harness/wait.ts';
 
-expectErrors(/\b(ENOSPC|EIO|EROFS|ENOENT)\b/, /A damaged batch cannot be repaired/);
+expectErrors(/\b(ENOSPC|EIO|EROFS|ENOENT)\b/, 'replica.unrepairable');
 
 const WRITES = 'write,writev,pwrite64,pwritev,pwritev2';
 const { KAFKA_STORAGE_ERROR, NONE } = ErrorCode;
@@ -77,7 +77,7 @@ test('a full disk under the metadata refuses changes, and takes them again when 
   // More records than the last page of the log has room for.
   await assert.rejects(bench.makeTopic('later', 80), { errorCode: ErrorCode.NOT_CONTROLLER });
   // The line comes by another pipe than the answer, which may be read first.
-  await eventually('the log says why', () => bench.lines('The metadata log cannot be written').length > 0, {
+  await eventually('the log says why', () => bench.lines('metadata.log_write_failed').length > 0, {
     timeoutMs: 5_000,
   });
   await bench.mustProduce(0, 'served all the while');
@@ -119,7 +119,7 @@ test('a file system that turns read-only takes no records, and all that it has i
   await eventually(
     'the log says why, and the partition has no leader',
     async () => {
-      const [line] = bench.lines('A log directory goes offline');
+      const [line] = bench.lines('log_dir.failed');
       return line?.includes('EROFS') === true && (await bench.leaderOf(partition)) === -1;
     },
     { timeoutMs: 15_000 },
@@ -144,7 +144,7 @@ test('a broker at rest ends when both its data directories have turned read-only
   const [first, second] = disks;
   if (first === undefined || second === undefined) return;
   first.turnReadOnly();
-  await eventually('the first is offline', () => bench.lines('A log directory goes offline').length > 0, {
+  await eventually('the first is offline', () => bench.lines('log_dir.failed').length > 0, {
     timeoutMs: 15_000,
   });
   assert.equal(bench.broker.running, true);
@@ -196,14 +196,13 @@ test('a flush that fails takes its directory offline and no other; it is back af
   // A flush is not tried again: what the device has after a failed one is unknown.
   await eventually(
     'the partition has no leader',
-    async () =>
-      (await bench.leaderOf(partition)) === -1 && bench.lines('A log directory goes offline').length > 0,
+    async () => (await bench.leaderOf(partition)) === -1 && bench.lines('log_dir.failed').length > 0,
     { timeoutMs: 15_000 },
   );
   assert.equal((await bench.produce(partition, 'still not')).errorCode, KAFKA_STORAGE_ERROR);
   await bench.checkAcknowledged(bench.partitionIn(good));
   await bench.mustProduce(bench.partitionIn(good), 'good');
-  assert.equal(bench.lines('A log directory goes offline').length, 1);
+  assert.equal(bench.lines('log_dir.failed').length, 1);
   await bench.restart();
   await bench.untilWritable(partition);
   await bench.checkAcknowledged(partition);
@@ -265,7 +264,7 @@ test('a directory that is removed under the broker is noticed, and nothing is ac
   const goodPartition = bench.partitionIn(good);
   await bench.mustProduce(partition, 'gone with it');
   rmSync(gone, { recursive: true });
-  await eventually('it is noticed', () => bench.lines('A log directory goes offline').length === 1, {
+  await eventually('it is noticed', () => bench.lines('log_dir.failed').length === 1, {
     timeoutMs: 15_000,
   });
   assert.notEqual((await bench.produce(partition, 'nowhere')).errorCode, NONE);

@@ -8,6 +8,7 @@ import { test, type TestContext } from 'node:test';
 import { createDelegationToken } from '../harness/delegation-token.ts';
 import { toolOrSkip } from '../harness/environment.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
+import { isEvent } from '../harness/logged-events.ts';
 import {
   confluentClient,
   franzGoClient,
@@ -148,7 +149,7 @@ test('clients log in by every mechanism', async (t) => {
         });
       }
 
-  assert.match(node.lines().join('\n'), /TLS handshake failed/);
+  assert.ok(node.lines().some(isEvent('tls.handshake_failed')));
   assert.doesNotMatch(node.lines().join('\n'), /anna-secret|guess|token-key/);
 
   await t.test('OpenSSL connects by TLS 1.2 and 1.3 alone', async (own) => {

@@ -12,7 +12,7 @@ import { expectErrors } from '../harness/error-guard.ts';
 const TOPIC = 'orders';
 
 test("Apache Kafka's controller moves the lead away from a damaged replica, and back once it is whole", async (t) => {
-  expectErrors(/A replica has a damaged batch/);
+  expectErrors('replica.corrupt');
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const cluster = await NodeCluster.prepare(t, {

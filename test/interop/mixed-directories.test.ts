@@ -17,7 +17,7 @@ const BROKERS = [2, 3];
 const PARTITIONS = 4;
 
 test('a controller of Apache Kafka moves leaders out of a directory that fails, also after replicas were moved', async (t) => {
-  expectErrors(/A log directory goes offline/, /A log directory failed and is offline/);
+  expectErrors('log_dir.failed', 'broker.log_dir_offline');
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const cluster = await DirectoryCluster.prepare(t, {

@@ -10,7 +10,7 @@ import { expectErrors } from '../harness/error-guard.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
 import { eventually } from '../harness/wait.ts';
 
-expectErrors(/Log is offline/);
+expectErrors('log.offline');
 
 const WAIT = { timeoutMs: 30_000, intervalMs: 200 };
 

@@ -8,6 +8,7 @@ import { after, before, suite, test } from 'node:test';
 import { copyCheckout } from '../harness/checkout-copy.ts';
 import { BrokerProcess } from '../harness/broker-process.ts';
 import { IN_CI, ROOT_DIRECTORY } from '../harness/environment.ts';
+import { isEvent } from '../harness/logged-events.ts';
 import { run, type RunResult } from '../harness/run.ts';
 import { freePort, temporaryDirectory } from '../harness/temporary.ts';
 
@@ -90,7 +91,7 @@ async function checkCommand(
     const server = ['--bootstrap-server', broker.bootstrap];
     const created = await runIn(directory, 'node', [...odradek, 'topics', 'create', 'spool', ...server]);
     assert.match(created.stdout, /Created topic spool/);
-    const told = broker.lines.some((line) => line.includes('The native addon is not used'));
+    const told = broker.lines.some(isEvent('node.native_addon_unavailable'));
     assert.equal(told, implementation === 'portable', broker.lines.join('\n'));
   } finally {
     assert.equal((await broker.stop()).code, 0);

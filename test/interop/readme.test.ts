@@ -7,6 +7,7 @@ import { type TestContext, test } from 'node:test';
 import { BrokerProcess } from '../harness/broker-process.ts';
 import { copyCheckout } from '../harness/checkout-copy.ts';
 import { ROOT_DIRECTORY, toolOrSkip } from '../harness/environment.ts';
+import { isEvent } from '../harness/logged-events.ts';
 import { run } from '../harness/run.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 import { eventually } from '../harness/wait.ts';
@@ -89,11 +90,9 @@ class Reader {
     });
     await broker.start();
     if (command.includes('--nodes'))
-      await eventually(
-        'the cluster is ready',
-        () => broker.lines.some((line) => line.includes('The cluster is ready')),
-        { timeoutMs: TIMEOUT_MS },
-      );
+      await eventually('the cluster is ready', () => broker.lines.some(isEvent('cluster.ready')), {
+        timeoutMs: TIMEOUT_MS,
+      });
     this.#t.after(() => broker.stop());
     this.#broker = broker;
   }

@@ -10,6 +10,7 @@ import { Metadata } from '../broker/apis.ts';
 import { BrokerProcess } from '../harness/broker-process.ts';
 import { ROOT_DIRECTORY, toolOrSkip } from '../harness/environment.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
+import { isEvent } from '../harness/logged-events.ts';
 import { withClient } from '../harness/node-content.ts';
 import { ODRADEK_PROGRAM } from '../harness/odradek-broker.ts';
 import { takePorts } from '../harness/ports.ts';
@@ -69,7 +70,7 @@ async function startCluster(t: TestContext): Promise<Node[]> {
     directory.remove();
   });
   await cluster.start();
-  const isReady = (): boolean => cluster.lines.some((line) => line.includes('The cluster is ready'));
+  const isReady = (): boolean => cluster.lines.some(isEvent('cluster.ready'));
   await eventually('the cluster is ready', isReady, DEADLINE);
   return ports.map((port, i) => ({ id: i + 1, port, address: `127.0.0.1:${port}` }));
 }

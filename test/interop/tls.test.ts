@@ -11,6 +11,7 @@ import { BrokerProcess } from '../harness/broker-process.ts';
 import { Cli } from '../harness/cli.ts';
 import { toolOrSkip } from '../harness/environment.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
+import { isEvent } from '../harness/logged-events.ts';
 import { ODRADEK_PROGRAM, prepareOdradek } from '../harness/odradek-broker.ts';
 import { takePorts } from '../harness/ports.ts';
 import { run } from '../harness/run.ts';
@@ -161,7 +162,7 @@ test('three commands make a cluster that speaks TLS alone', async (t) => {
   });
   cluster.launch();
   t.after(() => cluster.stop());
-  await eventually('the nodes', () => cluster.lines.some((line) => /cluster is ready/.test(line)), LIMIT);
+  await eventually('the nodes', () => cluster.lines.some(isEvent('cluster.ready')), LIMIT);
 
   const cli = new Cli(`${HOST}:${port}`);
   const config = ['--command-config', look.split(' ').at(-1) ?? ''];

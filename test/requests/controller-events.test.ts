@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EVENT_LEVELS } from '../../src/controller/cluster-events.ts';
+import { CLUSTER_EVENTS } from '../../src/controller/cluster-events.ts';
 import { BROKER_NODE, CONTROLLER_NODE, VirtualCluster } from './virtual-cluster.ts';
 
 /** Removes the controller's events from the log and returns them, one string each. */
 function takeEvents(cluster: VirtualCluster): string[] {
   return cluster.lines
     .splice(0)
-    .filter(({ message, component }) => component === 'controller' && message in EVENT_LEVELS)
-    .map(({ level, message, reason, brokerId, topic, partition, count }) => {
+    .filter(({ event = '', component }) => component === 'controller' && event in CLUSTER_EVENTS)
+    .map(({ level, event, reason, brokerId, topic, partition, count }) => {
       const subject = brokerId ?? topic ?? partition ?? (count === undefined ? '-' : `x${count}`);
-      return `${level} ${message}: ${subject} (${reason})`;
+      return `${level} ${event}: ${subject} (${reason})`;
     });
 }
 
@@ -22,8 +22,8 @@ function topicOn(name: string, ...partitions: number[][]) {
 test('the controller logs each change to brokers, topics and partitions with its reason', async () => {
   const cluster = await VirtualCluster.start();
   assert.deepEqual(takeEvents(cluster).slice(-2), [
-    'info Broker registered: 2 (BrokerRegistration request from broker 2)',
-    'info Broker unfenced: 2 (heartbeat from broker 2)',
+    'info controller.broker_registered: 2 (BrokerRegistration request from broker 2)',
+    'info controller.broker_unfenced: 2 (heartbeat from broker 2)',
   ]);
   const admin = await cluster.connect(CONTROLLER_NODE, 'admin');
   await cluster.call(admin, 'CreateTopics', 7, { topics: [topicOn('t', [2])], timeoutMs: 5_000 });
@@ -34,15 +34,15 @@ test('the controller logs each change to brokers, topics and partitions with its
   await cluster.call(admin, 'DeleteTopics', 5, { topicNames: ['t'], timeoutMs: 5_000 });
   await cluster.call(admin, 'UnregisterBroker', 0, { brokerId: BROKER_NODE });
   assert.deepEqual(takeEvents(cluster), [
-    'info Topic created: t (CreateTopics request)',
-    'info Reassignment started: t-0 (AlterPartitionReassignments request)',
-    'info Reassignment completed: t-0 (AlterPartition request from broker 2)',
-    'info ISR expanded: t-0 (AlterPartition request from broker 2)',
-    'info Broker entered controlled shutdown: 2 (controlled shutdown of broker 2)',
-    'info Partition leader elected: t-0 (controlled shutdown of broker 2)',
-    'info Broker shut down: 2 (controlled shutdown of broker 2)',
-    'info Topic deleted: t (DeleteTopics request)',
-    'info Broker unregistered: 2 (UnregisterBroker request)',
+    'info controller.topic_created: t (CreateTopics request)',
+    'info controller.reassignment_started: t-0 (AlterPartitionReassignments request)',
+    'info controller.reassignment_completed: t-0 (AlterPartition request from broker 2)',
+    'info controller.isr_expanded: t-0 (AlterPartition request from broker 2)',
+    'info controller.broker_shutting_down: 2 (controlled shutdown of broker 2)',
+    'info controller.leader_elected: t-0 (controlled shutdown of broker 2)',
+    'info controller.broker_shut_down: 2 (controlled shutdown of broker 2)',
+    'info controller.topic_deleted: t (DeleteTopics request)',
+    'info controller.broker_unregistered: 2 (UnregisterBroker request)',
   ]);
   await cluster.stop();
 });
@@ -56,8 +56,8 @@ test('fencing logs a warning, and one summary line for many partitions', async (
   cluster.silence(BROKER_NODE);
   await cluster.pass(10_000);
   assert.deepEqual(takeEvents(cluster).sort(), [
-    'info ISR shrunk: replicated-0 (broker session expired)',
-    'warn Broker fenced: 2 (broker session expired)',
-    'warn Partition offline: x11 (broker session expired)',
+    'info controller.isr_shrunk: replicated-0 (broker session expired)',
+    'warn controller.broker_fenced: 2 (broker session expired)',
+    'warn controller.partition_offline: x11 (broker session expired)',
   ]);
 });

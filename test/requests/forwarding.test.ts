@@ -101,7 +101,7 @@ test('a token that the metadata log cannot store is rejected', async () => {
 });
 
 test('a forwarded request that fails in its handler does not close the connection of the broker', async () => {
-  expectErrors(/A forwarded request failed/);
+  expectErrors('request.forwarded_failed');
   const cluster = await VirtualCluster.start();
   const broker = await cluster.connect(CONTROLLER_NODE, null, 'CONTROLLER');
   const name = 'x'.repeat(20_000);
@@ -114,8 +114,8 @@ test('a forwarded request that fails in its handler does not close the connectio
   const response = await cluster.call(broker, 'Envelope', 0, request);
   assert.equal(errorName(Number(response['errorCode'])), 'UNKNOWN_SERVER_ERROR');
   assert.deepEqual(
-    cluster.errors.map(({ message }) => message),
-    ['A forwarded request failed'],
+    cluster.errors.map(({ event }) => event),
+    ['request.forwarded_failed'],
   );
   await cluster.stop();
 });

@@ -43,6 +43,7 @@ import { batchOf, Bench, compute } from '../broker/records.ts';
 import { TestClient } from '../broker/test-client.ts';
 import { virtualWorld } from '../broker/worlds.ts';
 import { expectErrors } from '../harness/error-guard.ts';
+import { isEvent } from '../harness/logged-events.ts';
 
 const BROKER = 4;
 const TOPIC = 2;
@@ -173,11 +174,7 @@ test('a producer id beyond all that are given is refused, and ends no broker', a
 });
 
 test('what no coordinator can take up is written by administrators alone, and ends no broker', async () => {
-  expectErrors(
-    /A replica has a damaged batch/,
-    /A coordinator cannot be loaded/,
-    /A damaged batch cannot be repaired/,
-  );
+  expectErrors('replica.corrupt', 'coordinator.load_failed', 'replica.unrepairable');
   const world = virtualWorld();
   const settings = {
     'authorizer.class.name': STANDARD_AUTHORIZER,
@@ -235,7 +232,7 @@ test('what no coordinator can take up is written by administrators alone, and en
   await world.wait(broker.close());
   const again = await clientOf('alley', await world.start(settings));
   await world.pass(1_000);
-  assert.ok(world.lines.some(({ message }) => message.startsWith('A coordinator cannot be loaded')));
+  assert.ok(world.lines.some(isEvent('coordinator.load_failed')));
   const { topics } = await world.wait(again.call(Metadata, 12, { topics: null }));
   assert.equal(topics.length, 1, 'the broker serves');
   await world.end();

@@ -14,10 +14,12 @@ import { expectErrors } from '../harness/error-guard.ts';
 import { LOG_DIR, VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 
 expectErrors(
-  /Writing to the log failed/,
-  /Log is offline/,
-  /A partition has no log/,
-  /A log directory .*offline.*t-0: ENOENT/,
+  'log.append_failed',
+  'log.offline',
+  'replica.offline',
+  { event: 'log_dir.failed', matching: /t-0: ENOENT/ },
+  { event: 'log_dir.open_failed', matching: /t-0: ENOENT/ },
+  { event: 'broker.log_dir_offline', matching: /t-0: ENOENT/ },
 );
 
 /** Far below replica.lag.time.max.ms and the broker session timeout: neither may be what ends an outage. */

@@ -12,7 +12,7 @@ import { buildBatch } from '../../src/records/builder.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 import { LOG_DIR, VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 
-expectErrors(/no tiered storage/);
+expectErrors('replica.tiered_unsupported');
 
 const PARTITION_DIR = `${LOG_DIR}/t-0`;
 const CONTROLLER_ID = 9;
@@ -83,7 +83,7 @@ for (const wasClean of [true, false])
     assert.equal(disk.exists(`${LOG_DIR}/.kafka_cleanshutdown`), wasClean);
     const errors = cluster.lines.filter((line) => line.includes('"level":"error"'));
     assert.equal(errors.length, 1);
-    assert.match(errors[0] ?? '', /tiered topic.*"topic":"t"/);
+    assert.match(errors[0] ?? '', /"topic":"t".*"event":"replica\.tiered_unsupported"/);
   });
 
 test('a new replica of a tiered topic is reported as lost and not created', async () => {

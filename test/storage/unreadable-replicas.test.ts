@@ -5,13 +5,9 @@ import { FIND_COORDINATOR, OFFSET_FETCH } from '../../src/client/group-apis.ts';
 import { LOST_DIRECTORY } from '../../src/metadata/directory-id.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 import { LOG_DIR, VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
+import { isEvent } from '../harness/logged-events.ts';
 
-expectErrors(
-  /Reading the log failed/,
-  /read error EIO/,
-  /cannot be repaired/,
-  /A coordinator cannot be loaded/,
-);
+expectErrors('log.read_failed', /read error EIO/, 'replica.unrepairable', 'coordinator.load_failed');
 
 const FIRST_SEGMENT = `${'0'.repeat(20)}.log`;
 
@@ -164,6 +160,6 @@ test('a valid batch that no coordinator can decode is not treated as disk corrup
   await cluster.stopNode(leader());
   const { leaderEpoch } = cluster.partition('__consumer_offsets');
   await cluster.pass(5000);
-  assert.ok(cluster.lines.some((line) => line.includes('A coordinator cannot be loaded')));
+  assert.ok(cluster.lines.some(isEvent('coordinator.load_failed')));
   assert.equal(cluster.partition('__consumer_offsets').leaderEpoch, leaderEpoch);
 });

@@ -2,6 +2,7 @@
 // Apache Kafka answers to the same requests is compared in test/interop/acl-table.test.ts.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { isEvent } from '../../../test/harness/logged-events.ts';
 import { STANDARD_AUTHORIZER } from '../../config/authorizers.ts';
 import { ApiKey, apiByKey } from '../../protocol/api-keys.ts';
 import { TestClient } from '../../../test/broker/test-client.ts';
@@ -163,7 +164,7 @@ test('the audit log tells who makes and deletes topics, also by a right for the 
     6,
     { topics: [{ name: 'a', topicId: 'AAAAAAAAAAAAAAAAAAAAAA' }], timeoutMs: 1_000 },
   ]);
-  const told = world.lines.filter(({ message }) => message === 'Access decision');
+  const told = world.lines.filter(isEvent('acl.decision'));
   assert.deepEqual(
     told.map(({ fields }) => [fields['request'], fields['result'], fields['principal']]),
     [

@@ -201,7 +201,10 @@ export class Lifecycle implements MetadataPublisher {
       this.#isRefreshing = false;
       const code = response?.errorCode ?? errorCode;
       if (code !== ErrorCode.NONE)
-        logger.warn('The controller did not take the directories of this broker', { error: errorName(code) });
+        logger.warn("Failed to register this broker's log directories with the controller", {
+          event: 'broker.registration_update_failed',
+          error: errorName(code),
+        });
     });
   }
 
@@ -251,10 +254,11 @@ export class Lifecycle implements MetadataPublisher {
     if (mayPass && nowMs + RETRY_MS < this.#deadlineMs) {
       const why =
         code === ErrorCode.DUPLICATE_BROKER_REGISTRATION
-          ? `another broker with node.id ${this.#options.brokerId} runs, or did until a moment ago`
+          ? `another broker with node.id ${this.#options.brokerId} is running, or its session has not expired yet`
           : errorName(code);
       // Tried again so soon that only the first of a kind is worth a line.
-      if (code !== this.#refusal) logger.warn(`The controller does not take the registration yet: ${why}`);
+      if (code !== this.#refusal)
+        logger.warn('Broker registration failed; retrying', { event: 'broker.registration_failed', why });
       this.#refusal = code;
       wheel.schedule(this.#timer, nowMs + RETRY_MS);
       return;
@@ -277,7 +281,10 @@ export class Lifecycle implements MetadataPublisher {
   #continueLeaving(): void {
     const why = this.#whyStopWaiting();
     if (why === null) return this.#heartbeat();
-    this.#options.logger.warn('Controlled shutdown did not complete; stopping without it', { why });
+    this.#options.logger.warn('Controlled shutdown did not complete; shutting down anyway', {
+      event: 'broker.controlled_shutdown_failed',
+      why,
+    });
     return this.stop();
   }
 
@@ -318,7 +325,10 @@ export class Lifecycle implements MetadataPublisher {
       const code = response?.errorCode ?? errorCode;
       if (code !== ErrorCode.NONE || response === null) {
         if (code !== this.#refusal)
-          this.#options.logger.warn('Heartbeat to the controller failed', { error: errorName(code) });
+          this.#options.logger.warn('Heartbeat to the controller failed', {
+            event: 'broker.heartbeat_failed',
+            error: errorName(code),
+          });
         this.#refusal = code;
         this.#again(code === ErrorCode.REQUEST_TIMED_OUT ? 0 : RETRY_MS);
         return;
@@ -340,7 +350,8 @@ export class Lifecycle implements MetadataPublisher {
   #followFencing(isFenced: boolean): void {
     const { heartbeatIntervalMs, logger } = this.#options;
     if (isFenced) {
-      if (this.#state === 'active') logger.warn('The controller has fenced this broker');
+      if (this.#state === 'active')
+        logger.warn('The controller fenced this broker', { event: 'broker.fenced' });
       this.#state = 'registered';
       this.#again(Math.min(RETRY_MS, heartbeatIntervalMs));
       return;

@@ -39,6 +39,10 @@ export class IneffectiveConfigs implements MetadataPublisher {
     const why = isStatic ? 'it is taken from the configuration of this node' : whyIneffective('broker', base);
     if (why === null) return;
     this.#told.add(name);
-    this.#logger.warn(`${name} is set in the metadata and has no effect: ${why}`);
+    this.#logger.warn('Dynamic configuration in the cluster metadata has no effect', {
+      event: 'config.dynamic_ignored',
+      setting: name,
+      why,
+    });
   }
 }

@@ -42,14 +42,16 @@ export class InternalTopicReplicas implements MetadataPublisher {
     if (replicas >= configured || replicas >= image.cluster.brokers.size) return;
     this.#told.add(topic);
     if (isSingleNodeDefault) {
-      this.#logger.warn('An internal topic has the replication factor of a single node in a cluster', {
+      this.#logger.warn('Internal topic uses the single-node replication factor in a multi-node cluster', {
+        event: 'topic.internal_single_node_default',
         topic,
         replicas,
         remedy: `set ${setting}, restart this broker, and run odradek topics reassign --internal`,
       });
       return;
     }
-    this.#logger.warn('An internal topic has fewer replicas than configured', {
+    this.#logger.warn('Internal topic has fewer replicas than configured', {
+      event: 'topic.internal_under_replicated',
       topic,
       replicas,
       [setting]: configured,

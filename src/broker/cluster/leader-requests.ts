@@ -145,7 +145,11 @@ export class LeaderRequests {
   #errorCodeOf({ reason, message }: ClientError, api: string): ErrorCode {
     const errorCode = PERMANENT_FAILURES[reason];
     if (errorCode === undefined) return ErrorCode.NOT_CONTROLLER;
-    this.#options.logger.warn('Request to the controller failed and is not retried', { api, why: message });
+    this.#options.logger.warn('Request to the controller failed and will not be retried', {
+      event: 'broker.controller_request_failed',
+      api,
+      why: message,
+    });
     return errorCode;
   }
 }

@@ -35,7 +35,8 @@ export function forwardLocally<Request, Response>(
     frame = Buffer.concat(call.encode(apiVersion, 0, 'forwarding', body) as Buffer[]);
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error;
-    logger.warn('Request to the controller failed and is not retried', {
+    logger.warn('Request to the controller failed and will not be retried', {
+      event: 'broker.controller_request_failed',
       api: call.name,
       why: error.message,
     });

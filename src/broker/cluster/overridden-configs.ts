@@ -66,7 +66,8 @@ export class OverriddenConfigs implements MetadataPublisher {
   #warn(setting: string, effective: string | null, remedy: string): void {
     if (this.#warned.has(setting)) return;
     this.#warned.add(setting);
-    this.#logger.warn('A value stored in the cluster metadata overrides the static configuration', {
+    this.#logger.warn('Dynamic configuration in the cluster metadata overrides the static configuration', {
+      event: 'config.static_overridden',
       setting,
       effective,
       remedy,

@@ -101,7 +101,12 @@ export function createInternalTopic(
     );
     if (failure !== undefined) {
       const { errorCode, errorMessage } = failure;
-      logger.warn('An internal topic cannot be made', { topic: settings.name, errorCode, why: errorMessage });
+      logger.warn('Failed to create internal topic', {
+        event: 'topic.internal_creation_failed',
+        topic: settings.name,
+        errorCode,
+        why: errorMessage,
+      });
     }
     partitions.whenSettled(done);
   };

@@ -157,7 +157,7 @@ test('offsets are not taken while fewer replicas are in sync than min.insync.rep
 });
 
 test('a coordinator whose timer throws is reloaded from its log', () => {
-  expectErrors(/Coordinator failed; reloading/);
+  expectErrors('coordinator.failed');
   const bench = new Bench();
   bench.lead(1);
   bench.run();

@@ -1,6 +1,6 @@
 import { BrokerError } from '../../base/broker-error.ts';
 import { ErrorCode } from '../../base/errors.ts';
-import type { Logger } from '../../base/logger.ts';
+import type { LogFields, Logger } from '../../base/logger.ts';
 import type { Random } from '../../base/random.ts';
 import { CallbackTimer, type TimerWheel } from '../../base/timer-wheel.ts';
 import type { Coordinator, ShardContext } from '../../coordinator/runtime/coordinator.ts';
@@ -70,7 +70,11 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
         lingerMs: options.lingerMs,
         writeTimeoutMs: options.writeTimeoutMs,
         onWork: () => options.wakes.wake(this),
-        onError: (error) => this.#logError('Coordinator operation failed', error),
+        onError: (error) =>
+          options.logger.error('Coordinator operation failed', {
+            event: 'coordinator.operation_failed',
+            ...this.#errorFields(error),
+          }),
       },
       this.now(),
     );
@@ -119,16 +123,19 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
     try {
       work();
     } catch (error) {
-      const { clock } = this.#options;
-      this.#logError('Coordinator failed; reloading its partition', error);
+      const { clock, logger } = this.#options;
+      logger.error('Coordinator failed; reloading its partition', {
+        event: 'coordinator.failed',
+        ...this.#errorFields(error),
+      });
       this.close();
       clock.schedule(clock.monotonicMs() + RELOAD_BACKOFF_MS, this.#onLost);
     }
   }
 
-  #logError(message: string, error: unknown): void {
+  #errorFields(error: unknown): LogFields {
     const { topic, partition } = this.partition;
-    this.#options.logger.error(message, { topic, partition, error });
+    return { topic, partition, error };
   }
 
   /** Replays the partition; `done` is called once, also when that fails or the shard is closed meanwhile. */
@@ -148,19 +155,20 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
     return runSteps(clock, loadShard(load, progress), (error, endOffset) => {
       if (this.shard.state === 'closed') return done();
       if (error instanceof BrokerError && error.code === 'COORDINATOR_LOG_UNREADABLE') {
-        logger.warn('Cannot read a coordinator partition; retrying', { topic, partition, error });
+        logger.warn('Failed to read coordinator partition; retrying', {
+          event: 'coordinator.read_failed',
+          topic,
+          partition,
+          error,
+        });
         this.close();
         if (!log.offline) clock.schedule(clock.monotonicMs() + READ_RETRY_BACKOFF_MS, this.#onLost);
         return done();
       }
       if (error !== null || endOffset === undefined) {
         logger.error(
-          'A coordinator cannot be loaded; its clients are refused until another broker leads, or this one is started anew',
-          {
-            topic,
-            partition,
-            error,
-          },
+          'Failed to load coordinator partition; its requests are rejected until leadership moves or this broker restarts',
+          { event: 'coordinator.load_failed', topic, partition, error },
         );
         this.close();
         return done();
@@ -168,7 +176,13 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
       this.#guard(() => this.shard.loaded(endOffset, this.partition.highWatermark, this.now()));
       if (progress.records > 0) {
         const durationMs = Math.round(clock.monotonicMs() - startMs);
-        logger.info('Loaded a coordinator', { topic, partition, ...progress, durationMs });
+        logger.info('Loaded coordinator partition', {
+          event: 'coordinator.loaded',
+          topic,
+          partition,
+          ...progress,
+          durationMs,
+        });
       }
       this.onWake();
       return done();
@@ -234,6 +248,7 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
     if (!this.shard.appended(baseOffset)) {
       const { topic, partition } = this.partition;
       this.#options.logger.warn('Another writer appended to a coordinator partition; reloading it', {
+        event: 'coordinator.unexpected_append',
         topic,
         partition,
       });
@@ -245,7 +260,13 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
 
   #failed(errorCode: ErrorCode, why: string | null): void {
     const { topic, partition } = this.partition;
-    this.#options.logger.warn('A coordinator cannot write', { topic, partition, errorCode, why });
+    this.#options.logger.warn('Failed to write to coordinator partition', {
+      event: 'coordinator.write_failed',
+      topic,
+      partition,
+      errorCode,
+      why,
+    });
     this.shard.appendFailed(errorCode, this.now());
     this.#options.wakes.wake(this);
   }

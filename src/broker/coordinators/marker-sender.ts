@@ -233,7 +233,8 @@ export class MarkerSender {
   #warn({ ending, topic, partition }: Due, errorCode: number): void {
     if (ending.hasWarned) return;
     ending.hasWarned = true;
-    this.#options.logger.warn('Failed to write a transaction marker; retrying', {
+    this.#options.logger.warn('Failed to write transaction marker; retrying', {
+      event: 'transaction.marker_write_failed',
       transactionalId: ending.ended.transactionalId,
       topic,
       partition,
@@ -244,10 +245,10 @@ export class MarkerSender {
   #fenced(ending: Ending, errorCode: number): void {
     if (ending.cancelled) return;
     const { transactionalId } = ending.ended;
-    this.#options.logger.info('Another coordinator has ended a transaction', {
-      transactionalId,
-      error: errorName(errorCode),
-    });
+    this.#options.logger.info(
+      'Transaction marker was fenced by a newer epoch; cancelling the remaining markers',
+      { event: 'transaction.marker_fenced', transactionalId, error: errorName(errorCode) },
+    );
     this.#cancel(ending);
   }
 }

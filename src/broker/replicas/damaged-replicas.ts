@@ -66,13 +66,25 @@ export class DamagedReplicas {
     if (known !== undefined) known.task.soundOffset = Math.min(known.task.soundOffset, offset);
     if (log === null || known !== undefined) return;
     counters.damagedReplicas++;
-    logger.error('A replica has a damaged batch', { topic, partition: index, offset, what, path: log.path });
+    logger.error('Replica has a corrupt batch; check the disk', {
+      event: 'replica.corrupt',
+      topic,
+      partition: index,
+      offset,
+      what,
+      path: log.path,
+    });
     const damaged = this.#add(partition, offset, false);
     const now = image().topics.byId(topicId)?.partition(index);
     if (now !== undefined && damageStep(damaged.task, brokerId, now) === 'report') partition.withhold(offset);
     // Before the metadata calls it lost, so that a start between the two knows why it does.
     log.damage.remember(offset, (error) => {
-      if (error !== null) logger.warn('The next start will not know of the damage', { topic, error });
+      if (error !== null)
+        logger.warn('Failed to persist the corruption marker; it will not survive a restart', {
+          event: 'replica.corruption_marker_write_failed',
+          topic,
+          error,
+        });
       damaged.isRemembered = true;
       const registration = image().topics.byId(topicId)?.partition(index);
       if (registration !== undefined) this.#act(partition, registration);
@@ -134,7 +146,12 @@ export class DamagedReplicas {
     const { image, logger } = this.#options;
     const { topic, topicId, partition: index } = partition;
     const replaced = this.#damaged.get(partition)?.task.replaced ?? 0;
-    logger.info('A damaged log is repaired', { topic, partition: index, replacedBatches: replaced });
+    logger.info('Repaired corrupt replica', {
+      event: 'replica.repaired',
+      topic,
+      partition: index,
+      replacedBatches: replaced,
+    });
     const registration = image().topics.byId(topicId)?.partition(index);
     if (registration !== undefined) this.#act(partition, registration);
   }
@@ -179,7 +196,8 @@ export class DamagedReplicas {
     if (damaged.isAlarmRaised) return;
     damaged.isAlarmRaised = true;
     const { topic, partition: index, log } = partition;
-    this.#options.logger.error('A damaged batch cannot be repaired: no other replica is in sync', {
+    this.#options.logger.error('Cannot repair corrupt batch: no other replica is in sync', {
+      event: 'replica.unrepairable',
       topic,
       partition: index,
       offset: damaged.offset,

@@ -97,7 +97,8 @@ export class DirectoryAssignments {
   #failed(errorCode: number): void {
     const { clock, logger } = this.#options;
     if (errorCode === ErrorCode.UNSUPPORTED_VERSION) return this.#pending.clear();
-    logger.warn('The controller was not told where replicas lie; it is asked again', {
+    logger.warn('Failed to report replica directory assignments to the controller; retrying', {
+      event: 'replica.directory_assignment_failed',
       error: errorName(errorCode),
     });
     this.#retry = clock.schedule(clock.monotonicMs() + RETRY_MS, () => {

@@ -144,7 +144,12 @@ export class FailedReplicas {
     if (!this.#steppedAside.has(partition)) {
       history.backoffMs = Math.min(Math.max(2 * history.backoffMs, FIRST_BACKOFF_MS), MAX_BACKOFF_MS);
       const { topic, partition: index } = partition;
-      logger.warn('Replica cannot write and is leaving the ISR', { topic, partition: index, error });
+      logger.warn('Replica cannot write and is leaving the ISR; check the disk', {
+        event: 'replica.failed',
+        topic,
+        partition: index,
+        error,
+      });
     }
     this.#track(partition);
     this.#report(partition, registration, LOST_DIRECTORY);
@@ -161,7 +166,11 @@ export class FailedReplicas {
     if (clock.monotonicMs() < failedAtMs + backoffMs) return;
     if (directoryOf(registration, brokerId) === log.directoryId) {
       this.#steppedAside.delete(partition);
-      logger.info('Replica is back in service', { topic: partition.topic, partition: partition.partition });
+      logger.info('Replica is back in service', {
+        event: 'replica.restored',
+        topic: partition.topic,
+        partition: partition.partition,
+      });
     } else if (registration.isr.includes(brokerId) && this.#hasFreeSpace(log.directory))
       this.#report(partition, registration, log.directoryId);
   }

@@ -116,12 +116,10 @@ export class IsrChanges {
   }
 
   #failed(errorCode: number): void {
-    this.#options.logger.debug(
-      'The controller did not answer which replicas are in sync; it is asked again',
-      {
-        error: errorName(errorCode),
-      },
-    );
+    this.#options.logger.debug('AlterPartition request failed; retrying', {
+      event: 'replica.alter_partition_failed',
+      error: errorName(errorCode),
+    });
     this.#retryLater();
   }
 

@@ -295,7 +295,11 @@ export class Partitions implements MetadataPublisher {
   #rejectTiered(topic: TopicPartitions, partition: Partition, registration: PartitionRegistration): void {
     const reason = 'this version has no tiered storage; move its replicas to Apache Kafka brokers';
     if (!this.#tiered.has(topic))
-      this.#options.logger.error('Replicas of a tiered topic are offline', { topic: topic.name, reason });
+      this.#options.logger.error('Replicas of a tiered topic are offline', {
+        event: 'replica.tiered_unsupported',
+        topic: topic.name,
+        reason,
+      });
     this.#tiered.add(topic);
     this.#pending.delete(partition);
     this.#lacking.delete(partition);
@@ -533,7 +537,12 @@ export class Partitions implements MetadataPublisher {
       const lacksRoom = error.cause instanceof DiskError && isShortage(error.cause);
       if (work.isRetry !== true) {
         const { partition: index } = partition;
-        logger.error('A partition has no log and is offline', { topic: topic.name, partition: index, error });
+        logger.error('Failed to open or create the log; partition is offline', {
+          event: 'replica.offline',
+          topic: topic.name,
+          partition: index,
+          error,
+        });
       }
       partition.markOffline();
       if (lacksRoom) this.#retryLater(work, error);

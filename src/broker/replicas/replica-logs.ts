@@ -86,7 +86,10 @@ export class ReplicaLogs {
       return log;
     }
     if (log !== null) {
-      this.#logger.warn('Deleting the log of an earlier topic of the same name', { path: log.path });
+      this.#logger.warn('Deleting the log of an earlier topic with the same name', {
+        event: 'replica.stale_log_deleted',
+        path: log.path,
+      });
       this.#logs.delete(topic, partition);
     }
     return this.#make(wanted, config);
@@ -100,7 +103,11 @@ export class ReplicaLogs {
       this.#logs.delete(topic, partition);
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
-      this.#logger.error('A deleted partition leaves files behind', { path: log.path, error });
+      this.#logger.error('Failed to remove the files of a deleted partition', {
+        event: 'replica.delete_failed',
+        path: log.path,
+        error,
+      });
     }
   }
 

@@ -115,7 +115,11 @@ export class ReplicaMoves {
       if (baseOffset === null) return ErrorCode.KAFKA_STORAGE_ERROR;
       const future = logs.futures.create(log, directory, baseOffset);
       log.takeCut();
-      logger.info('A replica is being moved', { from: log.path, to: future.path });
+      logger.info('Moving replica to another log directory', {
+        event: 'replica.move_started',
+        from: log.path,
+        to: future.path,
+      });
       this.#moves.add({
         partition,
         log,
@@ -130,7 +134,12 @@ export class ReplicaMoves {
       return ErrorCode.NONE;
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      logger.warn('A replica cannot be moved', { path: log.path, to: directory.path, error });
+      logger.warn('Failed to start moving replica to another log directory', {
+        event: 'replica.move_start_failed',
+        path: log.path,
+        to: directory.path,
+        error,
+      });
       return ErrorCode.KAFKA_STORAGE_ERROR;
     }
   }
@@ -255,7 +264,11 @@ export class ReplicaMoves {
           return this.#giveUp(move, failure.message, done);
         this.#moves.delete(move);
         move.cancelled = true;
-        logger.info('A replica was moved', { from, to: future.path });
+        logger.info('Moved replica to another log directory', {
+          event: 'replica.move_completed',
+          from,
+          to: future.path,
+        });
         done(future);
         if (!partition.stopped) onMoved(partition, future.directoryId);
         else if (!this.#closed) logs.delete(log.topic, log.partition);
@@ -271,7 +284,8 @@ export class ReplicaMoves {
 
   #fail(move: Move, reason: string): void {
     if (this.#isOver(move)) return;
-    this.#options.logger.error('A replica could not be moved', {
+    this.#options.logger.error('Failed to move replica to another log directory', {
+      event: 'replica.move_failed',
       path: move.log.path,
       to: move.future.directory.path,
       reason,

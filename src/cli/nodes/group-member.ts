@@ -31,7 +31,7 @@ export class GroupMember {
    */
   async serve(service: Omit<Service, 'human'>, system: ServeSystem): Promise<void> {
     this.#onLost = () => {
-      service.logger.error('Stopping at once: the process that started this node has ended');
+      service.logger.error('Parent process exited; stopping immediately', { event: 'node.parent_exited' });
       system.exit(EXIT_FAILURE);
     };
     const startBroker = async (signal: AbortSignal): Promise<RunningBroker> => {

@@ -74,7 +74,11 @@ export class NodeGroup {
       });
       const member: Member = { node, program, state: 'starting', onLeft: () => undefined };
       this.#members.push(member);
-      this.#logger.info('Starting a node', { nodeId: node.nodeId, pid: program.pid });
+      this.#logger.info('Starting node', {
+        event: 'cluster.node_starting',
+        nodeId: node.nodeId,
+        pid: program.pid,
+      });
     }
   }
 
@@ -99,14 +103,21 @@ export class NodeGroup {
     const { nodeId, command } = member.node;
     const end = { nodeId, pid: member.program.pid, ...(signal === null ? { code } : { signal }) };
     if (!this.#isReady) {
-      this.#logger.error('A node did not start; the others are stopped', end);
+      this.#logger.error('Node failed to start; stopping the other nodes', {
+        event: 'cluster.node_start_failed',
+        ...end,
+      });
       if (left.length === 0) this.#system.exit(EXIT_FAILURE);
       else void this.#stop(EXIT_FAILURE);
     } else if (left.length === 0) {
-      this.#logger.error('The last node has ended', end);
+      this.#logger.error('Last node exited', { event: 'cluster.last_node_exited', ...end });
       this.#system.exit(EXIT_FAILURE);
     } else {
-      this.#logger.warn('A node has ended; the others go on', { ...end, startAgain: command });
+      this.#logger.warn('Node exited; the other nodes keep running', {
+        event: 'cluster.node_exited',
+        ...end,
+        startAgain: command,
+      });
     }
   }
 
@@ -114,10 +125,16 @@ export class NodeGroup {
     const nowMs = this.#system.uptimeMs();
     if (this.#signalledMs === 0) {
       this.#signalledMs = nowMs;
-      this.#logger.info('Stopping all nodes; a second signal stops at once', { signal });
+      this.#logger.info('Shutting down all nodes; send the signal again to stop immediately', {
+        event: 'cluster.stopping',
+        signal,
+      });
       if (this.#exitCode === null) void this.#stop(0);
     } else if (nowMs >= this.#signalledMs + SAME_SIGNAL_MS) {
-      this.#logger.warn('Stopping at once', { signal });
+      this.#logger.warn('Received a second signal; stopping immediately', {
+        event: 'node.forced_stop',
+        signal,
+      });
       for (const { program } of this.#members) program.kill();
       this.#system.exit(EXIT_SIGNAL_BASE + SIGNAL_NUMBERS[signal]);
     }
@@ -136,7 +153,7 @@ export class NodeGroup {
   }
 
   #end(exitCode: number): void {
-    if (exitCode === 0) this.#logger.info('All nodes have stopped cleanly');
+    if (exitCode === 0) this.#logger.info('All nodes stopped cleanly', { event: 'cluster.stopped' });
     this.#system.exit(exitCode);
   }
 }

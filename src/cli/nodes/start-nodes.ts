@@ -74,13 +74,17 @@ export async function startNodes(flags: StartFlags, count: string): Promise<void
     onReady() {
       const introduction = secured?.introduce(listeners, logger);
       logger.info('The cluster is ready', {
+        event: 'cluster.ready',
         connectTo: addresses.join(),
         data: directory,
         commandConfig: introduction?.commandConfig,
         startMs: Math.round(uptimeMs()),
       });
       tellReady((error) =>
-        logger.warn('The service manager could not be told that this is ready', { error }),
+        logger.warn('Failed to notify the service manager of readiness', {
+          event: 'node.notify_failed',
+          error,
+        }),
       );
       if (!human) return;
       const out = lineSink('stdout');
@@ -125,7 +129,8 @@ function startNode(
     },
   });
   disk.replaceFile(file, Buffer.from(`${program.pid}\n`), (error) => {
-    if (error !== null) logger.warn('A process id could not be written', { file, error });
+    if (error !== null)
+      logger.warn('Failed to write PID file', { event: 'cluster.pid_file_write_failed', file, error });
   });
   return program;
 }

@@ -67,7 +67,10 @@ export class SecuredStart {
       this.#certificates.tellServers(servers.join());
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
-      logger.warn('The files for clients do not name the brokers', { error });
+      logger.warn('Failed to write the bootstrap servers to the client configuration files', {
+        event: 'tls.client_config_write_failed',
+        error,
+      });
     }
     const commandConfig = this.#certificates.propertiesOf(SecuredUser.ADMIN);
     return { commandConfig, lines: this.#linesFor(servers, serversOf('SASL_SSL')) };

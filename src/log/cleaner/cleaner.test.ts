@@ -206,7 +206,7 @@ test('the checkpoint has Kafka’s form, survives a restart, and forgets a log t
 });
 
 test('a log with a wrong byte is told of and left alone, and others are cleaned', () => {
-  expectErrors(/A log cannot be cleaned and is left alone until it is repaired, or the next start/);
+  expectErrors('cleaner.uncleanable');
   const harness = opened();
   for (const topic of ['bad', 'worse', 'good']) {
     put(harness, 'a', '1', topic);

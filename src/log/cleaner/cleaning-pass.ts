@@ -344,7 +344,11 @@ export class CleaningPass {
       segment.removeFiles();
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      if (!this.#core.offline) this.#core.logger.warn('What a cleaner left could not be removed', { error });
+      if (!this.#core.offline)
+        this.#core.logger.warn('Failed to delete temporary log cleaner files', {
+          event: 'cleaner.temp_file_delete_failed',
+          error,
+        });
     }
   }
 }

@@ -135,7 +135,10 @@ export class LogCleaner {
     if (isSame) return;
     this.#settings = settings;
     this.#throttle.changeRate(settings.maxBytesPerSecond);
-    this.#environment.logger.info('Cleaners go on with other settings', { ...settings });
+    this.#environment.logger.info('Reconfigured the log cleaner', {
+      event: 'cleaner.reconfigured',
+      ...settings,
+    });
     for (const timer of this.#timers) this.#environment.clock.cancel(timer);
     this.#timers.clear();
     this.#rest();
@@ -310,7 +313,8 @@ export class LogCleaner {
       if (endOffset > range.firstDirtyOffset) this.#retries.delete(log);
       else this.#backOff(log, false);
       this.#logs.cleaned(log);
-      logger.info('A log is cleaned', {
+      logger.info('Compacted log', {
+        event: 'cleaner.completed',
         partition: partitionDirectoryName(log.topic, log.partition),
         from: range.firstDirtyOffset,
         to: endOffset,
@@ -332,12 +336,17 @@ export class LogCleaner {
     const { logger } = this.#environment;
     this.#backOff(log, error instanceof DiskError);
     const isExpected = error instanceof CleaningAborted || (error instanceof DiskError && log.offline);
-    if (isExpected) logger.debug('The cleaning of a log is given up', { path: log.path, error });
+    if (isExpected)
+      logger.debug('Log compaction aborted', { event: 'cleaner.aborted', path: log.path, error });
     else if (error instanceof UncleanableLog) {
       this.#giveUp(log, error);
       log.damage.report(log.logStartOffset, error.message);
     } else if (error instanceof DiskError && isShortage(error))
-      logger.warn('A log is not cleaned for want of room', { path: log.path, error });
+      logger.warn('Log compaction postponed: out of disk space or file descriptors', {
+        event: 'cleaner.out_of_resources',
+        path: log.path,
+        error,
+      });
     else if (error instanceof DiskError) {
       log.directory.fail(error);
     } else throw error;
@@ -352,11 +361,8 @@ export class LogCleaner {
 
   #giveUp(log: PartitionLog, error: Error): void {
     this.#environment.logger.error(
-      'A log cannot be cleaned and is left alone until it is repaired, or the next start',
-      {
-        path: log.path,
-        error,
-      },
+      'Log compaction failed; the partition is uncleanable until it is repaired or the broker restarts',
+      { event: 'cleaner.uncleanable', path: log.path, error },
     );
     this.#uncleanable.set(log, log.damage.repairs);
   }

@@ -56,7 +56,10 @@ export class LogDamage {
       if (disk.exists(this.#path)) disk.remove(this.#path);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      this.#core.logger.warn('The next start checks a log again that was repaired', { error });
+      this.#core.logger.warn(
+        'Failed to delete the corruption marker of a repaired log; the next startup will check it again',
+        { event: 'replica.corruption_marker_delete_failed', error },
+      );
     }
   }
 

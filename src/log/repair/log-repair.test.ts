@@ -232,7 +232,7 @@ test('a batch that is examined is told of if its checksum is wrong', () => {
 });
 
 test('a lookup that finds no batch in the active segment reports corruption', () => {
-  expectErrors(/Records are missing in a segment/);
+  expectErrors('log.records_missing_in_segment');
   const harness = new LogHarness({ config: { indexIntervalBytes: 1_000_000 } }).open();
   for (let i = 0; i < 3; i++) harness.produce(harness.log(), harness.batchOf(1_000));
   harness.close();

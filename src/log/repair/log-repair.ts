@@ -133,7 +133,10 @@ export class LogRepair {
       rewrite.into.segment.removeFiles();
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      this.#core.logger.debug('What a repair left is removed at the next start', { error });
+      this.#core.logger.debug('Failed to delete temporary repair files; the next startup will delete them', {
+        event: 'replica.repair_cleanup_failed',
+        error,
+      });
     }
   }
 

@@ -35,7 +35,11 @@ export function openDataLogs(context: NodeContext, options: DataLogsOptions): Pr
     logStartIntervalMs: config.get('log.flush.start.offset.checkpoint.interval.ms'),
     highWatermarkCheckpointIntervalMs: config.get('replica.high.watermark.checkpoint.interval.ms'),
     onDirectoryOffline: (directory: LogDirectory, cause: Error) => {
-      logger.error('A log directory failed and is offline', { path: directory.path, error: cause });
+      logger.error('Log directory is offline; its replicas are unavailable on this broker', {
+        event: 'broker.log_dir_offline',
+        path: directory.path,
+        error: cause,
+      });
       options.onDirectoryOffline(directory);
     },
   };

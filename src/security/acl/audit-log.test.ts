@@ -48,6 +48,7 @@ test('a refusal is one line with who, from where, what and the result', () => {
       resourceType: 'TOPIC',
       resource: 'orders',
       request: 'Produce',
+      event: 'acl.decision',
     },
   ]);
 });

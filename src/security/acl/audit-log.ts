@@ -63,7 +63,7 @@ export class AuditLog {
   /** Tells of a decision. */
   write({ connection, apiKey }: Requester, decision: AuditedDecision): void {
     const nowMs = this.#monotonicMs();
-    this.#forget(this.#clients, nowMs, 'Access decisions about one client were held back');
+    this.#forget(this.#clients, nowMs);
     const about = {
       result: decision.isAllowed ? 'allowed' : 'denied',
       principal: connection.principal,
@@ -81,7 +81,7 @@ export class AuditLog {
       resource: printable(decision.resourceName, MAX_NAME_LENGTH),
       request: apiKey === undefined ? '' : (apiByKey(apiKey)?.name ?? String(apiKey)),
     };
-    this.#forget(this.#written, nowMs, 'Access decision');
+    this.#forget(this.#written, nowMs);
     const key = JSON.stringify(fields);
     const before = this.#written.get(key);
     if (before !== undefined) {
@@ -90,7 +90,7 @@ export class AuditLog {
     }
     this.#written.set(key, { atMs: nowMs, fields, heldBack: 0 });
     client.count++;
-    this.#logger.info('Access decision', fields);
+    this.#logger.info('Access decision', { event: 'acl.decision', ...fields });
   }
 
   #clientLines(fields: Written['fields'], nowMs: number): ClientLines {
@@ -104,11 +104,19 @@ export class AuditLog {
   }
 
   /** Forgets what may be written again, and says how often it was held back. */
-  #forget(written: Map<string, Written>, nowMs: number, message: string): void {
+  #forget(written: Map<string, Written>, nowMs: number): void {
     for (const [key, { atMs, fields, heldBack }] of written) {
       if (nowMs - atMs < REPEAT_INTERVAL_MS && written.size < MAX_REMEMBERED) return;
       written.delete(key);
-      if (heldBack > 0) this.#logger.info(message, { ...fields, heldBack });
+      if (heldBack === 0) continue;
+      if (written === this.#written)
+        this.#logger.info('Access decision', { event: 'acl.decision', ...fields, heldBack });
+      else
+        this.#logger.info('Suppressed access decisions for a client that exceeded the audit log limit', {
+          event: 'acl.decisions_suppressed',
+          ...fields,
+          heldBack,
+        });
     }
   }
 }

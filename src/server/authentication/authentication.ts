@@ -35,7 +35,11 @@ export class Authentication {
       endpoint,
       () => table.metadata,
       (problem) =>
-        peerLogger.warn('The identity provider cannot be asked', { problem, listener: listenerName }),
+        peerLogger.warn('Request to the OAuth identity provider failed', {
+          event: 'sasl.identity_provider_failed',
+          problem,
+          listener: listenerName,
+        }),
     );
     if (sasl !== null) {
       const services: SaslServices = {
@@ -72,8 +76,8 @@ export class Authentication {
 
   #refused({ listener, peerHost, peerPort }: Connection, subject: string | undefined): void {
     this.#options.peerLogger.warn(
-      'Refused a connection: no rule in ssl.principal.mapping.rules has a name for its certificate',
-      { subject, peer: `${peerHost}:${peerPort}`, listener },
+      'Rejected connection: no rule in ssl.principal.mapping.rules matches the client certificate',
+      { event: 'tls.principal_mapping_failed', subject, peer: `${peerHost}:${peerPort}`, listener },
     );
   }
 }

@@ -264,7 +264,8 @@ export class SaslSession implements Dispatcher, SaslExchange {
   #refuse(context: RequestContext<never>, body: object | null, reason: string): void {
     const { failureDelayMs, monotonicMs, peerLogger, wheel } = this.#services;
     const { listener, peerHost, peerPort } = this.#connection;
-    peerLogger.warn('Refused a login by SASL', {
+    peerLogger.warn('SASL authentication failed', {
+      event: 'sasl.authentication_failed',
       reason,
       mechanism: this.#login?.name,
       peer: `${peerHost}:${peerPort}`,

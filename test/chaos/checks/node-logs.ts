@@ -1,5 +1,6 @@
 /** Finds failed assertions, and errors that no injected fault explains, in the output of Odradek's nodes. */
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+import { eventOf, isEvent } from '../../harness/logged-events.ts';
 import type { Arena } from '../arena.ts';
 import type { History } from '../history.ts';
 
@@ -7,7 +8,9 @@ import type { History } from '../history.ts';
 const BUG = /AssertionFailure|"\w+Stack":|^\s+at /;
 const ERROR = /"level":"error"/;
 /** What a node reports when it has lost contact with the quorum or has no in-sync replica to turn to. */
-const CONSEQUENCE_OF_OUTAGE = /"message":"[^"]*(quorum|controller)/i;
+const isOutageEvent = isEvent('quorum.unavailable', 'controller.activation_failed', 'controller.offline');
+/** The same for released versions without event codes, which run during a rolling upgrade. */
+const OUTAGE_MESSAGE = /"message":"[^"]*(quorum|controller)/i;
 /** Counts repeats of a line that has been checked. It may be written long after the fault. */
 const REPEAT_SUMMARY = /"suppressed":\d/;
 const MAX_SHOWN_CHARACTERS = 1_500;
@@ -26,7 +29,8 @@ export const HEALTHY: Circumstances = { hasBrokenStorage: false, mayHaveLostQuor
 export function isUnexplained(line: string, { hasBrokenStorage, mayHaveLostQuorum }: Circumstances): boolean {
   if (BUG.test(line)) return true;
   if (!ERROR.test(line) || REPEAT_SUMMARY.test(line) || hasBrokenStorage) return false;
-  return !(mayHaveLostQuorum && CONSEQUENCE_OF_OUTAGE.test(line));
+  const isOutage = eventOf(line) === undefined ? OUTAGE_MESSAGE.test(line) : isOutageEvent(line);
+  return !(mayHaveLostQuorum && isOutage);
 }
 
 /** Follows the log files of all nodes. */

@@ -294,7 +294,12 @@ export class LeaderFetcher {
     const { counters, logger, leaderId } = this.#options;
     counters.failedReplicaFetches++;
     this.#session.lost();
-    if (this.#failures === 0) logger.info('A leader is not reached', { leaderId, why: error.message });
+    if (this.#failures === 0)
+      logger.info('Fetch request to the leader failed; retrying', {
+        event: 'replica.leader_unreachable',
+        leaderId,
+        why: error.message,
+      });
     this.#rest();
   }
 
@@ -395,7 +400,8 @@ export class LeaderFetcher {
     this.#session.leaveOut(follower);
     if (copy.failures === 0 && !PASSING.has(errorCode)) {
       const { topic, partition } = follower;
-      logger.warn('A replica does not follow its leader', {
+      logger.warn('Failed to replicate partition from its leader; retrying', {
+        event: 'replica.fetch_failed',
         topic,
         partition,
         leaderId,

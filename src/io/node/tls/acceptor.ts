@@ -122,7 +122,7 @@ export class TlsAcceptor {
 
   #report(peer: string, problem: string): void {
     const [address = ''] = peer.split(' ');
-    this.#tls.report('info', 'Refused a connection: its TLS handshake failed', { address, problem });
+    this.#tls.report('info', 'TLS handshake failed', { event: 'tls.handshake_failed', address, problem });
   }
 }
 

@@ -24,7 +24,10 @@ export function cipherList(suites: readonly string[], report: TlsReport): string
     );
   const skipped = suites.filter((suite) => !isKnown(suite) && !SIGNALING_SUITE.test(suite));
   if (skipped.length > 0)
-    report('warn', 'Ignoring unsupported cipher suites in ssl.cipher.suites', { suites: skipped.join() });
+    report('warn', 'Ignoring unsupported cipher suites in ssl.cipher.suites', {
+      event: 'tls.cipher_suites_ignored',
+      suites: skipped.join(),
+    });
   return usable.map(openSslName).join(':');
 }
 

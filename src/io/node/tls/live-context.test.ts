@@ -31,8 +31,8 @@ test('a renewed file holds for the next connection, and is looked at once a seco
   pass();
   assert.notEqual(serial(), before);
   assert.deepEqual(
-    reported.map(({ message }) => message),
-    ['Keys and certificates were renewed'],
+    reported.map(({ details }) => details['event']),
+    ['tls.reloaded'],
   );
 });
 
@@ -73,7 +73,7 @@ test('a certificate for another subject or fewer names is taken only where that 
 test('a certificate that has expired is told of, and used', (t) => {
   const { serial, reported } = following(t, certificateFor('node', ['a.example'], -0.01));
   assert.notEqual(serial(), undefined);
-  assert.match(reported[0]?.message ?? '', /has expired/);
+  assert.equal(reported[0]?.details['event'], 'tls.certificate_expired');
 });
 
 test('whatever path is named while the node runs, the former certificate stays and the reason is told', () => {
@@ -100,7 +100,7 @@ test('cipher suites and protocols that only Java has are skipped, as long as one
   assert.deepEqual([options.ciphers, options.minVersion], ['TLS_AES_256_GCM_SHA384', 'TLSv1.3']);
   assert.deepEqual(
     reported.map(({ details }) => details),
-    [{ suites: 'TLS_NO_SUCH_SUITE' }],
+    [{ event: 'tls.cipher_suites_ignored', suites: 'TLS_NO_SUCH_SUITE' }],
   );
   assert.throws(() => new LiveContext(tlsServer({ cipherSuites: cipherSuites.slice(1) })), {
     code: 'TLS_INVALID',

@@ -72,9 +72,11 @@ export class LiveContext<Settings extends TlsSettings> {
     for (const settings of this.#side.fallbacks?.() ?? []) {
       const loaded = this.#tryLoad(settings);
       if (loaded instanceof BrokerError) continue;
-      this.#side.report('warn', 'The dynamic TLS configuration cannot be loaded; using the static one', {
-        problem: first.message,
-      });
+      this.#side.report(
+        'warn',
+        'Failed to load the dynamic TLS configuration; using the static configuration',
+        { event: 'tls.dynamic_config_invalid', problem: first.message },
+      );
       return loaded;
     }
     throw first;
@@ -113,15 +115,14 @@ export class LiveContext<Settings extends TlsSettings> {
       const problem = error.message;
       this.#side.report(
         'warn',
-        'Keys and certificates were changed but cannot be used; the former ones stay',
-        {
-          problem,
-        },
+        'Failed to reload the keystore or truststore; keeping the previous certificates',
+        { event: 'tls.reload_failed', problem },
       );
       return;
     }
     const [certificate] = this.#loaded.identity?.chain ?? [];
-    this.#side.report('info', 'Keys and certificates were renewed', {
+    this.#side.report('info', 'Reloaded TLS keys and certificates', {
+      event: 'tls.reloaded',
       subject: subjectLine(certificate),
       validTo: certificate?.validTo ?? '',
     });
@@ -135,12 +136,17 @@ export class LiveContext<Settings extends TlsSettings> {
     const nowMs = Date.now();
     const subject = subjectLine(certificate);
     if (Date.parse(validTo) < nowMs)
-      this.#side.report('warn', 'The certificate has expired; others will refuse it', { subject, validTo });
-    else if (Date.parse(validFrom) > nowMs)
-      this.#side.report('warn', 'The certificate is not valid yet; others will refuse it', {
+      this.#side.report('warn', 'TLS certificate has expired and peers will reject it; renew it', {
+        event: 'tls.certificate_expired',
         subject,
-        validFrom,
+        validTo,
       });
+    else if (Date.parse(validFrom) > nowMs)
+      this.#side.report(
+        'warn',
+        'TLS certificate is not yet valid and peers will reject it; check the system clock',
+        { event: 'tls.certificate_not_yet_valid', subject, validFrom },
+      );
   }
 }
 

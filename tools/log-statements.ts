@@ -1,0 +1,118 @@
+/** Finds the log statements of the product and checks them against the codes in src/base/log-events.ts. */
+import { isNode, list, type Node, readSource, type Source, walk } from './tidy/source.ts';
+
+const CODES_FILE = 'src/base/log-events.ts';
+const CODE_FORMAT = /^[a-z]+(_[a-z]+)*\.[a-z]+(_[a-z]+)*$/;
+const LEVELS: ReadonlySet<string | null> = new Set(['debug', 'info', 'warn', 'error']);
+
+/** A place that writes a log line. A part is null unless it is a string literal. */
+export interface LogStatement {
+  /** `path:line` */
+  readonly location: string;
+  readonly event: string | null;
+  readonly level: string | null;
+  readonly message: string | null;
+}
+
+/** Every log statement in src/, tests excluded. */
+export function readLogStatements(): LogStatement[] {
+  return list('src/**/*.ts')
+    .filter((path) => !path.endsWith('.test.ts'))
+    .flatMap((path) => logStatementsOf(readSource(path)));
+}
+
+/** The members of the `LogEvent` type. */
+export function readDeclaredEvents(): string[] {
+  return [...readSource(CODES_FILE).text.matchAll(/\| '(.*)'/g)].map(([, code = '']) => code);
+}
+
+/**
+ * Recognizes `logger.warn(message, { event })`, `logger[level](message, { event })`,
+ * `report(level, message, { event })`, and table entries of the form `event: { level, message }`.
+ */
+export function logStatementsOf(source: Source): LogStatement[] {
+  const found: LogStatement[] = [];
+  walk(source.program, (node) => {
+    const parts = node.type === 'CallExpression' ? fromCall(node) : fromTableEntry(node);
+    if (parts !== null) found.push({ location: `${source.path}:${source.lineOf(node.start)}`, ...parts });
+    return undefined;
+  });
+  return found;
+}
+
+/** Statements without a declared code, codes with two meanings, and malformed or unused codes. */
+export function eventViolations(statements: readonly LogStatement[], declared: readonly string[]): string[] {
+  const found: string[] = [];
+  const firstUse = new Map<string, LogStatement>();
+  for (const statement of statements) {
+    const { location, event, level, message } = statement;
+    if (event === null) {
+      found.push(`${location}: the fields need a literal \`event\` code`);
+      continue;
+    }
+    if (!declared.includes(event)) found.push(`${location}: ${event} is not declared in ${CODES_FILE}`);
+    const first = firstUse.get(event) ?? statement;
+    firstUse.set(event, first);
+    if (first.level !== level || first.message !== message)
+      found.push(`${location}: ${event} has a different level or message at ${first.location}`);
+  }
+  for (const event of declared) {
+    if (!CODE_FORMAT.test(event)) found.push(`${CODES_FILE}: ${event} is not of the form area.snake_case`);
+    if (!firstUse.has(event)) found.push(`${CODES_FILE}: ${event} is never logged`);
+  }
+  return found;
+}
+
+type Parts = Omit<LogStatement, 'location'>;
+
+function fromCall(call: Node): Parts | null {
+  const callee = child(call, 'callee');
+  const args = children(call, 'arguments');
+  const name = nameOf(callee) ?? nameOf(child(callee, 'property'));
+  if (name === 'report' && LEVELS.has(stringOf(args[0]))) return partsOf(stringOf(args[0]), args.slice(1));
+  if (callee?.type !== 'MemberExpression' || nameOf(child(callee, 'object')) === 'console') return null;
+  if (callee['computed'] === true) {
+    // Without a literal code, this forwards a line that was written elsewhere.
+    const parts = partsOf(null, args);
+    return parts.event === null ? null : parts;
+  }
+  // `logger.warn(line.message, line.fields)` forwards too.
+  const isForwarded = args.map((arg) => nameOf(child(arg, 'property'))).join() === 'message,fields';
+  return LEVELS.has(name) && !isForwarded ? partsOf(name, args) : null;
+}
+
+function partsOf(level: string | null, [message, fields]: readonly Node[]): Parts {
+  return { event: stringProperty(fields, 'event'), level, message: stringOf(message) };
+}
+
+function fromTableEntry(node: Node): Parts | null {
+  if (node.type !== 'Property') return null;
+  const level = stringProperty(child(node, 'value'), 'level');
+  const message = stringProperty(child(node, 'value'), 'message');
+  return LEVELS.has(level) && message !== null
+    ? { event: stringOf(child(node, 'key')), level, message }
+    : null;
+}
+
+function stringProperty(object: Node | undefined, name: string): string | null {
+  const property = children(object, 'properties').find((one) => nameOf(child(one, 'key')) === name);
+  return stringOf(child(property, 'value'));
+}
+
+function stringOf(node: Node | undefined): string | null {
+  return node?.type === 'Literal' && typeof node['value'] === 'string' ? node['value'] : null;
+}
+
+function nameOf(node: Node | undefined): string | null {
+  return node?.type === 'Identifier' ? String(node['name']) : null;
+}
+
+function child(node: Node | undefined, key: string): Node | undefined {
+  const value = node?.[key];
+  return isNode(value) ? value : undefined;
+}
+
+function children(node: Node | undefined, key: string): Node[] {
+  const value = node?.[key];
+  return Array.isArray(value) ? value.filter(isNode) : [];
+}
