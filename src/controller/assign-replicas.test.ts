@@ -5,7 +5,7 @@ import { ControllerHarness, registration } from './controller-harness.test.ts';
 
 const DIRS = ['dirAxxxxxxxxxxxxxxxxxA', 'dirBxxxxxxxxxxxxxxxxxA'];
 
-/** Broker 1 has two directories, broker 2 one; a topic of two partitions is on both. */
+/** Broker 1 has two log directories and broker 2 has one. Both host a two-partition topic. */
 function cluster(): ControllerHarness {
   const harness = new ControllerHarness();
   harness.ask(ApiKey.BROKER_REGISTRATION, registration(1, { logDirs: DIRS }));
@@ -18,7 +18,7 @@ function cluster(): ControllerHarness {
   return harness;
 }
 
-/** Has broker 1 report that partitions lie in a directory; gives the error code of each. */
+/** Assigns broker 1's replicas of `partitions` to a directory and returns the error code for each. */
 function assign(harness: ControllerHarness, id: string, partitions: number[], change: object = {}): number[] {
   const { image } = harness.controller;
   const topicId = image.topics.byName('a')?.id as string;
@@ -59,7 +59,7 @@ test('what is reported of no topic, no partition or by no broker is refused', ()
 test('a replica in a directory that failed leaves the ISR and leads no more, also if it was known to lie there', () => {
   const harness = cluster();
   assign(harness, DIRS[0] as string, [0]);
-  // The same process registers again without the directory.
+  // The same incarnation re-registers without the directory.
   harness.ask(ApiKey.BROKER_REGISTRATION, registration(1, { logDirs: [DIRS[1] as string] }));
   assert.deepEqual(assign(harness, DIRS[0] as string, [0, 1]), [0, 0]);
   assert.equal(harness.partition('a', 0), '2 e1 isr=[2] elr=[] last=[]');

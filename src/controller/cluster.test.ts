@@ -5,7 +5,7 @@ import { metadataRecord } from '../metadata/metadata-record.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
 import { ControllerHarness, HARNESS_CLUSTER_ID, registration } from './controller-harness.test.ts';
 
-/** Three brokers, one topic of two partitions on all of them. */
+/** Three brokers that all host a two-partition topic. */
 function cluster(configs: Record<string, string> = {}): ControllerHarness {
   const harness = new ControllerHarness(configs);
   for (const id of [1, 2, 3]) harness.startBroker(id);
@@ -238,7 +238,7 @@ test('the last in-sync replica may stop though nobody can lead in its place, and
 suite('a broker with more partitions than one batch moves', () => {
   const COUNT = 600;
 
-  /** All led by 1, half of them by nobody else ever. */
+  /** Broker 1 leads every partition and is the only replica of half of them. */
   function filled(): ControllerHarness {
     const harness = new ControllerHarness();
     for (const id of [1, 2]) harness.startBroker(id);
@@ -476,14 +476,15 @@ test('a broker that leads 150,000 partitions is fenced, registers again, and giv
     nowMs,
   );
   assert.ok(fenced.records.length > 150_000);
-  // After a clean stop it would have kept them.
+  // Use an unclean shutdown, since the broker would retain leadership after a clean one.
   const body = registration(1, { previousBrokerEpoch: -1 });
   const again = controller.handle(
     { apiKey: ApiKey.BROKER_REGISTRATION, apiVersion: 4, body },
     nowMs + 60_000,
   );
   assert.ok(again.records.length > 150_000);
-  // As after a stop in good order: it is away, and still leads by the metadata until another one comes.
+  // Simulate a clean shutdown, after which the broker is fenced but remains leader until another broker
+  // registers.
   const change = { brokerId: 1, brokerEpoch, fenced: 1, inControlledShutdown: 0, logDirs: [] };
   controller.replay(metadataRecord('BrokerRegistrationChangeRecord', change), ++offset);
   controller.completeBatch({ offset, epoch: 1, timestampMs: 0 });

@@ -10,7 +10,7 @@ const SET = 0;
 const DELETE = 1;
 const APPEND = 2;
 const SUBTRACT = 3;
-/** In the order in which a controller of Apache Kafka 4.2.1 registers them. */
+/** In the order in which an Apache Kafka 4.2.1 controller registers them. */
 const KAFKA_FEATURES = [
   'group.version',
   'kraft.version',
@@ -153,7 +153,7 @@ test('a ClearElrRecord changes the partition epoch as on the controller that wro
 test('a value that a record cannot hold is refused, also where it grows to that by APPEND', () => {
   const harness = withTopic();
   const name = 'follower.replication.throttled.replicas';
-  // 0:1,1:1,… up to the last byte of a record's text.
+  // Build "0:1,1:1,..." with exactly the maximum length of a string in a record.
   let replicas = '0:1';
   for (let i = 1; replicas.length + 12 < 32_767; i++) replicas += `,${i}:1`;
   replicas += `,${'0'.repeat(32_767 - replicas.length - 4)}9:1`;

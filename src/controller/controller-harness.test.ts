@@ -14,23 +14,22 @@ import type { ControllerApiKey, ControllerApis } from '../metadata/channel/contr
 import type { ControllerResult } from './controller-request.ts';
 import { Controller } from './controller.ts';
 
-/** Cluster id of a harness. */
 export const HARNESS_CLUSTER_ID = 'odradek-harness-cluster';
 
-/** An answer with the records that went before it, in `describeRecord`'s form. */
+/** A response and the records generated with it, formatted by `ControllerHarness.describe`. */
 export interface Exchange<R> {
   readonly records: readonly string[];
   readonly response: R;
 }
 
-/** A controller whose log is an array: what it decides is appended and committed at once. For tests. */
+/** Runs a controller against an in-memory log that commits records immediately. */
 export class ControllerHarness {
   readonly controller: Controller;
-  /** Every record with its offset. */
+  /** All records, indexed by offset. */
   readonly log: MetadataRecord[] = [];
   nowMs = 1000;
 
-  /** `configs` over the development profile. It leads, its bootstrap records are committed. */
+  /** Creates an active, bootstrapped controller. `configs` overrides the development profile. */
   constructor(
     configs: Readonly<Record<string, string>> = {},
     seed = 1,
@@ -49,7 +48,7 @@ export class ControllerHarness {
     this.#commit(this.controller.activate(this.nowMs, options.bootstrap ?? bootstrapRecords()));
   }
 
-  /** Asks, and commits what comes. The version is the highest of 4.2 unless given. */
+  /** Handles a request and commits its records. The version defaults to the latest in Kafka 4.2. */
   ask<K extends ControllerApiKey>(
     apiKey: K,
     body: ControllerApis[K]['request'],
@@ -59,7 +58,7 @@ export class ControllerHarness {
     return { records: this.#commit(result), response: result.response };
   }
 
-  /** Lets time pass, and commits what becomes due on the way. */
+  /** Advances the clock, running and committing every task that becomes due. */
   advance(ms: number): string[] {
     const endMs = this.nowMs + ms;
     const records: string[] = [];
@@ -73,17 +72,17 @@ export class ControllerHarness {
     return records;
   }
 
-  /** Does one thing that time has made due; returns its records. */
+  /** Runs one due task and returns its records. */
   tick(): string[] {
     return this.#commit(this.controller.tick(this.nowMs));
   }
 
-  /** Appends and commits records that another controller may have written. */
+  /** Appends and commits records as if another controller had written them. */
   append(records: readonly MetadataRecord[]): void {
     this.#commit({ records, response: null });
   }
 
-  /** Registers a broker and sends heartbeats until it is unfenced; returns its epoch. */
+  /** Registers and unfences a broker, and returns its epoch. */
   startBroker(brokerId: number, options: { rack?: string; previousBrokerEpoch?: number } = {}): number {
     const { response } = this.ask(ApiKey.BROKER_REGISTRATION, registration(brokerId, options));
     assert(response.errorCode === 0, `broker ${brokerId} is refused: ${response.errorCode}`);
@@ -92,7 +91,7 @@ export class ControllerHarness {
     return brokerEpoch;
   }
 
-  /** A heartbeat of a broker that has applied everything. */
+  /** Sends a heartbeat from a broker that is fully caught up. */
   beat(
     brokerId: number,
     options: Partial<ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['request']> = {},
@@ -116,7 +115,7 @@ export class ControllerHarness {
     return this.ask(ApiKey.CREATE_TOPICS, createTopics([{ name, assignments: assigned(replicas) }]));
   }
 
-  /** `leader e<leaderEpoch> isr=… elr=…` of a partition, for assertions. */
+  /** Formats a partition as `<leader> e<leaderEpoch> isr=[...] elr=[...] last=[...]` for assertions. */
   partition(topic: string, partitionId: number): string {
     const found = this.controller.image.topics.byName(topic)?.partition(partitionId);
     assert(found !== undefined, `no partition ${topic}-${partitionId}`);
@@ -126,8 +125,8 @@ export class ControllerHarness {
   }
 
   /**
-   * A record in one line, fields in schema order, with topics by name and without the fields that have their
-   * default.
+   * Formats a record on one line in schema order, showing topic names instead of ids and omitting default
+   * values.
    */
   describe(record: MetadataRecord): string {
     const schema = METADATA_RECORDS[record.type].fields() as Readonly<Record<string, FieldSpec>>;
@@ -163,13 +162,15 @@ export class ControllerHarness {
   }
 }
 
-/** Config rules over the development profile. */
+/** Config rules for the development profile with `configs` applied. */
 export function harnessRules(configs: Readonly<Record<string, string>> = {}): ConfigRules {
   const hostInfo = { hostName: 'localhost', workingDirectory: '/' };
   return new ConfigRules(developmentConfig(configs, hostInfo));
 }
 
-/** A registration of a broker's first incarnation, or of its next when told its predecessor's epoch. */
+/**
+ * Builds a registration request. Passing `incarnation` or `previousBrokerEpoch` yields a new incarnation id.
+ */
 export function registration(
   brokerId: number,
   options: {
@@ -204,7 +205,7 @@ export function registration(
 
 type CreatableTopic = ControllerApis[typeof ApiKey.CREATE_TOPICS]['request']['topics'][number];
 
-/** A CreateTopics request; what is left out takes the broker's defaults. */
+/** Builds a CreateTopics request. Omitted fields use the broker defaults. */
 export function createTopics(
   topics: readonly (Partial<CreatableTopic> & { name: string })[],
   validateOnly = false,
@@ -222,12 +223,12 @@ export function createTopics(
   };
 }
 
-/** Assignments of partitions 0, 1, 2, …. */
+/** Builds manual assignments for consecutive partitions starting at 0. */
 export function assigned(replicas: readonly number[][]): CreatableTopic['assignments'] {
   return replicas.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds }));
 }
 
-/** The broker that leads these partitions proposes which of their replicas are in sync. */
+/** Sends AlterPartition from the leader of `partitions` and asserts the resulting error code. */
 export function alterIsr(
   harness: ControllerHarness,
   partitions: readonly (readonly [topic: string, partition: number])[],

@@ -19,16 +19,19 @@ import { canCollide, collisionForm, topicNameProblem } from '../metadata/topic-n
 type CreatableTopic = ControllerApis[typeof ApiKey.CREATE_TOPICS]['request']['topics'][number];
 type TopicResult = ControllerApis[typeof ApiKey.CREATE_TOPICS]['response']['topics'][number];
 
-/** Name of the topic of the metadata log, which is not a topic among others. */
+/** Reserved for the metadata log, which is not a regular topic. */
 const CLUSTER_METADATA_TOPIC = '__cluster_metadata';
 
-/** A topic that can be made: its records and what the answer says of it. */
+/** The records and response entry for a successfully validated topic. */
 interface NewTopic {
   readonly records: readonly MetadataRecord[];
   readonly result: TopicResult;
 }
 
-/** CreateTopics: each topic for itself; those that can be made are made together. */
+/**
+ * Handles CreateTopics. Topics are validated independently, and the valid ones are created in one atomic
+ * batch.
+ */
 export function* createTopics(
   context: ControllerContext,
   request: ControllerApis[typeof ApiKey.CREATE_TOPICS]['request'],
@@ -45,7 +48,7 @@ export function* createTopics(
         ? apiError(ErrorCode.POLICY_VIOLATION, 'Excessively large number of partitions per request.')
         : yield* createTopic(context, topic));
     if ('errorCode' in made) {
-      if (answered.has(topic.name)) continue; // A duplicate is answered once.
+      if (answered.has(topic.name)) continue; // Report a duplicate only once.
       answered.add(topic.name);
       results.push({ name: topic.name, ...made });
     } else {
@@ -61,7 +64,10 @@ export function* createTopics(
   };
 }
 
-/** DeleteTopics, by name or (from v6) by id. What is named more than once stays, and is refused once. */
+/**
+ * Handles DeleteTopics by name or, since v6, by id. A topic listed more than once gets one error and is not
+ * deleted.
+ */
 export function deleteTopics(
   context: ControllerContext,
   request: ControllerApis[typeof ApiKey.DELETE_TOPICS]['request'],
@@ -78,7 +84,7 @@ export function deleteTopics(
     if (problem !== null || topic === undefined) {
       responses.push({ ...deletion, ...(problem ?? apiError(ErrorCode.UNKNOWN_SERVER_ERROR)) });
     } else if (deletions.isNamedByBoth(topic)) {
-      // The topic's name has the answer for both.
+      // The error is reported once, on the entry that uses the name.
       if (deletion.name === null) continue;
       const why = 'The provided topic name maps to an ID that was already supplied.';
       responses.push({ name: topic.name, topicId: topic.id, ...apiError(ErrorCode.INVALID_REQUEST, why) });
@@ -90,7 +96,7 @@ export function deleteTopics(
   return { records, response: { throttleTimeMs: 0, responses } };
 }
 
-/** CreatePartitions: each topic for itself. */
+/** Handles CreatePartitions. Topics are validated independently. */
 export function* createPartitions(
   context: ControllerContext,
   request: ControllerApis[typeof ApiKey.CREATE_PARTITIONS]['request'],
@@ -123,7 +129,7 @@ export function* createPartitions(
 
 const NO_ID: Uuid = 'AAAAAAAAAAAAAAAAAAAAAA';
 
-/** What is wrong with names: taken, malformed, colliding with a topic or with one another, named twice. */
+/** Returns an error for each name that is duplicated, reserved, malformed, already in use or colliding. */
 function nameProblems(context: ControllerContext, topics: readonly CreatableTopic[]): Map<string, ApiError> {
   const problems = new Map<string, ApiError>();
   const forms = new Map<string, string>();
@@ -189,7 +195,7 @@ function* createTopic(context: ControllerContext, topic: CreatableTopic): Steps<
   };
 }
 
-/** Placements a client chose: partitions 0, 1, 2, …, each with as many replicas as the first. */
+/** Validates a manual assignment. Partition ids must be consecutive from 0, with equal replica counts. */
 function manualPlacements(
   context: ControllerContext,
   topic: CreatableTopic,
@@ -226,7 +232,7 @@ function manualPlacements(
   return ordered;
 }
 
-/** Placements by count and factor, where -1 takes the defaults. */
+/** Places replicas automatically. A partition count or replication factor of -1 selects the default. */
 function* newPlacements(context: ControllerContext, topic: CreatableTopic): Steps<number[][] | ApiError> {
   if (topic.replicationFactor < -1 || topic.replicationFactor === 0) {
     const why = 'Replication factor must be larger than 0, or -1 to use the default value.';
@@ -244,10 +250,7 @@ function* newPlacements(context: ControllerContext, topic: CreatableTopic): Step
   );
 }
 
-/**
- * Ids below 100 stand for things that are no topics, and a text that begins with `-` is awkward on a command
- * line.
- */
+/** Skips ids below 100, which are reserved, and ids starting with `-`, which look like command-line flags. */
 function newTopicId(context: ControllerContext): Uuid {
   for (;;) {
     const id = randomUuid(context.random);
@@ -297,10 +300,10 @@ function* addPartitions(
   return yield* newPartitions(context, topic.id, present, placements);
 }
 
-/** How often a request names each topic. */
+/** Counts how often each topic appears in a DeleteTopics request. */
 class Deletions {
   readonly #context: ControllerContext;
-  /** By name or id, which cannot be the same: an entry with both has a key of its own. */
+  /** Keyed by `deletionKey`, so references by name, by id and by both are counted separately. */
   readonly #entries = new Map<string, { readonly deletion: TopicDeletion; count: number }>();
 
   constructor(context: ControllerContext, wanted: readonly TopicDeletion[]) {
@@ -312,7 +315,7 @@ class Deletions {
     }
   }
 
-  /** Each topic once for every way in which it is named. */
+  /** Yields each distinct reference once. A topic referenced by name and by id appears twice. */
   *distinct(): IterableIterator<TopicDeletion> {
     for (const { deletion } of this.#entries.values()) yield deletion;
   }
@@ -326,7 +329,7 @@ class Deletions {
     return this.#entries.get(deletionKey(deletion))?.count ?? 0;
   }
 
-  /** True if the request names a topic once by its name, and by its id too. */
+  /** Whether the request references the topic once by name and also by id. */
   isNamedByBoth({ name, id }: TopicImage): boolean {
     const byName = this.#entries.get(deletionKey({ name, topicId: NO_ID }));
     return byName?.count === 1 && this.#entries.has(deletionKey({ name: null, topicId: id }));

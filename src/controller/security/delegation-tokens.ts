@@ -9,16 +9,18 @@ import type { ApiKey } from '../../protocol/api-keys.ts';
 import { principalParts } from '../../protocol/principal-bytes.ts';
 
 /**
- * What the node puts beside a request: the controller has no clock, no keys, and does not know who asks.
+ * Attached to each token request by the server, because the controller has no clock, secret key or principal.
  */
 interface TokenWork {
-  /** False without a `delegation.token.secret.key`. */
+  /** Whether `delegation.token.secret.key` is set. */
   readonly isEnabled: boolean;
-  /** Milliseconds since 1970. */
+  /** Wall-clock time in milliseconds since the Unix epoch. */
   readonly nowMs: number;
-  /** Such as `User:anna`. */
+  /** The authenticated principal, such as `User:anna`. */
   readonly requester: string;
-  /** Of the token that is made, or that was shown; empty if there is none like it. */
+  /**
+   * Id of the token to create, or of the token that matches the request's HMAC. Empty if there is no match.
+   */
   readonly tokenId: string;
   /** `delegation.token.max.lifetime.ms` */
   readonly maxLifetimeMs: number;
@@ -28,10 +30,9 @@ interface TokenWork {
 
 type Token = TableRecord<'DelegationTokenRecord'>['value'];
 
-/** Delegation tokens are metadata from 3.6-IV2 on. */
+/** Metadata version 3.6-IV2, which introduced delegation tokens. */
 const FIRST_METADATA_VERSION = 14;
 
-/** CreateDelegationToken. */
 export function createDelegationToken(
   context: ControllerContext,
   request: ControllerApis[typeof ApiKey.CREATE_DELEGATION_TOKEN]['request'],
@@ -80,7 +81,6 @@ export function createDelegationToken(
   return { records: [record], response };
 }
 
-/** RenewDelegationToken. */
 export function renewDelegationToken(
   context: ControllerContext,
   request: ControllerApis[typeof ApiKey.RENEW_DELEGATION_TOKEN]['request'],
@@ -93,7 +93,7 @@ export function renewDelegationToken(
   return expiringAt(token, work.nowMs + atMost(work.renewLifetimeMs, request.renewPeriodMs));
 }
 
-/** ExpireDelegationToken: a negative period removes the token at once. */
+/** Handles ExpireDelegationToken. A negative period removes the token immediately. */
 export function expireDelegationToken(
   context: ControllerContext,
   request: ControllerApis[typeof ApiKey.EXPIRE_DELEGATION_TOKEN]['request'],
@@ -111,7 +111,6 @@ export function expireDelegationToken(
   return expiringAt(token, work.nowMs + Number(expiryTimePeriodMs));
 }
 
-/** True for a token that nobody can use any more. */
 export function isExpired(
   { maxTimestamp, expirationTimestamp }: Pick<Token, 'maxTimestamp' | 'expirationTimestamp'>,
   nowMs: number,
@@ -130,7 +129,7 @@ function refusalOf({ state }: ControllerContext, { isEnabled }: TokenWork): Erro
   return isSupported ? null : ErrorCode.UNSUPPORTED_VERSION;
 }
 
-/** The token that was shown, or why there is none. */
+/** Returns the token that the request refers to, or an error code. */
 function tokenOf(context: ControllerContext, work: TokenWork): Token | ErrorCode {
   const { records } = context.state.image.delegationTokens;
   return refusalOf(context, work) ?? records.get(work.tokenId)?.value ?? ErrorCode.DELEGATION_TOKEN_NOT_FOUND;
@@ -151,7 +150,7 @@ function changed(errorCode: ErrorCode, expiryTimestampMs: number, records: reado
   return { records, response: { errorCode, expiryTimestampMs, throttleTimeMs: 0 } };
 }
 
-/** What is asked for, if it is something and no more than is allowed. */
+/** Caps the requested period at `maxMs`. A non-positive period selects the maximum. */
 function atMost(allowedMs: number, wantedMs: number | bigint): number {
   return wantedMs > 0 ? Math.min(allowedMs, Number(wantedMs)) : allowedMs;
 }

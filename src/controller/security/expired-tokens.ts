@@ -2,14 +2,12 @@ import { type MetadataRecord, metadataRecord } from '../../metadata/metadata-rec
 import type { ControllerContext } from '../controller-context.ts';
 import { isExpired } from './delegation-tokens.ts';
 
-/** Time between two looks at the tokens. */
 const INTERVAL_MS = 60_000;
-/** Tokens that are removed at a time. */
 const MAX_REMOVED = 1000;
 
 /**
- * Removes delegation tokens that have expired. What time it is, the log says: the active controller writes to
- * it all the time.
+ * Removes expired delegation tokens. The controller has no wall clock, so it uses the timestamp of the
+ * metadata log, to which the active controller writes continuously.
  */
 export class ExpiredTokens {
   readonly #context: ControllerContext;
@@ -19,17 +17,17 @@ export class ExpiredTokens {
     this.#context = context;
   }
 
-  /** Begins a leadership. */
+  /** Restarts the interval. Called on controller activation. */
   restart(nowMs: number): void {
     this.#dueMs = nowMs + INTERVAL_MS;
   }
 
-  /** When `run` has something to do, monotonic; Infinity for never. */
+  /** Monotonic time at which `run` is next due; Infinity if there are no tokens. */
   nextDeadlineMs(): number {
     return this.#context.state.image.delegationTokens.records.size > 0 ? this.#dueMs : Infinity;
   }
 
-  /** The records that are due; null if it is not time. */
+  /** Returns the next batch of removal records, or null if no sweep is due. */
   run(nowMs: number): MetadataRecord[] | null {
     if (this.nextDeadlineMs() > nowMs) return null;
     const { delegationTokens, provenance } = this.#context.state.image;

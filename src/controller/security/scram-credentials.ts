@@ -10,18 +10,21 @@ import type { ApiKey } from '../../protocol/api-keys.ts';
 
 type Request = ControllerApis[typeof ApiKey.ALTER_USER_SCRAM_CREDENTIALS]['request'];
 
-/** What the node puts beside a salted password before the controller sees it. */
+/** Keys that the server derives from the salted password before passing the request to the controller. */
 interface Keys {
   readonly storedKey?: Buffer;
   readonly serverKey?: Buffer;
 }
 
-/** Numbers of SCRAM-SHA-256 and SCRAM-SHA-512. */
+/** Protocol codes for SCRAM-SHA-256 and SCRAM-SHA-512. */
 const MECHANISMS = [1, 2];
 const MIN_ITERATIONS = 4096;
 const MAX_ITERATIONS = 16_384;
 
-/** AlterUserScramCredentials: each user for itself, and at most once in a request. */
+/**
+ * Handles AlterUserScramCredentials. Users are processed independently, and each may appear only once per
+ * request.
+ */
 export function alterScramCredentials(
   { state }: ControllerContext,
   { deletions, upsertions }: Request,
