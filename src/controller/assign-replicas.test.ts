@@ -34,7 +34,7 @@ function assign(harness: ControllerHarness, id: string, partitions: number[], ch
   return response.directories?.[0]?.topics?.[0]?.partitions?.map(({ errorCode }) => errorCode ?? 0) ?? [];
 }
 
-test('a broker of several directories says where its replicas are, and keeps leading them', () => {
+test('a broker with several directories reports replica assignments without losing leadership', () => {
   const harness = cluster();
   assert.deepEqual(assign(harness, DIRS[0] as string, [0, 1]), [0, 0]);
   const partition = harness.controller.image.topics.byName('a')?.partition(0);
@@ -42,7 +42,7 @@ test('a broker of several directories says where its replicas are, and keeps lea
   assert.equal(harness.partition('a', 0), '1 e0 isr=[1,2] elr=[] last=[]');
 });
 
-test('what is reported of no topic, no partition or by no broker is refused', () => {
+test('assignments for an unknown topic, partition, replica or broker epoch are rejected', () => {
   const harness = cluster();
   assert.deepEqual(assign(harness, DIRS[0] as string, [0], { topicId: 'nosuchnosuchnosuchnosA' }), [100]);
   assert.deepEqual(assign(harness, DIRS[0] as string, [7]), [3]);
@@ -56,7 +56,7 @@ test('what is reported of no topic, no partition or by no broker is refused', ()
   assert.equal(code(9, 3), 77);
 });
 
-test('a replica in a directory that failed leaves the ISR and leads no more, also if it was known to lie there', () => {
+test('a replica assigned to a failed directory loses leadership and leaves the ISR, even if the assignment is unchanged', () => {
   const harness = cluster();
   assign(harness, DIRS[0] as string, [0]);
   // The same incarnation re-registers without the directory.

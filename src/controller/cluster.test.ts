@@ -18,7 +18,7 @@ function cluster(configs: Record<string, string> = {}): ControllerHarness {
 
 const named = (records: readonly string[]) => records.map((record) => record.split(' ')[0]);
 
-test('a new cluster begins with the bootstrap records in a transaction', () => {
+test('a new cluster writes its bootstrap records in a transaction', () => {
   const harness = new ControllerHarness({ 'min.insync.replicas': '2' });
   assert.deepEqual(
     harness.log.map((record) => harness.describe(record)),
@@ -36,7 +36,7 @@ test('a new cluster begins with the bootstrap records in a transaction', () => {
   );
 });
 
-test('a broker registers fenced at the epoch of its record and is unfenced once it has applied that record', () => {
+test('a broker registers as fenced with its record offset as the epoch, and is unfenced once it has caught up', () => {
   const harness = new ControllerHarness();
   const { records, response } = harness.ask(ApiKey.BROKER_REGISTRATION, {
     ...registration(1),
@@ -59,7 +59,7 @@ test('a broker registers fenced at the epoch of its record and is unfenced once 
   assert.equal(caughtUp.response.isCaughtUp, true);
 });
 
-test('a registration is refused for another cluster, bad directories, features it cannot serve, a living predecessor', () => {
+test('registration is rejected for a wrong cluster id, invalid directories, unsupported features or a live previous incarnation', () => {
   const harness = new ControllerHarness();
   harness.startBroker(1);
   const code = (change: object) =>
@@ -78,7 +78,7 @@ test('a registration is refused for another cluster, bad directories, features i
   assert.equal(harness.ask(ApiKey.BROKER_REGISTRATION, successor).response.errorCode, 0);
 });
 
-test('the same incarnation that registers again keeps its epoch and stays unfenced', () => {
+test('re-registering the same incarnation keeps its epoch and leaves it unfenced', () => {
   const harness = new ControllerHarness();
   const epoch = harness.startBroker(1);
   const again = harness.ask(ApiKey.BROKER_REGISTRATION, registration(1));
@@ -87,14 +87,14 @@ test('the same incarnation that registers again keeps its epoch and stays unfenc
   assert.equal(harness.beat(1).response.isFenced, false);
 });
 
-test('heartbeats of an unknown broker or of a former incarnation are refused', () => {
+test('heartbeats from an unknown broker or with a stale epoch are rejected', () => {
   const harness = new ControllerHarness();
   assert.equal(harness.beat(1, { brokerEpoch: 3 }).response.errorCode, 77);
   const epoch = harness.startBroker(1);
   assert.equal(harness.beat(1, { brokerEpoch: epoch - 1 }).response.errorCode, 77);
 });
 
-test('a broker that falls silent is fenced at the end of its session: its leaders move and it leaves the ISR', () => {
+test('a broker whose session expires is fenced, loses leadership and leaves the ISR', () => {
   const harness = cluster();
   harness.advance(5000);
   harness.beat(2);
@@ -112,11 +112,11 @@ test('a broker that falls silent is fenced at the end of its session: its leader
   assert.equal(
     harness.partition('a', 0),
     '2 e1 isr=[2,3] elr=[] last=[]',
-    'leaders do not move back by themselves',
+    'unfencing does not restore leadership',
   );
 });
 
-test('a broker whose connection is gone is fenced after one and a half heartbeats, unless it is heard of again', () => {
+test('a disconnected broker is fenced after 1.5 heartbeat intervals unless it sends another heartbeat', () => {
   const harness = cluster();
   const lose = (id: number): void => {
     const epoch = harness.controller.image.cluster.broker(id)?.epoch ?? -1;
@@ -132,14 +132,14 @@ test('a broker whose connection is gone is fenced after one and a half heartbeat
   assert.equal(harness.controller.image.cluster.isUnfenced(2), true);
 });
 
-test('when the controller itself stood still the sessions of its brokers begin anew', () => {
+test('broker sessions restart after a controller stall', () => {
   const harness = cluster();
   harness.nowMs += 60_000;
   assert.deepEqual(harness.controller.tick(harness.nowMs).records, []);
   assert.equal(harness.controller.nextDeadlineMs(), harness.nowMs + 9000);
 });
 
-test('an ISR below the minimum leaves its former members eligible, and the first that returns leads', () => {
+test('a replica that leaves an ISR below the minimum joins the ELR and is elected when it returns', () => {
   const harness = cluster();
   for (const id of [1, 2, 3]) harness.beat(id, { wantFence: true });
   assert.equal(harness.partition('a', 0), '-1 e3 isr=[] elr=[3] last=[3]');
@@ -147,14 +147,14 @@ test('an ISR below the minimum leaves its former members eligible, and the first
   assert.equal(
     harness.partition('a', 0),
     '-1 e3 isr=[] elr=[3] last=[3]',
-    'broker 1 lacks what 3 may have taken',
+    'broker 1 may be missing records that broker 3 accepted',
   );
   harness.beat(3);
   assert.equal(harness.partition('a', 0), '3 e4 isr=[3] elr=[] last=[]');
   assert.equal(harness.controller.image.topics.byName('a')?.partition(0)?.leaderRecoveryState, 0);
 });
 
-test('a broker that lost its page cache is no eligible leader: it leads again only as the last known leader, recovering', () => {
+test('after an unclean shutdown a broker leaves the ELR and is elected only as the last known leader, in the recovering state', () => {
   const harness = cluster();
   for (const id of [1, 2, 3]) harness.beat(id, { wantFence: true });
   const { records } = harness.ask(ApiKey.BROKER_REGISTRATION, registration(3, { incarnation: 2 }));
@@ -168,12 +168,12 @@ test('a broker that lost its page cache is no eligible leader: it leads again on
   assert.equal(harness.partition('a', 0), '3 e4 isr=[3] elr=[] last=[] recovering');
 });
 
-test('a partition without a leader gets one within the interval once its topic allows an unclean election', () => {
+test('a leaderless partition gets a leader within one interval of enabling unclean election', () => {
   const harness = cluster({ 'unclean.leader.election.interval.ms': '4000' });
   for (const id of [1, 2, 3]) harness.beat(id, { wantFence: true });
   harness.beat(1);
   assert.equal(harness.partition('a', 0), '-1 e3 isr=[] elr=[3] last=[3]');
-  assert.deepEqual(harness.advance(4000), [], 'its topic does not allow it');
+  assert.deepEqual(harness.advance(4000), [], 'unclean election is disabled for the topic');
   harness.beat(1);
   const configs = [{ name: 'unclean.leader.election.enable', configOperation: 0, value: 'true' }];
   harness.ask(ApiKey.INCREMENTAL_ALTER_CONFIGS, {
@@ -184,10 +184,10 @@ test('a partition without a leader gets one within the interval once its topic a
   assert.equal(named(harness.advance(1)).length, 2);
   assert.equal(harness.partition('a', 0), '1 e4 isr=[1] elr=[] last=[] recovering');
   harness.beat(1);
-  assert.deepEqual(harness.advance(8000), [], 'nothing is left to elect');
+  assert.deepEqual(harness.advance(8000), [], 'no leaderless partitions remain');
 });
 
-test('a broker that says how it stopped comes back clean', () => {
+test('a broker that reports a clean shutdown stays in the ELR', () => {
   const harness = cluster();
   const epoch = harness.controller.image.cluster.broker(3)?.epoch as number;
   for (const id of [1, 2, 3]) harness.beat(id, { wantFence: true });
@@ -197,7 +197,7 @@ test('a broker that says how it stopped comes back clean', () => {
   assert.equal(harness.partition('a', 0), '3 e4 isr=[3] elr=[] last=[]');
 });
 
-test('a controlled shutdown moves the leaders first and ends when the others have seen it', () => {
+test('controlled shutdown moves leadership first and completes once the other brokers have applied the changes', () => {
   const harness = cluster();
   const first = harness.beat(1, { wantShutDown: true });
   assert.deepEqual(named(first.records), [
@@ -222,7 +222,7 @@ test('a controlled shutdown moves the leaders first and ends when the others hav
   assert.equal(last.response.shouldShutDown, true);
 });
 
-test('the last in-sync replica may stop though nobody can lead in its place, and leads again when it is back', () => {
+test('the last in-sync replica can shut down without a successor and regains leadership on restart', () => {
   const harness = cluster();
   for (const id of [2, 3]) harness.beat(id, { wantFence: true });
   const epoch = harness.controller.image.cluster.broker(1)?.epoch as number;
@@ -235,7 +235,7 @@ test('the last in-sync replica may stop though nobody can lead in its place, and
   assert.equal(harness.partition('a', 0), '1 e2 isr=[1] elr=[] last=[]');
 });
 
-suite('a broker with more partitions than one batch moves', () => {
+suite('a broker with more partitions than fit in one batch', () => {
   const COUNT = 600;
 
   /** Broker 1 leads every partition and is the only replica of half of them. */
@@ -260,7 +260,7 @@ suite('a broker with more partitions than one batch moves', () => {
     return count;
   }
 
-  test('is emptied in several before it may stop, with others in their turn between them', () => {
+  test('hands over leadership in several batches before shutdown, interleaved with other requests', () => {
     const harness = filled();
     const first = harness.beat(1, { wantShutDown: true });
     assert.ok(first.records.length > 1 && first.records.length < 2 * COUNT, `${first.records.length}`);
@@ -273,7 +273,7 @@ suite('a broker with more partitions than one batch moves', () => {
     assert.equal(harness.beat(1, { wantShutDown: true }).response.shouldShutDown, true);
   });
 
-  test('is emptied by the next controller if the first one is gone', () => {
+  test('completes controlled shutdown after a controller failover', () => {
     const harness = filled();
     harness.beat(1, { wantShutDown: true });
     harness.controller.deactivate();
@@ -282,11 +282,11 @@ suite('a broker with more partitions than one batch moves', () => {
     assert.equal(led(harness), 0);
   });
 
-  test('is fenced to the end once that has begun, though it is heard of again, and leads again afterwards', () => {
+  test('is fenced completely even if heartbeats resume midway, and regains leadership afterwards', () => {
     const harness = filled();
     harness.nowMs += 5000;
     harness.beat(2);
-    const deadlineMs = harness.controller.nextDeadlineMs() ?? assert.fail('brokers have sessions');
+    const deadlineMs = harness.controller.nextDeadlineMs() ?? assert.fail('expected a session deadline');
     harness.nowMs = Math.max(harness.nowMs, deadlineMs);
     harness.tick();
     assert.ok(led(harness) > 0 && led(harness) < 2 * COUNT);
@@ -295,11 +295,11 @@ suite('a broker with more partitions than one batch moves', () => {
     assert.equal(led(harness), 0);
     assert.equal(harness.controller.image.cluster.broker(1)?.fenced, true);
     harness.beat(1);
-    assert.equal(led(harness), COUNT, 'those that nobody else had');
+    assert.equal(led(harness), COUNT, 'broker 1 leads only its single-replica partitions');
   });
 });
 
-suite('the only broker', () => {
+suite('the only registered broker', () => {
   function stopped(): { readonly harness: ControllerHarness; readonly epoch: number } {
     const harness = new ControllerHarness();
     const epoch = harness.startBroker(1);
@@ -310,7 +310,7 @@ suite('the only broker', () => {
     return { harness, epoch };
   }
 
-  test('renews every leader once, in several batches, also when a topic goes away between them', () => {
+  test('bumps each leader epoch once across several batches, even if a topic is deleted in between', () => {
     const harness = new ControllerHarness();
     harness.startBroker(1);
     const names = ['a', 'b', 'c', 'd'];
@@ -318,7 +318,8 @@ suite('the only broker', () => {
     for (const name of names) harness.createTopic(name, replicas);
     harness.beat(1, { wantShutDown: true });
     const isRenewed = (name: string): boolean => harness.partition(name, 0).startsWith('1 e1 ');
-    const gone = names.find(isRenewed) ?? assert.fail('the first batch renews a topic');
+    const gone =
+      names.find(isRenewed) ?? assert.fail('the first batch should bump the epochs of at least one topic');
     harness.ask(ApiKey.DELETE_TOPICS, {
       topics: [{ name: gone, topicId: ZERO_UUID }],
       topicNames: [],
@@ -332,7 +333,7 @@ suite('the only broker', () => {
     assert.equal(harness.beat(1, { wantShutDown: true }).response.shouldShutDown, true);
   });
 
-  test('goes on leading while it is stopped, in a new epoch: its next start has nothing to write for its partitions', () => {
+  test('retains leadership in a new epoch while shut down, so that its restart writes no partition records', () => {
     const { harness, epoch } = stopped();
     assert.equal(harness.partition('a', 0), '1 e1 isr=[1] elr=[] last=[]');
     const { records } = harness.ask(
@@ -344,7 +345,7 @@ suite('the only broker', () => {
     assert.equal(harness.partition('a', 0), '1 e1 isr=[1] elr=[] last=[]');
   });
 
-  test('leads nothing any more once there is another while it is away', () => {
+  test('loses leadership if another broker registers while it is shut down', () => {
     const { harness, epoch } = stopped();
     harness.startBroker(2);
     assert.equal(harness.partition('a', 0), '-1 e2 isr=[] elr=[1] last=[1]');
@@ -352,7 +353,7 @@ suite('the only broker', () => {
     assert.equal(harness.partition('a', 0), '1 e3 isr=[1] elr=[] last=[]');
   });
 
-  test('does not lead what lies in a directory that it comes back without, until it lies elsewhere', () => {
+  test('does not lead a partition whose directory is missing after a restart until the replica is assigned to another', () => {
     const { harness, epoch } = stopped();
     const id = 'dirNxxxxxxxxxxxxxxxxxA';
     harness.ask(ApiKey.BROKER_REGISTRATION, registration(1, { previousBrokerEpoch: epoch, logDirs: [id] }));
@@ -366,7 +367,7 @@ suite('the only broker', () => {
     assert.match(harness.partition('a', 0), /^1 .* isr=.1. /);
   });
 
-  test('gives every partition its new epoch in several steps, which the next controller begins anew', () => {
+  test('bumps leader epochs in several batches and starts over after a controller failover', () => {
     const count = 1500;
     const harness = new ControllerHarness();
     harness.startBroker(1);
@@ -376,7 +377,7 @@ suite('the only broker', () => {
     );
     const first = harness.beat(1, { wantShutDown: true }).records.length;
     assert.ok(first > 1 && first < count);
-    assert.equal(harness.controller.nextDeadlineMs(), 0, 'the next step is due');
+    assert.equal(harness.controller.nextDeadlineMs(), 0, 'the next batch is due');
     harness.controller.deactivate();
     harness.controller.activate(harness.nowMs, []);
     let beats = 1;
@@ -385,7 +386,7 @@ suite('the only broker', () => {
   });
 });
 
-test('directories that went offline take their replicas out of the ISR', () => {
+test('replicas in an offline directory are removed from the ISR', () => {
   const harness = cluster();
   const logDirs = ['dirAxxxxxxxxxxxxxxxxxA', 'dirBxxxxxxxxxxxxxxxxxA'];
   harness.ask(ApiKey.BROKER_REGISTRATION, registration(4, { logDirs }));
@@ -394,7 +395,8 @@ test('directories that went offline take their replicas out of the ISR', () => {
   assert.deepEqual(
     named(records),
     ['PartitionChangeRecord', 'PartitionChangeRecord', 'BrokerRegistrationChangeRecord'],
-    'a controller that dies between two batches is told of the directories again',
+    'the registration change comes last, so the directory is reported again after a failover between ' +
+      'batches',
   );
   assert.equal(harness.partition('a', 0), '2 e1 isr=[2,3] elr=[] last=[]');
   const lost = harness.beat(4, { offlineLogDirs: [logDirs[0] as string] });
@@ -403,7 +405,7 @@ test('directories that went offline take their replicas out of the ISR', () => {
   ]);
 });
 
-test('a broker that is unregistered leaves every ISR, and an unknown one cannot be', () => {
+test('unregistering removes a broker from every ISR and fails for an unknown broker', () => {
   const harness = cluster();
   const { records, response } = harness.ask(ApiKey.UNREGISTER_BROKER, { brokerId: 1 });
   assert.equal(response.errorCode, 0);
@@ -417,7 +419,7 @@ test('a broker that is unregistered leaves every ISR, and an unknown one cannot 
   assert.equal(harness.ask(ApiKey.UNREGISTER_BROKER, { brokerId: 1 }).response.errorCode, 102);
 });
 
-test('blocks of producer ids follow one another and are given to registered incarnations only', () => {
+test('producer id blocks are consecutive and require a current broker epoch', () => {
   const harness = new ControllerHarness();
   assert.equal(
     harness.ask(ApiKey.ALLOCATE_PRODUCER_IDS, { brokerId: 1, brokerEpoch: 0 }).response.errorCode,
@@ -440,7 +442,7 @@ test('blocks of producer ids follow one another and are given to registered inca
   );
 });
 
-test('a broker that leads 150,000 partitions is fenced, registers again, and gives them up for another: its records are more than a call may have arguments', () => {
+test('fencing, re-registration and leadership release handle 150,000 partitions without exceeding the argument limit', () => {
   const harness = new ControllerHarness();
   const brokerEpoch = harness.startBroker(1);
   const { controller, nowMs } = harness;
@@ -495,7 +497,7 @@ test('a broker that leads 150,000 partitions is fenced, registers again, and giv
   assert.ok(other.records.length > 150_000);
 });
 
-test('a controller that dies within the clean-up of an unclean stop leaves it to be finished', () => {
+test('cleanup after an unclean broker shutdown completes when the controller fails partway through', () => {
   const harness = new ControllerHarness({ 'min.insync.replicas': '2' });
   for (const id of [1, 2]) harness.startBroker(id);
   harness.createTopic(

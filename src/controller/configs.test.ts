@@ -47,13 +47,17 @@ function withTopic(): ControllerHarness {
   return harness;
 }
 
-test('single configs are set, deleted, appended to and subtracted from', () => {
+test('IncrementalAlterConfigs supports SET, DELETE, APPEND and SUBTRACT', () => {
   const harness = withTopic();
   const value = (name: string) => harness.controller.image.configs.of(2, 'a').get(name);
   assert.deepEqual(alter(harness, 2, 'a', ['retention.ms', SET, '5']).records, [
     'ConfigRecord v0 resourceType=2 resourceName="a" name="retention.ms" value="5"',
   ]);
-  assert.deepEqual(alter(harness, 2, 'a', ['retention.ms', SET, '5']).records, [], 'it was so already');
+  assert.deepEqual(
+    alter(harness, 2, 'a', ['retention.ms', SET, '5']).records,
+    [],
+    'setting the same value is a no-op',
+  );
   alter(harness, 2, 'a', ['cleanup.policy', APPEND, 'compact']);
   assert.equal(value('cleanup.policy'), 'delete,compact', 'appended to the default');
   alter(harness, 2, 'a', ['cleanup.policy', SUBTRACT, 'delete']);
@@ -65,7 +69,7 @@ test('single configs are set, deleted, appended to and subtracted from', () => {
   assert.equal(value('retention.ms'), undefined);
 });
 
-test('what cannot be configured is refused', () => {
+test('invalid config alterations are rejected', () => {
   const harness = withTopic();
   assert.equal(alter(harness, 2, 'b', ['retention.ms', SET, '5']).code, 3);
   assert.equal(alter(harness, 2, 'a', ['retention.ms', SET, 'x']).code, 40);
@@ -91,7 +95,7 @@ test('what cannot be configured is refused', () => {
   );
 });
 
-test('listeners stay as they are while a broker runs', () => {
+test('listeners cannot be updated dynamically', () => {
   const harness = withTopic();
   const refused = alter(harness, 4, '1', ['listeners', SET, 'PLAINTEXT://:1']);
   assert.deepEqual([refused.code, refused.records], [42, []]);
@@ -108,7 +112,7 @@ test('AlterConfigs replaces all configs of the resource', () => {
   assert.deepEqual([...harness.controller.image.configs.of(2, 'a')], [['segment.ms', '7']]);
 });
 
-test('a change of min.insync.replicas clears who was eligible under the former one', () => {
+test('changing min.insync.replicas clears the ELR', () => {
   const harness = withTopic();
   assert.deepEqual(alter(harness, 2, 'a', ['min.insync.replicas', SET, '2']).records, [
     'ConfigRecord v0 resourceType=2 resourceName="a" name="min.insync.replicas" value="2"',
@@ -126,7 +130,7 @@ test('a change of min.insync.replicas clears who was eligible under the former o
   assert.equal(partitionEpoch(harness), epoch + 1);
 });
 
-test('a ClearElrRecord changes the partition epoch as on the controller that wrote it', () => {
+test('replaying a ClearElrRecord changes the partition epoch in the same way as the controller that wrote it', () => {
   const cases = [
     { features: KAFKA_FEATURES, bump: 1 },
     { features: ADVERTISED_FEATURES.map(({ name }) => name), bump: 0 },
@@ -150,7 +154,7 @@ test('a ClearElrRecord changes the partition epoch as on the controller that wro
   }
 });
 
-test('a value that a record cannot hold is refused, also where it grows to that by APPEND', () => {
+test('a value too long for a record is rejected, including one produced by APPEND', () => {
   const harness = withTopic();
   const name = 'follower.replication.throttled.replicas';
   // Build "0:1,1:1,..." with exactly the maximum length of a string in a record.
@@ -164,7 +168,7 @@ test('a value that a record cannot hold is refused, also where it grows to that 
   assert.equal(harness.controller.image.configs.of(2, 'a').get(name), replicas);
 });
 
-test('with eligible leader replicas the cluster keeps its min.insync.replicas, and no broker has its own', () => {
+test('with ELR enabled, min.insync.replicas cannot be removed from the cluster or set per broker', () => {
   const harness = withTopic();
   const name = 'min.insync.replicas';
   assert.equal(alter(harness, 4, '1', [name, SET, '2']).code, 40);
@@ -174,7 +178,11 @@ test('with eligible leader replicas the cluster keeps its min.insync.replicas, a
     { resourceType: 4, resourceName: '', configs: [{ name: 'log.retention.ms', value: '5' }] },
   ];
   const replaced = harness.ask(ApiKey.ALTER_CONFIGS, { resources, validateOnly: false });
-  assert.equal(replaced.response.responses[0]?.errorCode, 40, 'it would be removed');
+  assert.equal(
+    replaced.response.responses[0]?.errorCode,
+    40,
+    'the replacement would remove min.insync.replicas',
+  );
   assert.equal(alter(harness, 4, '', [name, SET, '2']).code, 0);
   const without = [
     { feature: 'eligible.leader.replicas.version', maxVersionLevel: 0, upgradeType: 2, allowDowngrade: true },
@@ -185,7 +193,7 @@ test('with eligible leader replicas the cluster keeps its min.insync.replicas, a
   assert.equal(alter(harness, 4, '', [name, DELETE, null]).code, 0);
 });
 
-test('client metrics are checked', () => {
+test('client metrics configs are validated', () => {
   const harness = withTopic();
   const code = (name: string, value: string) => alter(harness, 16, 'm', [name, SET, value]).code;
   assert.equal(code('interval.ms', '99'), 42);
@@ -195,11 +203,11 @@ test('client metrics are checked', () => {
     assert.equal(code('match', match), 40, match);
   }
   assert.equal(code('match', 'client_software_name = Java, client_software_version=11\\.1.*'), 0);
-  assert.equal(code('match', 'client_id=(?!a)b'), 0, 'a regular expression that RE2 does not have');
+  assert.equal(code('match', 'client_id=(?!a)b'), 0, 'a regular expression that RE2 does not support');
   assert.equal(code('no.such', '1'), 42);
 });
 
-test('a new topic goes by what is set for the controller node itself before what is set for all brokers', () => {
+test("defaults for a new topic prefer the controller node's dynamic config to the cluster-wide one", () => {
   const harness = new ControllerHarness({ 'node.id': '1' });
   harness.startBroker(1);
   const retention = () => {

@@ -85,7 +85,10 @@ export class ControllerHarness {
   /** Registers and unfences a broker, and returns its epoch. */
   startBroker(brokerId: number, options: { rack?: string; previousBrokerEpoch?: number } = {}): number {
     const { response } = this.ask(ApiKey.BROKER_REGISTRATION, registration(brokerId, options));
-    assert(response.errorCode === 0, `broker ${brokerId} is refused: ${response.errorCode}`);
+    assert(
+      response.errorCode === 0,
+      `registration of broker ${brokerId} failed with error code ${response.errorCode}`,
+    );
     const brokerEpoch = response.brokerEpoch as number;
     this.beat(brokerId, { brokerEpoch });
     return brokerEpoch;
@@ -118,7 +121,7 @@ export class ControllerHarness {
   /** Formats a partition as `<leader> e<leaderEpoch> isr=[...] elr=[...] last=[...]` for assertions. */
   partition(topic: string, partitionId: number): string {
     const found = this.controller.image.topics.byName(topic)?.partition(partitionId);
-    assert(found !== undefined, `no partition ${topic}-${partitionId}`);
+    assert(found !== undefined, `unknown partition ${topic}-${partitionId}`);
     const { leader, leaderEpoch, isr, elr, lastKnownElr, leaderRecoveryState } = found;
     const lists = `isr=[${isr.join()}] elr=[${elr.join()}] last=[${lastKnownElr.join()}]`;
     return `${leader} e${leaderEpoch} ${lists}${leaderRecoveryState === 1 ? ' recovering' : ''}`;
@@ -241,7 +244,7 @@ export function alterIsr(
   const proposals = partitions.map(([name, partitionIndex]) => {
     const topic = topics.byName(name);
     const partition = topic?.partition(partitionIndex);
-    assert(topic !== undefined && partition !== undefined, 'the partition is there');
+    assert(topic !== undefined && partition !== undefined, 'the partition must exist');
     brokerId = partition.leader;
     const proposal = {
       partitionIndex,
@@ -256,7 +259,7 @@ export function alterIsr(
   const body = { brokerId, brokerEpoch: epochOf(brokerId), topics: proposals };
   for (const topic of harness.ask(ApiKey.ALTER_PARTITION, body).response.topics) {
     const name = errorName(topic.partitions[0]?.errorCode ?? -1);
-    assert(name === errorName(expected), `the proposal is answered with ${name}`);
+    assert(name === errorName(expected), `AlterPartition unexpectedly returned ${name}`);
   }
 }
 

@@ -274,7 +274,9 @@ function* addPartitions(
     return apiError(ErrorCode.INVALID_PARTITIONS, why);
   }
   if (INTERNAL_TOPICS.has(wanted.name)) {
-    const why = `The partition count of ${wanted.name} cannot change: coordinators find groups and transactions by it, and all that is stored would be lost to them.`;
+    const why =
+      `Cannot change the partition count of ${wanted.name}: coordinators use it to locate groups and ` +
+      'transactions, so existing state would become unreachable.';
     return apiError(ErrorCode.INVALID_PARTITIONS, why);
   }
   const additional = wanted.count - present;

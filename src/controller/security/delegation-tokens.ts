@@ -119,7 +119,7 @@ export function isExpired(
 }
 
 function workOf(request: object & { readonly work?: TokenWork }): TokenWork {
-  assert(request.work !== undefined, 'the node says who asks and when');
+  assert(request.work !== undefined, 'the server must attach the token context to the request');
   return request.work;
 }
 

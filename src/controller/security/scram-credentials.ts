@@ -72,7 +72,7 @@ function upserted(upsertion: Request['upsertions'][number] & Keys): MetadataReco
   const { name, mechanism, salt, iterations, storedKey, serverKey } = upsertion;
   if (iterations < MIN_ITERATIONS) return apiError(ErrorCode.UNACCEPTABLE_CREDENTIAL, 'Too few iterations');
   if (iterations > MAX_ITERATIONS) return apiError(ErrorCode.UNACCEPTABLE_CREDENTIAL, 'Too many iterations');
-  assert(storedKey !== undefined && serverKey !== undefined, 'the node has derived the keys');
+  assert(storedKey !== undefined && serverKey !== undefined, 'the server must derive the SCRAM keys');
   return metadataRecord('UserScramCredentialRecord', {
     name,
     mechanism,
