@@ -1,4 +1,4 @@
-/** The listeners of a node, from the configs that speak of them. */
+/** Derives and validates a node's listeners from the listener-related configs. */
 import {
   clash,
   ENDPOINT_FORM,
@@ -11,43 +11,42 @@ import {
   type SecurityProtocol,
 } from './listeners.ts';
 
-/** The configs that it takes, as they are set. */
+/** The config values that listeners are derived from. */
 export interface ListenerSettings {
   readonly listeners: readonly string[];
-  /** Null: not set. */
+  /** Null if not set. */
   readonly advertised: readonly string[] | null;
   readonly protocolMap: string;
-  /** False where the map is the default, which then also covers names of controller listeners. */
+  /** False if the default map is used, in which case unmapped controller listeners default to PLAINTEXT. */
   readonly protocolMapIsSet: boolean;
-  /** In capitals. */
+  /** Upper case. */
   readonly controllerListenerNames: readonly string[];
-  /** Null: not set. */
+  /** Null if not set. */
   readonly interBrokerListenerName: string | null;
   readonly interBrokerProtocol: string;
   readonly interBrokerProtocolIsSet: boolean;
   readonly isBroker: boolean;
-  /** This machine's name, for listeners on every interface. */
+  /** The host name to advertise for listeners bound to all interfaces. */
   readonly hostName: string;
 }
 
-/** The listeners of a node. */
 export interface NodeListeners {
-  /** Where clients and brokers connect to; empty on a node that is only a controller. */
+  /** Listeners for clients and brokers; empty on a controller-only node. */
   readonly broker: readonly ListenerEndpoint[];
-  /** Where the quorum connects to; may be empty on a node that is its quorum alone. */
+  /** Listeners for the metadata quorum; may be empty if this node is the only voter. */
   readonly controller: readonly ListenerEndpoint[];
   /**
-   * What clients are told of the listeners in `broker`: all of them, or those that `advertised.listeners`
-   * names. Port 0 means the one that was bound.
+   * The advertised form of the `broker` listeners: all of them, or only those named in
+   * `advertised.listeners`. Port 0 means the bound port.
    */
   readonly advertised: readonly ListenerEndpoint[];
-  /** What members of the quorum are told, for each of `controller` in the same order. */
+  /** The advertised form of each `controller` listener, in the same order. */
   readonly advertisedController: readonly ListenerEndpoint[];
-  /** The advertised listener that brokers use among themselves; null on a node that is only a controller. */
+  /** Name of the advertised listener for inter-broker traffic; null on a controller-only node. */
   readonly interBrokerName: string | null;
 }
 
-/** The configs that a problem may be blamed on. */
+/** The configs that a listener problem can be reported against. */
 export type ListenerConfigName =
   | 'listeners'
   | 'advertised.listeners'
@@ -58,7 +57,8 @@ export type ListenerConfigName =
 type Report = (name: ListenerConfigName, problem: string) => void;
 
 /**
- * Derives the listeners; every problem that is found goes to `report`, and then the result is not to be used.
+ * Derives the listeners and passes every problem to `report`. The result is unusable if any problem was
+ * reported.
  */
 export function deriveListeners(settings: ListenerSettings, report: Report): NodeListeners {
   const endpoints = parseEndpoints('listeners', settings.listeners, report);
@@ -91,10 +91,7 @@ function parseEndpoints(name: ListenerConfigName, texts: readonly string[], repo
   return endpoints;
 }
 
-/**
- * Gives each listener its protocol. As long as the map is the default one, controller listeners need not be
- * in it.
- */
+/** Assigns each listener its security protocol. Controller listeners may be missing from the default map. */
 function withProtocols(
   settings: ListenerSettings,
   endpoints: readonly Endpoint[],
@@ -117,10 +114,7 @@ function withProtocols(
   });
 }
 
-/**
- * The roles decide which listeners there must be. Controllers may have none at all where the node is its
- * quorum alone.
- */
+/** Checks that the listeners match `process.roles`. A controller that is the only voter needs no listener. */
 function checkRoles(
   settings: ListenerSettings,
   broker: readonly Endpoint[],
@@ -137,7 +131,7 @@ function checkRoles(
     report('controller.listener.names', `${absent.join(', ')} is not in listeners`);
 }
 
-/** What `advertised.listeners` has; an empty host is this machine's name. */
+/** Parses `advertised.listeners`, replacing an empty host with the local host name. */
 function advertisedByName(
   settings: ListenerSettings,
   listeners: readonly Endpoint[],
@@ -156,7 +150,6 @@ function advertisedByName(
   return byName;
 }
 
-/** Broker listeners as they are told to others. */
 function advertise(
   settings: ListenerSettings,
   broker: readonly ListenerEndpoint[],
@@ -196,7 +189,7 @@ function cannotAdvertise(endpoint: Endpoint): string {
   );
 }
 
-/** The only listener there is needs no mention. */
+/** If only one listener is advertised, it is the inter-broker listener by default. */
 function interBrokerName(
   settings: ListenerSettings,
   advertised: readonly ListenerEndpoint[],

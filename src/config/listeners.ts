@@ -1,9 +1,8 @@
-/** Listeners: where a node listens, and what it tells others to connect to. */
+/** Parsing and formatting of listener endpoints and security protocols. */
 
-/** How a listener's connections are secured. */
 export type SecurityProtocol = 'PLAINTEXT' | 'SSL' | 'SASL_PLAINTEXT' | 'SASL_SSL';
 
-/** All of them, in the order of their numbers in Kafka's protocol (0 to 3). */
+/** Indexed by the protocol's id in the Kafka wire protocol. */
 export const SECURITY_PROTOCOLS: readonly SecurityProtocol[] = [
   'PLAINTEXT',
   'SSL',
@@ -11,29 +10,28 @@ export const SECURITY_PROTOCOLS: readonly SecurityProtocol[] = [
   'SASL_SSL',
 ];
 
-/** An address under a listener's name. */
+/** A listener name with its address. */
 export interface Endpoint {
-  /** In capitals. */
+  /** Upper case. */
   readonly listenerName: string;
-  /** Host name or address, an IPv6 address without its brackets; empty in `listeners` for every interface. */
+  /** Host name or IP address (IPv6 without brackets). In `listeners`, an empty host means all interfaces. */
   readonly host: string;
-  /** 0 in `listeners` for any free port; 0 in `advertised.listeners` for the port that was bound. */
+  /** In `listeners`, 0 selects a free port. In `advertised.listeners`, 0 means the bound port. */
   readonly port: number;
 }
 
-/** An endpoint with the protocol that is spoken there. */
 export interface ListenerEndpoint extends Endpoint {
   readonly securityProtocol: SecurityProtocol;
 }
 
-/** What a text in one of the lists may look like, for messages. */
+/** The endpoint syntax, for error messages. */
 export const ENDPOINT_FORM =
   'NAME://host:port, such as PLAINTEXT://127.0.0.1:9092, PLAINTEXT://[::1]:9092 or PLAINTEXT://:9092';
 
 const ENDPOINT =
   /^([\w.-]+):\/\/(?:\[([\da-fA-F:.]+(?:%[\w.-]+)?)\]|([\w.%-]*|[\da-fA-F:]*::[\da-fA-F:.]*)):(\d{1,5})$/;
 
-/** Reads `NAME://host:port`; null if it is something else. */
+/** Parses `NAME://host:port`. Returns null if the text is malformed. */
 export function parseEndpoint(text: string): Endpoint | null {
   const match = ENDPOINT.exec(text);
   if (match === null) return null;
@@ -42,17 +40,17 @@ export function parseEndpoint(text: string): Endpoint | null {
   return { listenerName: name.toUpperCase(), host: bracketed ?? plain, port: Number(port) };
 }
 
-/** `host:port` as a client takes it, an IPv6 address in brackets. */
+/** Formats `host:port`, with an IPv6 address in brackets. */
 export function formatAddress(address: { readonly host: string; readonly port: number }): string {
   return `${address.host.includes(':') ? `[${address.host}]` : address.host}:${address.port}`;
 }
 
-/** An endpoint as it stands in `listeners`. */
+/** Formats an endpoint in the syntax of `listeners`. */
 export function formatEndpoint(endpoint: Endpoint): string {
   return `${endpoint.listenerName}://${formatAddress(endpoint)}`;
 }
 
-/** Reads `listener.security.protocol.map`; returns the map or what is wrong. */
+/** Parses `listener.security.protocol.map`. Returns the map or an error message. */
 export function parseProtocolMap(text: string): Map<string, SecurityProtocol> | string {
   const map = new Map<string, SecurityProtocol>();
   for (const pair of text.split(',').filter((part) => part.trim() !== '')) {
@@ -75,15 +73,12 @@ export function parseProtocolMap(text: string): Map<string, SecurityProtocol> | 
   return map;
 }
 
-/** True for an address that means every interface and that nobody can connect to. */
+/** Whether the host means all interfaces and therefore cannot be advertised. */
 export function isWildcard(host: string): boolean {
   return host === '' || host === '0.0.0.0' || /^[0:]+$/.test(host);
 }
 
-/**
- * What is wrong with the endpoints of `listeners` as a whole: a name or a port used twice; null when nothing
- * is.
- */
+/** Returns an error message if two endpoints have the same name or conflicting ports, or null otherwise. */
 export function clash(endpoints: readonly Endpoint[]): string | null {
   const names = new Set<string>();
   for (const endpoint of endpoints) {
@@ -96,7 +91,7 @@ export function clash(endpoints: readonly Endpoint[]): string | null {
   return null;
 }
 
-/** One port may serve two listeners only on two addresses that are written out. */
+/** Two listeners can share a port only if they bind to different, non-wildcard addresses. */
 function sharesAddress(a: string, b: string): boolean {
   return a === b || isWildcard(a) || isWildcard(b);
 }

@@ -1,6 +1,6 @@
 /**
- * A cluster for development: several nodes on one machine. Each has the settings of a single node, but for
- * those that have to differ.
+ * Settings for a development cluster of several nodes on one machine. Each node uses the single-node
+ * settings, except for those that must be unique.
  */
 import type { BrokerConfig } from './broker-config.ts';
 import type { BrokerConfigName } from './broker-configs.ts';
@@ -9,15 +9,14 @@ import { type Endpoint, formatAddress, formatEndpoint, parseEndpoint } from './l
 import { RACK_AWARE } from './replica-selector.ts';
 import { complaint, configError, DEVELOPMENT_ORIGIN, type Setting, type Settings } from './settings.ts';
 
-/** Most nodes of such a cluster. */
 export const MAX_LOCAL_NODES = 20;
-/** Most of them that are controllers as well. */
+/** Maximum number of nodes that also act as controllers. */
 const MAX_CONTROLLERS = 5;
 const MAX_PORT = 65_535;
 const LOOPBACK = '127.0.0.1';
 const CONTROLLER_LISTENER = 'CONTROLLER';
 
-/** What belongs to the nodes alone, and may not be given for all of them. */
+/** Settings that are assigned to each node and that the user must not set. */
 const OWN_SETTINGS: readonly BrokerConfigName[] = [
   'broker.id',
   'node.id',
@@ -27,7 +26,7 @@ const OWN_SETTINGS: readonly BrokerConfigName[] = [
   'controller.quorum.bootstrap.servers',
   'controller.quorum.auto.join.enable',
 ];
-/** What each node gets a value of its own for, made of the one that is given. */
+/** Settings whose per-node values are derived from the user's value. */
 const DERIVED_SETTINGS: readonly BrokerConfigName[] = [
   'listeners',
   'advertised.listeners',
@@ -41,8 +40,7 @@ const DERIVED_SETTINGS: readonly BrokerConfigName[] = [
 ];
 
 /**
- * In place of defaults that are made for machines of their own: a node that was killed is noticed soon, and
- * may return soon.
+ * Shorter timeouts than Kafka's defaults, so that a killed node is detected quickly and can rejoin quickly.
  */
 const PROFILE: Readonly<Record<string, string>> = {
   'broker.heartbeat.interval.ms': '500',
@@ -50,15 +48,15 @@ const PROFILE: Readonly<Record<string, string>> = {
   'controller.quorum.election.timeout.ms': '200',
 };
 
-/** Where data is kept if no directory is given: not where a single node would keep its own. */
+/** Default data directory. It differs from the single-node default to keep their data apart. */
 const DIRECTORY = 'odradek-cluster';
 
-/** Replicas of a partition, as far as there are so many nodes. */
+/** Capped at the number of nodes. */
 const REPLICAS = 3;
 
 /**
- * So that any one node may be lost: what is acknowledged by all in-sync replicas is on two of three, and the
- * other two go on.
+ * Replication settings that tolerate the loss of any one node: an acks=all write reaches at least two of
+ * three replicas, and two replicas are enough to keep accepting writes.
  */
 function replication(nodeCount: number): Readonly<Record<string, string>> {
   const replicas = String(Math.min(nodeCount, REPLICAS));
@@ -72,7 +70,7 @@ function replication(nodeCount: number): Readonly<Record<string, string>> {
   };
 }
 
-/** What the nodes of a cluster have in common, from the settings that a single node would have. */
+/** Derives the settings shared by all nodes from those of a single node. */
 export function developmentClusterSettings(settings: Settings, nodeCount: number): Settings {
   const shared = new Map(settings);
   for (const [name, text] of Object.entries({
@@ -87,32 +85,31 @@ export function developmentClusterSettings(settings: Settings, nodeCount: number
   return shared;
 }
 
-/** What the nodes are made of. */
 export interface LocalClusterOptions {
-  /** From `developmentClusterSettings`. */
+  /** The result of `developmentClusterSettings`. */
   readonly settings: Settings;
-  /** What they mean. */
+  /** The parsed form of `settings`. */
   readonly config: BrokerConfig;
   /** From 1 to `MAX_LOCAL_NODES`. */
   readonly nodeCount: number;
-  /** Ports that nobody uses, `freePortCount` of them. */
+  /** Unused ports; `freePortCount` returns how many are needed. */
   readonly freePorts: readonly number[];
-  /** Racks of the nodes, which take them in turn; none when left out. */
+  /** Racks, assigned to the nodes round-robin. If omitted, no racks are assigned. */
   readonly racks?: readonly string[];
-  /** Where the number of nodes was given, for messages. */
+  /** The flag or option that set the node count, for error messages. */
   readonly origin: string;
 }
 
-/** The number of free ports that the nodes need. */
+/** Returns the number of free ports that the nodes need. */
 export function freePortCount({ listeners }: BrokerConfig, nodeCount: number): number {
   const open = listeners.broker.filter(({ port }) => port === 0).length;
   return nodeCount * open + (isFixed(listeners.controller) ? 0 : controllerCount(nodeCount));
 }
 
 /**
- * The settings of nodes 1, 2 and so on. Ports of node 1 are those that were given, the others count up from
- * there; directories are `node1`, `node2` and so on in those that were given.
- * @throws BrokerError `CONFIG_INVALID` for a setting that the nodes cannot share.
+ * Returns the settings of each node, starting with node 1. Node 1 uses the configured ports, and each further
+ * node increments them. Data goes in `node1`, `node2` and so on under the configured directories.
+ * @throws BrokerError `CONFIG_INVALID` for a setting that the nodes cannot share
  */
 export function localNodeSettings(options: LocalClusterOptions): Settings[] {
   const { settings, config, nodeCount, origin } = options;
@@ -164,10 +161,7 @@ export function localNodeSettings(options: LocalClusterOptions): Settings[] {
   });
 }
 
-/**
- * The variables of the environment without those that would give all nodes the same value of what has to
- * differ.
- */
+/** Returns the environment without the variables for settings that must differ between nodes. */
 export function nodeEnvironment(
   variables: Readonly<Record<string, string | undefined>>,
 ): Record<string, string | undefined> {
@@ -179,7 +173,7 @@ export function nodeEnvironment(
   return Object.fromEntries(Object.entries(variables).filter(([variable]) => isShared(variable)));
 }
 
-/** An odd number, since one more would outvote nobody and has to be waited for. */
+/** Always odd: an even number of voters needs a larger majority without tolerating more failures. */
 function controllerCount(nodeCount: number): number {
   return Math.min(nodeCount % 2 === 0 ? nodeCount - 1 : nodeCount, MAX_CONTROLLERS);
 }
@@ -200,7 +194,7 @@ function directories({ settings, config }: LocalClusterOptions, index: number): 
     : values;
 }
 
-/** The directory of a node. Its name is none that a partition could have. */
+/** The name cannot be mistaken for a partition directory. */
 export function nodeDirectoryName(nodeId: number): string {
   return `node${nodeId}`;
 }
@@ -216,7 +210,7 @@ function advertised({ settings, config }: LocalClusterOptions, index: number): R
   return { ...adminPort, 'advertised.listeners': own.map(formatEndpoint).join() };
 }
 
-/** Nodes in racks are for trying out what racks are for. */
+/** Also enables rack-aware fetching by default, since trying it out is the reason to assign racks locally. */
 function rackOf({ settings, racks = [] }: LocalClusterOptions, index: number): Record<string, string> {
   const rack = racks[index % racks.length];
   if (rack === undefined) return {};
@@ -230,7 +224,7 @@ function withValues(
   origin: string,
 ): Map<string, Setting> {
   const all = new Map<string, Setting>(settings);
-  // The directories have it, and `log.dirs` wins over the other.
+  // The cluster id is already stored in the formatted directories, and `log.dirs` overrides `log.dir`.
   all.delete('odradek.cluster.id');
   all.delete('log.dir');
   for (const [name, text] of Object.entries(values)) all.set(name, { text, origin });

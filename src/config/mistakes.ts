@@ -1,6 +1,6 @@
 /**
- * What people write that Kafka reads otherwise than they mean: hints for values that are refused, warnings
- * for the rest.
+ * Detects common configuration mistakes. Rejected values get a hint; values that are accepted but probably
+ * unintended get a warning.
  */
 import { brokerConfigs } from './broker-configs.ts';
 import type { ConfigReader } from './config-reader.ts';
@@ -9,10 +9,10 @@ import { type Setting, type Settings, DEVELOPMENT_ORIGIN, shownText } from './se
 
 const KIB = 1024;
 
-/** Factors of units of size that are written behind a number; Kafka's own defaults count in powers of two. */
+/** Multipliers for size suffixes. They are powers of two, like Kafka's default sizes. */
 const SIZES: Readonly<Record<string, number>> = { '': 1, k: KIB, m: KIB ** 2, g: KIB ** 3, t: KIB ** 4 };
 
-/** Milliseconds of the units of time that are written behind a number. */
+/** Milliseconds per time suffix. */
 const TIMES: Readonly<Record<string, number>> = {
   ms: 1,
   s: 1000,
@@ -24,7 +24,7 @@ const TIMES: Readonly<Record<string, number>> = {
   w: 604_800_000,
 };
 
-/** Milliseconds of what names of settings end in. */
+/** Milliseconds per unit, by the suffix of the config name. */
 const NAME_UNITS: readonly (readonly [string, number])[] = [
   ['.ms', 1],
   ['.seconds', 1000],
@@ -36,8 +36,8 @@ const TRUE_WORDS = ['yes', 'on', '1', 'enabled'];
 const FALSE_WORDS = ['no', 'off', '0', 'disabled'];
 
 /**
- * What to write in place of a value that Kafka refuses as well, as a phrase to follow the complaint; empty if
- * there is no guess.
+ * Suggests a correction for an invalid value, phrased to be appended to the error message. Returns an empty
+ * string if there is no suggestion.
  */
 export function valueHint(name: string, definition: ConfigDefinition, text: string): string {
   const trimmed = text.trim();
@@ -70,7 +70,7 @@ function meantNumber(name: string, text: string): { what: string; value: string 
   return Number.isSafeInteger(value) ? { what: 'units', value: String(value) } : null;
 }
 
-/** Settings that Kafka 4 removed, by the beginning of their names, and what became of them. */
+/** Settings that no longer exist in Kafka 4, with an explanation. A name that ends in a dot is a prefix. */
 const REMOVED: readonly (readonly [string, string])[] = [
   ['zookeeper.', 'there is no ZooKeeper; this node is a cluster of its own'],
   ['inter.broker.protocol.version', 'the feature metadata.version took its place'],
@@ -86,13 +86,13 @@ const REMOVED: readonly (readonly [string, string])[] = [
   ['port', 'see listeners'],
 ];
 
-/** Why a name that no longer exists is without effect; null for any other. */
+/** Returns an explanation if the setting no longer exists in Kafka 4, or null otherwise. */
 export function removedSince(name: string): string | null {
   const found = REMOVED.find(([start]) => (start.endsWith('.') ? name.startsWith(start) : name === start));
   return found === undefined ? null : `Kafka 4 has no such setting, ${found[1]}`;
 }
 
-/** Settings that stand for one value, the one that counts first. */
+/** Configs that set the same value, in order of precedence. */
 const ALTERNATIVES: readonly (readonly (keyof typeof brokerConfigs)[])[] = [
   ['log.dirs', 'log.dir'],
   ['log.retention.ms', 'log.retention.minutes', 'log.retention.hours'],
@@ -100,10 +100,7 @@ const ALTERNATIVES: readonly (readonly (keyof typeof brokerConfigs)[])[] = [
   ['log.roll.jitter.ms', 'log.roll.jitter.hours'],
 ];
 
-/**
- * One line for each setting that Kafka passes over because another one counts, and for each that is set
- * twice.
- */
+/** Returns a warning for each setting that is overridden by a synonym or set twice. */
 export function contradictions(settings: Settings): string[] {
   const lines: string[] = [];
   for (const names of ALTERNATIVES) {
@@ -119,7 +116,7 @@ export function contradictions(settings: Settings): string[] {
   return lines;
 }
 
-/** True for what a user has set to something else than the default. */
+/** Whether the user set the config to a non-default value. */
 function isWish(name: keyof typeof brokerConfigs, setting: Setting | undefined): boolean {
   if (setting === undefined || setting.origin === DEVELOPMENT_ORIGIN) return false;
   return setting.text.trim() !== brokerConfigs[name].defaultText;
@@ -129,7 +126,7 @@ function originOf(settings: Settings, name: string): string {
   return settings.get(name)?.origin ?? '';
 }
 
-/** What is odd about a text that Kafka takes as it stands; null if nothing is. */
+/** Returns a warning if a valid value contains quotes or a trailing comment, or null otherwise. */
 export function oddText(name: string, definition: ConfigDefinition, setting: Setting): string | null {
   if (definition.type !== 'STRING' && definition.type !== 'LIST') return null;
   const text = setting.text.trim();
@@ -143,14 +140,14 @@ export function oddText(name: string, definition: ConfigDefinition, setting: Set
 }
 
 /**
- * One line for each `listener.name.*` setting that belongs to no listener, such as one with a misspelled
- * name.
+ * Returns a warning for each `listener.name.*` setting that matches no listener, for example because of a
+ * typo.
  */
 export function unknownListenerWarnings(config: ConfigReader, settings: Settings): string[] {
   const known = [...config.get('listeners'), ...config.get('controller.listener.names')].map((text) =>
     text.replace(/:.*/, '').toLowerCase(),
   );
-  // Files are often shared between roles, so a name in the protocol map is no mistake.
+  // Files are often shared between roles, so a name in the protocol map also counts as a known listener.
   if (config.isSet('listener.security.protocol.map'))
     for (const pair of config.get('listener.security.protocol.map').split(','))
       known.push(pair.replace(/:.*/, '').trim().toLowerCase());

@@ -1,9 +1,9 @@
-/** Names further away than this share of their length are no suggestion. */
+/** Maximum edit distance of a suggestion, as a fraction of the name's length. */
 const MAX_DISTANCE_SHARE = 0.34;
 
 /**
- * The known name that is most like `name` in spelling; null if none is much like it.
- * @param maxShare most characters that may differ, as a share of the length
+ * Returns the known name with the smallest edit distance to `name`, or null if none is close enough.
+ * @param maxRatio maximum edit distance, as a fraction of the length of `name`
  */
 export function nearestName(
   name: string,
@@ -23,7 +23,7 @@ export function nearestName(
   return best;
 }
 
-/** Levenshtein distance: insertions, deletions and replacements that make `b` of `a`. */
+/** Levenshtein distance. */
 function editDistance(a: string, b: string): number {
   let previous = Array.from({ length: b.length + 1 }, (_, j) => j);
   for (let i = 1; i <= a.length; i++) {

@@ -1,19 +1,18 @@
-/** Listeners that let clients in who have no credentials. */
+/** Finds listeners that accept unauthenticated clients. */
 import { authorizerConfig } from './authorizers.ts';
 import type { BrokerConfig } from './broker-config.ts';
 import { formatEndpoint, isWildcard, type ListenerEndpoint } from './listeners.ts';
 
-/** A listener that asks for no credentials. */
 export interface OpenListener {
-  /** Empty, or a wildcard, for every interface. */
+  /** Empty or a wildcard address if bound to all interfaces. */
   readonly host: string;
-  /** As it stands in `listeners`. */
+  /** In the syntax of `listeners`. */
   readonly endpoint: string;
-  /** What to set so that it asks for some. */
+  /** The configuration change that would require authentication. */
   readonly remedy: string;
 }
 
-/** The listeners of a node, also those for controllers, that ask for no credentials. */
+/** Returns the broker and controller listeners that do not require authentication. */
 export function openListeners(config: BrokerConfig): OpenListener[] {
   const { broker, controller } = config.listeners;
   return [...broker, ...controller].flatMap((listener) => {
@@ -22,17 +21,17 @@ export function openListeners(config: BrokerConfig): OpenListener[] {
   });
 }
 
-/** True for an address that only this machine reaches, and for the name of such a one. */
+/** Whether the host is a loopback address or `localhost`. */
 export function isLoopback(host: string): boolean {
   return /^((::ffff:)?127\.[\d.]+|localhost|[0:]*:0*1)$/i.test(host);
 }
 
-/** True if `host` is an address, or stands for all; else it is a name that has to be looked up. */
+/** Whether the host is an IP address or a wildcard, rather than a name that needs a DNS lookup. */
 export function isAddress(host: string): boolean {
   return isWildcard(host) || host.includes(':') || /^[\d.]+$/.test(host);
 }
 
-/** Null for a listener that asks for credentials. */
+/** Returns null if the listener already requires authentication. */
 function remedyFor(config: BrokerConfig, listener: ListenerEndpoint): string | null {
   const { listenerName, securityProtocol } = listener;
   if (securityProtocol === 'PLAINTEXT')
@@ -40,7 +39,7 @@ function remedyFor(config: BrokerConfig, listener: ListenerEndpoint): string | n
   if (securityProtocol !== 'SSL') return null;
   const clientAuth = config.getForListener(listenerName, 'ssl.client.auth');
   if (clientAuth === 'required') return null;
-  // Clients without a certificate are then a user of their own, who has the rights that were given to it.
+  // Clients without a certificate are then anonymous and can do only what ACLs grant that principal.
   if (clientAuth === 'requested' && authorizerConfig(config)?.allowsWithoutAcl === false) return null;
   return `set listener.name.${listenerName.toLowerCase()}.ssl.client.auth=required`;
 }

@@ -1,6 +1,6 @@
 /**
- * Java classes that enforce something in Kafka. Odradek cannot load them, so ignoring one is the user's
- * decision.
+ * Detects Java plugins that enforce security or policy in Kafka. Odradek cannot load them, so the user must
+ * explicitly choose to ignore each one.
  */
 import { brokerConfigByName } from './broker-configs.ts';
 import type { ConfigReader } from './config-reader.ts';
@@ -10,7 +10,7 @@ const OPT_OUT = 'odradek.ignored.plugins';
 const PRINCIPAL_BUILDER = 'principal.builder.class';
 const CALLBACK_HANDLER = 'sasl.server.callback.handler.class';
 
-/** What happens without the class, by setting. */
+/** The consequence of ignoring each plugin, by config name. */
 const CONSEQUENCES: ReadonlyMap<string, string> = new Map([
   [
     PRINCIPAL_BUILDER,
@@ -22,14 +22,14 @@ const CONSEQUENCES: ReadonlyMap<string, string> = new Map([
   [CALLBACK_HANDLER, 'only the JAAS configuration and SCRAM credentials would be checked'],
 ]);
 
-/** A class that is configured and not loaded. */
+/** A plugin that is configured but cannot be loaded. */
 export interface MissingPlugin {
   readonly line: string;
-  /** True if an authorizer depends on the class, which prevents startup. */
+  /** True if the authorizer depends on the plugin, in which case the node must not start. */
   readonly isFatal: boolean;
 }
 
-/** The plugins that the settings name, also per listener, except for the `ignored` ones. */
+/** Returns the plugins configured broker-wide or per listener, except those in `ignored`. */
 export function missingPlugins(
   config: ConfigReader,
   settings: Settings,

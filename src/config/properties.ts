@@ -1,22 +1,22 @@
 /**
- * Java's properties syntax, as `java.util.Properties` reads it: `key=value`, `key:value` or `key value`; `#`
- * and `!` begin a comment line; a backslash escapes the next character (`\t`, `\n`, `\r`, `\f`, `\uXXXX`) or,
- * at the end of a line, continues it on the next, whose leading white space does not count.
+ * Reads and writes the `java.util.Properties` format. An entry is `key=value`, `key:value` or `key value`,
+ * and `#` or `!` starts a comment line. A backslash starts an escape (`\t`, `\n`, `\r`, `\f`, `\uXXXX`) or,
+ * at the end of a line, continues the entry on the next line, whose leading whitespace is ignored.
  */
 import { BrokerError } from '../base/broker-error.ts';
 
-/** One entry; a key may come more than once. */
+/** One entry. A file may contain the same key more than once. */
 export interface Property {
   readonly key: string;
-  /** White space at its end counts. */
+  /** Trailing whitespace is preserved. */
   readonly value: string;
-  /** Number of the line it begins on, from 1. */
+  /** The 1-based line on which the entry starts. */
   readonly line: number;
 }
 
 /**
- * Reads a text; entries in their order. @throws BrokerError `CONFIG_INVALID` for a malformed `\u`, naming
- * `source` and the line.
+ * Returns the entries in file order.
+ * @throws BrokerError `CONFIG_INVALID` for a malformed `\u` escape, naming `source` and the line
  */
 export function parseProperties(text: string, source: string): Property[] {
   return logicalLines(text).map(({ content, line }) => {
@@ -33,8 +33,8 @@ export function parseProperties(text: string, source: string): Property[] {
 }
 
 /**
- * Writes entries in order, one line each, so that `parseProperties` and Java read the same back. Characters
- * beyond ASCII are escaped.
+ * Formats one entry per line so that both `parseProperties` and Java read it back unchanged. Non-ASCII
+ * characters are escaped.
  */
 export function formatProperties(entries: Iterable<readonly [string, string]>): string {
   let text = '';
@@ -43,8 +43,8 @@ export function formatProperties(entries: Iterable<readonly [string, string]>): 
 }
 
 /**
- * Decodes a properties file: UTF-16 as its byte-order mark or zero bytes say, else UTF-8 with or without a
- * mark, or Latin-1 (what Java takes it for) when it is not valid UTF-8.
+ * Decodes a properties file. A byte order mark or a leading zero byte selects UTF-16. Anything else is
+ * decoded as UTF-8, falling back to Latin-1 (Java's default) if it is not valid UTF-8.
  */
 export function decodePropertiesFile(content: Buffer): string {
   const [first, second] = content;
@@ -62,14 +62,14 @@ interface LogicalLine {
   readonly line: number;
 }
 
-/** White space of the syntax; the end of a line is none. */
+/** Whitespace in the properties format, which excludes line terminators. */
 const isBlank = (character: string | undefined) =>
   character === ' ' || character === '\t' || character === '\f';
 
 /**
- * Lines without comments, blanks at their start and continuations. As long as a line has nothing, what
- * continues it begins anew. (Java takes a text that ends in a line of nothing but a backslash for one more
- * entry with an empty key; here it is none.)
+ * Joins continued lines and drops comments and leading whitespace. A continuation of an empty line starts a
+ * new logical line. Unlike in Java, a final line with only a backslash does not produce an entry with an
+ * empty key.
  */
 function logicalLines(text: string): LogicalLine[] {
   const lines: LogicalLine[] = [];
@@ -98,14 +98,14 @@ function trimStart(text: string): string {
   return text.slice(start);
 }
 
-/** True if the line ends with a backslash that no other one escapes. */
+/** Whether the line ends with an unescaped backslash. */
 function continues(content: string): boolean {
   let backslashes = 0;
   while (content[content.length - 1 - backslashes] === '\\') backslashes++;
   return backslashes % 2 === 1;
 }
 
-/** Where the key ends and the value starts: blanks, at most one `=` or `:`, blanks. */
+/** Finds the separator between key and value: at most one `=` or `:`, with optional whitespace around it. */
 function findSeparator(content: string): { start: number; end: number } {
   let start = 0;
   for (; start < content.length; start++) {
@@ -146,7 +146,7 @@ function unescape(text: string, fail: () => never): string {
   return out;
 }
 
-/** Escapes all that would read as something else; of blanks, all in a key and the first of a value. */
+/** Escapes special characters. Spaces are escaped everywhere in a key, but only at the start of a value. */
 function escape(text: string, isKey: boolean): string {
   let out = '';
   for (let i = 0; i < text.length; i++) {

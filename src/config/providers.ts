@@ -1,27 +1,28 @@
 /**
- * Variables in settings, `${provider:key}` or `${provider:path:key}`, which `config.providers` resolve: from
- * variables of the environment, from properties files, or from files of a directory. Names, parameters and
- * rules are Kafka's; a variable without a value stays as it is written.
+ * Config providers (`config.providers`) resolve `${provider:key}` and `${provider:path:key}` variables from
+ * the environment, a properties file or a directory. Class names, parameters and behavior match Kafka's. A
+ * variable without a value is left unchanged.
  */
 import { posix } from 'node:path';
 import { wholeMatchRegExp } from '../base/java-regex.ts';
 import { decodePropertiesFile, parseProperties } from './properties.ts';
 import { complaint, configError, type Setting, type Settings, settingsFrom } from './settings.ts';
 
-/** What providers may look at. */
+/** The environment and file system access available to providers. */
 export interface ProviderSources {
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** Reads a whole file. @throws the system's error */
+  /** @throws the underlying system error */
   readonly readFile: (path: string) => Buffer;
   readonly kindOf: (path: string) => 'file' | 'directory' | 'other' | 'missing';
 }
 
 /**
- * A provider: the value of a key below a path, empty where the variable names none; null if there is none.
+ * Returns the value of `key` at `path`, or null if there is none. `path` is empty if the variable has no
+ * path.
  */
 type Provider = (path: string, key: string) => string | null;
 
-/** Makes a provider from its parameters; `fail` ends the start. */
+/** Creates a provider from its parameters. `fail` throws a configuration error. */
 type MakeProvider = (
   parameters: ReadonlyMap<string, string>,
   sources: ProviderSources,
@@ -30,13 +31,13 @@ type MakeProvider = (
 
 const LIST = 'config.providers';
 
-/** Kafka's pattern of a variable: provider, path (optional), key. */
+/** Kafka's variable syntax: provider, optional path, key. */
 const VARIABLE = /\$\{([^}]*?):(?:([^}]*?):)?([^}]*?)\}/g;
 
 const LISTENER_STORE_SETTING =
   /^listener\.name\.[^.]+\.ssl\.(key\.password|(key|trust)store\.(location|password|key|certificate\.chain|certificates))$/;
 
-/** By the names of Kafka's classes. */
+/** The built-in providers, by Kafka class name. */
 const CLASSES: Readonly<Record<string, MakeProvider>> = {
   'org.apache.kafka.common.config.provider.EnvVarConfigProvider': environmentProvider,
   'org.apache.kafka.common.config.provider.FileConfigProvider': fileProvider,
@@ -44,9 +45,8 @@ const CLASSES: Readonly<Record<string, MakeProvider>> = {
 };
 
 /**
- * Puts values in the place of variables. Without `config.providers` nothing is a variable.
- * @throws BrokerError `CONFIG_INVALID` for a provider that is not known, or one that cannot read what it is
- * asked for.
+ * Substitutes provider variables in the settings. Does nothing unless `config.providers` is set.
+ * @throws BrokerError `CONFIG_INVALID` if a provider is unknown or cannot read its source
  */
 export function resolveVariables(settings: Settings, sources: ProviderSources): Settings {
   const providers = providersOf(settings, sources);
@@ -59,7 +59,10 @@ export function resolveVariables(settings: Settings, sources: ProviderSources): 
   );
 }
 
-/** `resolveVariables` for the properties of a client. @throws BrokerError `CONFIG_INVALID` */
+/**
+ * Like `resolveVariables`, for client properties.
+ * @throws BrokerError `CONFIG_INVALID`
+ */
 export function resolveProperties(
   properties: ReadonlyMap<string, string>,
   sources: ProviderSources,
@@ -72,9 +75,10 @@ export function resolveProperties(
 }
 
 /**
- * Resolves the variables in dynamic configs with the providers of the static settings. Clients choose these
- * variables, so only regular files are read, and only for settings whose values no response repeats.
- * @throws BrokerError `CONFIG_INVALID` if a provider cannot read what a variable names
+ * Resolves variables in dynamic configs using the statically configured providers. Clients control these
+ * variables, so only regular files are read, and only for settings whose values are never echoed in a
+ * response.
+ * @throws BrokerError `CONFIG_INVALID` if a provider cannot read its source
  */
 export function resolveDynamicVariables(
   dynamic: Settings,
@@ -93,7 +97,9 @@ export function resolveDynamicVariables(
   return resolved;
 }
 
-/** Variables that stand in a resolved setting because they have no value: `${env:HOST}`. */
+/**
+ * Returns the variables, such as `${env:HOST}`, that remain in a resolved setting because they have no value.
+ */
 export function unresolvedVariables(settings: Settings, setting: Setting): string[] {
   const names = (settings.get(LIST)?.text ?? '').split(',').map((name) => name.trim());
   return [...setting.text.matchAll(VARIABLE)]
@@ -113,7 +119,7 @@ function providersOf(settings: Settings, sources: ProviderSources): Map<string, 
 function makeProvider(name: string, settings: Settings, sources: ProviderSources): Provider | null {
   const className = `${LIST}.${name}.class`;
   const chosen = settings.get(className);
-  // Kafka passes over a provider without a class.
+  // Kafka skips a provider that has no class.
   if (chosen === undefined) return null;
   const make = Object.hasOwn(CLASSES, chosen.text.trim()) ? CLASSES[chosen.text.trim()] : undefined;
   if (make === undefined) {
@@ -146,7 +152,7 @@ function resolve(setting: Setting, providers: ReadonlyMap<string, Provider>): Se
   return { ...setting, text, written: setting.text, secrets: secrets.filter((secret) => secret !== '') };
 }
 
-/** `EnvVarConfigProvider`: variables of the environment whose whole name matches `allowlist.pattern`. */
+/** `EnvVarConfigProvider`: reads environment variables whose entire name matches `allowlist.pattern`. */
 function environmentProvider(...[parameters, sources, fail]: Parameters<MakeProvider>): Provider {
   const pattern = parameters.get('allowlist.pattern');
   let allowed: RegExp | null = null;
@@ -161,7 +167,7 @@ function environmentProvider(...[parameters, sources, fail]: Parameters<MakeProv
   };
 }
 
-/** `FileConfigProvider`: keys of a properties file. */
+/** `FileConfigProvider`: reads keys from a properties file. */
 function fileProvider(...[parameters, sources, fail]: Parameters<MakeProvider>): Provider {
   const isAllowed = allowedPaths(parameters, sources, fail);
   const files = new Map<string, ReadonlyMap<string, string>>();
@@ -177,9 +183,7 @@ function fileProvider(...[parameters, sources, fail]: Parameters<MakeProvider>):
   };
 }
 
-/**
- * `DirectoryConfigProvider`: the whole content of the file that the key names, as Kubernetes mounts secrets.
- */
+/** `DirectoryConfigProvider`: reads the entire file named by the key, as with mounted Kubernetes secrets. */
 function directoryProvider(...[parameters, sources, fail]: Parameters<MakeProvider>): Provider {
   const isAllowed = allowedPaths(parameters, sources, fail);
   return (path, key) => {
@@ -190,8 +194,8 @@ function directoryProvider(...[parameters, sources, fail]: Parameters<MakeProvid
 }
 
 /**
- * The rule of `allowed.paths`: absolute paths that exist, below one of which a path must be; without any, all
- * are allowed.
+ * Returns a predicate for `allowed.paths`, a list of existing absolute paths. A path must be at or below one
+ * of them. An empty list allows every path.
  */
 function allowedPaths(...[parameters, sources, fail]: Parameters<MakeProvider>): (path: string) => boolean {
   const text = parameters.get('allowed.paths') ?? '';

@@ -1,6 +1,6 @@
 /**
- * Rules for the settings that say which controllers a node belongs to. A node that is one of several never
- * begins a cluster of its own.
+ * Validates the settings that determine a node's metadata quorum. A member of a multi-node cluster must never
+ * bootstrap a separate cluster.
  */
 import type { BrokerConfigName } from './broker-configs.ts';
 import type { ConfigReader } from './config-reader.ts';
@@ -12,7 +12,7 @@ import { configError } from './settings.ts';
 const VOTERS = 'controller.quorum.voters';
 const SERVERS = 'controller.quorum.bootstrap.servers';
 
-/** Settings of the quorum that do not fit together: of which config, and why. */
+/** Returns the inconsistent quorum settings as pairs of config name and problem. */
 export function quorumProblems(
   config: ConfigReader,
   listeners: NodeListeners,
@@ -45,7 +45,7 @@ export function quorumProblems(
   return problems;
 }
 
-/** The part of a `BrokerConfig` that says where this node is and which quorum it asks for. */
+/** The subset of `BrokerConfig` that describes this node's addresses and its quorum. */
 interface QuorumSettings extends ConfigReader {
   readonly hostName: string;
   readonly nodeId: number;
@@ -57,28 +57,26 @@ interface QuorumSettings extends ConfigReader {
   complaint(name: BrokerConfigName, problem: string): string;
 }
 
-/** What only the machine knows about the quorum of a node. */
+/** Disk and DNS lookups needed to determine quorum membership. */
 export interface QuorumHostInfo {
-  /** True if a log directory is formatted. */
   readonly isFormatted: (logDir: string) => boolean;
-  /** True if the metadata log in this directory is that of a quorum that has one voter and cannot change. */
+  /** Whether the metadata log in the directory belongs to a static quorum with a single voter. */
   readonly hasSoleVoter: (metadataLogDir: string) => boolean;
-  /** True if a host name or address leads to this machine, null if it cannot be resolved. */
+  /** Whether a host name or address refers to this machine; null if it cannot be resolved. */
   readonly isOwnHost: (host: string) => Promise<boolean | null>;
 }
 
-/**
- * True if the settings name other controllers and the node does not keep a single-node cluster of its own.
- */
+/** Whether the settings name other controllers and the node does not already run a single-node cluster. */
 export async function isClusterMember(config: QuorumSettings, hostInfo: QuorumHostInfo): Promise<boolean> {
   return !hasOwnCluster(config, hostInfo) && (await otherControllers(config, hostInfo)) !== null;
 }
 
 /**
- * Keeps startup from formatting a member of a cluster in a way that would found a second cluster. A node
- * that already has a cluster of its own keeps it.
- * @returns lines for the log.
- * @throws BrokerError `CONFIG_INVALID` if the directory of the metadata log is blank and would be formatted.
+ * Prevents startup from formatting a cluster member in a way that would create a second cluster. A node that
+ * already runs a single-node cluster keeps it.
+ * @returns warnings to log
+ * @throws BrokerError `CONFIG_INVALID` if the metadata log directory is unformatted and cannot be formatted
+ * safely
  */
 export async function checkMembership(config: QuorumSettings, hostInfo: QuorumHostInfo): Promise<string[]> {
   const { metadataLogDir } = config;
@@ -109,7 +107,9 @@ function canFormatAsMember(config: QuorumSettings): boolean {
   );
 }
 
-/** The setting that names controllers besides this node, and what it says; null if there is none. */
+/**
+ * Returns the config that refers to other controllers and a phrase describing it, or null if there is none.
+ */
 async function otherControllers(
   config: QuorumSettings,
   hostInfo: QuorumHostInfo,
@@ -131,7 +131,7 @@ async function otherControllers(
   return [SERVERS, `${others.join(', ')} is no controller listener of this node`];
 }
 
-/** The command that formats a node of a cluster. */
+/** Explains how to format a cluster member. */
 function formatHint({ isController, quorumVoters }: QuorumSettings): string {
   const command = 'odradek format --config FILE --cluster-id ID';
   const needsVoters = isController && quorumVoters.length === 0;
@@ -150,8 +150,7 @@ function hasOwnPort({ listeners }: QuorumSettings, server: QuorumServer): boolea
 }
 
 /**
- * True for names of this machine that need no look-up: loopback, its host name, and what its listeners are
- * called.
+ * Whether the host is known to be local without a DNS lookup: loopback, the host name or a listener's host.
  */
 function hasKnownHost({ hostName, listeners }: QuorumSettings, server: QuorumServer): boolean {
   const host = server.host.toLowerCase();

@@ -1,14 +1,14 @@
-/** A voter of `controller.quorum.voters`. */
+/** An entry of `controller.quorum.voters`. */
 export interface QuorumVoter {
   readonly nodeId: number;
-  /** An IPv6 address without its brackets. */
+  /** An IPv6 address has no brackets here. */
   readonly host: string;
   readonly port: number;
 }
 
 const VOTER = /^(\d{1,10})@(?:\[([\da-fA-F:.]+(?:%[\w.-]+)?)\]|([\w.-]+)):(\d{1,5})$/;
 
-/** Reads voters in the form `id@host:port`; what is wrong goes to `report`. */
+/** Parses `id@host:port` entries. Malformed or duplicate entries are passed to `report`. */
 export function parseVoters(texts: readonly string[], report: (problem: string) => void): QuorumVoter[] {
   const voters: QuorumVoter[] = [];
   for (const text of texts) {
@@ -22,15 +22,15 @@ export function parseVoters(texts: readonly string[], report: (problem: string) 
 
 /** An entry of `controller.quorum.bootstrap.servers`. */
 export interface QuorumServer {
-  /** An IPv6 address without its brackets. */
+  /** An IPv6 address has no brackets here. */
   readonly host: string;
   readonly port: number;
 }
 
-/** Kafka passes over a scheme before the host, and so does this. */
+/** As in Kafka, a scheme before the host is accepted and ignored. */
 const SERVER = /^(?:[\w.%-]*:\/\/)?(?:\[([\da-fA-F:.]+(?:%[\w.-]+)?)\]|([\w.%:-]+)):(\d{1,5})$/;
 
-/** Reads servers in the form `host:port`; what is wrong goes to `report`. */
+/** Parses `host:port` entries. Malformed entries are passed to `report`. */
 export function parseServers(texts: readonly string[], report: (problem: string) => void): QuorumServer[] {
   const servers: QuorumServer[] = [];
   for (const text of texts) {

@@ -1,4 +1,4 @@
-/** From settings as texts to typed values: unknown names, values of the wrong type or out of range. */
+/** Parses raw settings into typed values and reports unknown names, wrong types and out-of-range values. */
 import { AuthorizerSetting } from './authorizers.ts';
 import { brokerConfigByName, brokerConfigNames } from './broker-configs.ts';
 import { readText, type ConfigDefinition } from './definition.ts';
@@ -11,20 +11,19 @@ import { complaint, type Setting, type Settings } from './settings.ts';
 import { topicConfigs } from './tables/topic.ts';
 import type { TypedValue } from './values.ts';
 
-/** What settings come to. */
 export interface ReadSettings {
-  /** Values by name; a config of one listener keeps its prefix `listener.name.{name}.`. */
+  /** Values by name. A per-listener config keeps its `listener.name.{name}.` prefix. */
   readonly values: ReadonlyMap<string, TypedValue>;
-  /** One line for each setting that has no effect. */
+  /** Messages about settings that have no effect or look like mistakes. */
   readonly warnings: readonly string[];
-  /** One line for each setting that stops the start. */
+  /** One message per setting that prevents startup. */
   readonly problems: readonly string[];
 }
 
-/** Settings of `config.providers`, which were used before values are read. */
+/** Provider settings are consumed before values are parsed. */
 const PROVIDERS = 'config.providers';
 
-/** Prefixes of settings whose names only a plug-in knows; a setting can rename them. */
+/** Prefixes of plugin-specific settings. Each prefix can be changed by `setting`. */
 const PLUGIN_PREFIXES: readonly { readonly fallback: string; readonly setting: string }[] = [
   { fallback: 'rlmm.config.', setting: 'remote.log.metadata.manager.impl.prefix' },
   { fallback: 'rsm.config.', setting: 'remote.log.storage.manager.impl.prefix' },
@@ -32,13 +31,16 @@ const PLUGIN_PREFIXES: readonly { readonly fallback: string; readonly setting: s
 
 const LISTENER_PREFIX = 'listener.name.';
 
-/** Variables such as KAFKA_BROKERS are for clients, and no misspelling of KAFKA_BROKER_ID. */
+/**
+ * Stricter than for settings, so that a client variable such as KAFKA_BROKERS is not reported as a
+ * misspelling of KAFKA_BROKER_ID.
+ */
 const MAX_VARIABLE_DISTANCE_SHARE = 0.15;
 
-/** Longest name that is compared with the known ones; a longer one is no misspelling of any. */
+/** Names are truncated to this length before they are compared with known names. */
 const MAX_COMPARED_LENGTH = 100;
 
-/** Reads all settings; never throws. */
+/** Parses all settings. Problems are returned, never thrown. */
 export function readSettings(settings: Settings): ReadSettings {
   const values = new Map<string, TypedValue>();
   const warnings: string[] = [];
@@ -78,7 +80,7 @@ export function readSettings(settings: Settings): ReadSettings {
   return { values, warnings, problems };
 }
 
-/** One line for each name that no setting has, or ever had. */
+/** Returns a message for each name that is neither a current nor a removed setting. */
 export function unknownSettings(settings: Settings): string[] {
   return [...settings.keys()]
     .filter(
@@ -90,7 +92,7 @@ export function unknownSettings(settings: Settings): string[] {
 
 const AUTHORIZER_SETTINGS: ReadonlySet<string> = new Set(Object.values(AuthorizerSetting));
 
-/** True for names that only `config.providers`, the authorizer or a plug-in knows. */
+/** Whether the setting belongs to a config provider, the authorizer or a plugin. */
 function isForOthers(name: string, settings: Settings): boolean {
   if (name === PROVIDERS || name.startsWith(`${PROVIDERS}.`)) return true;
   if (AUTHORIZER_SETTINGS.has(name)) return true;
@@ -99,7 +101,7 @@ function isForOthers(name: string, settings: Settings): boolean {
   );
 }
 
-/** The definition of a name, with or without the prefix of a listener (and of a SASL mechanism after it). */
+/** Looks up a definition, skipping any listener prefix and SASL mechanism. */
 function definitionOf(name: string): ConfigDefinition | undefined {
   if (!name.startsWith(LISTENER_PREFIX)) return brokerConfigByName(name);
   for (let dot = name.indexOf('.', LISTENER_PREFIX.length); dot >= 0; dot = name.indexOf('.', dot + 1)) {
@@ -109,12 +111,14 @@ function definitionOf(name: string): ConfigDefinition | undefined {
   return undefined;
 }
 
-/** A setting as a message may show it: passwords are not. */
+/** Hides the value of a password so that the setting can appear in a message. */
 function shown(definition: ConfigDefinition, setting: Setting): Setting {
   return definition.type === 'PASSWORD' ? { ...setting, text: '[hidden]', written: '[hidden]' } : setting;
 }
 
-/** The warning of an unknown name; null for a variable that others than a broker may be meant to read. */
+/**
+ * Returns the warning for an unknown name, or null for a variable that is probably meant for another program.
+ */
 function unknown(name: string, setting: Setting): string | null {
   const { isVariable = false, origin } = setting;
   const removed = removedSince(name);
@@ -128,7 +132,6 @@ function unknown(name: string, setting: Setting): string | null {
   return `Unknown setting ${name} (${origin}) is ignored${hintOf(suggestion)}`;
 }
 
-/** The end of a line about an unknown name. */
 function hintOf(suggestion: string | null): string {
   return suggestion === null ? '' : `; did you mean ${suggestion}?`;
 }
@@ -137,13 +140,13 @@ function shortened(name: string): string {
   return name.slice(0, MAX_COMPARED_LENGTH);
 }
 
-/** True if a warning suggests this setting, in any of its forms. */
+/** Whether a warning suggests this setting, by its name or as an environment variable. */
 export function suggests(warning: string, name: string): boolean {
   const forms = [name, variableOf(name, ''), variableOf(name, 'KAFKA_CFG_')];
   return forms.some((form) => warning.endsWith(`did you mean ${form}?`));
 }
 
-/** A name as settings are written, also for one in capitals or that of a variable of the environment. */
+/** Converts an upper-case name or an environment variable to the form of a setting name. */
 function asSettingName(name: string): string {
   return name
     .toLowerCase()
@@ -151,7 +154,7 @@ function asSettingName(name: string): string {
     .replaceAll('_', '.');
 }
 
-/** A topic's name for a config leads to the broker's, anything else to what is spelled alike. */
+/** Suggests the broker equivalent of a topic config, or else the most similar broker config. */
 function suggest(name: string, maxDistanceShare?: number): string | null {
   if (Object.hasOwn(topicConfigs, name)) {
     const topicConfig = topicConfigs[name as keyof typeof topicConfigs];

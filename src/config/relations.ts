@@ -1,4 +1,4 @@
-/** Rules over more than one config. */
+/** Constraints that involve more than one config. */
 import type { BrokerConfigName, BrokerConfigValue } from './broker-configs.ts';
 import type { ConfigReader, ReportProblem } from './config-reader.ts';
 
@@ -7,7 +7,7 @@ type NumberConfigName = {
   [K in BrokerConfigName]: BrokerConfigValue<K> extends number ? K : never;
 }[BrokerConfigName];
 
-/** Pairs of which the first must not be greater than the second. */
+/** Pairs in which the first value must not exceed the second. */
 const ORDERED: readonly (readonly [NumberConfigName, NumberConfigName])[] = [
   ['replica.fetch.wait.max.ms', 'replica.socket.timeout.ms'],
   ['replica.fetch.wait.max.ms', 'replica.lag.time.max.ms'],
@@ -28,17 +28,17 @@ const ORDERED: readonly (readonly [NumberConfigName, NumberConfigName])[] = [
   ['group.streams.num.standby.replicas', 'group.streams.max.standby.replicas'],
 ];
 
-/** Pairs of which the first must be less than the second. */
+/** Pairs in which the first value must be less than the second. */
 const STRICTLY_ORDERED: readonly (readonly [NumberConfigName, NumberConfigName])[] = [
   ['group.consumer.heartbeat.interval.ms', 'group.consumer.session.timeout.ms'],
   ['group.share.heartbeat.interval.ms', 'group.share.session.timeout.ms'],
   ['group.streams.heartbeat.interval.ms', 'group.streams.session.timeout.ms'],
 ];
 
-/** Smallest share of `log.cleaner.dedupe.buffer.size` that a cleaner can work with, in bytes. */
+/** Each cleaner thread needs more than this much of `log.cleaner.dedupe.buffer.size`. */
 const MIN_DEDUPE_BUFFER_BYTES = 1024 * 1024;
 
-/** Reports every rule that the values break. */
+/** Reports every violated constraint. */
 export function checkRelations(config: ConfigReader, report: ReportProblem): void {
   for (const [low, high] of ORDERED) {
     const limit = config.get(high);

@@ -2,22 +2,22 @@ import type { ConfigReader } from './config-reader.ts';
 import { nearestName } from './nearest.ts';
 
 const PACKAGE = 'org.apache.kafka.common.replica';
-/** The selector that sends consumers to their rack. */
+/** The selector that directs consumers to a replica in their own rack. */
 export const RACK_AWARE = `${PACKAGE}.RackAwareReplicaSelector`;
 
-/** What chooses the replica that a consumer reads, by the names of Kafka's classes (KIP-392). */
+/** The built-in replica selectors, by Kafka class name (KIP-392). */
 const SELECTORS: ReadonlyMap<string, 'rack' | 'leader'> = new Map([
   [RACK_AWARE, 'rack'],
   [`${PACKAGE}.LeaderSelector`, 'leader'],
   ['', 'leader'],
 ]);
 
-/** True if consumers are sent to the replica in their rack. */
+/** Whether consumers are directed to a replica in their own rack. */
 export function readsNearby(config: ConfigReader): boolean {
   return SELECTORS.get(nameOf(config)) === 'rack';
 }
 
-/** Why the selector that is asked for cannot be had; null if it can. */
+/** Returns why the configured selector is unsupported, or null if it is supported. */
 export function selectorProblem(config: ConfigReader): string | null {
   const name = nameOf(config);
   if (SELECTORS.has(name)) return null;

@@ -1,16 +1,15 @@
 import type { ConfigValue } from './values.ts';
 
-/** What values a config takes beyond its type. */
+/** A constraint on a config's value in addition to its type. */
 export interface Rule {
-  /** Kafka's notation, as its documents and tools show it: `[0,...]`. */
+  /** The constraint as Kafka's documentation and tools show it, such as `[0,...]`. */
   readonly notation: string;
-  /** The same in words, to follow "allowed: ". */
+  /** The constraint in words, phrased to follow "allowed: ". */
   readonly allowed: string;
-  /** True if the value is allowed. Never asked about null. */
+  /** Never called with null. */
   accepts(value: ConfigValue): boolean;
 }
 
-/** A number of at least `min`. */
 export function atLeast(min: number): Rule {
   return {
     notation: `[${min},...]`,
@@ -19,7 +18,7 @@ export function atLeast(min: number): Rule {
   };
 }
 
-/** A number from `min` to `max`, both inclusive. */
+/** Both bounds are inclusive. */
 export function between(min: number, max: number): Rule {
   return {
     notation: `[${min},...,${max}]`,
@@ -28,7 +27,7 @@ export function between(min: number, max: number): Rule {
   };
 }
 
-/** What `rule` takes, and one number more. */
+/** Accepts `extra` in addition to the values that `rule` accepts. */
 export function orExactly(extra: number, rule: Rule): Rule {
   return {
     notation: `${rule.notation} or ${extra}`,
@@ -37,7 +36,7 @@ export function orExactly(extra: number, rule: Rule): Rule {
   };
 }
 
-/** One of some words, or a list of nothing but these; `notation` keeps the order they are given in. */
+/** Accepts one of `words`, or a list containing only them. `notation` preserves their order. */
 export function oneOf(...words: string[]): Rule {
   const known = new Set(words);
   return {
@@ -48,7 +47,6 @@ export function oneOf(...words: string[]): Rule {
   };
 }
 
-/** One of some words, whatever their case. */
 export function oneOfIgnoringCase(...words: string[]): Rule {
   const known = new Set(words.map((word) => word.toLowerCase()));
   return {
@@ -58,24 +56,23 @@ export function oneOfIgnoringCase(...words: string[]): Rule {
   };
 }
 
-/** A text that is there, be it empty. */
+/** Accepts any string, including the empty one. */
 export const nonNullString: Rule = { notation: 'non-null string', allowed: 'any text', accepts: () => true };
 
-/** A text of at least one character. */
 export const nonEmptyString: Rule = {
   notation: 'non-empty string',
   allowed: 'a text that is not empty',
   accepts: (value) => value !== '',
 };
 
-/** A list of at least one element, when it is given at all (the default may be empty). */
+/** Applies only to a configured value; the default may be empty. */
 export const nonEmptyList: Rule = {
   notation: 'non-empty list',
   allowed: 'a list that is not empty',
   accepts: (value) => Array.isArray(value) && value.length > 0,
 };
 
-/** Replicas that a throttle is for: `partition:broker` pairs, or `*` alone. */
+/** Accepts a list of `partition:broker` pairs, or a single `*`. */
 export const throttledReplicas: Rule = {
   notation: '[partitionId]:[brokerId],[partitionId]:[brokerId],...',
   allowed: '* or a list of partition:broker pairs',
@@ -84,7 +81,7 @@ export const throttledReplicas: Rule = {
     ((value.length === 1 && value[0] === '*') || value.every((pair) => /^\d+:\d+$/.test(pair))),
 };
 
-/** Where a share group begins. */
+/** Accepts the offset reset strategies of a share group. */
 export const shareOffsetReset: Rule = {
   notation: '[latest, earliest, by_duration:PnDTnHnMn.nS]',
   allowed:

@@ -1,25 +1,25 @@
-/** What `odradek start --secure` sets: TLS everywhere, logins, and access rights. */
+/** The settings applied by `odradek start --secure`: TLS on all listeners, authentication and ACLs. */
 import { AuthorizerSetting, STANDARD_AUTHORIZER } from './authorizers.ts';
 import { formatEndpoint, parseEndpoint } from './listeners.ts';
 import { DEVELOPMENT_ORIGIN, type Setting, type Settings } from './settings.ts';
 
-/** Names of certificates: that of all nodes, and that of the user who may do everything. */
+/** Certificate common names: one shared by all nodes, and one for the administrator. */
 export const SecuredUser = { NODE: 'node', ADMIN: 'admin' } as const;
 
 const ORIGIN = '--secure';
-/** Listener for clients with a certificate, as nodes have. */
+/** Listener for clients and nodes that authenticate with a certificate. */
 const BY_CERTIFICATE = 'SSL';
-/** Listener for users with a password. */
+/** Listener for users who authenticate with a password. */
 const BY_PASSWORD = 'SASL_SSL';
-/** From a port of the first to that of the second. */
+/** Offset of the SASL listener's port from the SSL listener's port. */
 const PORT_DISTANCE = 100;
 const MAX_PORT = 65_535;
 
 const PROFILE: Readonly<Record<string, string>> = {
-  // PLAINTEXT is there to be refused with a reason.
+  // PLAINTEXT is mapped so that a plaintext listener is rejected with a specific error.
   'listener.security.protocol.map': 'SSL:SSL,SASL_SSL:SASL_SSL,CONTROLLER:SSL,PLAINTEXT:PLAINTEXT',
   'ssl.client.auth': 'required',
-  // Whether by certificate or by password, anna is User:anna.
+  // Gives a user the same principal, such as User:anna, with a certificate and with a password.
   'ssl.principal.mapping.rules': 'RULE:^CN=([^,]+)$/$1/,DEFAULT',
   'sasl.enabled.mechanisms': 'SCRAM-SHA-512,SCRAM-SHA-256',
   'authorizer.class.name': STANDARD_AUTHORIZER,
@@ -29,8 +29,8 @@ const PROFILE: Readonly<Record<string, string>> = {
 };
 
 /**
- * Settings of a start without a file, secured as far as the user has not chosen otherwise.
- * @param tls the settings `ssl.*` with the certificate of the nodes
+ * Adds the secure defaults to the development settings. Values that the user set are kept.
+ * @param tls the `ssl.*` settings for the node certificate
  */
 export function securedSettings(settings: Settings, tls: Readonly<Record<string, string>>): Settings {
   const secured = new Map<string, Setting>(settings);
@@ -43,7 +43,10 @@ export function securedSettings(settings: Settings, tls: Readonly<Record<string,
   return secured;
 }
 
-/** The listener of the development profile, maybe on another port, becomes two; others stay as they are. */
+/**
+ * Replaces the development listener, on any port, with an SSL and a SASL_SSL listener. Other listeners are
+ * left unchanged.
+ */
 function listenersOf(settings: Settings): Record<string, string> {
   const endpoint = parseEndpoint(settings.get('listeners')?.text ?? '');
   if (endpoint?.listenerName !== 'PLAINTEXT' || endpoint.host !== '127.0.0.1') return {};
