@@ -109,7 +109,7 @@ function withProtocols(
   return endpoints.map((endpoint) => {
     const securityProtocol = protocols.get(endpoint.listenerName);
     if (securityProtocol === undefined)
-      report(name, `it has no protocol for the listener ${endpoint.listenerName}`);
+      report(name, `no security protocol is defined for listener ${endpoint.listenerName}`);
     return { ...endpoint, securityProtocol: securityProtocol ?? 'PLAINTEXT' };
   });
 }
@@ -122,9 +122,12 @@ function checkRoles(
   report: Report,
 ): void {
   if (settings.isBroker && broker.length === 0)
-    report('listeners', 'a node with the role broker needs a listener outside controller.listener.names');
+    report('listeners', 'a broker needs at least one listener that is not in controller.listener.names');
   if (!settings.isBroker && broker.length > 0)
-    report('listeners', 'a node without the role broker has only listeners of controller.listener.names');
+    report(
+      'listeners',
+      'a controller-only node can only have listeners that are in controller.listener.names',
+    );
   const present = controller.map((endpoint) => endpoint.listenerName);
   const absent = settings.controllerListenerNames.filter((name) => !present.includes(name));
   if (present.length > 0 && absent.length > 0)
@@ -141,7 +144,7 @@ function advertisedByName(
   const byName = new Map<string, Endpoint>();
   for (const endpoint of parseEndpoints(name, settings.advertised ?? [], report)) {
     const { listenerName, host } = endpoint;
-    if (byName.has(listenerName)) report(name, `the listener name ${listenerName} is there twice`);
+    if (byName.has(listenerName)) report(name, `duplicate listener name ${listenerName}`);
     if (!listeners.some((listener) => listener.listenerName === listenerName))
       report(name, `${formatEndpoint(endpoint)} has a name that is not in listeners`);
     if (host !== '' && isWildcard(host)) report(name, cannotAdvertise(endpoint));
@@ -168,7 +171,7 @@ function advertise(
     return told === undefined ? [] : [{ ...listener, host: told.host, port: told.port }];
   });
   if (broker.length > 0 && advertised.length === 0)
-    report('advertised.listeners', 'it has none of the listeners that clients connect to');
+    report('advertised.listeners', 'at least one broker listener must be advertised');
   return advertised;
 }
 
@@ -184,8 +187,8 @@ function advertiseController(
 
 function cannotAdvertise(endpoint: Endpoint): string {
   return (
-    `nobody can connect to ${formatEndpoint(endpoint)}; name a host that clients reach, ` +
-    `such as ${endpoint.listenerName}://localhost:${endpoint.port}`
+    `clients cannot connect to ${formatEndpoint(endpoint)}; advertise a routable host, such as ` +
+    `${endpoint.listenerName}://localhost:${endpoint.port}`
   );
 }
 
@@ -197,14 +200,14 @@ function interBrokerName(
 ): string | null {
   const { interBrokerListenerName, interBrokerProtocol } = settings;
   if (interBrokerListenerName !== null && settings.interBrokerProtocolIsSet)
-    report('inter.broker.listener.name', 'set either it or security.inter.broker.protocol, not both');
+    report('inter.broker.listener.name', 'set either this or security.inter.broker.protocol, not both');
   const name = (interBrokerListenerName ?? interBrokerProtocol).toUpperCase();
   const names = advertised.map((listener) => listener.listenerName);
   if (names.includes(name)) return name;
   if (interBrokerListenerName === null && names.length === 1) return names[0] ?? null;
   report(
     'inter.broker.listener.name',
-    `brokers would use the listener ${name}, which is not advertised; allowed: ${names.join(', ')}`,
+    `the inter-broker listener ${name} is not advertised; allowed: ${names.join(', ')}`,
   );
   return null;
 }

@@ -66,8 +66,7 @@ export function parseProtocolMap(text: string): Map<string, SecurityProtocol> | 
     );
     if (colon <= 0 || protocol === undefined)
       return `"${pair.trim()}" is not NAME:PROTOCOL; allowed protocols: ${SECURITY_PROTOCOLS.join(', ')}`;
-    if (map.has(name) && map.get(name) !== protocol)
-      return `${name} is there twice, with different protocols`;
+    if (map.has(name) && map.get(name) !== protocol) return `${name} is mapped to two different protocols`;
     map.set(name, protocol);
   }
   return map;
@@ -82,11 +81,11 @@ export function isWildcard(host: string): boolean {
 export function clash(endpoints: readonly Endpoint[]): string | null {
   const names = new Set<string>();
   for (const endpoint of endpoints) {
-    if (names.has(endpoint.listenerName)) return `the listener name ${endpoint.listenerName} is there twice`;
+    if (names.has(endpoint.listenerName)) return `duplicate listener name ${endpoint.listenerName}`;
     names.add(endpoint.listenerName);
     const twin = endpoints.find((other) => other !== endpoint && other.port === endpoint.port);
     if (endpoint.port !== 0 && twin !== undefined && sharesAddress(endpoint.host, twin.host))
-      return `${formatEndpoint(endpoint)} and ${formatEndpoint(twin)} cannot both have port ${endpoint.port}`;
+      return `${formatEndpoint(endpoint)} and ${formatEndpoint(twin)} cannot both use port ${endpoint.port}`;
   }
   return null;
 }

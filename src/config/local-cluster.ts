@@ -118,11 +118,13 @@ export function localNodeSettings(options: LocalClusterOptions): Settings[] {
   const problems = owned.flatMap((name) => {
     const setting = settings.get(name);
     if (setting === undefined || setting.origin === DEVELOPMENT_ORIGIN) return [];
-    return [complaint(name, setting, 'the nodes of a cluster on one machine get values of their own')];
+    return [complaint(name, setting, 'this setting is assigned per node in a local cluster')];
   });
-  if (racks.some((rack) => rack.trim() === '')) problems.push('a rack of the nodes has no name');
+  if (racks.some((rack) => rack.trim() === '')) problems.push('rack names must not be empty');
   if (racks.length > nodeCount)
-    problems.push(`there are ${racks.length} racks for ${nodeCount} nodes; allowed: as many as nodes`);
+    problems.push(
+      `there are ${racks.length} racks for ${nodeCount} nodes; allowed: at most one rack per node`,
+    );
   if (problems.length > 0) throw configError(problems);
   const free = [...options.freePorts];
   const used = new Set<number>();
@@ -130,7 +132,8 @@ export function localNodeSettings(options: LocalClusterOptions): Settings[] {
     const port = given === 0 ? (free.shift() ?? 0) : given + index;
     if (port > MAX_PORT || used.has(port))
       throw configError([
-        `port ${given} of listeners cannot be counted up for ${nodeCount} nodes: ${port} is ${port > MAX_PORT ? 'no port' : 'that of another listener'}`,
+        `cannot assign ports to ${nodeCount} nodes starting at listener port ${given}: ${port} is ` +
+          `${port > MAX_PORT ? 'out of range' : 'used by another listener'}`,
       ]);
     used.add(port);
     return port;

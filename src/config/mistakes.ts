@@ -42,11 +42,11 @@ const FALSE_WORDS = ['no', 'off', '0', 'disabled'];
 export function valueHint(name: string, definition: ConfigDefinition, text: string): string {
   const trimmed = text.trim();
   const quoted = QUOTED.exec(trimmed);
-  if (quoted !== null) return `; Kafka takes quotation marks as part of the value: write ${quoted[2] ?? ''}`;
+  if (quoted !== null) return `; Kafka treats quotation marks as part of the value: write ${quoted[2] ?? ''}`;
   if (COMMENTED.test(trimmed))
-    return `; Kafka takes a comment behind a value as part of it: give it a line of its own`;
+    return '; Kafka treats a trailing comment as part of the value: move it to a separate line';
   const meant = definition.type === 'BOOLEAN' ? meantBoolean(trimmed) : meantNumber(name, trimmed);
-  return meant === null ? '' : `; Kafka takes no ${meant.what} here: write ${meant.value}`;
+  return meant === null ? '' : `; Kafka does not accept ${meant.what} here: write ${meant.value}`;
 }
 
 const QUOTED = /^(["'])(.*)\1$/;
@@ -72,14 +72,14 @@ function meantNumber(name: string, text: string): { what: string; value: string 
 
 /** Settings that no longer exist in Kafka 4, with an explanation. A name that ends in a dot is a prefix. */
 const REMOVED: readonly (readonly [string, string])[] = [
-  ['zookeeper.', 'there is no ZooKeeper; this node is a cluster of its own'],
-  ['inter.broker.protocol.version', 'the feature metadata.version took its place'],
-  ['log.message.format.version', 'there is one format'],
-  ['log.message.downconversion.enable', 'there is one format'],
+  ['zookeeper.', 'ZooKeeper is not used; this node runs a separate KRaft cluster'],
+  ['inter.broker.protocol.version', 'use the metadata.version feature instead'],
+  ['log.message.format.version', 'only message format v2 is supported'],
+  ['log.message.downconversion.enable', 'only message format v2 is supported'],
   ['log.message.timestamp.difference.max.ms', 'see log.message.timestamp.before.max.ms and .after.max.ms'],
   ['control.plane.listener.name', 'see controller.listener.names'],
-  ['broker.id.generation.enable', 'every node has a node.id'],
-  ['reserved.broker.max.id', 'every node has a node.id'],
+  ['broker.id.generation.enable', 'set node.id instead'],
+  ['reserved.broker.max.id', 'set node.id instead'],
   ['advertised.host.name', 'see advertised.listeners'],
   ['advertised.port', 'see advertised.listeners'],
   ['host.name', 'see listeners'],
@@ -89,7 +89,7 @@ const REMOVED: readonly (readonly [string, string])[] = [
 /** Returns an explanation if the setting no longer exists in Kafka 4, or null otherwise. */
 export function removedSince(name: string): string | null {
   const found = REMOVED.find(([start]) => (start.endsWith('.') ? name.startsWith(start) : name === start));
-  return found === undefined ? null : `Kafka 4 has no such setting, ${found[1]}`;
+  return found === undefined ? null : `it does not exist in Kafka 4 (${found[1]})`;
 }
 
 /** Configs that set the same value, in order of precedence. */
@@ -107,12 +107,13 @@ export function contradictions(settings: Settings): string[] {
     const [winner, ...rest] = names.filter((name) => isWish(name, settings.get(name)));
     for (const name of rest)
       lines.push(
-        `${name} (${originOf(settings, name)}) has no effect: ${String(winner)} (${originOf(settings, String(winner))}) goes first`,
+        `${name} (${originOf(settings, name)}) has no effect: ` +
+          `${String(winner)} (${originOf(settings, String(winner))}) takes precedence`,
       );
   }
   for (const [name, { earlierOrigin, origin }] of settings)
     if (earlierOrigin !== undefined)
-      lines.push(`${name} is set twice (${earlierOrigin}; ${origin}); the later one counts`);
+      lines.push(`${name} is set twice (${earlierOrigin}; ${origin}); the last value is used`);
   return lines;
 }
 
@@ -133,7 +134,7 @@ export function oddText(name: string, definition: ConfigDefinition, setting: Set
   const oddity = QUOTED.test(text)
     ? 'the quotation marks are'
     : COMMENTED.test(text)
-      ? 'what follows # is'
+      ? 'the text after # is'
       : null;
   if (oddity === null) return null;
   return `${name} = "${shownText(setting)}" (${setting.origin}): ${oddity} part of the value, as in Kafka`;
@@ -158,6 +159,6 @@ export function unknownListenerWarnings(config: ConfigReader, settings: Settings
     )
     .map(
       ([name, { origin }]) =>
-        `${name} (${origin}) has no effect: the prefix must have a listener's name in lower case`,
+        `${name} (${origin}) has no effect: the prefix must contain a listener name in lower case`,
     );
 }

@@ -14,7 +14,7 @@ const CALLBACK_HANDLER = 'sasl.server.callback.handler.class';
 const CONSEQUENCES: ReadonlyMap<string, string> = new Map([
   [
     PRINCIPAL_BUILDER,
-    'clients would get other principals, so ACLs (including DENY) and quotas may stop matching',
+    'clients would get different principals, so ACLs (including DENY) and quotas may stop matching',
   ],
   ['create.topic.policy.class.name', 'the policy would not be enforced when topics are created'],
   ['alter.config.policy.class.name', 'the policy would not be enforced when configs are altered'],
@@ -41,7 +41,9 @@ export function missingPlugins(
     for (const [name, setting] of settings) {
       if (name !== plugin && !(name.startsWith('listener.name.') && name.endsWith(`.${plugin}`))) continue;
       if (isBuiltIn(plugin, setting.text.trim())) continue;
-      const problem = `Odradek does not load Java classes, and ${consequence}. Remove it, or accept that with ${OPT_OUT}=${plugin}`;
+      const problem =
+        `Odradek does not load Java classes, so ${consequence}. Remove the setting, or ignore it with ` +
+        `${OPT_OUT}=${plugin}`;
       const isFatal = plugin === PRINCIPAL_BUILDER && config.get('authorizer.class.name') !== '';
       missing.push({ line: complaint(name, setting, problem), isFatal });
     }

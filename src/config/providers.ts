@@ -133,7 +133,7 @@ function makeProvider(name: string, settings: Settings, sources: ProviderSources
       .map(([key, { text }]) => [key.slice(prefix.length), text]),
   );
   return make(parameters, sources, (problem) => {
-    throw configError([`The provider ${name} of ${LIST} cannot be used: ${problem}`]);
+    throw configError([`Cannot use provider ${name} in ${LIST}: ${problem}`]);
   });
 }
 
@@ -159,10 +159,10 @@ function environmentProvider(...[parameters, sources, fail]: Parameters<MakeProv
   try {
     if (pattern !== undefined) allowed = wholeMatchRegExp(pattern);
   } catch {
-    fail(`its allowlist.pattern "${pattern}" is no regular expression`);
+    fail(`allowlist.pattern "${pattern}" is not a valid regular expression`);
   }
   return (path, key) => {
-    if (path !== '') fail(`variables of the environment have no path; write \${provider:${key}}`);
+    if (path !== '') fail(`environment variables have no path; use \${provider:${key}}`);
     return (allowed?.test(key) ?? true) ? (sources.environment[key] ?? null) : null;
   };
 }
@@ -202,8 +202,8 @@ function allowedPaths(...[parameters, sources, fail]: Parameters<MakeProvider>):
   if (text === '') return () => true;
   const allowed = text.split(',').map((path) => withoutEndSlash(posix.normalize(path.trim())));
   for (const path of allowed) {
-    if (!posix.isAbsolute(path)) fail(`its allowed.paths has ${path}, which is not absolute`);
-    if (sources.kindOf(path) === 'missing') fail(`its allowed.paths has ${path}, which does not exist`);
+    if (!posix.isAbsolute(path)) fail(`allowed.paths contains ${path}, which is not absolute`);
+    if (sources.kindOf(path) === 'missing') fail(`allowed.paths contains ${path}, which does not exist`);
   }
   return (path) => {
     const wanted = withoutEndSlash(posix.normalize(path));
@@ -219,6 +219,6 @@ function readOrFail(path: string, sources: ProviderSources, fail: (problem: stri
   try {
     return sources.readFile(path);
   } catch (error) {
-    return fail(`${path} cannot be read (${error instanceof Error ? error.message : String(error)})`);
+    return fail(`cannot read ${path} (${error instanceof Error ? error.message : String(error)})`);
   }
 }

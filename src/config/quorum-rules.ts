@@ -24,23 +24,23 @@ export function quorumProblems(
   const others = voters.filter((voter) => voter.nodeId !== nodeId);
   const problems: (readonly [BrokerConfigName, string])[] = [];
   if (isController && voters.length > 0 && !isVoter)
-    problems.push([VOTERS, `node ${nodeId} has the role controller and must be one of them`]);
+    problems.push([VOTERS, `node ${nodeId} has the controller role and must be one of the voters`]);
   if (!isController && isVoter)
-    problems.push(['process.roles', `node ${nodeId} is one of ${VOTERS} and must have the role controller`]);
+    problems.push(['process.roles', `node ${nodeId} is in ${VOTERS} and must have the controller role`]);
   if (!isController && voters.length === 0 && config.get(SERVERS).length === 0)
     problems.push([
       'process.roles',
-      `a node without the role controller must be told where controllers are: set ${SERVERS}`,
+      `a node without the controller role needs the addresses of the controllers: set ${SERVERS}`,
     ]);
   if (!isController && config.get('controller.listener.names').length === 0)
     problems.push([
       'controller.listener.names',
-      'it must have the name of the listener at which controllers are reached',
+      'it must name the listener used to connect to the controllers',
     ]);
   if (isController && others.length > 0 && listeners.controller.length === 0)
     problems.push([
       'controller.listener.names',
-      'none of them is in listeners, so the other controllers could not reach this node',
+      'no controller listener is in listeners, so the other controllers cannot reach this node',
     ]);
   return problems;
 }
@@ -91,7 +91,7 @@ export async function checkMembership(config: QuorumSettings, hostInfo: QuorumHo
     throw configError([
       config.complaint(name, `${found}, and ${metadataLogDir} is not formatted: ${formatHint(config)}`),
     ]);
-  return [`${name}: ${found}; it has a cluster of its own and does not join others`];
+  return [`${name}: ${found}; this node already has a single-node cluster and will not join another`];
 }
 
 function hasOwnCluster(config: QuorumSettings, hostInfo: QuorumHostInfo): boolean {
@@ -116,7 +116,7 @@ async function otherControllers(
 ): Promise<readonly [BrokerConfigName, string] | null> {
   const voters = config.quorumVoters.filter(({ nodeId }) => nodeId !== config.nodeId);
   if (voters.length > 0) return [VOTERS, 'it names other controllers'];
-  if (!config.isController) return ['process.roles', 'the controllers are other nodes'];
+  if (!config.isController) return ['process.roles', 'the controllers run on other nodes'];
   if (config.quorumVoters.length > 0) return null;
   const others: string[] = [];
   for (const server of config.quorumServers) {
@@ -128,7 +128,7 @@ async function otherControllers(
     }
   }
   if (others.length === 0) return null;
-  return [SERVERS, `${others.join(', ')} is no controller listener of this node`];
+  return [SERVERS, `${others.join(', ')} is not a controller listener of this node`];
 }
 
 /** Explains how to format a cluster member. */
@@ -136,10 +136,10 @@ function formatHint({ isController, quorumVoters }: QuorumSettings): string {
   const command = 'odradek format --config FILE --cluster-id ID';
   const needsVoters = isController && quorumVoters.length === 0;
   return (
-    `startup formats a member of a cluster only with ${needsVoters ? `${VOTERS} and ` : ''}CLUSTER_ID. ` +
-    'Otherwise format it with ' +
-    `"${command}${needsVoters ? ' --initial-controllers VOTERS' : ''}", ` +
-    `where ${needsVoters ? 'both values are' : 'ID is'} the same on all nodes`
+    'a cluster member is formatted at startup only with ' +
+    `${needsVoters ? `${VOTERS} and ` : ''}CLUSTER_ID. Otherwise format it with ` +
+    `"${command}${needsVoters ? ' --initial-controllers VOTERS' : ''}", where ` +
+    `${needsVoters ? 'both values are' : 'ID is'} the same on all nodes`
   );
 }
 

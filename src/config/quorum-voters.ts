@@ -14,7 +14,7 @@ export function parseVoters(texts: readonly string[], report: (problem: string) 
   for (const text of texts) {
     const [, nodeId, bracketed, plain, port] = VOTER.exec(text) ?? [];
     if (nodeId === undefined || Number(port) > 65535) report(`"${text}" is not id@host:port`);
-    else if (voters.some((voter) => voter.nodeId === Number(nodeId))) report(`node ${nodeId} is there twice`);
+    else if (voters.some((voter) => voter.nodeId === Number(nodeId))) report(`duplicate node id ${nodeId}`);
     else voters.push({ nodeId: Number(nodeId), host: bracketed ?? plain ?? '', port: Number(port) });
   }
   return voters;

@@ -56,7 +56,7 @@ export function readSettings(settings: Settings): ReadSettings {
       continue;
     }
     if (definition.updateMode === 'dynamic-only' && setting.isDynamic !== true) {
-      warnings.push(`${name} (${setting.origin}) is ignored: it can only be set while the broker runs`);
+      warnings.push(`${name} (${setting.origin}) is ignored: it can only be set dynamically`);
       continue;
     }
     const { typed, problem } = readText(definition, setting.text);
@@ -70,10 +70,10 @@ export function readSettings(settings: Settings): ReadSettings {
     const odd = oddText(name, definition, setting);
     if (odd !== null) warnings.push(odd);
     for (const variable of unresolvedVariables(settings, setting))
-      warnings.push(`${name} (${setting.origin}): ${variable} has no value and stays as it is written`);
+      warnings.push(`${name} (${setting.origin}): ${variable} has no value and is left unresolved`);
   }
   if (strangers.length > 0)
-    warnings.push(`Variables that are no settings of a broker have no effect: ${strangers.join(', ')}`);
+    warnings.push(`Ignoring variables that are not broker settings: ${strangers.join(', ')}`);
   const isDefault = (name: string) =>
     !values.has(name) || values.get(name)?.text === brokerConfigByName(name)?.defaultText;
   warnings.push(...warnOfIneffective(settings, isDefault), ...contradictions(settings));

@@ -55,7 +55,7 @@ export function checkRelations(config: ConfigReader, report: ReportProblem): voi
   if (config.get('log.cleaner.dedupe.buffer.size') / cleaners <= MIN_DEDUPE_BUFFER_BYTES)
     report(
       'log.cleaner.dedupe.buffer.size',
-      `allowed: more than ${MIN_DEDUPE_BUFFER_BYTES} for each of log.cleaner.threads`,
+      `allowed: more than ${MIN_DEDUPE_BUFFER_BYTES} bytes per cleaner thread (log.cleaner.threads)`,
     );
 }
 
@@ -64,7 +64,7 @@ function checkTimes(config: ConfigReader, report: ReportProblem): void {
     (name) => config.get(name) !== null,
   );
   if (retention !== undefined && config.get(retention) === 0)
-    report(retention, 'allowed: 1 or more, or -1 to keep records for ever');
+    report(retention, 'allowed: 1 or more, or -1 to keep records forever');
   if ((config.get('log.roll.ms') ?? 1) < 1) report('log.roll.ms', 'allowed: 1 or more');
   if ((config.get('log.roll.jitter.ms') ?? 0) < 0) report('log.roll.jitter.ms', 'allowed: 0 or more');
 }
@@ -73,7 +73,7 @@ function checkIdentity(config: ConfigReader, report: ReportProblem): void {
   const nodeId = config.get('node.id');
   const brokerId = config.get('broker.id');
   if (config.isSet('broker.id') && brokerId !== nodeId)
-    report('broker.id', `it is the former name of node.id, which is ${nodeId}; set only node.id`);
+    report('broker.id', `it is a legacy synonym of node.id, which is ${nodeId}; set only node.id`);
 }
 
 function checkRequests(config: ConfigReader, report: ReportProblem): void {
@@ -82,11 +82,11 @@ function checkRequests(config: ConfigReader, report: ReportProblem): void {
   if (queuedBytes > 0 && queuedBytes < requestBytes)
     report(
       'queued.max.request.bytes',
-      `allowed: socket.request.max.bytes, which is ${requestBytes}, or more; or -1`,
+      `allowed: -1, or at least socket.request.max.bytes, which is ${requestBytes}`,
     );
   if (config.get('max.connections.per.ip') === 0 && config.get('max.connections.per.ip.overrides') === '')
     report(
       'max.connections.per.ip',
-      'nobody could connect; allowed: 1 or more, or 0 with max.connections.per.ip.overrides',
+      'no client could connect; allowed: 1 or more, or 0 with max.connections.per.ip.overrides',
     );
 }

@@ -23,7 +23,7 @@ export function selectorProblem(config: ConfigReader): string | null {
   if (SELECTORS.has(name)) return null;
   const nearest = nearestName(name, [RACK_AWARE]);
   const hint = nearest === null ? '' : ` (did you mean ${nearest}?)`;
-  return `there is no such selector${hint}, and Odradek does not load Java classes; allowed: ${RACK_AWARE}, or no value`;
+  return `unknown selector${hint}; Odradek does not load Java classes; allowed: ${RACK_AWARE}, or an empty value`;
 }
 
 function nameOf(config: ConfigReader): string {

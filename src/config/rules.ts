@@ -57,18 +57,22 @@ export function oneOfIgnoringCase(...words: string[]): Rule {
 }
 
 /** Accepts any string, including the empty one. */
-export const nonNullString: Rule = { notation: 'non-null string', allowed: 'any text', accepts: () => true };
+export const nonNullString: Rule = {
+  notation: 'non-null string',
+  allowed: 'any string',
+  accepts: () => true,
+};
 
 export const nonEmptyString: Rule = {
   notation: 'non-empty string',
-  allowed: 'a text that is not empty',
+  allowed: 'a non-empty string',
   accepts: (value) => value !== '',
 };
 
 /** Applies only to a configured value; the default may be empty. */
 export const nonEmptyList: Rule = {
   notation: 'non-empty list',
-  allowed: 'a list that is not empty',
+  allowed: 'a non-empty list',
   accepts: (value) => Array.isArray(value) && value.length > 0,
 };
 
@@ -85,7 +89,8 @@ export const throttledReplicas: Rule = {
 export const shareOffsetReset: Rule = {
   notation: '[latest, earliest, by_duration:PnDTnHnMn.nS]',
   allowed:
-    'latest, earliest, or by_duration: and an ISO 8601 duration of days and less, like by_duration:PT1H30M',
+    'latest, earliest, or by_duration: followed by an ISO 8601 duration in days or smaller units, such ' +
+    'as by_duration:PT1H30M',
   accepts: (value) =>
     value === 'latest' ||
     value === 'earliest' ||
