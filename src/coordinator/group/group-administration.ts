@@ -8,18 +8,18 @@ import { NO_ASSIGNMENT } from './classic/classic-member.ts';
 import type { Group } from './group.ts';
 import type { GroupState } from './group-state.ts';
 
-/** One group in the list of ListGroups. */
+/** One group in a ListGroups response. */
 export type ListedGroup = InputOf<typeof ListGroupsResponse>['groups'][number];
-/** One group in the answer to DescribeGroups. */
+/** One group in a DescribeGroups response. */
 export type DescribedGroup = InputOf<typeof DescribeGroupsResponse>['groups'][number];
 
 const FIRST_VERSION_WITH_GROUP_ID_NOT_FOUND = 6;
-/** Groups processed without yielding. */
+/** Number of groups scanned between yields. */
 const GROUPS_A_SLICE = 512;
 
 /**
- * The groups of the shard that match the filters, as committed at the time of the call; an empty filter
- * matches all. States and types are compared case-insensitively.
+ * Lists the shard's groups that match the filters, from a snapshot of the committed state. An empty filter
+ * matches everything. States and types are compared case-insensitively.
  */
 export function listGroups(
   state: GroupState,
@@ -49,7 +49,7 @@ function* list(groups: Iterable<[string, Group]>, passes: (group: Group) => bool
   return listed;
 }
 
-/** A classic group with its members; a group that does not exist is described as dead. */
+/** Describes a classic group. An unknown group is reported as Dead. */
 export function describeGroup(state: GroupState, groupId: string, apiVersion: number): DescribedGroup {
   const group = state.context.committed(state.groups).get(groupId);
   if (!(group instanceof ClassicGroup)) {
@@ -58,7 +58,7 @@ export function describeGroup(state: GroupState, groupId: string, apiVersion: nu
       group === undefined ? `Group ${groupId} not found.` : `Group ${groupId} is not a classic group.`;
     return {
       errorCode: unknown ? ErrorCode.GROUP_ID_NOT_FOUND : ErrorCode.NONE,
-      // The field exists from the same version on.
+      // `errorMessage` was added in the same version.
       ...(unknown ? { errorMessage: why } : {}),
       groupId,
       groupState: 'Dead',

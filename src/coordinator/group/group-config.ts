@@ -1,4 +1,4 @@
-/** Settings of a group coordinator, as plain data. */
+/** Group coordinator settings. */
 export interface GroupConfig {
   /** `offset.metadata.max.bytes`; Kafka counts UTF-16 units. */
   readonly offsetMetadataMaxLength: number;
@@ -9,17 +9,15 @@ export interface GroupConfig {
   /** `group.min.session.timeout.ms` and `group.max.session.timeout.ms`, both inclusive. */
   readonly minSessionTimeoutMs: number;
   readonly maxSessionTimeoutMs: number;
-  /** `group.max.size`: members of a classic group. */
+  /** `group.max.size`; applies to classic groups. */
   readonly maxGroupSize: number;
   /** `group.initial.rebalance.delay.ms`. */
   readonly initialRebalanceDelayMs: number;
-  /** Settings of consumer groups (KIP-848). */
   readonly consumer: ConsumerGroupConfig;
 }
 
 /**
- * Settings of consumer groups, as plain data; the session timeout and the heartbeat interval can be
- * overridden for a group.
+ * Consumer group settings (KIP-848). The session timeout and heartbeat interval can be overridden per group.
  */
 export interface ConsumerGroupConfig {
   /** `group.consumer.session.timeout.ms`. */
@@ -36,39 +34,36 @@ export interface ConsumerGroupConfig {
   /** `group.consumer.regex.refresh.interval.ms`. */
   readonly regexRefreshIntervalMs: number;
   /**
-   * Work units of one slice of an assignment, `GROUP_LIMITS.assignmentWork` by default; tests set it lower.
-   * An assignment that needs more is computed in steps.
+   * Work units per assignment slice; larger assignments are computed incrementally. Defaults to
+   * `GROUP_LIMITS.assignmentWork`, and tests set it lower.
    */
   readonly assignmentWork?: number | undefined;
 }
 
 /**
- * The client of a new member may disconnect while its JoinGroup is pending. After this time the JoinGroup is
- * answered and the client must retry. Kafka has no config for it.
+ * Bounds how long a new member's JoinGroup stays pending, since its client may have disconnected. A client
+ * that is still connected must then retry. Not configurable, as in Kafka.
  */
 export const NEW_MEMBER_JOIN_TIMEOUT_MS = 5 * 60_000;
 
-/** Limits that Kafka leaves to the operator. They keep clients from exhausting the memory. */
+/** Limits that keep clients from exhausting the broker's memory. Kafka leaves this to the operator. */
 export const GROUP_LIMITS = {
-  /** Groups on one partition of `__consumer_offsets`. */
+  /** Groups per `__consumer_offsets` partition. */
   groupsPerShard: 200_000,
-  /** Member ids that were issued and have not joined yet. */
+  /** Member ids per group that were issued and have not joined yet. */
   pendingMembers: 10_000,
-  /** Members of a group, even if `group.max.size` is higher. */
+  /** Members per group, even if `group.max.size` is higher. */
   members: 100_000,
-  /** Bytes of a member's metadata for one protocol: the group must fit into a record. */
+  /** Size of a member's metadata for one protocol. The whole group must fit in one record. */
   memberMetadataBytes: 1 << 20,
   /**
-   * Characters of a pattern, and instructions that it may compile to: the matching time is proportional to
-   * the instructions.
+   * Length of a regex in characters, and its compiled size in instructions. Matching time is proportional to
+   * the compiled size.
    */
   regexLength: 4096,
   regexProgramSize: 4000,
-  /**
-   * Partitions and members processed in one slice when a target assignment is computed; takes about a
-   * millisecond.
-   */
+  /** Partitions and members processed per slice of a target assignment, about a millisecond of work. */
   assignmentWork: 2_000,
-  /** Topics that a pattern may match, so that the result fits into a record. */
+  /** Topics that a regex may match, so that the result fits in one record. */
   regexTopics: 10_000,
 } as const;

@@ -7,41 +7,43 @@ import { type CoordinatorResult, writtenInParts } from '../runtime/coordinator-r
 import type { GroupState } from './group-state.ts';
 import { addOffsetTombstones } from './offsets/offset-delete.ts';
 
-/** Outcome of deleting one group. */
+/** The result of deleting one group. */
 export type DeletedGroup = InputOf<typeof DeleteGroupsResponse>['results'][number];
 
-/** Progress of a deletion. */
 export interface DeletionProgress {
   readonly results: readonly DeletedGroup[];
-  /** Groups that remain to be deleted: call again with them. */
+  /** Groups still to be deleted. The caller passes them to the next call. */
   readonly left: readonly string[];
 }
 
-/** Records of one step; takes about two milliseconds. */
+/** About two milliseconds of work. */
 const RECORDS_AT_ONCE = 500;
-/** How long a partly deleted group stays locked when no request continues the deletion. */
+/** How long a partially deleted group stays locked if no request resumes the deletion. */
 const MAX_PAUSE_MS = 10_000;
 
 /**
- * Deletes empty groups of any type with their offsets, in bounded steps. While a group is partly deleted,
- * requests to join it or to commit offsets are refused with a retriable error, since the client would see
- * only some of its offsets.
+ * Deletes empty groups of any type, along with their offsets, in bounded steps. While a group is partially
+ * deleted, joins and offset commits are rejected with a retriable error, because the client would see only
+ * some of the group's offsets.
  */
 export class GroupDeletion {
   readonly #state: GroupState;
-  /** Partly deleted groups, with the timers that end their lock. */
+  /** Partially deleted groups, each with the timer that releases its lock. */
   readonly #half = new Map<string, CallbackTimer>();
 
   constructor(state: GroupState) {
     this.#state = state;
   }
 
-  /** True if the group is partly deleted. */
+  /** True while the group is partially deleted. */
   holds(groupId: string): boolean {
     return this.#half.has(groupId);
   }
 
-  /** Performs the next step. The group's own record is deleted last, so that the group exists until then. */
+  /**
+   * Runs one deletion step. The group's own record is deleted last, so the group exists until its offsets are
+   * gone.
+   */
   delete(groupIds: readonly string[]): CoordinatorResult<DeletionProgress> {
     const { groups } = this.#state;
     const records: CoordinatorRecord[] = [];
@@ -50,7 +52,7 @@ export class GroupDeletion {
     for (; done < groupIds.length && records.length < RECORDS_AT_ONCE; done++) {
       const groupId = groupIds[done] as string;
       const group = groups.get(groupId);
-      // A partly deleted group may have expired in the meantime.
+      // A partially deleted group may have expired in the meantime.
       const whyNot = this.holds(groupId) ? ErrorCode.NONE : ErrorCode.GROUP_ID_NOT_FOUND;
       const errorCode = group === undefined ? whyNot : group.deleteRefusal();
       if (group !== undefined && errorCode === ErrorCode.NONE) {

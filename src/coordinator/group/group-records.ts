@@ -14,7 +14,7 @@ import {
 import { CONSUMER_RECORD_TYPES } from './consumer/consumer-records.ts';
 import type { OffsetAndMetadata } from './offsets/offset-and-metadata.ts';
 
-/** Type 0: read, never written. */
+/** Type 0: a legacy offset commit, which is read but never written. */
 export const LEGACY_OFFSET_COMMIT = recordType(LegacyOffsetCommitKey, LegacyOffsetCommitValue, 0);
 /** Type 1: a committed offset. */
 export const OFFSET_COMMIT = recordType(OffsetCommitKey, OffsetCommitValue, 4);
@@ -24,7 +24,7 @@ export const GROUP_METADATA = recordType(GroupMetadataKey, GroupMetadataValue, 3
 /** The value version that carries an expire timestamp. */
 const VERSION_WITH_EXPIRY = 1;
 
-/** The record types of `__consumer_offsets` that are supported. */
+/** The supported record types of `__consumer_offsets`. */
 export const GROUP_RECORD_TYPES = new RecordTypes([
   LEGACY_OFFSET_COMMIT,
   OFFSET_COMMIT,
@@ -32,7 +32,6 @@ export const GROUP_RECORD_TYPES = new RecordTypes([
   ...CONSUMER_RECORD_TYPES,
 ]);
 
-/** The partition and group of a committed offset. */
 export interface OffsetKey {
   readonly groupId: string;
   readonly topic: string;
@@ -40,8 +39,8 @@ export interface OffsetKey {
 }
 
 /**
- * A committed offset. Only a commit with its own retention time is written with an expire timestamp, in the
- * version that has this field.
+ * Builds an offset commit record. A commit with a custom retention time uses the older value version that has
+ * an expire timestamp.
  */
 export function offsetCommitRecord(key: OffsetKey, offset: OffsetAndMetadata): CoordinatorRecord {
   const expires = offset.expireTimestampMs >= 0;
@@ -60,22 +59,19 @@ export function offsetCommitRecord(key: OffsetKey, offset: OffsetAndMetadata): C
   );
 }
 
-/** Deletes a committed offset. */
 export function offsetTombstone({ groupId, topic, partition }: OffsetKey): CoordinatorRecord {
   return coordinatorRecord(OFFSET_COMMIT, { group: groupId, topic, partition }, null);
 }
 
-/** Describes a classic group, so that it can be restored. */
+/** Builds the record from which a classic group is restored. */
 export function groupMetadataRecord(groupId: string, value: GroupMetadataValue): CoordinatorRecord {
   return coordinatorRecord(GROUP_METADATA, { group: groupId }, value);
 }
 
-/** Deletes a classic group. */
 export function groupMetadataTombstone(groupId: string): CoordinatorRecord {
   return coordinatorRecord(GROUP_METADATA, { group: groupId }, null);
 }
 
-/** The committed offset in a record. */
 export function offsetFromRecord(value: OffsetCommitValue, recordOffset: number): OffsetAndMetadata {
   return {
     recordOffset,

@@ -56,12 +56,12 @@ import {
 } from './offsets/offset-fetch.ts';
 
 const NO_PRODUCER = -1;
-/** No group commits this. */
+/** A key that no group ever commits. */
 const NO_OFFSET = { groupId: '', topic: '', partition: -1 };
 
 /**
- * The group coordinator on one partition of `__consumer_offsets`: groups, their members, their offsets. This
- * class connects the handlers of each kind of request and passes each record to the handler that owns it.
+ * The group coordinator for one partition of `__consumer_offsets`. Routes each request and each replayed
+ * record to the component that handles it.
  */
 export class GroupShard implements Coordinator {
   readonly state: GroupState;
@@ -71,7 +71,7 @@ export class GroupShard implements Coordinator {
   readonly #deletedTopics: DeletedTopics;
   readonly #deletion: GroupDeletion;
 
-  /** @param metadata returns the newest metadata */
+  /** @param metadata returns the latest metadata image */
   constructor(context: ShardContext, config: GroupConfig, metadata: () => MetadataImage) {
     this.state = newGroupState(context, config, metadata);
     this.#classic = new ClassicGroups(this.state);
@@ -105,7 +105,7 @@ export class GroupShard implements Coordinator {
       this.state.offsets.remove(key);
       return;
     }
-    // A commit of a client that is not a member creates the group.
+    // A commit from a client that is not a group member creates a simple group.
     if (!this.state.groups.has(groupId)) this.#classic.create(groupId);
     const committed = offsetFromRecord(value, offset);
     if (producerId === NO_PRODUCER) this.state.offsets.put(key, committed);
@@ -128,7 +128,7 @@ export class GroupShard implements Coordinator {
 
   // Offsets.
 
-  /** @param producer in whose transaction they are committed, null for none */
+  /** @param producer the transactional producer, or null for a non-transactional commit */
   commitOffsets(
     request: OffsetCommitRequest,
     apiVersion: number,
@@ -146,7 +146,7 @@ export class GroupShard implements Coordinator {
     return fetchStableOffsets(this.state, request);
   }
 
-  /** Writes a record that changes nothing. */
+  /** Writes a record that has no effect on the state. */
   writeNothing(): CoordinatorResult<null> {
     return written([offsetTombstone(NO_OFFSET)], null);
   }
@@ -160,14 +160,14 @@ export class GroupShard implements Coordinator {
     return this.#deletedTopics.add(topics);
   }
 
-  /** Handles changed topics. @param createdVersion metadata version if topics were created, else null */
+  /** @param createdVersion the metadata image version if topics were created, otherwise null */
   topicsChanged(createdVersion: number | null): void {
     this.#consumer.topicsChanged(createdVersion);
   }
 
-  // Members of consumer groups.
+  // Consumer protocol.
 
-  /** ConsumerGroupHeartbeat; the request has passed `checkHeartbeat`. */
+  /** The request must already have passed `validateHeartbeat`. */
   consumerHeartbeat(
     caller: ConsumerCaller,
     request: ConsumerGroupHeartbeatRequest,
@@ -176,7 +176,7 @@ export class GroupShard implements Coordinator {
     return this.#consumer.heartbeat(caller, request);
   }
 
-  // Classic members.
+  // Classic protocol.
 
   join(caller: Caller, request: JoinGroupRequest, answer: Answer<JoinAnswer>): ClassicResult {
     if (this.#deletion.holds(request.groupId)) {
@@ -213,7 +213,7 @@ export class GroupShard implements Coordinator {
 
   // Administration.
 
-  /** The result is a snapshot at the time of the call, however long its slices take. */
+  /** Lists a snapshot taken at the time of the call, however long the steps take to run. */
   list(filters: Pick<ListGroupsRequest, 'statesFilter' | 'typesFilter'>): Steps<ListedGroup[]> {
     return listGroups(this.state, filters);
   }

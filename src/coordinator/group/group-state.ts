@@ -5,18 +5,17 @@ import type { GroupConfig } from './group-config.ts';
 import type { Group } from './group.ts';
 import { OffsetStore } from './offsets/offset-store.ts';
 
-/** State that all parts of a group coordinator's shard share. */
+/** State shared by all components of a group coordinator shard. */
 export interface GroupState {
   readonly context: ShardContext;
   readonly config: GroupConfig;
-  /** The newest metadata. */
+  /** Returns the latest metadata image. */
   readonly metadata: () => MetadataImage;
-  /** All groups of the shard by their ids. */
+  /** The shard's groups by id. */
   readonly groups: TimelineMap<string, Group>;
   readonly offsets: OffsetStore;
 }
 
-/** The state of an empty shard. */
 export function newGroupState(
   context: ShardContext,
   config: GroupConfig,

@@ -2,10 +2,10 @@ import type { ErrorCode } from '../../base/errors.ts';
 import type { CoordinatorRecord } from '../runtime/coordinator-record.ts';
 import type { OffsetAndMetadata } from './offsets/offset-and-metadata.ts';
 
-/** Kinds of group, as ListGroups names them. */
+/** Group types as reported by ListGroups. */
 export type GroupType = 'classic' | 'consumer' | 'share' | 'streams';
 
-/** The client that commits offsets. */
+/** The client that is committing offsets. */
 export interface Committer {
   readonly memberId: string;
   readonly groupInstanceId: string | null;
@@ -16,35 +16,36 @@ export interface Committer {
 }
 
 /**
- * The interface between a group and the code for offsets and administration. Each group type implements it,
- * keeps its groups in `GroupState.groups`, and has its own records, operations and timers.
+ * What offset management and the admin APIs need from a group. Each group type implements this interface,
+ * stores its groups in `GroupState.groups`, and has its own records, operations and timers.
  */
 export interface Group {
   readonly groupId: string;
   readonly type: GroupType;
-  /** Protocol type of its members, empty for a simple group. */
+  /** The members' protocol type; empty for a simple group. */
   readonly protocolTypeText: string;
-  /** State as clients see it, such as `Stable`. */
+  /** The state as reported to clients, such as `Stable`. */
   readonly stateText: string;
   /** True if the group has no members and may be deleted. */
   readonly isEmpty: boolean;
   /**
-   * Why a commit is refused as a whole, or `NONE`. For some group types a successful commit also restarts the
-   * member's session timeout.
+   * Returns the error that fails the entire commit, or `NONE`. For some group types a valid commit also
+   * restarts the member's session timeout.
    */
   commitRefusal(committer: Committer): ErrorCode;
-  /** Why an OffsetFetch of a member is refused, or `NONE`. */
+  /** Returns the error for a member's OffsetFetch, or `NONE`. */
   fetchRefusal(memberId: string | null, memberEpoch: number): ErrorCode;
-  /** Why offsets may not be deleted at all, or `NONE`. */
+  /** Returns the error that fails the entire OffsetDelete, or `NONE`. */
   offsetDeleteRefusal(): ErrorCode;
-  /** Why the group may not be deleted, or `NONE`. */
+  /** Returns the error that prevents deleting the group, or `NONE`. */
   deleteRefusal(): ErrorCode;
-  /** True if offsets of the topic are in use. */
+  /** True if the group's offsets for the topic are in use. */
   isSubscribedTo(topic: string): boolean;
   /**
-   * Time since which an offset counts as unused, wall clock ms; null while the group's offsets do not expire.
+   * Returns the wall-clock time from which the offset's retention is measured, or null if the group's offsets
+   * cannot currently expire.
    */
   unusedSinceMs(offset: OffsetAndMetadata): number | null;
-  /** Adds the records that delete the group, and cancels its timers. */
+  /** Appends the group's tombstones to `records` and cancels its timers. */
   delete(records: CoordinatorRecord[]): void;
 }

@@ -33,8 +33,8 @@ export interface SubscriptionChange {
 }
 
 /**
- * The steps that change a consumer group on behalf of a member of either protocol, applied to a draft: update
- * the subscription, raise the group epoch if the subscribed topics changed, compute the target assignment,
+ * Membership operations shared by both protocols. They are applied to a draft in this order: update the
+ * subscription, bump the group epoch if the subscribed topics changed, compute the target assignment, and
  * reconcile the member.
  */
 export class Membership {
@@ -42,7 +42,10 @@ export class Membership {
   readonly #regexes: RegexResolver;
   readonly #sessions: ConsumerSessions;
   readonly #assigner: TargetAssigner;
-  /** Epochs of the groups whose metadata hash was computed after the last change of topics. */
+  /**
+   * For each group whose metadata hash was computed after the last topic change, the group epoch at that
+   * time.
+   */
   readonly #fresh = new Map<string, number>();
 
   constructor(state: GroupState, regexes: RegexResolver, sessions: ConsumerSessions) {
@@ -52,12 +55,11 @@ export class Membership {
     this.#assigner = new TargetAssigner(state);
   }
 
-  /** Handles changed topics: each group computes its metadata hash again at the next heartbeat. */
+  /** Makes every group recompute its metadata hash on its next heartbeat. */
   topicsChanged(): void {
     this.#fresh.clear();
   }
 
-  /** Handles a deleted group. */
   forget(groupId: string): void {
     this.#fresh.delete(groupId);
     this.#assigner.forget(groupId);
@@ -75,7 +77,7 @@ export class Membership {
     );
   }
 
-  /** Updates a member's subscription. @param before the group before the request */
+  /** @param before the group's state before the request */
   subscribe(
     draft: GroupDraft,
     before: ConsumerGroup,
@@ -98,8 +100,8 @@ export class Membership {
   }
 
   /**
-   * Raises the group epoch if `bump` is true or the subscribed topics have changed. The topics are compared
-   * only if they may have changed.
+   * Bumps the group epoch if `bump` is set or the metadata hash has changed. The hash is recomputed only if
+   * it may be stale.
    */
   raiseEpoch(draft: GroupDraft, bump: boolean): void {
     const { group } = draft;
@@ -110,17 +112,17 @@ export class Membership {
     const hash = groupHash(this.#state.metadata(), group.data);
     const epoch = bump || hash !== metadataHash ? groupEpoch + 1 : groupEpoch;
     if (epoch > groupEpoch) draft.push(groupEpochRecord(groupId, epoch, hash));
-    // If the record cannot be written, the epoch falls back and the topics are compared again.
+    // If the write fails, the group epoch rolls back below this value and the hash is recomputed.
     this.#fresh.set(groupId, epoch);
     if (group.data.hasPartitionMetadataRecord) draft.push(partitionMetadataTombstone(groupId));
   }
 
-  /** Computes the target assignment if it is behind the group epoch. */
+  /** Computes the target assignment if it is older than the group epoch. */
   assign(draft: GroupDraft): void {
     this.#assigner.assign(draft);
   }
 
-  /** Performs one reconciliation step of a member. */
+  /** Performs one reconciliation step for a member. */
   reconcile(
     draft: GroupDraft,
     memberId: string,

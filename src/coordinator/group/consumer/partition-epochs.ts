@@ -2,25 +2,25 @@ import type { PersistentMap } from '../../../base/timeline-map.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import type { Partitions } from './partitions.ts';
 
-/** No epoch: the partition has no owner. */
+/** Marks a partition that has no owner. */
 export const NO_EPOCH = -1;
 
 /**
- * By topic and partition: the epoch of the member that owns the partition or still has to revoke it. Changes
- * copy the array; for a thousand partitions this is cheaper than one tree node for each partition. Partitions
- * beyond its end have no epoch.
+ * For each topic, an array indexed by partition with the epoch of the member that owns the partition or has
+ * yet to revoke it. Partitions past the end of the array have no owner. Updates copy the array, which at a
+ * thousand partitions is still cheaper than one tree node per partition.
  */
 export type PartitionEpochs = PersistentMap<Uuid, Int32Array>;
 
-/** More partitions than any topic has. */
+/** Upper bound on a topic's partition count. */
 const MAX_PARTITIONS = 1 << 20;
 
-/** Epoch of the member that owns a partition, `NO_EPOCH` if there is none. */
+/** Returns the epoch of the partition's owner, or `NO_EPOCH` if it has none. */
 export function epochOf(all: PartitionEpochs, topicId: Uuid, partition: number): number {
   return all.get(topicId)?.[partition] ?? NO_EPOCH;
 }
 
-/** Removes epochs, except where another member owns the partition by then. */
+/** Clears the epochs of `partitions`, except those that another member has taken over in the meantime. */
 export function withoutEpochs(all: PartitionEpochs, partitions: Partitions, epoch: number): PartitionEpochs {
   let epochs = all;
   for (const [topicId, numbers] of partitions) {
@@ -35,7 +35,8 @@ export function withoutEpochs(all: PartitionEpochs, partitions: Partitions, epoc
 }
 
 /**
- * Adds epochs. In logs of older versions a partition can have two owners for a while: the later one counts.
+ * Sets the epochs of `partitions`. In logs written by older versions a partition can briefly have two owners,
+ * in which case the higher epoch wins.
  */
 export function withEpochs(all: PartitionEpochs, partitions: Partitions, epoch: number): PartitionEpochs {
   let epochs = all;

@@ -1,18 +1,17 @@
 import type { Uuid } from '../../../base/uuid.ts';
 
-/** Partitions by topic id, immutable: partition numbers ascend, and no list is empty. */
+/** An immutable set of partitions by topic id. Each list is sorted and non-empty. */
 export type Partitions = ReadonlyMap<Uuid, readonly number[]>;
 
-/** The same in records and requests. */
+/** A topic's partitions as they appear in records and requests. */
 export interface TopicPartitions {
   readonly topicId: Uuid;
   readonly partitions: readonly number[];
 }
 
-/** No partitions. */
 export const NO_PARTITIONS: Partitions = new Map();
 
-/** Converts a list; topics that are listed twice are merged. */
+/** Builds `Partitions` from the wire format, merging duplicate topics. */
 export function partitionsFrom(list: readonly TopicPartitions[]): Partitions {
   if (list.length === 0) return NO_PARTITIONS;
   const partitions = new Map<Uuid, readonly number[]>();
@@ -24,12 +23,11 @@ export function partitionsFrom(list: readonly TopicPartitions[]): Partitions {
   return partitions;
 }
 
-/** Converts to the list of a record or an answer. */
+/** Converts to the wire format used in records and responses. */
 export function topicPartitionsOf(partitions: Partitions): { topicId: Uuid; partitions: number[] }[] {
   return [...partitions].map(([topicId, numbers]) => ({ topicId, partitions: [...numbers] }));
 }
 
-/** True if both contain the same partitions. */
 export function samePartitions(a: Partitions, b: Partitions): boolean {
   if (a === b) return true;
   if (a.size !== b.size) return false;
@@ -41,7 +39,7 @@ export function samePartitions(a: Partitions, b: Partitions): boolean {
   return true;
 }
 
-/** True if `partitions` contains all partitions of the list. */
+/** True if `partitions` contains every partition in `list`. */
 export function holdsAll(partitions: Partitions, list: readonly TopicPartitions[]): boolean {
   return list.every(({ topicId, partitions: numbers }) => {
     const held = partitions.get(topicId) ?? [];
@@ -49,7 +47,7 @@ export function holdsAll(partitions: Partitions, list: readonly TopicPartitions[
   });
 }
 
-/** True if the list contains any of `partitions`. */
+/** True if `partitions` contains any partition in `list`. */
 export function holdsAny(partitions: Partitions, list: readonly TopicPartitions[]): boolean {
   return list.some(({ topicId, partitions: numbers }) => {
     const held = partitions.get(topicId);
@@ -57,14 +55,12 @@ export function holdsAny(partitions: Partitions, list: readonly TopicPartitions[
   });
 }
 
-/** Number of partitions. */
 export function partitionCountOf(partitions: Partitions): number {
   let count = 0;
   for (const numbers of partitions.values()) count += numbers.length;
   return count;
 }
 
-/** Numbers, sorted and without duplicates. */
 function sortedUnique(numbers: readonly number[]): number[] {
   return [...new Set(numbers)].sort((a, b) => a - b);
 }

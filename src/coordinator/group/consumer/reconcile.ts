@@ -3,16 +3,15 @@ import { type ConsumerMember, MemberState } from './consumer-member.ts';
 import { NO_EPOCH } from './partition-epochs.ts';
 import { holdsAny, type Partitions, type TopicPartitions } from './partitions.ts';
 
-/** Input for a member's next assignment. */
+/** Input for computing a member's next assignment. */
 export interface Reconciliation {
   readonly targetEpoch: number;
   readonly target: Partitions;
   readonly hasSubscriptionChanged: boolean;
-  /** The partitions that it reports to own; null when it reports nothing. */
+  /** The partitions the member reports owning; null if the request does not report them. */
   readonly owned: readonly TopicPartitions[] | null;
-  /** True if the member subscribes to the topic. */
   isSubscribedTo(topicId: Uuid): boolean;
-  /** Epoch of the member that owns a partition, `NO_EPOCH` if there is none. */
+  /** Returns the epoch of the partition's owner, or `NO_EPOCH` if it has none. */
   partitionEpoch(topicId: Uuid, partition: number): number;
 }
 
@@ -48,14 +47,14 @@ export function reconcile(member: ConsumerMember, input: Reconciliation): Consum
   }
 }
 
-/** A member that reports no partitions still owns what it owned before. */
+/** A member that does not report its partitions is assumed to still own them. */
 function stillOwns(revoked: Partitions, { owned }: Reconciliation): boolean {
   return owned === null || holdsAny(revoked, owned);
 }
 
 /**
- * Revokes partitions of unsubscribed topics without waiting for a new target. Their next owner waits for the
- * revocation.
+ * Revokes partitions of unsubscribed topics without waiting for a new target. Their next owner waits until
+ * the revocation is confirmed.
  */
 function giveUpUnsubscribed(member: ConsumerMember, input: Reconciliation): ConsumerMember {
   const assigned = new Map<Uuid, readonly number[]>();

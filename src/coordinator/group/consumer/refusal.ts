@@ -1,6 +1,6 @@
 import { ErrorCode } from '../../../base/errors.ts';
 
-/** Why an operation on a consumer group is refused; the group has not changed. */
+/** The error for a rejected consumer group operation. The group is left unchanged. */
 export class Refusal {
   readonly errorCode: ErrorCode;
   /** Appears in the client's log. */
@@ -19,7 +19,6 @@ export class Refusal {
     );
   }
 
-  /** The member does not exist. */
   static unknownMember(groupId: string, memberId: string): Refusal {
     return new Refusal(
       ErrorCode.UNKNOWN_MEMBER_ID,

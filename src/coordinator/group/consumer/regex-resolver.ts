@@ -14,20 +14,23 @@ import { GroupDraft } from './group-draft.ts';
 import { Refusal } from './refusal.ts';
 import { groupHash } from './topic-hash.ts';
 
-/** How a member's pattern has changed. */
+/** How a member's regex subscription has changed. */
 export type RegexChange = 'none' | 'updated' | 'resolved';
 
-/** Returns those of the topics that the subscribing client may describe. */
+/** Filters topics down to those the subscribing client is authorized to describe. */
 export type TopicFilter = (topics: readonly string[]) => readonly string[];
 
-/** A pattern is resolved at most once within this time. Source: `GroupMetadataManager`. */
+/** Minimum time between two resolutions of a group's regexes, as in Kafka's `GroupMetadataManager`. */
 const MIN_REFRESH_INTERVAL_MS = 10_000;
-/** Cost of one step: instructions of a pattern times characters of a name; takes at most 1 to 3 ms. */
+/**
+ * Matching budget per step, in regex instructions times topic name characters. A step takes at most 1 to 3
+ * ms.
+ */
 const COST_A_STEP = 200_000;
-/** Of a pattern that is refused. */
+/** Maximum number of regex characters quoted in an error message. */
 const MAX_SHOWN_LENGTH = 200;
 
-/** The resolution of all patterns of a group. */
+/** An in-progress resolution of all of a group's regexes. */
 interface Job {
   readonly image: MetadataImage;
   readonly topics: Iterator<TopicImage>;
@@ -38,29 +41,28 @@ interface Job {
 }
 
 /**
- * Resolves the patterns that members subscribe with, in RE2 syntax (KIP-848, "Regex"). A new pattern is
- * resolved in steps between heartbeats. All patterns of a group are resolved again when topics were created
- * or the last resolution is too old. The result is written as records, and the group epoch is raised if the
+ * Resolves members' RE2 regex subscriptions to topics (KIP-848, "Regex"). A new regex is resolved
+ * incrementally between heartbeats. All of a group's regexes are resolved again after topics are created or
+ * when the last resolution is too old. The result is written as records, and the group epoch is bumped if the
  * matching topics changed.
  */
 export class RegexResolver {
   readonly #state: GroupState;
   readonly #jobs = new Map<string, Job>();
-  /** Version of the first image, then of the latest image with new topics. */
+  /** Version of the latest metadata image that added topics; initially that of the first image seen. */
   #newTopicsVersion = -1;
 
   constructor(state: GroupState) {
     this.#state = state;
   }
 
-  /** Handles new topics. */
   topicsCreated(version: number): void {
     this.#newTopicsVersion = version;
   }
 
   /**
-   * Handles a member's changed pattern, which the draft already contains, and starts a resolution if one is
-   * due.
+   * Handles a change to a member's regex, which must already be in the draft, and starts a resolution if one
+   * is due.
    */
   update(
     draft: GroupDraft,
@@ -81,7 +83,7 @@ export class RegexResolver {
         isNew = true;
       } else if (to === '' || before.data.resolvedRegexes.has(to)) outcome = 'resolved';
     }
-    // A classic member does not start a resolution: the next heartbeat of a consumer member does.
+    // Classic members do not trigger a resolution; the next ConsumerGroupHeartbeat will.
     if (change.mayDescribe === null) return outcome;
     if (isNew || before.data.subscribedRegexes.size > 0)
       this.#refresh(draft.group, before, isNew, change.mayDescribe);
@@ -110,7 +112,8 @@ export class RegexResolver {
     const patterns: { regex: string; pattern: RE2JS; found: string[] }[] = [];
     for (const regex of regexes) {
       const pattern = compile(regex);
-      // A pattern that a newer version accepted and this one does not matches no topic.
+      // A stored regex that this version cannot compile, such as one accepted by a newer version, matches
+      // nothing.
       if (!(pattern instanceof Refusal)) patterns.push({ regex, pattern, found: [] });
     }
     const timer = new CallbackTimer(() => this.#step(groupId));

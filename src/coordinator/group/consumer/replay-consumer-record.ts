@@ -29,13 +29,13 @@ import { withEpochs, withoutEpochs } from './partition-epochs.ts';
 import { partitionsFrom } from './partitions.ts';
 import { withSubscriptions } from './subscribed-topics.ts';
 
-/** Fields in the keys of these records. */
+/** Key fields of the consumer group records. */
 interface Key {
   readonly memberId: string;
   readonly regularExpression: string;
 }
 
-/** The group after a record is applied; null if the record deletes it. */
+/** Returns the group with the record applied, or null if the record deletes the group. */
 export function applyConsumerRecord(group: ConsumerGroup, record: CoordinatorRecord): ConsumerGroup | null {
   const { type, value } = record;
   const { memberId, regularExpression } = record.key as unknown as Key;
@@ -81,7 +81,7 @@ function memberOf(group: ConsumerGroup, memberId: string): ConsumerMember {
   return group.members.get(memberId) ?? newConsumerMember(memberId);
 }
 
-/** The group with an added or changed member. */
+/** Adds or replaces a member. */
 function withMember(group: ConsumerGroup, member: ConsumerMember): ConsumerGroup {
   const before = group.members.get(member.memberId);
   return counted(group, before, member).with({
@@ -104,7 +104,7 @@ function withoutMember(group: ConsumerGroup, memberId: string): ConsumerGroup {
   });
 }
 
-/** The counts derived from the members, after one member changed. */
+/** Updates the state that is derived from the members after one member has changed. */
 function counted(
   group: ConsumerGroup,
   before: ConsumerMember | undefined,
@@ -151,7 +151,7 @@ function counted(
   });
 }
 
-/** Without duplicates: a client may list a protocol twice. */
+/** Returns a set because a client may list a protocol twice. */
 function protocolNames(member: ConsumerMember | undefined): ReadonlySet<string> {
   return new Set(member?.classic?.supportedProtocols.map(({ name }) => name));
 }

@@ -1,9 +1,9 @@
-/** The topics that a pattern matched when it was resolved; immutable. */
+/** The immutable set of topics that a regex matched when it was resolved. */
 export interface ResolvedRegex {
   /** Sorted, without duplicates. */
   readonly topics: readonly string[];
-  /** Offset in the metadata log of the image that the pattern was resolved with. */
+  /** Metadata log offset of the image that the regex was resolved against. */
   readonly version: number;
-  /** Wall clock, ms. */
+  /** Wall-clock time of the resolution. */
   readonly timestampMs: number;
 }

@@ -1,8 +1,8 @@
 import type { ConsumerGroupData } from './consumer-group-data.ts';
 
-/** Topics that a group starts and stops subscribing to. */
+/** Topics added to and removed from a group's subscription. */
 export interface SubscriptionChange {
-  /** Names in members' subscriptions, or topics that a pattern matches. */
+  /** Whether the topics are subscribed to by name or matched by a regex. */
   readonly by: 'name' | 'regex';
   readonly removed: readonly string[];
   readonly added: readonly string[];
@@ -11,7 +11,7 @@ export interface SubscriptionChange {
 /** The part of a group's data that describes its subscribed topics. */
 export type Subscribed = Pick<ConsumerGroupData, 'subscribedTopics' | 'topicSet'>;
 
-/** Updates the counts after the topics of a member or a pattern changed. */
+/** Updates the subscription counts after a member's topics or a regex's matches have changed. */
 export function withSubscriptions(
   { subscribedTopics, topicSet }: Subscribed,
   { by, removed, added }: SubscriptionChange,
@@ -25,7 +25,7 @@ export function withSubscriptions(
     if (byName > 0 || byRegex > 0) counts.set(topic, { byName, byRegex });
     else counts.delete(topic);
   };
-  // Topics are added first, so that the count of a topic that stays never becomes zero.
+  // Add first, so that the count of a retained topic never drops to zero.
   for (const topic of added) count(topic, 1);
   const isLarger = counts.size > subscribedTopics.size;
   const largest = counts.size;

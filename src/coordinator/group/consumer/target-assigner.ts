@@ -13,17 +13,17 @@ import type { GroupDraft } from './group-draft.ts';
 import { type Partitions, samePartitions } from './partitions.ts';
 import { changedTargets, recordWork, type TargetChange } from './target-assignment.ts';
 
-/** The target assignment of a member, to be written. */
+/** A target assignment record that has yet to be written. */
 interface TargetWrite {
   readonly memberId: string;
   readonly instanceId: string | null;
   readonly partitions: Partitions;
 }
 
-/** An assignment that is computed in steps between heartbeats. */
+/** An assignment that is computed incrementally between heartbeats. */
 interface Job {
   readonly timer: CallbackTimer;
-  /** The committed state of the group, which is never rolled back. */
+  /** Snapshot of the group's committed state, so it is never rolled back. */
   group: ConsumerGroup | null;
   changes: Steps<readonly TargetChange[]> | null;
   /** The resulting target assignments, once they are computed. */
@@ -31,18 +31,18 @@ interface Job {
   writtenCount: number;
 }
 
-/** Delay between two steps, so that the event loop can run other work in between. */
+/** Delay between steps, so that the event loop can run other work. */
 const STEP_DELAY_MS = 1;
 
 /**
- * Computes the target assignment for the group epoch. A small assignment, one slice of work, is computed
- * within the request that needs it, as in Kafka. The assignment of a large group is computed in steps between
- * heartbeats, while members continue to reconcile with the previous target; changes during that time are
- * covered by the next assignment. Each group has at most one assignment in progress.
+ * Computes the target assignment for the group epoch. An assignment that fits in one slice of work is
+ * computed within the request that needs it, as in Kafka. A larger one is computed incrementally between
+ * heartbeats while members keep reconciling toward the previous target; changes made in the meantime are
+ * picked up by the next assignment. Each group has at most one assignment in progress.
  *
- * The records are written in steps too. Members that lose partitions come first, so that no partition is in
- * two targets after any step. The epoch comes last: until it is written, and after a crash, the assignment
- * counts as incomplete.
+ * The records are also written incrementally. Members that lose partitions are written first, so that no
+ * partition is ever in two targets. The assignment epoch is written last, so a partially written assignment
+ * is treated as incomplete, even after a crash.
  */
 export class TargetAssigner {
   readonly #state: GroupState;
@@ -54,13 +54,13 @@ export class TargetAssigner {
     this.#work = state.config.consumer.assignmentWork ?? GROUP_LIMITS.assignmentWork;
   }
 
-  /** Computes the target assignment if it is behind the group epoch. */
+  /** Computes the target assignment if it is older than the group epoch. */
   assign(draft: GroupDraft): void {
     const { group } = draft;
     const { groupId } = group;
     if (group.groupEpoch <= group.assignmentEpoch || this.#jobs.has(groupId)) return;
     const slices = this.#changes(group);
-    // The first member of a group needs a target epoch at once.
+    // The first member of a group needs an assignment epoch immediately.
     const slice =
       group.assignmentEpoch > 0 ? slices.next() : ({ done: true, value: finishSteps(slices) } as const);
     if (slice.done !== true) {
@@ -71,7 +71,7 @@ export class TargetAssigner {
     draft.push(targetEpochRecord(groupId, group.groupEpoch));
   }
 
-  /** Handles a deleted group: its assignment must not be written into a new group of the same name. */
+  /** Cancels a deleted group's assignment, so that it is not written to a new group with the same id. */
   forget(groupId: string): void {
     this.#jobs.delete(groupId);
   }
@@ -95,7 +95,7 @@ export class TargetAssigner {
 
   #step(groupId: string, job: Job): void {
     const { context } = this.#state;
-    // A write of this assignment has failed.
+    // The job was canceled, for example because one of its writes failed.
     if (this.#jobs.get(groupId) !== job) return;
     if (job.group === null) {
       context.perform(() => this.#whenCommitted(groupId, job));
@@ -113,7 +113,7 @@ export class TargetAssigner {
     if (this.#jobs.get(groupId) === job) context.schedule(job.timer, STEP_DELAY_MS);
   }
 
-  /** Starts once all records of the group are committed. */
+  /** Starts the computation once all of the group's records are committed. */
   #whenCommitted(groupId: string, job: Job): CoordinatorResult<null> {
     const { context, groups } = this.#state;
     return {
@@ -147,7 +147,7 @@ export class TargetAssigner {
     const pace = new Pace(this.#work);
     for (let isOver = false; !isOver && job.writtenCount < job.writes.length; job.writtenCount++) {
       const { memberId, instanceId, partitions } = job.writes[job.writtenCount] as TargetWrite;
-      // A static member may have been replaced; members that have left have no target.
+      // A static member may have been replaced in the meantime. Members that have left get no target.
       const owner = group.members.has(memberId) ? memberId : group.staticMember(instanceId)?.memberId;
       if (owner !== undefined) records.push(targetRecord(groupId, owner, partitions));
       isOver = pace.isOver(recordWork(partitions));
@@ -158,8 +158,8 @@ export class TargetAssigner {
     }
     return {
       ...written(records, null),
-      // Records that were written before the failure stay valid, and no later ones may follow: the next
-      // heartbeat computes the assignment again.
+      // After a failure the earlier records remain valid, but no more may be written. The next heartbeat
+      // recomputes the assignment.
       onSettled: (errorCode) => {
         if (errorCode !== ErrorCode.NONE && this.#jobs.get(groupId) === job) this.#jobs.delete(groupId);
       },

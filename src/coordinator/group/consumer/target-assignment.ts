@@ -11,16 +11,14 @@ import type { ConsumerGroup } from './consumer-group.ts';
 import { type ConsumerMember, hasName } from './consumer-member.ts';
 import { NO_PARTITIONS, partitionCountOf, type Partitions, samePartitions } from './partitions.ts';
 
-/** Assignors by name. */
 const ASSIGNORS: ReadonlyMap<string, Assignor> = new Map([
   ['uniform', assignUniform],
   ['range', assignRange],
 ]);
 
-/** Names of the supported assignors. */
 export const ASSIGNOR_NAMES: readonly string[] = [...ASSIGNORS.keys()];
 
-/** Cost of writing a member's target assignment, in work units of `Pace`. */
+/** Cost of writing a member's target assignment, in `WorkBudget` units. */
 export function recordWork(target: Partitions): number {
   return 10 + partitionCountOf(target);
 }
@@ -29,12 +27,12 @@ export function recordWork(target: Partitions): number {
 export interface TargetChange {
   readonly memberId: string;
   readonly instanceId: string | null;
-  /** Null if it had no target assignment. */
+  /** Null if the member had no target assignment. */
   readonly before: Partitions | null;
   readonly after: Partitions;
 }
 
-/** Computes which members have a different target assignment in the group epoch. */
+/** Runs the assignor and returns the members whose target assignment has changed. */
 export function* changedTargets(
   group: ConsumerGroup,
   image: MetadataImage,
@@ -55,7 +53,7 @@ export function* changedTargets(
   return changes;
 }
 
-/** True if a member subscribes to an existing topic, by name or by pattern. */
+/** True if the topic exists and the member subscribes to it by name or by regex. */
 export function isSubscribedTo(
   group: ConsumerGroup,
   member: ConsumerMember,
@@ -66,7 +64,7 @@ export function isSubscribedTo(
   return hasName(member.subscribedTopicNames, topic.name) || hasName(byRegex, topic.name);
 }
 
-/** Ids of the existing topics that a member subscribes to, by name and by pattern. */
+/** Returns the ids of the existing topics that a member subscribes to by name or by regex. */
 function subscribedTopicIds(
   group: ConsumerGroup,
   member: ConsumerMember,

@@ -4,7 +4,7 @@ import type { MetadataImage } from '../../../metadata/metadata-image.ts';
 import type { TopicImage, TopicsImage } from '../../../metadata/topics-image.ts';
 import type { Subscribed } from './subscribed-topics.ts';
 
-/** A buffer for the bytes to be hashed. */
+/** A growable buffer for hash input. */
 class HashedBytes {
   #bytes: Buffer;
   #length = 0;
@@ -14,7 +14,6 @@ class HashedBytes {
     this.#bytes = Buffer.allocUnsafe(sizeBytes);
   }
 
-  /** The bytes written so far. */
   get bytes(): Buffer {
     return this.#bytes.subarray(0, this.#length);
   }
@@ -24,14 +23,14 @@ class HashedBytes {
     this.#bytes.writeInt32LE(value, position);
   }
 
-  /** UTF-16 little-endian, followed by the length in UTF-16 units. */
+  /** Writes UTF-16LE, followed by the length in UTF-16 code units. */
   text(text: string): void {
     const position = this.#take(text.length * 2);
     this.#bytes.write(text, position, 'utf16le');
     this.int32(text.length);
   }
 
-  /** Both halves as int64, little-endian. */
+  /** Writes each half as a little-endian int64. */
   uuid(id: Uuid): void {
     const position = this.#take(16);
     writeUuid(this.#bytes, position, id);
@@ -54,13 +53,13 @@ class HashedBytes {
   }
 }
 
-/** Hash of a topic by its image; a changed topic has a new image object. */
+/** Cached topic hashes. A changed topic gets a new `TopicImage`, which invalidates its entry. */
 const hashes = new WeakMap<TopicImage, bigint>();
 
 /**
- * Hash of a topic's state, as in Kafka's `Utils.computeTopicHash`: XXH3 over
- *
- *     0x00, topic id (two int64, little-endian), name, int32 partitions, and for each: int32 number, racks of its replicas in order (int32 length, name)
+ * Hashes a topic's metadata like Kafka's `Utils.computeTopicHash`. The XXH3 input is a zero byte, the topic
+ * id, the name and the int32 partition count, followed by each partition's int32 index and the sorted racks
+ * of its replicas (int32 length, then name).
  */
 export function topicHash(image: MetadataImage, topic: TopicImage): bigint {
   const known = hashes.get(topic);
@@ -89,8 +88,8 @@ export function topicHash(image: MetadataImage, topic: TopicImage): bigint {
 }
 
 /**
- * Hash of all topics that a group subscribes to, as signed int64; topics that do not exist are ignored. 0 for
- * no topics.
+ * Returns the combined hash of the named topics as a signed int64. Unknown topics are ignored, and the hash
+ * of no topics is 0.
  */
 export function subscriptionHash(image: MetadataImage, names: Iterable<string>): bigint {
   const found: bigint[] = [];
@@ -104,12 +103,12 @@ export function subscriptionHash(image: MetadataImage, names: Iterable<string>):
   return BigInt.asIntN(64, xxh3(bytes));
 }
 
-/** Hashes of the groups' subscriptions, by `topicSet`. */
+/** Cached group hashes, keyed by `topicSetToken`. */
 const groupHashes = new WeakMap<object, { readonly topics: TopicsImage; readonly hash: bigint }>();
 
 /**
- * `subscriptionHash` of a group's topics, computed again only when the group's topics or the cluster's topics
- * have changed.
+ * Returns the `subscriptionHash` of a group's topics, cached until the subscribed topics or the cluster's
+ * topics change.
  */
 export function groupHash(image: MetadataImage, { subscribedTopics, topicSet }: Subscribed): bigint {
   const { topics } = image;

@@ -20,9 +20,9 @@ import { Refusal } from './refusal.ts';
 import { groupHash } from './topic-hash.ts';
 
 /**
- * Converts a classic group of consumers with active members to a consumer group. Each member keeps its
- * partitions, its epoch is the generation, and it continues to use the classic protocol. Members with a
- * pending JoinGroup or SyncGroup are told to rejoin.
+ * Converts a non-empty classic group of consumers to a consumer group. Each member keeps its partitions,
+ * takes the generation as its epoch, and continues to use the classic protocol. Pending JoinGroup and
+ * SyncGroup requests fail with REBALANCE_IN_PROGRESS, so that their members rejoin.
  */
 export function upgrade(
   state: GroupState,

@@ -5,17 +5,17 @@ import { type CoordinatorResult, writtenInParts } from '../../runtime/coordinato
 import { offsetTombstone } from '../group-records.ts';
 import type { GroupState } from '../group-state.ts';
 
-/** Groups and offsets examined in one step. */
+/** Number of groups and offsets scanned per step. */
 const LOOKED_AT_A_STEP = 1000;
 
 /**
- * Deletes the offsets that groups have committed for deleted topics, in bounded steps. A new topic may be
- * created with the same name in the meantime, so a round deletes only offsets that existed when it started.
+ * Deletes the committed offsets of deleted topics in bounded steps. A topic may be recreated under the same
+ * name in the meantime, so each round deletes only offsets that existed when it started.
  */
 export class DeletedTopics {
   readonly #state: GroupState;
   readonly #timer: CallbackTimer;
-  /** Topics of the next round. */
+  /** Topics queued for the next round. */
   #waiting: string[] = [];
   #round: Steps<void> | null = null;
   #records: CoordinatorRecord[] = [];
@@ -26,7 +26,7 @@ export class DeletedTopics {
     this.#timer = new CallbackTimer(() => state.context.perform(() => this.#step()));
   }
 
-  /** Adds deleted topics. The first step runs at once, the others from a timer. */
+  /** Queues deleted topics. The first step runs immediately and the rest run from a timer. */
   add(topics: readonly string[]): CoordinatorResult<null> {
     this.#waiting = this.#waiting.concat(topics);
     return this.#step();
@@ -57,8 +57,8 @@ export class DeletedTopics {
       }
       if (++this.#looked >= LOOKED_AT_A_STEP) yield;
     }
-    // Offsets of transactions that were open when the round started, unless another offset was committed
-    // there.
+    // Also delete the offsets of transactions that were open when the round started, if they are still
+    // pending.
     for (const key of pending) {
       if (offsets.hasPending(key)) this.#records.push(offsetTombstone(key));
       if (++this.#looked >= LOOKED_AT_A_STEP) yield;

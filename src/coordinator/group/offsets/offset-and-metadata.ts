@@ -1,16 +1,16 @@
 import type { Uuid } from '../../../base/uuid.ts';
 
-/** A committed offset with its metadata; immutable. */
+/** An immutable committed offset and its metadata. */
 export interface OffsetAndMetadata {
-  /** Offset of its record in `__consumer_offsets`, -1 before it is written. */
+  /** Offset of the commit record in `__consumer_offsets`; -1 until it is written. */
   readonly recordOffset: number;
   readonly committedOffset: number;
-  /** -1 when the client sent none. */
+  /** -1 if the client did not send one. */
   readonly leaderEpoch: number;
   readonly metadata: string;
-  /** Wall clock, ms. */
+  /** Wall-clock time. */
   readonly commitTimestampMs: number;
-  /** Wall clock, ms; -1 if the retention time of the broker applies. */
+  /** Wall-clock time; -1 if the broker's retention time applies. */
   readonly expireTimestampMs: number;
   /** The zero UUID when the client sent only the topic name. */
   readonly topicId: Uuid;

@@ -12,18 +12,17 @@ import { GROUP_LIMITS } from '../group-config.ts';
 import { offsetCommitRecord } from '../group-records.ts';
 import type { GroupState } from '../group-state.ts';
 
-/** Answer to OffsetCommit. */
 export type OffsetCommitAnswer = InputOf<typeof OffsetCommitResponse>;
 type TopicAnswer = OffsetCommitAnswer['topics'][number];
 
-/** From this version, a group that does not exist has another error code than an old generation. */
+/** From this version on, an unknown group is reported as GROUP_ID_NOT_FOUND instead of ILLEGAL_GENERATION. */
 const FIRST_VERSION_WITH_GROUP_ID_NOT_FOUND = 9;
 const NO_RETENTION_OF_ITS_OWN = -1;
 
 /**
- * OffsetCommit, and with a producer TxnOffsetCommit: then the offsets count once its transaction is
- * committed. The caller has authorized the topics, checked that the partitions exist, and added the names of
- * topics that are given by id.
+ * Handles OffsetCommit or, if `producer` is set, TxnOffsetCommit, whose offsets take effect when the
+ * transaction commits. The caller must have authorized the topics, checked that the partitions exist, and
+ * resolved topic ids to names.
  */
 export function commitOffsets(
   state: GroupState,
