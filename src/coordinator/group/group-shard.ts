@@ -90,7 +90,7 @@ export class GroupShard implements Coordinator {
     } else if (type === GROUP_METADATA) {
       this.#classic.replay(key as GroupMetadataKey, value as GroupMetadataValue | null);
     } else {
-      assert(this.#consumer.replay(record), 'every kind of record belongs to somebody');
+      assert(this.#consumer.replay(record), 'every record type must have a replay handler');
     }
   }
 
@@ -233,7 +233,7 @@ export class GroupShard implements Coordinator {
   checkInvariants(): void {
     this.state.offsets.checkInvariants();
     for (const group of this.state.groups.view().values()) {
-      assert(this.state.groups.get(group.groupId) === group, 'groups are found by their ids');
+      assert(this.state.groups.get(group.groupId) === group, 'group must be indexed by its id');
     }
     this.#classic.checkInvariants();
     this.#consumer.checkInvariants();

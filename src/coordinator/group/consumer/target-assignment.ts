@@ -39,7 +39,7 @@ export function* changedTargets(
   { defaultAssignor, pace }: { readonly defaultAssignor: string; readonly pace: Pace },
 ): Steps<readonly TargetChange[]> {
   const assign = ASSIGNORS.get(group.preferredAssignor(defaultAssignor)) ?? ASSIGNORS.get(defaultAssignor);
-  assert(assign !== undefined, 'the default assignor is there');
+  assert(assign !== undefined, 'default assignor must exist');
   const spec = yield* specOf(group, image, pace);
   const targets = yield* assign(spec, pace);
   const changes: TargetChange[] = [];
