@@ -6,7 +6,7 @@ import type { ConnectionInfo, RequestContext, SaslExchange } from './request-con
 
 /**
  * One accepted connection: the requests of it that were taken up, in order, and beside them what
- * `Connections` keeps of it, whose state that is. Handlers see `ConnectionInfo`.
+ * `Connections` and `RequestPipeline` keep of it, whose state that is. Handlers see `ConnectionInfo`.
  */
 export class Connection implements ConnectionInfo {
   readonly id: ConnectionId;

@@ -1,0 +1,104 @@
+import { CallbackTimer, type TimerWheel } from '../base/timer-wheel.ts';
+import type { ConnectionLimits, Network } from '../io/network.ts';
+import { isBytes } from '../io/send-queue.ts';
+import { type Connection, releaseParts } from './connection.ts';
+import type { Counters } from './counters.ts';
+
+/** Above this many unsent bytes, a connection starts no request until all of them are sent. */
+const MAX_UNSENT_BYTES = 1 << 20;
+
+export interface ResponseSenderOptions {
+  readonly network: Network;
+  readonly wheel: TimerWheel;
+  readonly monotonicMs: () => number;
+  readonly counters: Counters;
+  /** The limits of a listener's connections after SASL authentication. */
+  readonly limitsAfterLogin?: (listener: string) => ConnectionLimits;
+  /** The connection's throttle time has passed, or its backlog is sent. */
+  readonly onUnblocked: (connection: Connection) => void;
+}
+
+/** Sends responses in request order, and blocks a connection while it is throttled or backed up. */
+export class ResponseSender {
+  readonly #options: ResponseSenderOptions;
+  readonly #network: Network;
+  readonly #counters: Counters;
+
+  constructor(options: ResponseSenderOptions) {
+    this.#options = options;
+    this.#network = options.network;
+    this.#counters = options.counters;
+  }
+
+  /**
+   * Moves responses to the outbox, up to the first request that is still pending.
+   * @returns false if the last of them requires the connection to be closed
+   */
+  collect(connection: Connection): boolean {
+    const nowMs = this.#options.monotonicMs();
+    for (;;) {
+      const context = connection.shiftSettled();
+      if (context === null) return true;
+      this.#counters.api(context.apiKey).answered(nowMs - context.receivedMs);
+      if (context.parts !== null) {
+        if (connection.outbox === null) connection.outbox = context.parts;
+        else for (const part of context.parts) connection.outbox.push(part);
+        context.parts = null;
+      }
+      if (context.throttleMs > 0) this.#mute(connection, nowMs + context.throttleMs);
+      if (context.outcome === 'close') return false;
+    }
+  }
+
+  /** Hands the outbox to the network. */
+  flush(connection: Connection): void {
+    const parts = connection.outbox;
+    if (parts === null) return;
+    connection.outbox = null;
+    if (connection.closing) {
+      releaseParts(parts);
+      return;
+    }
+    if (connection.isReplica && !connection.isFavoured) {
+      connection.isFavoured = true;
+      this.#network.favour?.(connection.id);
+    }
+    // Raise the limits before the response is sent: the client's next request may be large.
+    if (connection.awaitsLogin && connection.isIdentified) this.#liftAuthenticationLimits(connection);
+    for (const part of parts) this.#counters.bytesSent += isBytes(part) ? part.length : part.lengthBytes;
+    const unsentBytes = this.#network.send(connection.id, parts);
+    if (unsentBytes > MAX_UNSENT_BYTES) connection.backedUp = true;
+  }
+
+  /** The network has sent all queued bytes of the connection. */
+  onSent(connection: Connection): void {
+    if (!connection.backedUp) return;
+    connection.backedUp = false;
+    this.#options.onUnblocked(connection);
+  }
+
+  /** Drops the outbox and the throttle timer of a closing connection. */
+  discard(connection: Connection): void {
+    if (connection.muteTimer !== null) this.#options.wheel.cancel(connection.muteTimer);
+    connection.muteTimer = null;
+    releaseParts(connection.outbox);
+    connection.outbox = null;
+  }
+
+  #liftAuthenticationLimits(connection: Connection): void {
+    const { limitsAfterLogin } = this.#options;
+    connection.awaitsLogin = false;
+    if (limitsAfterLogin !== undefined)
+      this.#network.setLimits?.(connection.id, limitsAfterLogin(connection.listener));
+  }
+
+  #mute(connection: Connection, untilMs: number): void {
+    const timer = new CallbackTimer(() => {
+      connection.muteTimer = null;
+      this.#options.onUnblocked(connection);
+    });
+    if (connection.muteTimer !== null) this.#options.wheel.cancel(connection.muteTimer);
+    connection.muteTimer = timer;
+    this.#options.wheel.schedule(timer, untilMs);
+  }
+}
