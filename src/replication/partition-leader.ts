@@ -1,0 +1,274 @@
+import { assert } from '../base/assert.ts';
+import { ErrorCode } from '../base/errors.ts';
+import type { Uuid } from '../base/uuid.ts';
+import type { AppendOutcome } from '../log/append-request.ts';
+import type { PartitionLog } from '../log/partition-log.ts';
+import { type AcknowledgementWaiter, CallbackWaiter, WaiterQueue } from './acknowledgement.ts';
+import { type LeaderAppend, notAppended } from './leader-append.ts';
+import { type Assignment, type FollowerFetch, type IsrMember, LeaderState } from './leader-state.ts';
+import type { IsrAnswer, ReplicaHost } from './replica-host.ts';
+
+/** What the leader role needs to know about its partition. */
+export interface LedPartition {
+  readonly topicId: Uuid;
+  readonly partition: number;
+  readonly localId: number;
+  readonly log: PartitionLog | null;
+  readonly leaderEpoch: number;
+  readonly partitionEpoch: number;
+  readonly lastStableOffset: number;
+  readonly stopped: boolean;
+  checkLeader(currentLeaderEpoch: number): ErrorCode;
+}
+
+export interface PartitionLeaderOptions {
+  readonly host: ReplicaHost;
+  readonly minInsyncReplicas: number;
+  /** Called when delayed fetches should check the partition again. */
+  readonly onProgress: () => void;
+  /** Called when the controller accepts an ISR proposal. */
+  readonly onIsrCommitted: (result: Extract<IsrAnswer, { kind: 'changed' }>) => void;
+}
+
+interface PausedAppend {
+  readonly append: LeaderAppend;
+  readonly done: (outcome: AppendOutcome) => void;
+}
+
+/**
+ * The leader role of a partition. Accepts writes, carries out the decisions of `LeaderState` on the high
+ * watermark and the ISR, and completes the operations that wait for followers. It outlives leader epochs.
+ */
+export class PartitionLeader {
+  readonly #partition: LedPartition;
+  readonly #host: ReplicaHost;
+  readonly #onProgress: () => void;
+  readonly #onIsrCommitted: PartitionLeaderOptions['onIsrCommitted'];
+  #minInsyncReplicas: number;
+  #state: LeaderState | null = null;
+  /** Null unless appends are paused. */
+  #pausedAppends: PausedAppend[] | null = null;
+  /** Wait for the high watermark. */
+  readonly #delayedProduces = new WaiterQueue();
+  /** Wait for the low watermark. */
+  readonly #delayedDeletions = new WaiterQueue();
+
+  constructor(partition: LedPartition, options: PartitionLeaderOptions) {
+    this.#partition = partition;
+    this.#host = options.host;
+    this.#onProgress = options.onProgress;
+    this.#onIsrCommitted = options.onIsrCommitted;
+    this.#minInsyncReplicas = options.minInsyncReplicas;
+  }
+
+  /** The state of the current epoch, or null if this broker is not the leader. */
+  get state(): LeaderState | null {
+    return this.#state;
+  }
+
+  beginEpoch(log: PartitionLog, assignment: Assignment): void {
+    log.assignEpoch(assignment.leaderEpoch, log.logEndOffset);
+    this.#state = new LeaderState({
+      localId: this.#partition.localId,
+      assignment,
+      rules: this.#host,
+      localEndOffset: log.acknowledgedEndOffset,
+      epochStartOffset: log.logEndOffset,
+      highWatermark: log.highWatermark,
+      minInsyncReplicas: this.#minInsyncReplicas,
+    });
+    this.#publishHighWatermark();
+    // Recovered records may be unflushed. If only flushed records count, they would hold back the high
+    // watermark, since nothing else flushes them. A failed flush takes the log offline.
+    if (log.acknowledgedEndOffset < log.logEndOffset) log.flush(() => undefined);
+  }
+
+  /** Gives up leadership, if held, and fails all delayed operations with `errorCode`. */
+  resign(errorCode: ErrorCode): void {
+    this.#state = null;
+    this.#delayedProduces.complete(Number.POSITIVE_INFINITY, errorCode);
+    this.#delayedDeletions.complete(Number.POSITIVE_INFINITY, errorCode);
+    this.#onProgress();
+  }
+
+  /** Applies a change of the replicas or the ISR within the current leader epoch. */
+  updateAssignment(assignment: Assignment): void {
+    if (this.#state?.assigned(assignment)) this.#publishHighWatermark();
+  }
+
+  updateMinInsyncReplicas(minInsyncReplicas: number): void {
+    this.#minInsyncReplicas = minInsyncReplicas;
+    if (this.#state?.minInsyncReplicasChanged(minInsyncReplicas)) this.#publishHighWatermark();
+  }
+
+  /**
+   * Returns an error code, without calling `done`, if the partition cannot accept the append. Otherwise calls
+   * `done` once with the log's outcome, possibly synchronously.
+   */
+  append(append: LeaderAppend, done: (outcome: AppendOutcome) => void): ErrorCode {
+    const errorCode = this.#partition.checkLeader(-1);
+    if (errorCode !== ErrorCode.NONE) return errorCode;
+    const state = this.#state as LeaderState;
+    if (append.acks === -1 && !state.enoughInSync) return ErrorCode.NOT_ENOUGH_REPLICAS;
+    if (this.#pausedAppends !== null) {
+      this.#pausedAppends.push({ append, done });
+      return ErrorCode.NONE;
+    }
+    (this.#partition.log as PartitionLog).append(
+      {
+        buffer: append.buffer,
+        start: append.start,
+        end: append.end,
+        leaderEpoch: state.leaderEpoch,
+        origin: append.origin,
+        produceVersion: append.produceVersion,
+        nowMs: append.nowMs,
+        transactionVersion: append.transactionVersion ?? 0,
+        guard: append.guard,
+      },
+      done,
+    );
+    return ErrorCode.NONE;
+  }
+
+  get areAppendsPaused(): boolean {
+    return this.#pausedAppends !== null;
+  }
+
+  /** Queues appends until `resumeAppends`. */
+  pauseAppends(): void {
+    this.#pausedAppends = [];
+  }
+
+  /** Ends the pause, calls `beforeRetry`, and then retries the queued appends in order. */
+  resumeAppends(beforeRetry: () => void): void {
+    const paused = this.#pausedAppends ?? [];
+    this.#pausedAppends = null;
+    beforeRetry();
+    for (const { append, done } of paused) {
+      const errorCode = this.append(append, done);
+      if (errorCode !== ErrorCode.NONE) done(notAppended(errorCode));
+    }
+  }
+
+  /**
+   * Waits for the high watermark to reach `waiter.endOffset`. `leaderEpoch` is the epoch of the append.
+   * @returns the result if it is already known; null if it will be passed to `waiter.onAcknowledged`
+   */
+  awaitAcknowledgement(waiter: AcknowledgementWaiter, leaderEpoch: number): ErrorCode | null {
+    const state = this.#state;
+    if (state === null || state.leaderEpoch !== leaderEpoch) {
+      const { stopped } = this.#partition;
+      return stopped ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.NOT_LEADER_OR_FOLLOWER;
+    }
+    if (state.highWatermark >= waiter.endOffset) return acknowledgementCode(state);
+    this.#delayedProduces.add(waiter);
+    return null;
+  }
+
+  cancelAcknowledgement(waiter: AcknowledgementWaiter): void {
+    this.#delayedProduces.remove(waiter);
+  }
+
+  /**
+   * Advances the log start offset to `offset` (-1 for the high watermark). Calls `done` once, possibly
+   * synchronously: with the low watermark when the change is durable and all live followers have applied it,
+   * or with an error and -1.
+   */
+  deleteRecords(offset: number, done: (errorCode: ErrorCode, lowWatermark: number) => void): void {
+    const errorCode = this.#partition.checkLeader(-1);
+    if (errorCode !== ErrorCode.NONE) return done(errorCode, -1);
+    const log = this.#partition.log as PartitionLog;
+    const { cleanupPolicy } = log.config;
+    if (cleanupPolicy.includes('compact') && !cleanupPolicy.includes('delete'))
+      return done(ErrorCode.POLICY_VIOLATION, -1);
+    const { highWatermark } = this.#state as LeaderState;
+    const startOffset = offset === -1 ? highWatermark : offset;
+    if (startOffset < 0 || startOffset > highWatermark) return done(ErrorCode.OFFSET_OUT_OF_RANGE, -1);
+    log.advanceLogStart(startOffset);
+    // Followers learn the new log start offset from their next fetch response.
+    this.#onProgress();
+    return log.saveLogStart(log, (error) => {
+      const problem = error === null ? this.#partition.checkLeader(-1) : ErrorCode.KAFKA_STORAGE_ERROR;
+      if (problem !== ErrorCode.NONE) return done(problem, -1);
+      const waiter = new CallbackWaiter(startOffset, (code) =>
+        done(code, code === ErrorCode.NONE ? this.#lowWatermark : -1),
+      );
+      this.#delayedDeletions.add(waiter);
+      return this.#delayedDeletions.complete(this.#lowWatermark, ErrorCode.NONE);
+    });
+  }
+
+  /** The smallest log start offset of all live replicas. */
+  get #lowWatermark(): number {
+    return Math.min(this.#partition.log?.logStartOffset ?? -1, this.#state?.lowWatermark ?? -1);
+  }
+
+  /** Call after each append to the local log and after each flush. */
+  onLocalProgress(): void {
+    const { log } = this.#partition;
+    if (log === null || this.#state === null) return;
+    if (this.#state.localEndAdvanced(log.acknowledgedEndOffset)) this.#publishHighWatermark();
+    else this.#onProgress();
+  }
+
+  /** Records a follower's position, which may advance the watermarks or expand the ISR. */
+  onFollowerFetch(follower: FollowerFetch, logEndOffset: number): void {
+    const state = this.#state as LeaderState;
+    if (state.followerFetched(follower, logEndOffset)) this.#publishHighWatermark();
+    this.#delayedDeletions.complete(this.#lowWatermark, ErrorCode.NONE);
+    this.#proposeIsr(state.expansion(follower.replicaId));
+  }
+
+  /** Proposes to remove lagging followers from the ISR, and stops waiting for them. */
+  maybeShrinkIsr(): void {
+    const state = this.#state;
+    // Followers cannot fetch from an offline log, so their lag is not their fault.
+    if (state === null || state.isAlone || this.#partition.log?.offline === true) return;
+    this.#proposeIsr(state.shrinkage());
+    if (state.reconsidered()) this.#publishHighWatermark();
+    this.#delayedDeletions.complete(this.#lowWatermark, ErrorCode.NONE);
+  }
+
+  #proposeIsr(isr: readonly IsrMember[] | null): void {
+    const state = this.#state;
+    if (isr === null || state === null) return;
+    const { topicId, partition, leaderEpoch, partitionEpoch } = this.#partition;
+    const proposed = state.proposed(isr);
+    this.#host.proposeIsr({
+      topicId,
+      partition,
+      leaderEpoch,
+      partitionEpoch,
+      isr,
+      settle: (result) => {
+        if (this.#state !== state || !state.isProposed(proposed)) return;
+        if (result.kind === 'changed') this.#onIsrCommitted(result);
+        else if (state.proposalRefused()) this.#publishHighWatermark();
+      },
+    });
+  }
+
+  #publishHighWatermark(): void {
+    const state = this.#state as LeaderState;
+    (this.#partition.log as PartitionLog).highWatermark = state.highWatermark;
+    this.#delayedProduces.complete(state.highWatermark, acknowledgementCode(state));
+    this.#onProgress();
+  }
+
+  checkInvariants(): void {
+    const state = this.#state;
+    const { log } = this.#partition;
+    state?.checkInvariants();
+    this.#delayedProduces.checkInvariants(state?.highWatermark ?? null);
+    if (state === null || log === null) return;
+    assert(state.highWatermark <= log.logEndOffset, 'high watermark <= log end offset');
+    assert(this.#partition.lastStableOffset <= state.highWatermark, 'last stable offset <= high watermark');
+  }
+}
+
+function acknowledgementCode(state: LeaderState): ErrorCode {
+  return state.maximalIsr.length >= state.effectiveMinInsyncReplicas
+    ? ErrorCode.NONE
+    : ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND;
+}
