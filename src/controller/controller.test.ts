@@ -34,7 +34,7 @@ function content(image: MetadataImage): unknown {
   return { provenance: image.provenance, records: [...image.toRecords()] };
 }
 
-/** A controller that has replayed `log` and nothing else. */
+/** Creates a new controller and replays `log` into it. */
 function replayed(log: readonly MetadataRecord[]): Controller {
   const controller = newController();
   append(controller, [], log);
@@ -107,7 +107,7 @@ test('no partition ever has a leader outside its ISR, a member of its ISR or ELR
           assert.ok(!elr.some((member) => isr.includes(member)), where);
           assert.equal(new Set([...isr, ...elr]).size, isr.length + elr.length, where);
           const { cluster } = harness.controller.image;
-          // One that is away goes on leading while there is no other.
+          // The only registered broker retains leadership while it is shut down.
           assert.ok(
             leader === -1 || cluster.brokers.size === 1 || cluster.broker(leader)?.fenced === false,
             where,
@@ -155,7 +155,7 @@ test('leaders that a stopped controller had yet to elect are elected by the next
   harness.createTopic('a', [[1], [1]]);
   harness.beat(1, { wantFence: true });
   const log = [...harness.log];
-  // The unfencing was written, the elections that follow from it were not.
+  // The unfence record was written, but the resulting elections were not.
   log.push(
     metadataRecord('BrokerRegistrationChangeRecord', {
       brokerId: 1,
@@ -188,8 +188,7 @@ test('a snapshot of a later state replaces what was not committed, and the index
     follower.release(log.length - 1);
     for (let i = 0; i < 60; i++) {
       append(leader, log, leader.handle(requests.next(leader.image), i).records);
-      // Of what the leader appended the follower has seen a part, and something else that was never
-      // committed.
+      // The follower has a prefix of the leader's log, followed by records that were never committed.
       if (i === 20 && log.length > follower.nextOffset) {
         append(follower, log.slice(0, follower.nextOffset), log.slice(follower.nextOffset));
         follower.release(follower.nextOffset - 1);

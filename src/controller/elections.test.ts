@@ -8,7 +8,7 @@ const PREFERRED = 0;
 const UNCLEAN = 1;
 const { NONE, ELECTION_NOT_NEEDED, UNKNOWN_TOPIC_OR_PARTITION } = ErrorCode;
 
-/** Three brokers, one topic of two partitions on all of them. */
+/** Three brokers that all host a two-partition topic. */
 function cluster(configs: Record<string, string> = {}): ControllerHarness {
   const harness = new ControllerHarness({ 'auto.leader.rebalance.enable': 'false', ...configs });
   for (const id of [1, 2, 3]) harness.startBroker(id);
@@ -19,7 +19,9 @@ function cluster(configs: Record<string, string> = {}): ControllerHarness {
   return harness;
 }
 
-/** Asks for elections: error codes by partition. Null is for all. */
+/**
+ * Sends ElectLeaders and returns the error code of each partition. A null `requested` selects all partitions.
+ */
 function elect(
   harness: ControllerHarness,
   electionType: number,
@@ -36,7 +38,7 @@ function elect(
   );
 }
 
-/** Fences broker 1, which led these partitions, and has it come back in sync. */
+/** Fences and unfences broker 1, then adds it back to the ISR of `partitions`. */
 function loseAndRegain(harness: ControllerHarness, partitions: readonly (readonly [string, number])[]): void {
   harness.beat(1, { wantFence: true });
   harness.beat(1);
@@ -108,7 +110,7 @@ suite('preferred leaders', () => {
     'leader.imbalance.check.interval.seconds': '20',
   };
 
-  /** Lets time pass while all brokers send heartbeats; returns what was elected. */
+  /** Advances the clock while all brokers send heartbeats, and returns the generated records. */
   function pass(harness: ControllerHarness, ms: number): string[] {
     const records: string[] = [];
     for (let left = ms; left > 0; left -= 2000) {

@@ -26,7 +26,7 @@ function update(
   return harness.ask(ApiKey.UPDATE_FEATURES, { timeoutMs: 1, featureUpdates, validateOnly }, apiVersion);
 }
 
-/** A cluster that began at this level of metadata.version, with its broker. */
+/** Creates a single-broker cluster bootstrapped at the given metadata.version. */
 function clusterAt(metadataVersion: number): ControllerHarness {
   const bootstrap = [
     metadataRecord('FeatureLevelRecord', { name: 'metadata.version', featureLevel: metadataVersion }),

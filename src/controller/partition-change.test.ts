@@ -6,7 +6,6 @@ import { changePartition, type Election, type PartitionTarget } from './partitio
 
 const TOPIC = 'AAAAAAAAAAAAAAAAAAAAZw';
 
-/** Replicas 1, 2 and 3, all in sync, led by 1. */
 const WHOLE: PartitionRegistration = {
   replicas: [1, 2, 3],
   directories: ['dir1xxxxxxxxxxxxxxxxxA', 'dir2xxxxxxxxxxxxxxxxxA', 'dir3xxxxxxxxxxxxxxxxxA'],
@@ -30,7 +29,7 @@ interface Change {
   readonly minIsr?: number;
 }
 
-/** What changes, but for directories. */
+/** Returns the fields that the change record sets, ignoring directories. */
 function changed(change: Change): Record<string, unknown> | null {
   const { partition = {}, target = {}, election = 'online', active = [1, 2, 3], minIsr = 2 } = change;
   const rules = {

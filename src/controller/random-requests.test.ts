@@ -7,16 +7,12 @@ import { createTopics, registration } from './controller-harness.test.ts';
 import type { ControllerApiKey, ControllerApis } from '../metadata/channel/controller-apis.ts';
 import type { ControllerRequest } from './controller-request.ts';
 
-/** A request of any kind. */
 export type AnyControllerRequest = { [K in ControllerApiKey]: ControllerRequest<K> }[ControllerApiKey];
 
 const BROKERS = [1, 2, 3, 4];
 const NAMES = ['a', 'b', 'c.d', 'c_d', 'e', 'bad name'];
 
-/**
- * Makes requests that brokers and clients of a small cluster might send, good and bad ones, from its present
- * state. For tests.
- */
+/** Generates a random mix of valid and invalid requests for a small cluster, based on its current image. */
 export class RandomRequests {
   readonly #random: Random;
   #incarnation = 0;
@@ -25,7 +21,6 @@ export class RandomRequests {
     this.#random = random;
   }
 
-  /** The next request. */
   next(image: MetadataImage): AnyControllerRequest {
     const random = this.#random;
     const kind = random.below(21);

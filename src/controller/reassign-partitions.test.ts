@@ -4,7 +4,7 @@ import { ErrorCode, errorName } from '../base/errors.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
 import { alterIsr, ControllerHarness } from './controller-harness.test.ts';
 
-/** Five brokers, one topic of two partitions on the first three. */
+/** Five brokers, of which the first three host a two-partition topic. */
 function cluster(configs: Record<string, string> = {}): ControllerHarness {
   const harness = new ControllerHarness({ 'auto.leader.rebalance.enable': 'false', ...configs });
   for (const id of [1, 2, 3, 4, 5]) harness.startBroker(id);
@@ -15,7 +15,7 @@ function cluster(configs: Record<string, string> = {}): ControllerHarness {
   return harness;
 }
 
-/** Moves partitions, or cancels that with null: the names of the errors. */
+/** Starts reassignments, or cancels them if `replicas` is null, and returns the error for each partition. */
 function reassign(
   harness: ControllerHarness,
   wanted: readonly (readonly [topic: string, partition: number, replicas: number[] | null])[],
@@ -38,7 +38,7 @@ function reassign(
   );
 }
 
-/** `replicas +adding -removing, leader N` of a partition. */
+/** Formats a partition as `<replicas> +<adding> -<removing> isr <isr> leader <id> e<leaderEpoch>`. */
 function placeOf(harness: ControllerHarness, name: string, partitionId: number): string {
   const partition = harness.controller.image.topics.byName(name)?.partition(partitionId);
   assert.ok(partition !== undefined);

@@ -7,7 +7,7 @@ import { ApiKey } from '../../protocol/api-keys.ts';
 const HOUR_MS = 3_600_000;
 const ANNA = 'User:anna';
 
-/** What the node puts beside a request; time is that of the harness. */
+/** Builds the context that the server attaches to a token request, using the harness clock. */
 function workOf(harness: ControllerHarness, changes: Readonly<Record<string, unknown>> = {}) {
   return {
     isEnabled: true,
@@ -79,7 +79,7 @@ test('others, expired tokens and a cluster without a key are refused', () => {
 });
 
 test('a token that has expired by the time of the log is removed within a minute', () => {
-  // The batches of the harness all have the timestamp 0.
+  // The harness gives every batch the timestamp 0.
   const harness = new ControllerHarness();
   create(harness, { tokenId: 'old', nowMs: -2 * HOUR_MS });
   create(harness, { tokenId: 'new', nowMs: 0 });
