@@ -41,7 +41,7 @@ function replayed(log: readonly MetadataRecord[]): Controller {
   return controller;
 }
 
-test('whatever is asked, the state is what the log says, and a rollback makes it what a shorter log says', () => {
+test('after random requests and rollbacks, the state equals a fresh replay of the log', () => {
   for (let seed = 1; seed <= 25; seed++) {
     const random = new Random(seed);
     const requests = new RandomRequests(random);
@@ -86,7 +86,7 @@ test('whatever is asked, the state is what the log says, and a rollback makes it
   }
 });
 
-test('no partition ever has a leader outside its ISR, a member of its ISR or ELR outside its replicas, or a fenced leader beside other brokers', () => {
+test('leaders are in the ISR, ISR and ELR members are replicas, and only a sole broker leads while fenced', () => {
   for (let seed = 1; seed <= 15; seed++) {
     const harness = new ControllerHarness({ 'default.replication.factor': '2' }, seed);
     const random = new Random(seed);
@@ -118,7 +118,7 @@ test('no partition ever has a leader outside its ISR, a member of its ISR or ELR
   }
 });
 
-test('a transaction that its controller did not end is aborted by the next', () => {
+test('the next controller aborts a transaction left open by its predecessor', () => {
   const controller = newController();
   const log: MetadataRecord[] = [];
   append(controller, log, controller.activate(0, bootstrapRecords()).records);
@@ -134,7 +134,7 @@ test('a transaction that its controller did not end is aborted by the next', () 
   assert.deepEqual(content(controller.image), content(replayed(log).image));
 });
 
-test('a bootstrap that broke off is made anew', () => {
+test('an interrupted bootstrap is aborted and repeated', () => {
   const controller = newController();
   const log: MetadataRecord[] = [];
   append(controller, log, [
@@ -149,7 +149,7 @@ test('a bootstrap that broke off is made anew', () => {
   assert.equal(controller.image.features.level('group.version'), 1);
 });
 
-test('leaders that a stopped controller had yet to elect are elected by the next', () => {
+test('the next controller completes the elections that its predecessor did not write', () => {
   const harness = new ControllerHarness();
   const epoch = harness.startBroker(1);
   harness.createTopic('a', [[1], [1]]);
@@ -176,7 +176,7 @@ test('leaders that a stopped controller had yet to elect are elected by the next
   );
 });
 
-test('a snapshot of a later state replaces what was not committed, and the indexes follow', () => {
+test('loading a newer snapshot discards uncommitted state and updates the indexes', () => {
   for (let seed = 1; seed <= 20; seed++) {
     const random = new Random(seed);
     const requests = new RandomRequests(random);

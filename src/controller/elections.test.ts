@@ -64,7 +64,7 @@ suite('ElectLeaders', () => {
     assert.equal(harness.partition('a', 0), '1 e2 isr=[1,2,3] elr=[] last=[]');
   });
 
-  test('for all partitions tells those alone that needed an election', () => {
+  test('omits partitions that need no election when all partitions are requested', () => {
     const harness = cluster();
     assert.deepEqual(elect(harness, PREFERRED), {});
     loseAndRegain(harness, [['a', 0]]);
@@ -72,7 +72,7 @@ suite('ElectLeaders', () => {
     assert.deepEqual(elect(harness, UNCLEAN), {});
   });
 
-  test('takes an unclean leader where there is none, whatever the topic allows', () => {
+  test('elects an unclean leader for a leaderless partition regardless of the topic config', () => {
     const harness = cluster();
     assert.deepEqual(elect(harness, UNCLEAN, { a: [0] }), { 'a-0': ELECTION_NOT_NEEDED });
     for (const id of [1, 2, 3]) harness.beat(id, { wantFence: true });
@@ -88,7 +88,7 @@ suite('ElectLeaders', () => {
     assert.equal(harness.partition('a', 0), '1 e4 isr=[1] elr=[] last=[] recovering');
   });
 
-  test('changes a partition once that the request names twice, and refuses an unknown type', () => {
+  test('changes a partition only once if it is listed twice, and rejects an unknown election type', () => {
     const harness = cluster();
     loseAndRegain(harness, [['a', 0]]);
     const topicPartitions = [{ topic: 'a', partitions: [0, 0] }];
@@ -104,7 +104,7 @@ suite('ElectLeaders', () => {
   });
 });
 
-suite('preferred leaders', () => {
+suite('automatic leader rebalancing', () => {
   const CONFIGS = {
     'auto.leader.rebalance.enable': 'true',
     'leader.imbalance.check.interval.seconds': '20',
@@ -120,7 +120,7 @@ suite('preferred leaders', () => {
     return records;
   }
 
-  test('take the lead again at the next check after they are in sync', () => {
+  test('elects a preferred replica at the first check after it rejoins the ISR', () => {
     const harness = cluster(CONFIGS);
     pass(harness, 30_000);
     loseAndRegain(harness, [['a', 0]]);
@@ -129,7 +129,7 @@ suite('preferred leaders', () => {
     assert.deepEqual(pass(harness, 40_000), []);
   });
 
-  test('stay away if auto.leader.rebalance.enable is off, or while they are not in sync', () => {
+  test('does nothing if auto.leader.rebalance.enable is off or the preferred replica is not in sync', () => {
     const off = cluster({ ...CONFIGS, 'auto.leader.rebalance.enable': 'false' });
     loseAndRegain(off, [['a', 0]]);
     assert.deepEqual(pass(off, 40_000), []);
@@ -139,7 +139,7 @@ suite('preferred leaders', () => {
     assert.equal(behind.partition('a', 0), '2 e1 isr=[2,3] elr=[] last=[]');
   });
 
-  test('come back in batches, with others in their turn between them, and without topics deleted meanwhile', () => {
+  test('runs in batches that interleave with other requests, and skips topics deleted in between', () => {
     const harness = cluster(CONFIGS);
     const count = 600;
     const replicas = Array.from({ length: count }, () => [1, 2, 3]);
@@ -154,7 +154,9 @@ suite('preferred leaders', () => {
     assert.ok((harness.controller.nextDeadlineMs() ?? Infinity) <= harness.nowMs, 'the next batch is due');
     const led = (name: string) =>
       replicas.filter((_, i) => harness.partition(name, i).startsWith('1 ')).length;
-    const untouched = ['b', 'c', 'd'].find((name) => led(name) === 0) ?? assert.fail('a batch is no topic');
+    const untouched =
+      ['b', 'c', 'd'].find((name) => led(name) === 0) ??
+      assert.fail('the first batch should leave at least one topic untouched');
     const topics = [{ name: untouched, topicId: 'AAAAAAAAAAAAAAAAAAAAAA' }];
     harness.ask(ApiKey.DELETE_TOPICS, { topics, topicNames: [], timeoutMs: 1 });
     harness.advance(0);
@@ -162,7 +164,7 @@ suite('preferred leaders', () => {
   });
 });
 
-test('an unclean restart of the last in-sync replica leaves others the lead where the topic allows it', () => {
+test('with unclean election enabled, another replica takes over from the last in-sync replica and stays leader when it restarts', () => {
   const harness = cluster();
   const configs = [{ name: 'unclean.leader.election.enable', configOperation: 0, value: 'true' }];
   harness.ask(ApiKey.INCREMENTAL_ALTER_CONFIGS, {
@@ -177,7 +179,7 @@ test('an unclean restart of the last in-sync replica leaves others the lead wher
   assert.equal(harness.partition('a', 0), '2 e1 isr=[2] elr=[] last=[] recovering');
 });
 
-test('a replica whose directory is gone after a clean stop is not elected while others have all records', () => {
+test('a replica whose directory is missing after a clean shutdown is not elected while another replica has all records', () => {
   const replaced = ['replacedxxxxxxxxxxxxxA'];
   for (const logDirs of [replaced, undefined]) {
     const harness = cluster({ 'min.insync.replicas': '2' });
@@ -200,7 +202,7 @@ test('a replica whose directory is gone after a clean stop is not elected while 
   }
 });
 
-test('unclean.leader.election.enable is read as a boolean, in any case and with spaces', () => {
+test('unclean.leader.election.enable is parsed ignoring case and surrounding whitespace', () => {
   for (const [resourceType, resourceName] of [
     [4, ''],
     [2, 'a'],

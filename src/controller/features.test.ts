@@ -36,7 +36,7 @@ function clusterAt(metadataVersion: number): ControllerHarness {
   return harness;
 }
 
-test('features go up as far as all brokers support them, and down only when asked to', () => {
+test('an upgrade requires support from all brokers, and a downgrade must be explicit', () => {
   const harness = new ControllerHarness();
   harness.ask(ApiKey.BROKER_REGISTRATION, registration(1));
   const levelOf = (name: string) => harness.controller.image.features.level(name);
@@ -69,7 +69,7 @@ test('features go up as far as all brokers support them, and down only when aske
   );
 });
 
-test('updates of several features are made all or none, and a dry run makes none', () => {
+test('updates to several features are atomic, and validateOnly changes nothing', () => {
   const harness = new ControllerHarness();
   const both = update(harness, [
     ['share.version', 0, SAFE],
@@ -86,7 +86,7 @@ test('updates of several features are made all or none, and a dry run makes none
   assert.deepEqual([dry.response.errorCode, dry.records], [0, []]);
 });
 
-test('metadata.version goes down only to a level that reads what the present one writes', () => {
+test('metadata.version can be downgraded only if no metadata would be lost', () => {
   const harness = new ControllerHarness();
   const down = (level: number, type: number) => update(harness, [['metadata.version', level, type]]).response;
   assert.equal(down(28, UPGRADE).errorCode, REFUSED);
@@ -99,7 +99,7 @@ test('metadata.version goes down only to a level that reads what the present one
   assert.equal(update(harness, [['metadata.version', 30]]).response.errorCode, REFUSED);
 });
 
-test('a feature that needs a metadata.version may come together with it, and eligible leader replicas bring one min.insync.replicas for all', () => {
+test('ELR can be enabled together with the metadata.version it requires, which makes min.insync.replicas cluster-wide', () => {
   const harness = clusterAt(17);
   const elr: Wanted = ['eligible.leader.replicas.version', 1];
   assert.match(
@@ -125,7 +125,7 @@ test('a feature that needs a metadata.version may come together with it, and eli
   assert.equal(harness.controller.image.features.level('eligible.leader.replicas.version'), 1);
 });
 
-test('kraft.version goes up where the quorum can, never down, and leaves no record of metadata', () => {
+test('kraft.version is upgraded through the quorum without a metadata record and cannot be downgraded', () => {
   const kraftVersion = { level: 0, refusal: () => null };
   const harness = new ControllerHarness({}, 1, { kraftVersion });
   const raise = (level: number, options: { validateOnly?: boolean; upgradeType?: number } = {}) => {

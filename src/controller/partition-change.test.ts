@@ -47,7 +47,7 @@ function changed(change: Change): Record<string, unknown> | null {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== null));
 }
 
-test('a preferred election makes the first replica the leader if it is in sync and may lead, and nothing else', () => {
+test('a preferred election only elects the first replica, and only if it is in sync and active', () => {
   const partition = { leader: 2 };
   assert.deepEqual(changed({ partition, election: 'preferred' }), { leader: 1 });
   assert.equal(changed({ partition, election: 'online' }), null);
@@ -62,7 +62,7 @@ test('a preferred election makes the first replica the leader if it is in sync a
   });
 });
 
-test('the leader is remembered when the partition loses it without a successor, whatever is left of its ISR', () => {
+test('the last known leader is recorded when a partition goes offline, regardless of the remaining ISR', () => {
   assert.deepEqual(changed({ target: { isr: [2, 3] }, active: [] }), { leader: -1, isr: [2, 3], last: [1] });
   assert.deepEqual(changed({ target: { isr: [] }, active: [] }), {
     leader: -1,
@@ -77,14 +77,14 @@ test('the leader is remembered when the partition loses it without a successor, 
   });
 });
 
-test('without eligible leader replicas an ISR keeps its last member, and no leader is remembered', () => {
+test('without ELR, the ISR keeps its last member and no last known leader is recorded', () => {
   const partition = { isr: [1], lastKnownElr: [] };
   assert.deepEqual(changed({ partition, target: { isr: [] }, active: [2, 3], elrEnabled: false }), {
     leader: -1,
   });
 });
 
-test('replicas that leave an ISR below the minimum are eligible in the order of their ids', () => {
+test('replicas that leave an ISR below the minimum join the ELR, sorted by id', () => {
   const partition = { replicas: [3, 1, 2], isr: [2], elr: [3], leader: 2 };
   assert.deepEqual(changed({ partition, target: { isr: [] }, active: [] })?.['elr'], [2, 3]);
   const target = { isr: [1], uncleanShutdown: [3] };
@@ -95,7 +95,7 @@ test('replicas that leave an ISR below the minimum are eligible in the order of 
   });
 });
 
-test('a reassignment ends when all replicas that stay are in sync, and takes the lead from one that goes', () => {
+test('a reassignment completes when all target replicas are in sync, and moves leadership off a removed replica', () => {
   const partition = {
     replicas: [3, 4, 1, 2],
     directories: [1, 2, 3, 4].map((id) => `dir${id}xxxxxxxxxxxxxxxxxA`),
@@ -127,7 +127,7 @@ test('a reassignment ends when all replicas that stay are in sync, and takes the
   });
 });
 
-test('the minimum of a partition is at most its number of replicas', () => {
+test('the effective minimum ISR is capped at the replication factor', () => {
   assert.deepEqual(changed({ target: { isr: [1, 2] }, minIsr: 5 }), { isr: [1, 2], elr: [3] });
   assert.deepEqual(changed({ partition: { isr: [1, 2], elr: [3] }, target: { isr: [1, 2, 3] }, minIsr: 5 }), {
     isr: [1, 2, 3],

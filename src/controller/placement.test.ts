@@ -11,11 +11,11 @@ function brokers(...racks: (string | null)[]): UsableBroker[] {
 
 function placed(usable: UsableBroker[], count: number, factor: number, seed = 1): number[][] {
   const placements = finishSteps(placeReplicas(usable, count, factor, new Random(seed)));
-  assert.ok(!('errorCode' in placements), 'placement is refused');
+  assert.ok(!('errorCode' in placements), 'placement failed');
   return placements;
 }
 
-test('every partition has its replicas on different brokers, an unfenced leader, and as many racks as there are', () => {
+test('every partition has distinct replicas and an unfenced leader, and spans as many racks as possible', () => {
   const cluster = fc.array(fc.record({ rack: fc.constantFrom('a', 'b', 'c', null), fenced: fc.boolean() }), {
     minLength: 1,
     maxLength: 12,
@@ -42,7 +42,7 @@ test('every partition has its replicas on different brokers, an unfenced leader,
   );
 });
 
-test('leaders and replicas are spread evenly over equal brokers', () => {
+test('leaders and replicas are spread evenly when racks are the same size', () => {
   const placements = placed(brokers('a', 'a', 'b', 'b', 'c', 'c'), 600, 3);
   const leaders = new Map<number, number>();
   const replicas = new Map<number, number>();
@@ -54,19 +54,19 @@ test('leaders and replicas are spread evenly over equal brokers', () => {
   assert.deepEqual([...replicas.values()], [300, 300, 300, 300, 300, 300]);
 });
 
-test('the same seed gives the same placement whatever the order of the brokers, another seed another', () => {
+test('placement depends on the seed but not on the order of the brokers', () => {
   const usable = brokers(null, null, null, null, null);
   assert.deepEqual(placed(usable, 10, 3), placed([...usable].reverse(), 10, 3));
   assert.notDeepEqual(placed(usable, 10, 3, 1), placed(usable, 10, 3, 2));
 });
 
-test('a fenced broker is used only where the rack has no other', () => {
+test('a fenced broker is used only if its rack has no other broker left', () => {
   const usable = brokers('a', 'a', 'b').map((broker) => ({ ...broker, fenced: broker.id === 0 }));
   for (const replicas of placed(usable, 30, 2)) assert.ok(!replicas.includes(0));
   for (const replicas of placed(usable, 30, 3)) assert.notEqual(replicas[0], 0);
 });
 
-test('the brokers of a rack take turns also where a partition has fewer replicas than there are racks', () => {
+test('brokers within a rack are used round-robin even if there are more racks than replicas', () => {
   const usable = brokers('a', 'a', 'a', 'b', 'b', 'b', 'c', 'c', 'c');
   for (let seed = 1; seed <= 10; seed++) {
     assert.deepEqual(
@@ -78,7 +78,7 @@ test('the brokers of a rack take turns also where a partition has fewer replicas
   }
 });
 
-test('the first partitions have their replicas in the order of the broker ids', () => {
+test('replicas follow broker id order until the first shuffle', () => {
   for (let seed = 1; seed <= 10; seed++) {
     for (const [first = 0, ...others] of placed(brokers(null, null, null), 3, 3, seed))
       assert.deepEqual(others, [(first + 1) % 3, (first + 2) % 3]);

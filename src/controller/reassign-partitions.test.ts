@@ -59,7 +59,7 @@ function underWay(harness: ControllerHarness, names: readonly string[] | null = 
 }
 
 suite('AlterPartitionReassignments', () => {
-  test('has old and new replicas beside each other until the new ones are in sync', () => {
+  test('keeps both old and new replicas until the new ones are in sync', () => {
     const harness = cluster();
     assert.deepEqual(reassign(harness, [['a', 0, [4, 5, 3]]]), ['NONE']);
     assert.equal(placeOf(harness, 'a', 0), '4,5,3,1,2 +4,5 -1,2 isr 1,2,3 leader 1 e0');
@@ -90,7 +90,7 @@ suite('AlterPartitionReassignments', () => {
     assert.equal(placeOf(harness, 'a', 0), '4,3,1,2 +4 -1,2 isr 1,2,4 leader 1 e0');
   });
 
-  test('is done at once where nothing has to be copied', () => {
+  test('completes immediately if no data has to be copied', () => {
     const harness = cluster();
     assert.deepEqual(reassign(harness, [['a', 0, [3, 2, 1]]]), ['NONE']);
     assert.equal(placeOf(harness, 'a', 0), '3,2,1 + - isr 1,2,3 leader 1 e0');
@@ -100,7 +100,7 @@ suite('AlterPartitionReassignments', () => {
     assert.equal(placeOf(harness, 'a', 0), '3 + - isr 3 leader 3 e1', 'nothing changes');
   });
 
-  test('goes elsewhere when it is asked for again, and back when it is cancelled', () => {
+  test('can be redirected to a new target or cancelled', () => {
     const harness = cluster();
     reassign(harness, [
       ['a', 0, [4, 2, 3]],
@@ -115,13 +115,13 @@ suite('AlterPartitionReassignments', () => {
         ['a', 1, null],
         ['a', 1, null],
       ]),
-      ['NONE', 'NONE', 'INVALID_REQUEST: a:1 is named more than once.'],
+      ['NONE', 'NONE', 'INVALID_REQUEST: Partition a:1 is listed more than once.'],
     );
     assert.equal(placeOf(harness, 'a', 0), '2,3,1 + - isr 1,2,3 leader 1 e1');
     assert.equal(placeOf(harness, 'a', 1), '1,2,3 + - isr 2,3,1 leader 2 e1');
   });
 
-  test('a cancellation that would lose records needs unclean elections', () => {
+  test('rejects a cancellation that would require an unclean election', () => {
     const harness = cluster();
     reassign(harness, [['a', 0, [4, 5]]]);
     alterIsr(harness, [['a', 0]], [1, 4]);
@@ -132,18 +132,18 @@ suite('AlterPartitionReassignments', () => {
     assert.deepEqual(reassign(harness, [['a', 0, null]]), [`INVALID_REPLICA_ASSIGNMENT: ${why}`]);
   });
 
-  test('a cancellation keeps new replicas while too few former ones have what was acknowledged', () => {
+  test('keeps the new replicas after a cancellation while too few original replicas are in sync', () => {
     const harness = cluster({ 'min.insync.replicas': '2' });
     reassign(harness, [['a', 0, [3, 4, 5]]]);
     alterIsr(harness, [['a', 0]], [1, 4]);
     assert.deepEqual(reassign(harness, [['a', 0, null]]), ['NONE']);
     assert.equal(placeOf(harness, 'a', 0), '3,1,2,4,5 +4,5 -4,5 isr 1,4 leader 1 e0');
-    assert.deepEqual(reassign(harness, [['a', 0, null]]), ['NONE'], 'once more');
+    assert.deepEqual(reassign(harness, [['a', 0, null]]), ['NONE'], 'a repeated cancellation succeeds');
     alterIsr(harness, [['a', 0]], [1, 2, 3, 4]);
     assert.equal(placeOf(harness, 'a', 0), '3,1,2 + - isr 1,2,3 leader 1 e1');
   });
 
-  test('a cancellation where only new replicas are in sync loses nothing, if it is allowed at all', () => {
+  test('loses no data on cancellation when only new replicas are in sync and unclean election is enabled', () => {
     const harness = cluster({ 'unclean.leader.election.enable': 'true' });
     reassign(harness, [['a', 0, [4, 5]]]);
     alterIsr(harness, [['a', 0]], [1, 4]);
@@ -152,7 +152,7 @@ suite('AlterPartitionReassignments', () => {
     assert.equal(placeOf(harness, 'a', 0), '1,2,3,4,5 +4,5 -4,5 isr 4 leader 4 e1');
   });
 
-  test('refuses what cannot be', () => {
+  test('rejects invalid reassignments', () => {
     const harness = cluster();
     const table: readonly (readonly [string, number, number[] | null, string])[] = [
       ['nowhere', 0, [1], 'UNKNOWN_TOPIC_OR_PARTITION: Unable to find a topic named nowhere.'],

@@ -53,7 +53,7 @@ function contentOf(image: MetadataImage): unknown {
   return [image.provenance, [...image.toRecords()]];
 }
 
-test('a load in slices has the image of a load at once when it is done, that of before until then, and can be given up', () => {
+test('an incremental load publishes the same image as a synchronous one, atomically, and can be abandoned', () => {
   const whole = blank();
   const sliced = blank();
   let end = 0;
@@ -71,9 +71,9 @@ test('a load in slices has the image of a load at once when it is done, that of 
   for (; slice.done !== true; slice = slices.next()) {
     count++;
     if (sliced.image.topics.size === 0) hidden++;
-    else assert.equal(sliced.image.topics.size, TOPICS, 'no half of an image is seen');
+    else assert.equal(sliced.image.topics.size, TOPICS, 'a partial image must not be visible');
   }
-  assert.ok(count > (TOPICS * PARTITIONS_A_TOPIC) / 100, `${count} slices`);
+  assert.ok(count > (TOPICS * PARTITIONS_A_TOPIC) / 100, `only ${count} steps`);
   assert.ok(hidden > 0);
   assert.deepEqual(contentOf(slice.value.image), contentOf(expected.image));
   sliced.checkInvariants();

@@ -31,13 +31,17 @@ function entryOf(names: Names, quotas: Readonly<Record<string, number | null>>) 
   return { entity, ops };
 }
 
-test('quotas are set, changed and removed, and what is so already makes no record', () => {
+test('quotas are set, changed and removed, and a no-op writes no record', () => {
   const harness = new ControllerHarness();
   const alice = { user: 'alice', 'client-id': null };
   const { entity } = entryOf(alice, {});
   const record = (end: string) =>
     `ClientQuotaRecord v0 entity=${JSON.stringify(entity)} key="producer_byte_rate"${end}`;
-  assert.deepEqual(alter(harness, alice, { producer_byte_rate: 1000 }, true).records, [], 'only asked');
+  assert.deepEqual(
+    alter(harness, alice, { producer_byte_rate: 1000 }, true).records,
+    [],
+    'validateOnly writes no record',
+  );
   assert.deepEqual(alter(harness, alice, { producer_byte_rate: 1000 }).records, [record(' value=1000')]);
   assert.deepEqual(alter(harness, alice, { producer_byte_rate: 1000 }).records, []);
   assert.deepEqual(
@@ -50,7 +54,7 @@ test('quotas are set, changed and removed, and what is so already makes no recor
   assert.equal(harness.controller.image.clientQuotas.records.size, 0);
 });
 
-test('what names no clients, or is no quota of theirs, is refused with a reason', () => {
+test('invalid entities and quotas are rejected with an error message', () => {
   const harness = new ControllerHarness();
   const refused = (names: Names, quotas: Readonly<Record<string, number>>): string => {
     const { records, code, message } = alter(harness, names, quotas);
@@ -79,7 +83,7 @@ test('what names no clients, or is no quota of theirs, is refused with a reason'
     assert.equal(alter(harness, { ip }, { connection_creation_rate: 5 }).code, 0);
 });
 
-test('an entity that is refused leaves the others, and one that comes twice is not changed', () => {
+test('a rejected entity does not affect the others, and a duplicate entity is not changed', () => {
   const harness = new ControllerHarness();
   const rate = { consumer_byte_rate: 5 };
   const { records, response } = harness.ask(ApiKey.ALTER_CLIENT_QUOTAS, {

@@ -47,7 +47,7 @@ function expire(harness: ControllerHarness, expiryTimePeriodMs: number, changes 
 
 const countOf = (harness: ControllerHarness) => harness.controller.image.delegationTokens.records.size;
 
-test('a token lives until it must be renewed, and never past its longest life', () => {
+test("renewal extends a token's expiry up to its maximum lifetime", () => {
   const harness = new ControllerHarness();
   const { nowMs } = harness;
   const made = create(harness);
@@ -64,7 +64,7 @@ test('a token lives until it must be renewed, and never past its longest life', 
   assert.equal(countOf(harness), 0);
 });
 
-test('others, expired tokens and a cluster without a key are refused', () => {
+test('requests are rejected for other principals, for expired tokens, and when no secret key is set', () => {
   const harness = new ControllerHarness();
   assert.equal(create(harness, { isEnabled: false }).errorCode, ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED);
   create(harness);
@@ -78,7 +78,7 @@ test('others, expired tokens and a cluster without a key are refused', () => {
   assert.equal(expire(harness, -1, later)[0], ErrorCode.NONE);
 });
 
-test('a token that has expired by the time of the log is removed within a minute', () => {
+test('a token that has expired according to the log timestamp is removed within a minute', () => {
   // The harness gives every batch the timestamp 0.
   const harness = new ControllerHarness();
   create(harness, { tokenId: 'old', nowMs: -2 * HOUR_MS });

@@ -44,7 +44,7 @@ test('credentials are set, replaced and removed', () => {
   assert.deepEqual([...harness.controller.image.scram.records.keys()].sort(), ['1:ben', '2:carla']);
 });
 
-test('each user is refused for itself, with the codes of Kafka', () => {
+test('each user is validated independently, with the same error codes as Kafka', () => {
   const harness = new ControllerHarness();
   assert.deepEqual(
     codes(harness, {
