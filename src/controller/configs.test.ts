@@ -99,7 +99,7 @@ test('listeners cannot be updated dynamically', () => {
   const harness = withTopic();
   const refused = alter(harness, 4, '1', ['listeners', SET, 'PLAINTEXT://:1']);
   assert.deepEqual([refused.code, refused.records], [42, []]);
-  assert.match(refused.message ?? '', /listeners cannot be changed while the broker runs/);
+  assert.match(refused.message ?? '', /Cannot update listeners dynamically/);
 });
 
 test('AlterConfigs replaces all configs of the resource', () => {
