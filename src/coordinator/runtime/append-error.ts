@@ -12,15 +12,12 @@ const ANSWERS: ReadonlyMap<ErrorCode, ErrorCode> = new Map([
   [ErrorCode.INVALID_FETCH_SIZE, ErrorCode.UNKNOWN_SERVER_ERROR],
 ]);
 
-/**
- * The error code that a coordinator's client receives when the append for its request has failed: the client
- * cannot use errors of the log.
- */
+/** Maps a log append error to an error code that group and transaction clients can handle. */
 export function appendErrorToAnswer(errorCode: ErrorCode): ErrorCode {
   return ANSWERS.get(errorCode) ?? errorCode;
 }
 
-/** Errors that describe the partition rather than the batch that met them. */
+/** Errors that apply to the whole partition rather than to one batch. */
 const PARTITION_ERRORS: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.NOT_ENOUGH_REPLICAS,
@@ -29,8 +26,9 @@ const PARTITION_ERRORS: ReadonlySet<ErrorCode> = new Set([
 ]);
 
 /**
- * The error for operations that are rolled back because an earlier batch failed with `errorCode`. An error
- * about that batch, such as a fenced producer, must not reach other clients: they retry.
+ * Returns the error for operations that are rolled back because an earlier batch failed with `errorCode`. An
+ * error specific to that batch, such as a fenced producer, must not reach other clients, which should just
+ * retry.
  */
 export function rollbackError(errorCode: ErrorCode): ErrorCode {
   return PARTITION_ERRORS.has(errorCode) ? errorCode : ErrorCode.COORDINATOR_NOT_AVAILABLE;

@@ -1,20 +1,22 @@
 import { RE2JS } from 're2js';
 
-/** Bounds of a pattern that a client sends. */
+/** Limits on a client-supplied regex. */
 export interface PatternBounds {
   readonly maxLength: number;
-  /** Instructions that it may compile to: the time of a match grows with them. */
+  /** Maximum number of compiled instructions. Matching time grows with this number. */
   readonly maxProgramSize: number;
 }
 
-/** One part of a pattern: an escape, a class, a repetition with its counts, or a character. */
+/** Matches one regex token: an escape, a character class, a counted repetition, or a single character. */
 const PART = /\\[\s\S]|\[\^?\]?(?:\\[\s\S]|[^\]\\])*\]|\{(\d+)(?:,(\d*))?\}|[\s\S]/g;
 
-/** A pattern in RE2 syntax, or what is wrong with it, as the end of a message. */
+/**
+ * Compiles an RE2 regex within the limits. On failure, returns the reason as a fragment of an error message.
+ */
 export function boundedPattern(text: string, { maxLength, maxProgramSize }: PatternBounds): RE2JS | string {
   if (text.length > maxLength) return `it has more than ${maxLength} characters`;
   const tooLarge = 'it compiles to too large a program';
-  // Compiling a million instructions to count them would take a second.
+  // Estimate the size first, because compiling a million instructions would take a second.
   if (roughSize(text) > 2 * maxProgramSize) return tooLarge;
   let pattern: RE2JS;
   try {
@@ -25,9 +27,11 @@ export function boundedPattern(text: string, { maxLength, maxProgramSize }: Patt
   return pattern.programSize() > maxProgramSize ? tooLarge : pattern;
 }
 
-/** About the number of instructions that a pattern compiles to: its parts, as often as they are repeated. */
+/**
+ * Estimates the number of compiled instructions by counting tokens, multiplied by their repetition counts.
+ */
 function roughSize(pattern: string): number {
-  /** Sizes of the groups that are open, the innermost last. */
+  /** Sizes of the unclosed groups, innermost last. */
   const open = [0];
   let last = 0;
   const add = (size: number): void => {

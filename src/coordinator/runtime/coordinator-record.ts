@@ -20,14 +20,13 @@ export interface CoordinatorRecord<K extends MessageSpec = MessageSpec, V extend
   readonly version: number;
 }
 
-/** A record type: its number, its schemas, and the default version for writing. */
+/** A record type: its key and value schemas, and the value version written by default. */
 export interface RecordType<K extends MessageSpec = MessageSpec, V extends MessageSpec = MessageSpec> {
   readonly keySchema: K;
   readonly valueSchema: V;
   readonly writtenVersion: number;
 }
 
-/** Key and value as bytes. */
 export interface EncodedRecord {
   readonly key: Buffer;
   readonly value: Buffer | null;
@@ -36,7 +35,6 @@ export interface EncodedRecord {
 const TYPE_BYTES = 2;
 const VERSION_BYTES = 2;
 
-/** Creates a record type. */
 export function recordType<K extends MessageSpec, V extends MessageSpec>(
   keySchema: K,
   valueSchema: V,
@@ -46,7 +44,7 @@ export function recordType<K extends MessageSpec, V extends MessageSpec>(
   return { keySchema, valueSchema, writtenVersion };
 }
 
-/** A record with this key and value; null creates a tombstone. */
+/** Creates a record; a null value creates a tombstone. */
 export function coordinatorRecord<K extends MessageSpec, V extends MessageSpec>(
   type: RecordType<K, V>,
   key: MessageOf<K>,
@@ -56,7 +54,7 @@ export function coordinatorRecord<K extends MessageSpec, V extends MessageSpec>(
   return { type, key, value, version } as unknown as CoordinatorRecord;
 }
 
-/** The encoded record; the caller owns the buffers. */
+/** The caller owns the returned buffers. */
 export function encodeCoordinatorRecord(record: CoordinatorRecord): EncodedRecord {
   const { keySchema, valueSchema } = record.type;
   const key = codecOf(keySchema, 0).encode(record.key as never, TYPE_BYTES);
@@ -67,7 +65,7 @@ export function encodeCoordinatorRecord(record: CoordinatorRecord): EncodedRecor
   return { key, value };
 }
 
-/** The record types of one internal topic, by number. */
+/** The record types of one internal topic, by type id. */
 export class RecordTypes {
   readonly #byNumber = new Map<number, RecordType>();
 
@@ -80,8 +78,9 @@ export class RecordTypes {
   }
 
   /**
-   * Reads a record. Null for an unknown type: a newer broker wrote it, and it is skipped, as in Kafka.
-   * @throws ProtocolError when key or value is malformed, or the value's version is unknown
+   * Decodes a record. Returns null for an unknown type, which a newer broker wrote and which is skipped, as
+   * in Kafka.
+   * @throws ProtocolError if the key or value is malformed, or the value version is unknown
    */
   decode(key: Buffer, value: Buffer | null): CoordinatorRecord | null {
     if (key.length < TYPE_BYTES)

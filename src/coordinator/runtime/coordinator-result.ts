@@ -1,7 +1,6 @@
 import { ErrorCode } from '../../base/errors.ts';
 import type { CoordinatorRecord } from './coordinator-record.ts';
 
-/** A producer within a transaction. */
 export interface TransactionalProducer {
   readonly producerId: number;
   readonly producerEpoch: number;
@@ -12,37 +11,31 @@ export interface CoordinatorResult<R> {
   /** Appended together, in this order; empty if no durable state changes. */
   readonly records: readonly CoordinatorRecord[];
   /**
-   * Sent when the records are committed, or without records, when all earlier ones are; sent at once with an
-   * error. Null: the operation answers by itself.
+   * Sent once the records are committed or, if there are none, once all earlier records are. An error
+   * response is sent immediately. Null if the operation responds through its own callback.
    */
   readonly response: R | null;
-  /**
-   * Other than `NONE`: the operation is refused as a whole, nothing has changed, and the answer is sent at
-   * once.
-   */
+  /** If not `NONE`, the whole operation was rejected without changing any state. */
   readonly errorCode: ErrorCode;
-  /** False when the state that the records describe is already in place and must not be replayed. */
+  /** False if the operation has already applied the records' changes, so they must not be replayed. */
   readonly replayed: boolean;
-  /**
-   * False when the records need not be in one batch: each is valid by itself, even if only the first ones are
-   * written.
-   */
+  /** False if the records may be split across batches, because any prefix of them is valid on its own. */
   readonly atomic: boolean;
-  /** The producer in whose transaction the records take effect when it is committed; null for none. */
+  /** If set, the records belong to this producer's transaction and take effect when it commits. */
   readonly producer: TransactionalProducer | null;
   /**
-   * Called once when the records are committed (`NONE`) or have failed; after a failure, the replayed changes
-   * are already rolled back.
+   * Called once, when the records are committed (`NONE`) or the write has failed. On failure, the replayed
+   * changes have already been rolled back.
    */
   readonly onSettled: ((errorCode: ErrorCode) => void) | null;
 }
 
-/** Answers a pending request; called at most once. */
+/** Completes a pending request. Called at most once. */
 export type Answer<R> = (response: R) => void;
 
 const NO_RECORDS: readonly CoordinatorRecord[] = [];
 
-/** No records and no response: the request is answered elsewhere. */
+/** A result with no records and no response. */
 export const NOTHING: CoordinatorResult<never> = {
   records: NO_RECORDS,
   response: null,
@@ -53,22 +46,21 @@ export const NOTHING: CoordinatorResult<never> = {
   onSettled: null,
 };
 
-/** Refuses an operation. */
 export function refused(errorCode: ErrorCode): CoordinatorResult<never> {
   return { ...NOTHING, errorCode };
 }
 
-/** A response without records; it depends only on records that are already written. */
+/** A response without records. It is sent once the state it was read from is committed. */
 export function answered<R>(response: R): CoordinatorResult<R> {
   return { ...NOTHING, response };
 }
 
-/** Records that are replayed when they are appended, and the response to send once they are committed. */
+/** Records to append and replay, and a response to send once they are committed. */
 export function written<R>(records: readonly CoordinatorRecord[], response: R | null): CoordinatorResult<R> {
   return { ...NOTHING, records, response };
 }
 
-/** Like `written`, for any number of records that need not be in one batch. */
+/** Like `writeResult`, but the records may be split across batches, so there can be any number of them. */
 export function writtenInParts<R>(
   records: readonly CoordinatorRecord[],
   response: R | null,
@@ -76,7 +68,7 @@ export function writtenInParts<R>(
   return { ...NOTHING, records, response, atomic: false };
 }
 
-/** Records of state that is already in place; `onSettled` reverts the state if they fail. */
+/** Records whose changes are already applied. `onSettled` must revert the changes if the write fails. */
 export function recorded(
   records: readonly CoordinatorRecord[],
   onSettled: (errorCode: ErrorCode) => void,

@@ -7,45 +7,43 @@ import type { CoordinatorRecord } from './coordinator-record.ts';
 import type { CoordinatorResult } from './coordinator-result.ts';
 
 /**
- * The coordinator on one partition of an internal topic: state that is derived from the partition's records,
- * and operations on it. Operations read the state and return records; only `replay` changes the state, when
- * records are appended and again after a restart. State that is not durable (sessions, pending requests) is
- * kept separately and set up in `onLoaded`.
+ * The state machine for one partition of an internal topic. Operations read the state and return records.
+ * Only `replay` mutates the state, both when records are appended and when the partition is loaded.
+ * Non-durable state (sessions, pending requests) is kept separately and set up in `onLoaded`.
  */
 export interface Coordinator {
   /**
-   * Replays a record. @param producerId of the transaction that the record belongs to, -1 for none; a
-   * transactional record takes effect when the transaction ends.
+   * Applies a record. A transactional record takes effect when its transaction commits.
+   * @param producerId the transactional producer's id, or -1 for a non-transactional record
    */
   replay(record: CoordinatorRecord, offset: number, producerId: number): void;
-  /** Replays the end of a producer's transaction. */
+  /** Applies a transaction marker. */
   replayTransactionEnd(producerId: number, committed: boolean): void;
-  /** All records are replayed: timers may start. */
+  /** Called after the whole log has been replayed. Timers may start from here on. */
   onLoaded(): void;
   /**
-   * This broker is no longer the leader of the partition: the coordinator answers pending requests and drops
-   * its timers.
+   * Called when this broker loses leadership of the partition. The coordinator must complete its pending
+   * requests and drop its timers.
    */
   onUnloaded(): void;
-  /** Asserts the invariants that hold between two events. */
+  /** Asserts the invariants that must hold between events. */
   checkInvariants(): void;
 }
 
-/** The interface of a shard for its coordinator. */
+/** The services that a shard provides to its coordinator. */
 export interface ShardContext {
-  /** The coordinator's collections are created from it, so that failed writes can be rolled back. */
+  /** The coordinator creates its collections on this timeline, so that failed writes can be rolled back. */
   readonly timeline: Timeline;
   readonly random: Random;
-  /** Time of the current event, `monotonicMs`. */
+  /** Monotonic time of the current event. */
   readonly nowMs: number;
-  /** Wall clock of the current event, ms since the epoch. */
+  /** Wall-clock time of the current event. */
   readonly wallMs: number;
-  /** The committed content of a map. */
+  /** Returns the committed snapshot of a map. */
   committed<K extends TimelineKey, V>(map: TimelineMap<K, V>): PersistentMap<K, V>;
-  /** Starts or moves a timer; its `onDeadline` changes state through `perform`. */
+  /** Schedules or reschedules a timer. Its `onDeadline` must use `perform` to change state. */
   schedule(timer: Timer, delayMs: number): void;
-  /** Cancels a timer. */
   cancel(timer: Timer): void;
-  /** Runs an operation that no request asked for, such as after a timeout. */
+  /** Runs an internal operation that has no client request, such as handling a timeout. */
   perform(operation: () => CoordinatorResult<unknown>): void;
 }

@@ -2,25 +2,30 @@ import { ErrorCode } from '../../base/errors.ts';
 import type { EncodedRecord } from './coordinator-record.ts';
 import type { TransactionalProducer } from './coordinator-result.ts';
 
-/** Bytes of a batch header (formats §5), and maximum overhead of a record besides key and value. */
+/**
+ * Size of a batch header (docs/formats.md §5), and a record's maximum overhead on top of its key and value.
+ */
 const BATCH_HEADER_BYTES = 61;
 const RECORD_OVERHEAD_BYTES = 36;
 
 /** An operation that waits until the state it depends on is committed. */
 export interface PendingOperation {
-  /** Time at which it fails with a timeout, `monotonicMs`; ascends within a batch and from batch to batch. */
+  /**
+   * Monotonic time at which the operation times out. Deadlines never decrease within a batch or across
+   * batches.
+   */
   readonly deadlineMs: number;
-  /** False if it has no records in the batch and only waits for state that it has read. */
+  /** False if the operation wrote nothing and is only waiting for the state it read to be committed. */
   readonly hasRecords: boolean;
   /** Called once. */
   settle(errorCode: ErrorCode): void;
 }
 
-/** The end of a producer's transaction, as a batch of its own. */
+/** A transaction marker, which is written as a separate batch. */
 export interface TransactionEnd extends TransactionalProducer {
   readonly coordinatorEpoch: number;
   readonly isCommitted: boolean;
-  /** `transaction.version` by which it was decided. */
+  /** The `transaction.version` under which the transaction was ended. */
   readonly version: number;
 }
 
@@ -28,14 +33,14 @@ export interface TransactionEnd extends TransactionalProducer {
 export class ShardBatch {
   /** Offset that the first record will have. */
   readonly baseOffset: number;
-  /** Wall clock at the creation of the batch, ms: the timestamp of its records. */
+  /** Wall-clock time at which the batch was created, used as the timestamp of its records. */
   readonly timestampMs: number;
-  /** Time at which it must be appended, `monotonicMs`. */
+  /** Monotonic time by which the batch must be appended. */
   readonly dueMs: number;
   readonly records: EncodedRecord[] = [];
-  /** The producer in whose transaction the records are; null for none. */
+  /** The transactional producer of the records; null for a non-transactional batch. */
   readonly producer: TransactionalProducer | null;
-  /** In place of records, if the batch is a marker. */
+  /** Set if the batch is a transaction marker, in which case it has no records. */
   readonly end: TransactionEnd | null;
   sizeBytes = BATCH_HEADER_BYTES;
   #pending: PendingOperation[] = [];
@@ -60,30 +65,31 @@ export class ShardBatch {
     return this.baseOffset + (this.end === null ? this.records.length : 1);
   }
 
-  /** Adds a record. */
   add(record: EncodedRecord): void {
     this.records.push(record);
     this.sizeBytes += recordBytes(record);
   }
 
-  /** Adds a waiting operation. */
   wait(operation: PendingOperation): void {
     this.#pending.push(operation);
   }
 
-  /** Deadline of the first waiting operation; null when there is none. */
+  /** Deadline of the oldest pending operation; null if there is none. */
   get firstDeadlineMs(): number | null {
     return this.#pending[this.#settledUpTo]?.deadlineMs ?? null;
   }
 
-  /** Settles operations whose deadline has passed. */
+  /** Fails the operations whose deadline has passed. */
   expire(nowMs: number): void {
     while ((this.firstDeadlineMs ?? Number.POSITIVE_INFINITY) <= nowMs) {
       this.#pending[this.#settledUpTo++]?.settle(ErrorCode.REQUEST_TIMED_OUT);
     }
   }
 
-  /** Settles all waiting operations. @param readersCode for those without records in this batch */
+  /**
+   * Completes all pending operations.
+   * @param readOnlyErrorCode the outcome for operations that have no records in this batch
+   */
   settle(errorCode: ErrorCode, readersCode: ErrorCode = errorCode): void {
     const pending = this.#pending;
     const from = this.#settledUpTo;
@@ -96,7 +102,7 @@ export class ShardBatch {
   }
 }
 
-/** Maximum size of a record in a batch, in bytes. */
+/** Returns an upper bound on the record's size within a batch. */
 export function recordBytes({ key, value }: EncodedRecord): number {
   return RECORD_OVERHEAD_BYTES + key.length + (value?.length ?? 0);
 }

@@ -1,6 +1,6 @@
 import { type Timer, TimerWheel, type WheelClock } from '../../base/timer-wheel.ts';
 
-/** A clock that returns the time of the last event. */
+/** A manually advanced clock that reports the time of the last event. */
 class HeldClock implements WheelClock {
   nowMs = 0;
   deadlineMs = Number.POSITIVE_INFINITY;
@@ -28,7 +28,7 @@ class HeldClock implements WheelClock {
   }
 }
 
-/** The timers of one shard, on a timer wheel that advances only when it is given the time. */
+/** A shard's timers, on a timer wheel that advances only when the caller supplies the time. */
 export class ShardTimers {
   readonly #clock = new HeldClock();
   readonly #wheel: TimerWheel;
@@ -44,28 +44,28 @@ export class ShardTimers {
   }
 
   /**
-   * Time for the next call of `advance`, `monotonicMs`; null when no timer runs. It may be a little early.
+   * Monotonic time at which `advance` should next be called, possibly a little early; null if no timer is
+   * running.
    */
   get nextDeadlineMs(): number | null {
     return this.#clock.deadlineMs === Number.POSITIVE_INFINITY ? null : this.#clock.deadlineMs;
   }
 
-  /** Starts or moves a timer, `delayMs` from the last time that was set. */
+  /** Schedules or reschedules a timer, `delayMs` after the most recently set time. */
   schedule(timer: Timer, delayMs: number): void {
     this.#wheel.schedule(timer, this.#clock.nowMs + delayMs);
   }
 
-  /** Cancels a timer. */
   cancel(timer: Timer): void {
     this.#wheel.cancel(timer);
   }
 
-  /** Sets the time without expiring timers. */
+  /** Sets the time without firing timers. */
   setNow(nowMs: number): void {
     if (nowMs > this.#clock.nowMs) this.#clock.nowMs = nowMs;
   }
 
-  /** Sets the time and expires timers that are due. */
+  /** Sets the time and fires the timers that are due. */
   advance(nowMs: number): void {
     this.setNow(nowMs);
     while (this.#clock.deadlineMs <= nowMs) this.#clock.fire();

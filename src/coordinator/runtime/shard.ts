@@ -13,39 +13,37 @@ import type { Coordinator, ShardContext } from './coordinator.ts';
 import { type PendingOperation, recordBytes, ShardBatch, type TransactionEnd } from './shard-batch.ts';
 import { ShardTimers } from './shard-timers.ts';
 
-/** Options of a shard. */
 export interface ShardOptions<C extends Coordinator> {
   readonly create: (context: ShardContext) => C;
   readonly random: Random;
   /** Maximum batch size of the partition, `max.message.bytes`. */
   readonly maxBatchBytes: () => number;
   /**
-   * How long a batch waits for more operations, in ms. -1: until the driver takes it at the end of the
-   * current event loop iteration; 0: not at all, so each operation has its own batch.
-   * `group.coordinator.append.linger.ms`.
+   * `group.coordinator.append.linger.ms`: how long a batch waits for more operations. With -1 it waits until
+   * the driver takes it at the end of the current event loop iteration; with 0 each operation gets its own
+   * batch.
    */
   readonly lingerMs: number;
   /** Timeout for committing an operation's records. */
   readonly writeTimeoutMs: number;
   /** Called when there is a batch to append or an earlier deadline. */
   readonly onWork: () => void;
-  /** Reports a bug: an operation, the replay of its records or its callback threw. The shard carries on. */
+  /** Reports a bug: an operation, its replay or its callback threw. The shard keeps running. */
   readonly onError: (error: unknown) => void;
 }
 
-/** Both clocks of an event. */
+/** The time of an event on both clocks. */
 export interface Now {
   readonly monotonicMs: number;
   readonly wallMs: number;
 }
 
-/** State of a shard. */
 export type ShardState = 'loading' | 'active' | 'closed';
 
 /** Receives the result of an operation: `NONE` and its response, or an error and null. */
 export type OperationCallback<R> = (errorCode: ErrorCode, response: R | null) => void;
 
-/** Maximum bytes of records that wait to be appended; further operations are refused. */
+/** Maximum bytes of records waiting to be appended. Further operations are rejected. */
 const MAX_QUEUED_BYTES = 64 << 20;
 
 /**
@@ -69,10 +67,10 @@ export class Shard<C extends Coordinator> {
   readonly #timers: ShardTimers;
   readonly #now: { monotonicMs: number; wallMs: number };
   #state: ShardState = 'loading';
-  /** Batches in the log that are not committed. */
+  /** Batches that are in the log but not yet committed. */
   readonly #written: ShardBatch[] = [];
   #appending: ShardBatch | null = null;
-  /** Full batches that wait for the current append. */
+  /** Sealed batches waiting for the in-flight append to finish. */
   readonly #full: ShardBatch[] = [];
   #open: ShardBatch | null = null;
   #queuedBytes = 0;
@@ -106,23 +104,23 @@ export class Shard<C extends Coordinator> {
 
   // Loading.
 
-  /** Replays a record while the log is loaded. */
+  /** Replays a record during loading. */
   replay(record: CoordinatorRecord, offset: number, producerId: number): void {
     assert(this.#state === 'loading', 'only a shard that loads replays the log');
     this.coordinator.replay(record, offset, producerId);
   }
 
-  /** Replays the end of a transaction. */
+  /** Replays a transaction marker during loading. */
   replayTransactionEnd(producerId: number, committed: boolean): void {
     assert(this.#state === 'loading', 'only a shard that loads replays the log');
     this.coordinator.replayTransactionEnd(producerId, committed);
   }
 
   /**
-   * Completes loading after the whole log was replayed. Reads are refused until all of it is committed: the
-   * high watermark of the previous leader may have been higher than this one, so the state at this high
+   * Finishes loading after the whole log has been replayed. Reads are rejected until all loaded records are
+   * committed: the previous leader's high watermark may have been higher than ours, so the state at our high
    * watermark may lack records that clients have already seen as committed.
-   * @param highWatermark end of the committed records (exclusive)
+   * @param highWatermark exclusive end offset of the committed records
    */
   loaded(endOffset: number, highWatermark: number, now: Now): void {
     assert(this.#state === 'loading', 'a shard is loaded once');
@@ -133,13 +131,13 @@ export class Shard<C extends Coordinator> {
     this.#nextOffset = endOffset;
     this.#writtenEndOffset = endOffset;
     this.#committedEndOffset = Math.min(highWatermark, endOffset);
-    // Operations that see uncommitted records wait for their commit, as they do for batches of this shard.
+    // An empty placeholder batch makes operations wait until the loaded records are committed.
     if (this.#committedEndOffset < endOffset)
       this.#written.push(new ShardBatch({ baseOffset: endOffset, timestampMs: now.wallMs, dueMs: 0 }));
     this.coordinator.onLoaded();
   }
 
-  /** Closes the shard. Waiting and later operations fail with `errorCode`. */
+  /** Closes the shard and fails its pending operations with `errorCode`. */
   close(errorCode: ErrorCode): void {
     if (this.#state === 'closed') return;
     const wasActive = this.#state === 'active';
@@ -155,8 +153,8 @@ export class Shard<C extends Coordinator> {
   // Operations.
 
   /**
-   * Runs an operation; `done` is called once, when the records that it wrote and depends on are committed, or
-   * with an error.
+   * Runs an operation. `done` is called once: when the records it wrote and depends on are committed, or on
+   * failure.
    */
   write<R>(operation: (coordinator: C) => CoordinatorResult<R>, now: Now, done: OperationCallback<R>): void {
     const refusal = this.#refusal();
@@ -165,7 +163,9 @@ export class Shard<C extends Coordinator> {
     return this.#run(() => operation(this.coordinator), done);
   }
 
-  /** Reads committed state; `COORDINATOR_LOAD_IN_PROGRESS` until all loaded records are committed. */
+  /**
+   * Reads committed state. Fails with `COORDINATOR_LOAD_IN_PROGRESS` until all loaded records are committed.
+   */
   read<R>(look: (coordinator: C) => R, now: Now, done: OperationCallback<R>): void {
     if (this.#state !== 'active') return done(this.#refusal(), null);
     if (this.#committedEndOffset < this.#loadedEndOffset)
@@ -201,7 +201,7 @@ export class Shard<C extends Coordinator> {
     let batch: ShardBatch | null = null;
     if (records.length === 0) {
       batch = this.#newestBatch();
-      // All state that the operation saw is committed.
+      // Everything the operation read is already committed.
       if (batch === null) return pending.settle(ErrorCode.NONE);
     } else {
       const parts = result.atomic ? [records] : records.map((record) => [record]);
@@ -217,7 +217,7 @@ export class Shard<C extends Coordinator> {
     return undefined;
   }
 
-  /** Callbacks run on behalf of one request; what they throw must not reach the others in the batch. */
+  /** Keeps an exception in one request's callback from affecting the other requests in the batch. */
   #guard(callback: () => void): void {
     try {
       callback();
@@ -227,9 +227,9 @@ export class Shard<C extends Coordinator> {
   }
 
   /**
-   * Adds records that must be in one batch and replays them unless they are in place. Returns the batch, or
-   * the reason why they are not written. A record that cannot be replayed never reaches the log, where it
-   * would prevent every later load.
+   * Adds records atomically to one batch and replays them, unless they are already applied. Returns the batch
+   * or an error code. A record that fails to replay never reaches the log, where it would break every future
+   * load.
    */
   #add(
     records: readonly CoordinatorRecord[],
@@ -247,7 +247,7 @@ export class Shard<C extends Coordinator> {
       this.#nextOffset += records.length;
       return batch;
     } catch (error) {
-      // A string that fits a request may not fit a record: invalid UTF-8 triples in size when decoded.
+      // A string that fits in a request may not fit in a record: invalid UTF-8 triples in size when decoded.
       if (batch === null && error instanceof ProtocolError && error.reason === 'length')
         return ErrorCode.RECORD_LIST_TOO_LARGE;
       if (batch !== null) this.#discardOpen(batch);
@@ -256,7 +256,7 @@ export class Shard<C extends Coordinator> {
     }
   }
 
-  /** Rolls back the open batch, whose records are only partly replayed. */
+  /** Rolls back the open batch after its records were only partially replayed. */
   #discardOpen(batch: ShardBatch): void {
     this.#open = null;
     this.#queuedBytes -= batch.sizeBytes - EMPTY_BATCH_BYTES;
@@ -265,12 +265,12 @@ export class Shard<C extends Coordinator> {
     batch.settle(ErrorCode.COORDINATOR_NOT_AVAILABLE);
   }
 
-  /** The last uncommitted batch, or null. */
+  /** Returns the newest uncommitted batch, or null. */
   #newestBatch(): ShardBatch | null {
     return this.#open ?? this.#full.at(-1) ?? this.#appending ?? this.#written.at(-1) ?? null;
   }
 
-  /** A batch with enough space for the records; null when they exceed the maximum batch size. */
+  /** Returns a batch with room for the records, or null if they exceed the maximum batch size. */
   #batchFor(encoded: readonly EncodedRecord[], producer: TransactionalProducer | null): ShardBatch | null {
     const maxBytes = this.#options.maxBatchBytes();
     let addedBytes = 0;
@@ -293,8 +293,8 @@ export class Shard<C extends Coordinator> {
   }
 
   /**
-   * Ends a producer's transaction with a marker: what it has written here takes effect, or is dropped. `done`
-   * as in `write`.
+   * Writes a transaction marker, which commits or discards the producer's records in this shard. `done` is
+   * called as in `write`.
    */
   endTransaction(end: TransactionEnd, now: Now, done: OperationCallback<null>): void {
     const refusal = this.#refusal();
@@ -315,7 +315,7 @@ export class Shard<C extends Coordinator> {
     return this.#options.onWork();
   }
 
-  /** True if a marker of this producer is queued or being appended. */
+  /** True if a marker for this producer is queued or being appended. */
   hasUnwrittenMarker(producerId: number): boolean {
     return this.#unwritten().some(({ end }) => end?.producerId === producerId);
   }
@@ -331,8 +331,7 @@ export class Shard<C extends Coordinator> {
   // Appending.
 
   /**
-   * The next batch to append, or null. The driver must then call exactly one of `appended` and
-   * `appendFailed`.
+   * Returns the next batch to append, or null. The driver must then call either `appended` or `appendFailed`.
    */
   takeBatch(nowMs: number): ShardBatch | null {
     if (this.#appending !== null) return null;
@@ -343,8 +342,9 @@ export class Shard<C extends Coordinator> {
   }
 
   /**
-   * The batch taken last is in the log. False when its base offset differs from the one that it was replayed
-   * with: another writer appends to the partition, and the shard must be closed and loaded again.
+   * Called when the in-flight batch has been appended. Returns false if it landed at a different offset than
+   * it was replayed with. That means another writer is appending to the partition, and the shard must be
+   * closed and reloaded.
    */
   appended(baseOffset: number): boolean {
     const batch = this.#appending;
@@ -357,7 +357,7 @@ export class Shard<C extends Coordinator> {
     return baseOffset === batch.baseOffset;
   }
 
-  /** The batch taken last is not in the log: it and all later batches are rolled back. */
+  /** Called when the in-flight append has failed. Rolls back that batch and all later ones. */
   appendFailed(errorCode: ErrorCode, now: Now): void {
     if (this.#appending === null) return;
     this.#setNow(now);
@@ -371,7 +371,7 @@ export class Shard<C extends Coordinator> {
     for (const batch of later) batch.settle(othersCode);
   }
 
-  /** Sets the high watermark of the partition; called after every change. */
+  /** Called whenever the partition's high watermark changes. */
   committed(highWatermark: number, now: Now): void {
     if (this.#state !== 'active') return;
     this.#setNow(now);
@@ -399,7 +399,7 @@ export class Shard<C extends Coordinator> {
 
   // Time.
 
-  /** Time for the next call of `tick`, `monotonicMs`; null for never. */
+  /** Returns the monotonic time at which `tick` should next be called, or null if nothing is scheduled. */
   nextDeadlineMs(): number | null {
     if (this.#state !== 'active') return null;
     let next = this.#timers.nextDeadlineMs ?? Number.POSITIVE_INFINITY;
@@ -413,7 +413,7 @@ export class Shard<C extends Coordinator> {
     return next === Number.POSITIVE_INFINITY ? null : next;
   }
 
-  /** Expires operations and timers that are due. The driver takes a batch afterwards. */
+  /** Times out overdue operations and fires due timers. The driver should call `takeBatch` afterward. */
   tick(now: Now): void {
     if (this.#state !== 'active') return;
     this.#setNow(now);
@@ -460,7 +460,7 @@ export class Shard<C extends Coordinator> {
   }
 
   #committedView<K extends TimelineKey, V>(map: TimelineMap<K, V>): PersistentMap<K, V> {
-    // Loaded records stay, whether or not the high watermark has passed them.
+    // Loaded records are never rolled back, even if they are above the high watermark.
     const endOffset = Math.max(this.#committedEndOffset, this.#loadedEndOffset);
     if (endOffset === this.#nextOffset) return map.view();
     const view = this.#timeline.viewAt(map, endOffset);
@@ -468,7 +468,6 @@ export class Shard<C extends Coordinator> {
     return view;
   }
 
-  /** Asserts the invariants that hold between two events. */
   checkInvariants(): void {
     assert(this.#committedEndOffset <= this.#writtenEndOffset, 'what is committed is written');
     if (this.#state !== 'active') return;

@@ -1,4 +1,4 @@
-/** Decides whether an EndTxn request ends the transaction, repeats an earlier request, or is rejected. */
+/** Decides whether an EndTxn request ends the transaction, is a retry, or is rejected. */
 import { ErrorCode } from '../../base/errors.ts';
 import type { TransactionalProducer } from '../runtime/coordinator-result.ts';
 import {
@@ -9,17 +9,17 @@ import {
   VERSION_WITH_NEW_EPOCHS,
 } from './transaction.ts';
 
-/** `end`: it ends now. `done`: this is a retry of what has been done. */
+/** `end`: end the transaction now. `done`: the request is a retry of one that already succeeded. */
 export type Verdict = 'end' | 'done' | ErrorCode;
 
-/** What an end is that `state` speaks of, null for a state without one. */
+/** Returns true for a commit state, false for an abort state, and null otherwise. */
 function decisionOf(state: TransactionState): boolean | null {
   if (state === TransactionState.PREPARE_COMMIT || state === TransactionState.COMPLETE_COMMIT) return true;
   if (state === TransactionState.PREPARE_ABORT || state === TransactionState.COMPLETE_ABORT) return false;
   return null;
 }
 
-/** The verdict for a client that keeps its epoch from one transaction to the next. */
+/** Validates EndTxn from a producer that keeps its epoch across transactions. */
 export function verdictOnEnd(
   known: Transaction,
   producer: TransactionalProducer,
@@ -32,7 +32,10 @@ export function verdictOnEnd(
   return decisionOf(known.state) === isCommitted ? 'done' : ErrorCode.INVALID_TXN_STATE;
 }
 
-/** With a new epoch for every transaction a retry is known by the epoch before (formats §28). */
+/**
+ * Validates EndTxn from a producer whose epoch is bumped by every transaction (KIP-890). A retry is
+ * recognized by its previous epoch (docs/formats.md §28).
+ */
 export function verdictOnEndWithNewEpoch(
   known: Transaction,
   producer: TransactionalProducer,
@@ -46,8 +49,8 @@ export function verdictOnEndWithNewEpoch(
     known.producerId !== producer.producerId &&
     isExhausted(producer.producerEpoch) &&
     producerEpoch === 0;
-  // The end of a client that keeps its epoch answers nobody else: a producer that it had fenced would become
-  // its double.
+  // Accept the previous epoch only if an EndTxn caused the bump. Under the old protocol it belongs to a
+  // fenced producer, which would otherwise learn the current epoch and keep writing.
   const isBumped = known.version >= VERSION_WITH_NEW_EPOCHS && producerEpoch === producer.producerEpoch + 1;
   const isRetry = isRetryAfterRotation || isBumped;
   if (known.producerId !== producer.producerId && !isRetryAfterRotation)
@@ -59,6 +62,6 @@ export function verdictOnEndWithNewEpoch(
   }
   if (isRetry) return decisionOf(state) === isCommitted ? 'done' : ErrorCode.INVALID_TXN_STATE;
   if (!isCurrent) return ErrorCode.PRODUCER_FENCED;
-  // There is nothing to commit; an abort without a transaction begins a new epoch all the same.
+  // There is nothing to commit, but an abort without an open transaction still bumps the epoch.
   return isCommitted ? ErrorCode.INVALID_TXN_STATE : 'end';
 }

@@ -7,15 +7,14 @@ import {
 } from '../runtime/coordinator-record.ts';
 import { type Transaction, toValue } from './transaction.ts';
 
-/** Type 0: what is known of a transactional id. */
+/** Type 0: the state of a transactional id. */
 export const TRANSACTION_LOG = recordType(TransactionLogKey, TransactionLogValue, 0);
 
-/** The record types of `__transaction_state`. */
 export const TRANSACTION_RECORD_TYPES = new RecordTypes([TRANSACTION_LOG]);
 
 /**
- * The state of a transactional id; null forgets it. @param version of the value, 1 from transaction.version 1
- * on
+ * Builds the record for a transactional id; a null `transaction` creates a tombstone.
+ * @param version the value version, which is 1 if `transaction.version` is at least 1
  */
 export function transactionRecord(
   transactionalId: string,

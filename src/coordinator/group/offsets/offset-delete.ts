@@ -6,12 +6,11 @@ import { type CoordinatorResult, refused, written } from '../../runtime/coordina
 import { offsetTombstone } from '../group-records.ts';
 import type { GroupState } from '../group-state.ts';
 
-/** Answer to OffsetDelete. */
 export type OffsetDeleteAnswer = InputOf<typeof OffsetDeleteResponse>;
 
 /**
- * OffsetDelete, for topics that the group does not subscribe to. The caller has checked that the partitions
- * exist.
+ * Handles OffsetDelete. Offsets of topics that the group subscribes to are not deleted. The caller must have
+ * checked that the partitions exist.
  */
 export function deleteOffsets(
   state: GroupState,
@@ -40,8 +39,8 @@ export function deleteOffsets(
 }
 
 /**
- * Adds tombstones for a group's committed offsets and for those in open transactions, up to `most` records.
- * True if none remain.
+ * Appends tombstones for a group's committed and pending transactional offsets until `records` has
+ * `maxRecords` entries. Returns true if no offsets remain.
  */
 export function addOffsetTombstones(
   state: GroupState,

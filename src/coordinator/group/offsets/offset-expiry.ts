@@ -7,13 +7,13 @@ import type { GroupState } from '../group-state.ts';
 import type { Group } from '../group.ts';
 import type { OffsetAndMetadata } from './offset-and-metadata.ts';
 
-/** Offsets examined, and tombstones written, in one step. */
+/** Number of offsets scanned per step, which also bounds the tombstones written. */
 const OFFSETS_A_STEP = 1000;
 
 /**
- * Deletes offsets that have not been used for `offsets.retention.minutes`, and groups that have no offsets or
- * members left (KIP-211). A round starts every `offsets.retention.check.interval.ms` and examines the groups
- * and offsets that existed when it started, in bounded steps.
+ * Deletes offsets that have been unused for `offsets.retention.minutes`, and groups that have no offsets or
+ * members left (KIP-211). A round starts every `offsets.retention.check.interval.ms` and scans, in bounded
+ * steps, the groups and offsets that existed when it started.
  */
 export class OffsetExpiry {
   readonly #state: GroupState;
@@ -51,8 +51,8 @@ export class OffsetExpiry {
   }
 
   /**
-   * State may change between steps: each offset is read again, and a group that took several steps is deleted
-   * in a later round.
+   * The state may change between steps, so each offset is re-read, and a group whose scan spans several steps
+   * is not deleted until a later round.
    */
   *#lookAt(groupId: string): Steps<void> {
     const { groups, offsets } = this.#state;

@@ -9,36 +9,38 @@ import type { GroupState } from '../group-state.ts';
 import type { OffsetAndMetadata } from './offset-and-metadata.ts';
 import type { GroupOffsets, OpenTransactions } from './offset-store.ts';
 
-/** One group of an OffsetFetch. */
+/** One group in an OffsetFetch request. */
 export type FetchedGroup = OffsetFetchRequest['groups'][number];
-/** The answer for one group. */
+/** One group in an OffsetFetch response. */
 export type FetchedGroupAnswer = NonNullable<InputOf<typeof OffsetFetchResponse>['groups']>[number];
-/** One topic of an answer. */
 export type FetchedTopicAnswer = NonNullable<FetchedGroupAnswer['topics']>[number];
 type TopicAnswer = FetchedTopicAnswer;
 type PartitionAnswer = NonNullable<TopicAnswer['partitions']>[number];
 
-/** Offsets returned without yielding. */
+/** Number of offsets read between yields. */
 const OFFSETS_A_SLICE = 1_000;
 
-/** Result of a read: an error, or the offsets at the time of the call, however long the slices take. */
+/** An error, or the steps that build the response from a snapshot taken at the time of the call. */
 export interface OffsetFetchOutcome {
   readonly errorCode: ErrorCode;
   readonly answer: Steps<FetchedGroupAnswer> | null;
 }
 
 /**
- * The immutable snapshot that one read uses: committed state, or all state for a client that requires stable
- * offsets.
+ * The immutable snapshot that a fetch reads: the committed state, or the latest state if the client requires
+ * stable offsets.
  */
 interface Sight {
   readonly group: Group | undefined;
   readonly offsets: GroupOffsets | undefined;
-  /** Open transactions, whose offsets are not returned. */
+  /** Partitions with pending transactional commits, which are reported as unstable. */
   readonly open: OpenTransactions | undefined;
 }
 
-/** Committed offsets of a group. `topics` null requests all; topics given by id also have their names. */
+/**
+ * Fetches a group's committed offsets, or all of them if `topics` is null. The caller must have resolved
+ * topic ids to names.
+ */
 export function fetchCommittedOffsets(state: GroupState, request: FetchedGroup): OffsetFetchOutcome {
   const { context, groups, offsets } = state;
   return look(request, {
@@ -49,9 +51,9 @@ export function fetchCommittedOffsets(state: GroupState, request: FetchedGroup):
 }
 
 /**
- * Offsets of a group for a client that requires stable offsets: those that an open transaction may change are
- * returned as UNSTABLE_OFFSET_COMMIT, and the answer waits until all state that it depends on is committed.
- * It is a snapshot at the time of the call, however long its slices take.
+ * Fetches offsets for a client that requires stable offsets. Partitions with a pending transactional commit
+ * get UNSTABLE_OFFSET_COMMIT. The response is built from a snapshot taken at the time of the call, and is
+ * sent once that state is committed.
  */
 export function fetchStableOffsets(
   state: GroupState,
@@ -68,7 +70,7 @@ export function fetchStableOffsets(
 function look(request: FetchedGroup, sight: Sight): OffsetFetchOutcome {
   const { memberId, memberEpoch } = request;
   const errorCode = sight.group?.fetchRefusal(memberId, memberEpoch) ?? ErrorCode.GROUP_ID_NOT_FOUND;
-  // A group that does not exist is no error here: offsets that were never committed are returned as -1.
+  // An unknown group is not an error: its offsets are returned as -1.
   if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.GROUP_ID_NOT_FOUND)
     return { errorCode, answer: null };
   const offsets = errorCode === ErrorCode.NONE ? sight.offsets : undefined;

@@ -9,13 +9,13 @@ import type { OffsetAndMetadata } from './offset-and-metadata.ts';
 export type GroupOffsets = PersistentMap<string, TopicOffsets>;
 /** Offsets of one topic by partition. */
 export type TopicOffsets = PersistentMap<number, OffsetAndMetadata>;
-/** Producers with an open transaction that commits an offset, by topic and partition. */
+/** Ids of the producers with a pending transactional commit, by topic and partition. */
 export type OpenTransactions = PersistentMap<string, PersistentMap<number, PersistentSet<number>>>;
 
 /**
- * The committed offsets of a shard, and those of open transactions. A transactional offset is stored under
- * its producer id. COMMIT makes it a committed offset unless a later commit exists (compared by the offsets
- * of their records, since compaction may have removed records between them); ABORT drops it.
+ * Stores a shard's committed offsets and pending transactional offsets. A pending offset is kept under its
+ * producer id. A COMMIT marker promotes it unless a later commit exists, and an ABORT marker discards it.
+ * Commits are ordered by their record offsets, since compaction may have removed the records between them.
  */
 export class OffsetStore {
   readonly #offsets: TimelineMap<string, GroupOffsets>;
@@ -30,54 +30,52 @@ export class OffsetStore {
     this.#count = timeline.createValue(0);
   }
 
-  /** Number of committed offsets of all groups. */
+  /** Total number of committed offsets across all groups. */
   get size(): number {
     return this.#count.value;
   }
 
-  /** All offsets by group; used to read the committed part. */
+  /** The underlying map, exposed for snapshot reads. */
   get byGroup(): TimelineMap<string, GroupOffsets> {
     return this.#offsets;
   }
 
-  /** Offsets of a group, including those that are not committed to the log yet. */
+  /** Returns a group's offsets, including those whose records are not yet committed in the log. */
   ofGroup(groupId: string): GroupOffsets | undefined {
     return this.#offsets.get(groupId);
   }
 
-  /** The offset of a partition, or undefined. */
   get({ groupId, topic, partition }: OffsetKey): OffsetAndMetadata | undefined {
     return this.#offsets.get(groupId)?.get(topic)?.get(partition);
   }
 
-  /** True if an open transaction commits an offset for the partition. */
+  /** True if an open transaction has a pending offset for the partition. */
   hasPending({ groupId, topic, partition }: OffsetKey): boolean {
     return this.#open.get(groupId)?.get(topic)?.has(partition) ?? false;
   }
 
-  /** Partitions for which open transactions commit offsets of the group; undefined if there are none. */
+  /** Returns the group's pending transactional commits, or undefined if there are none. */
   openOfGroup(groupId: string): OpenTransactions | undefined {
     return this.#open.get(groupId);
   }
 
-  /** True if an open transaction commits an offset of the group. */
+  /** True if an open transaction has a pending offset for the group. */
   hasPendingOfGroup(groupId: string): boolean {
     return this.#open.has(groupId);
   }
 
-  /** Partitions for which open transactions commit offsets of the group. */
+  /** Yields the keys of the group's pending offsets. */
   *pendingOfGroup(groupId: string): IterableIterator<OffsetKey> {
     for (const [topic, partitions] of this.#open.get(groupId) ?? []) {
       for (const partition of partitions.keys()) yield { groupId, topic, partition };
     }
   }
 
-  /** Partitions for which any open transaction commits an offset. */
+  /** Yields the keys of all pending offsets. */
   *pending(): IterableIterator<OffsetKey> {
     for (const groupId of this.#open.view().keys()) yield* this.pendingOfGroup(groupId);
   }
 
-  /** Sets an offset. */
   put(key: OffsetKey, offset: OffsetAndMetadata): void {
     const { groupId, topic, partition } = key;
     const group = this.#offsets.get(groupId) ?? PersistentMap.empty<string, TopicOffsets>();
@@ -103,7 +101,7 @@ export class OffsetStore {
     this.#open.set(groupId, open.set(topic, ofTopic.set(partition, producers)));
   }
 
-  /** Deletes an offset, and those that open transactions would commit for the partition. */
+  /** Deletes the partition's committed offset and any pending transactional offsets. */
   remove(key: OffsetKey): void {
     const { groupId, topic, partition } = key;
     const group = this.#offsets.get(groupId);
@@ -118,7 +116,7 @@ export class OffsetStore {
     this.#close(key, null);
   }
 
-  /** Ends a producer's transaction. */
+  /** Commits or discards a producer's pending offsets. */
   endTransaction(producerId: number, committed: boolean): void {
     const groups = this.#pending.get(producerId);
     if (groups === undefined) return;
@@ -145,7 +143,7 @@ export class OffsetStore {
     setOrDelete(this.#pending, producerId, left);
   }
 
-  /** Removes one producer, or all, from the open transactions of a partition. */
+  /** Removes a producer from a partition's open transactions, or all producers if `producerId` is null. */
   #close({ groupId, topic, partition }: OffsetKey, producerId: number | null): void {
     const open = this.#open.get(groupId);
     const ofTopic = open?.get(topic);
@@ -157,7 +155,7 @@ export class OffsetStore {
     setOrDelete(this.#open, groupId, topics);
   }
 
-  /** Asserts the invariants that hold between two events. Costs O(groups). */
+  /** Runs in O(groups). */
   checkInvariants(): void {
     let count = 0;
     this.#offsets.view().forEach((topics) => {
