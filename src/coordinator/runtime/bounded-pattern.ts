@@ -15,7 +15,7 @@ const PART = /\\[\s\S]|\[\^?\]?(?:\\[\s\S]|[^\]\\])*\]|\{(\d+)(?:,(\d*))?\}|[\s\
  */
 export function boundedPattern(text: string, { maxLength, maxProgramSize }: PatternBounds): RE2JS | string {
   if (text.length > maxLength) return `it has more than ${maxLength} characters`;
-  const tooLarge = 'it compiles to too large a program';
+  const tooLarge = 'its compiled program is too large';
   // Estimate the size first, because compiling a million instructions would take a second.
   if (roughSize(text) > 2 * maxProgramSize) return tooLarge;
   let pattern: RE2JS;

@@ -40,7 +40,10 @@ export function recordType<K extends MessageSpec, V extends MessageSpec>(
   valueSchema: V,
   writtenVersion: number,
 ): RecordType<K, V> {
-  assert(keySchema.apiKey === valueSchema.apiKey, `${keySchema.name} is the key of ${valueSchema.name}`);
+  assert(
+    keySchema.apiKey === valueSchema.apiKey,
+    `${keySchema.name} must be the key schema of ${valueSchema.name}`,
+  );
   return { keySchema, valueSchema, writtenVersion };
 }
 
@@ -72,7 +75,7 @@ export class RecordTypes {
   constructor(types: readonly RecordType[]) {
     for (const type of types) {
       const number = type.keySchema.apiKey as number;
-      assert(!this.#byNumber.has(number), `type ${number} is there once`);
+      assert(!this.#byNumber.has(number), `duplicate record type ${number}`);
       this.#byNumber.set(number, type);
     }
   }
@@ -84,13 +87,13 @@ export class RecordTypes {
    */
   decode(key: Buffer, value: Buffer | null): CoordinatorRecord | null {
     if (key.length < TYPE_BYTES)
-      throw new ProtocolError('length', 'the key of a coordinator record has no type');
+      throw new ProtocolError('length', 'coordinator record key is too short to contain a type');
     const type = this.#byNumber.get(key.readInt16BE(0));
     if (type === undefined) return null;
     const decodedKey = codecOf(type.keySchema, 0).decode(key, TYPE_BYTES);
     if (value === null) return { type, key: decodedKey, value: null, version: type.writtenVersion };
     if (value.length < VERSION_BYTES) {
-      throw new ProtocolError('length', `the value of ${type.valueSchema.name} has no version`);
+      throw new ProtocolError('length', `${type.valueSchema.name} is too short to contain a version`);
     }
     const version = value.readInt16BE(0);
     return {

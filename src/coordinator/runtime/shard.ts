@@ -106,13 +106,13 @@ export class Shard<C extends Coordinator> {
 
   /** Replays a record during loading. */
   replay(record: CoordinatorRecord, offset: number, producerId: number): void {
-    assert(this.#state === 'loading', 'only a shard that loads replays the log');
+    assert(this.#state === 'loading', 'replay requires the loading state');
     this.coordinator.replay(record, offset, producerId);
   }
 
   /** Replays a transaction marker during loading. */
   replayTransactionEnd(producerId: number, committed: boolean): void {
-    assert(this.#state === 'loading', 'only a shard that loads replays the log');
+    assert(this.#state === 'loading', 'replay requires the loading state');
     this.coordinator.replayTransactionEnd(producerId, committed);
   }
 
@@ -123,7 +123,7 @@ export class Shard<C extends Coordinator> {
    * @param highWatermark exclusive end offset of the committed records
    */
   loaded(endOffset: number, highWatermark: number, now: Now): void {
-    assert(this.#state === 'loading', 'a shard is loaded once');
+    assert(this.#state === 'loading', 'shard must be loaded only once');
     this.#setNow(now);
     this.#timeline.snapshot(endOffset);
     this.#state = 'active';
@@ -464,19 +464,22 @@ export class Shard<C extends Coordinator> {
     const endOffset = Math.max(this.#committedEndOffset, this.#loadedEndOffset);
     if (endOffset === this.#nextOffset) return map.view();
     const view = this.#timeline.viewAt(map, endOffset);
-    assert(view !== null, 'what is committed has a snapshot');
+    assert(view !== null, 'committed offset must have a snapshot');
     return view;
   }
 
   checkInvariants(): void {
-    assert(this.#committedEndOffset <= this.#writtenEndOffset, 'what is committed is written');
+    assert(
+      this.#committedEndOffset <= this.#writtenEndOffset,
+      'committed offset must not exceed the written offset',
+    );
     if (this.#state !== 'active') return;
     let endOffset = this.#writtenEndOffset;
     for (const batch of this.#unwritten()) {
-      assert(batch.baseOffset === endOffset, 'batches follow one another');
+      assert(batch.baseOffset === endOffset, 'batch offsets must be contiguous');
       endOffset = batch.endOffset;
     }
-    assert(endOffset === this.#nextOffset, 'what is replayed is written or on its way');
+    assert(endOffset === this.#nextOffset, 'every replayed record must be written or queued');
     this.coordinator.checkInvariants();
   }
 }

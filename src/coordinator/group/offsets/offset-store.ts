@@ -159,12 +159,12 @@ export class OffsetStore {
   checkInvariants(): void {
     let count = 0;
     this.#offsets.view().forEach((topics) => {
-      assert(topics.size > 0, 'a group without offsets has no entry');
+      assert(topics.size > 0, 'a group without offsets must have no entry');
       topics.forEach((partitions) => {
         count += partitions.size;
       });
     });
-    assert(count === this.#count.value, 'offsets are counted');
+    assert(count === this.#count.value, 'offset count must match the stored offsets');
   }
 }
 
