@@ -1,63 +1,56 @@
-/** What users have set: names and texts with where they come from, in layers, not yet looked at. */
+/** Raw, unvalidated settings. Each records its origin, and layers of settings can be merged. */
 import { BrokerError } from '../base/broker-error.ts';
 import { printable } from '../base/printable.ts';
 
-/** One setting. */
 export interface Setting {
   readonly text: string;
-  /** Where it was set, for messages: `server.properties, line 3`, `KAFKA_NODE_ID`, `--set`. */
+  /** Where the value was set, for messages: `server.properties, line 3`, `KAFKA_NODE_ID` or `--set`. */
   readonly origin: string;
-  /** True if `origin` is a variable of the environment. */
+  /** True if `origin` is an environment variable. */
   readonly isVariable?: boolean;
   /** True for a dynamic config, which is stored in the cluster metadata. */
   readonly isDynamic?: boolean;
-  /** What to tell the operator about a value that they did not choose. */
+  /** A warning to log when the value was chosen on the operator's behalf. */
   readonly warning?: string;
-  /** Where the same source set the name before, to another value. */
+  /** The origin of an earlier, different value for this name in the same source. */
   readonly earlierOrigin?: string;
-  /**
-   * For a value with variables of `config.providers`: the text as it was written, which is all that messages
-   * show.
-   */
+  /** The value before `config.providers` variables were resolved. Messages show only this form. */
   readonly written?: string;
-  /** What the variables stand for; no message may repeat it. */
+  /** The values that the variables resolved to. They must never appear in a message. */
   readonly secrets?: readonly string[];
 }
 
-/** Origin of what nobody has set: the development profile. */
+/** The origin of the development profile's defaults. */
 export const DEVELOPMENT_ORIGIN = 'development profile';
 
-/** Settings by name. */
 export type Settings = ReadonlyMap<string, Setting>;
 
-/** Lays settings over each other; a later layer wins. */
+/** Merges layers of settings; later layers take precedence. */
 export function overlay(...layers: readonly Settings[]): Settings {
   return new Map(layers.flatMap((layer) => [...layer]));
 }
 
-/** Settings of one origin. */
 export function settingsFrom(values: Readonly<Record<string, string>>, origin: string): Settings {
   return new Map(Object.entries(values).map(([name, text]) => [name, { text, origin }]));
 }
 
-/** Longest value that a message repeats. */
+/** Maximum length of a value quoted in a message. */
 const MAX_SHOWN_LENGTH = 200;
 
 /**
- * A complaint about a setting, complete in itself: `log.roll.hours = "0" (KAFKA_LOG_ROLL_HOURS) is not valid;
+ * Formats a complete error message, for example: `log.roll.hours = "0" (KAFKA_LOG_ROLL_HOURS) is not valid;
  * allowed: 1 or more`.
  */
 export function complaint(name: string, setting: Setting, problem: string): string {
   return `${name} = "${shownText(setting)}" (${setting.origin}) is not valid; ${problem}`;
 }
 
-/** What stands for a secret in messages. */
 const HIDDEN = '[hidden]';
 
-/** Shorter values of variables are numbers and flags, not secrets. */
+/** Shorter values are assumed to be numbers or flags rather than secrets. */
 const MIN_SECRET_LENGTH = 4;
 
-/** A message without anything that variables of `config.providers` stand for, in whatever case it comes. */
+/** Masks every value that a config provider resolved, ignoring case. */
 export function withoutSecrets(settings: Settings, message: string): string {
   const secrets = [...settings.values()]
     .flatMap((setting) => setting.secrets ?? [])
@@ -70,14 +63,12 @@ export function withoutSecrets(settings: Settings, message: string): string {
   );
 }
 
-/** The text of a setting as messages may show it. */
+/** Returns the value in a form that is safe to print. */
 export function shownText(setting: Setting): string {
   return printable(setting.written ?? setting.text, MAX_SHOWN_LENGTH);
 }
 
-/**
- * Adds a setting to those of the same source; a later one of the same name wins, and remembers the earlier.
- */
+/** Adds a setting from a single source. A duplicate replaces the earlier value and records its origin. */
 export function addSetting(settings: Map<string, Setting>, name: string, setting: Setting): void {
   const earlier = settings.get(name);
   const differs = earlier !== undefined && earlier.text !== setting.text;
@@ -85,7 +76,7 @@ export function addSetting(settings: Map<string, Setting>, name: string, setting
   settings.set(name, differs ? { ...setting, earlierOrigin: earlier.origin } : setting);
 }
 
-/** The error that stops a start. Its message has one line per problem. */
+/** Creates the error that aborts startup, with one line per problem. */
 export function configError(problems: readonly string[]): BrokerError {
   return new BrokerError('CONFIG_INVALID', problems.join('\n'));
 }

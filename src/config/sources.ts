@@ -1,4 +1,7 @@
-/** The layers of settings, lowest first: development profile, container image, file, environment, flags. */
+/**
+ * Merges the configuration sources. From lowest to highest precedence: development profile, container image,
+ * file, environment, flags.
+ */
 import { containerSettings, volumeInUse } from './container.ts';
 import { environmentSettings } from './environment.ts';
 import { developmentSettings } from './development.ts';
@@ -9,33 +12,32 @@ import { type ProviderSources, resolveVariables } from './providers.ts';
 import { brokerConfigs } from './broker-configs.ts';
 import { addSetting, complaint, configError, overlay, type Setting, type Settings } from './settings.ts';
 
-/** Where settings come from. */
 export interface ConfigSources {
-  /** A properties file; null takes the development profile. */
+  /** A properties file, or null to use the development profile. */
   readonly file: { readonly name: string; readonly content: Buffer } | null;
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly flags: ConfigFlags;
-  /** Where `config.providers` look things up; left out, variables stay as they are written. */
+  /** Sources for `config.providers`. If omitted, variables stay unresolved. */
   readonly providers?: ProviderSources;
 }
 
-/** Flags of the command line, as they were typed. */
+/** Unparsed command-line flags. */
 export interface ConfigFlags {
   readonly port?: string | undefined;
   readonly dataDir?: string | undefined;
   readonly adminPort?: string | undefined;
   readonly clusterId?: string | undefined;
-  /** Formats empty data directories. */
+  /** Whether to format empty data directories. */
   readonly format?: boolean | undefined;
   readonly logFormat?: string | undefined;
   readonly logLevel?: string | undefined;
-  /** Each `name=value`; a later one wins. */
+  /** `name=value` assignments; the last one for a name wins. */
   readonly set?: readonly string[] | undefined;
 }
 
 /**
- * The settings of all sources, the more particular ones winning. @throws BrokerError `CONFIG_INVALID` for
- * what cannot be read at all.
+ * Returns the merged settings of all sources.
+ * @throws BrokerError `CONFIG_INVALID` if a source cannot be read or parsed
  */
 export function gatherSettings(sources: ConfigSources): Settings {
   const { file, environment, flags, providers } = sources;
@@ -53,7 +55,7 @@ export function gatherSettings(sources: ConfigSources): Settings {
   return flags.port === undefined ? all : withPort(all, flags.port);
 }
 
-/** Settings of a properties file, the last of each name. */
+/** Parses a properties file. The last value of a duplicate key wins. */
 export function fileSettings(name: string, content: Buffer): Settings {
   const settings = new Map<string, Setting>();
   for (const { key, value, line } of parseProperties(decodePropertiesFile(content), name)) {
@@ -62,7 +64,7 @@ export function fileSettings(name: string, content: Buffer): Settings {
   return settings;
 }
 
-/** Flags that stand for one setting each. */
+/** Flags that map directly to one setting. */
 const FLAGS = [
   ['dataDir', '--data-dir', 'log.dirs'],
   ['adminPort', '--admin-port', 'odradek.admin.port'],
@@ -88,9 +90,8 @@ function flagSettings(flags: ConfigFlags): Settings {
 }
 
 /**
- * Gives the first listener that is not the controllers' another port, and its advertised address too where
- * that had the same one. Other ways of writing `listeners` are left for the check of the whole to complain
- * about.
+ * Applies `--port` to the first broker listener, and to its advertised endpoint if that had the same port.
+ * Malformed listeners are left for `BrokerConfig` to report.
  */
 function withPort(settings: Settings, text: string): Settings {
   const origin = '--port';

@@ -1,25 +1,22 @@
-/** Files with keys and certificates, which listeners may change to while a node runs. */
+/** Restricts the keystore and truststore files that a dynamic config can point a listener to. */
 import { posix } from 'node:path';
 
-/** Settings with the path of such a file. */
 const STORE_FILES = ['ssl.keystore.location', 'ssl.truststore.location'] as const;
 
-/** A setting with the path of such a file. */
 export type StoreFileName = (typeof STORE_FILES)[number];
 
-/** A configuration that tells the values of single listeners. */
+/** The subset of `BrokerConfig` that reads per-listener values. */
 interface ListenerReader {
   getForListener(listenerName: string, name: StoreFileName): string | null;
 }
 
-/** True for a setting with the path of such a file. */
 export function namesStoreFile(name: string): name is StoreFileName {
   return STORE_FILES.some((known) => known === name);
 }
 
 /**
- * True for a file that a client may have a listener take: one beside a file that the node's own configuration
- * names for it. No client makes a node read anything else on its machine.
+ * Whether a client may point a listener at `path`. The file must be in the same directory as the listener's
+ * statically configured keystore or truststore, so that clients cannot make the node read arbitrary files.
  */
 export function mayTakeStoreFile(atStart: ListenerReader, listenerName: string, path: string): boolean {
   const directory = directoryOf(path);
@@ -30,8 +27,8 @@ export function mayTakeStoreFile(atStart: ListenerReader, listenerName: string, 
 }
 
 /**
- * Why a listener cannot take the files that `next` names for it, for the client's eyes; null if it can. Those
- * of `current` are no reason.
+ * Returns an error message for the client if `next` names a file that the listener may not use, or null
+ * otherwise. Paths that are unchanged from `current` are not checked.
  */
 export function storeFileProblem(
   listenerName: string,

@@ -1,6 +1,6 @@
 /**
- * What Kafka's configs can ask for and this version does not do, as far as the safety of data or access hangs
- * on it: that stops the start. Settings that merely do nothing are in `effects.ts`.
+ * Rejects Kafka features that this version lacks when ignoring them would endanger data or access control.
+ * Settings that merely have no effect are listed in `ignored-configs.ts`.
  */
 import { missingAssignors } from './assignors.ts';
 import { authorizerProblem } from './authorizers.ts';
@@ -11,7 +11,7 @@ import type { QuorumVoter } from './quorum-voters.ts';
 import { quorumProblems } from './quorum-rules.ts';
 import { selectorProblem } from './replica-selector.ts';
 
-/** Settings that cannot be honoured: of which config, and why. */
+/** Returns the unsupported settings as pairs of config name and problem. */
 export function findUnsupported(
   config: ConfigReader,
   listeners: NodeListeners,

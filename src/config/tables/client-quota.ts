@@ -1,7 +1,7 @@
 import { double, int, LONG_MAX, long } from '../definition.ts';
 import { atLeast } from '../rules.ts';
 
-/** Quotas of a user, a client id, or a pair of both. */
+/** Quotas for a user, a client id, or a combination of both. */
 export const clientQuotaConfigs = {
   consumer_byte_rate: long({
     default: LONG_MAX,
@@ -25,7 +25,7 @@ export const clientQuotaConfigs = {
   }),
 };
 
-/** Quotas of an IP address. */
+/** Quotas for an IP address. */
 export const ipQuotaConfigs = {
   connection_creation_rate: int({
     default: 2_147_483_647,

@@ -3,16 +3,15 @@ import { type ConfigDefinition, int, string } from '../definition.ts';
 import { atLeast, oneOf, shareOffsetReset } from '../rules.ts';
 import type { ConfigValue } from '../values.ts';
 
-/** A config of groups. */
 export interface GroupConfigDefinition<V extends ConfigValue | null = ConfigValue | null>
   extends ConfigDefinition<V> {
-  /** Broker configs that give the default and the bounds; null where there is none. */
+  /** The broker configs that supply the default and the bounds, or null if there is none. */
   readonly serverDefault: BrokerConfigName | null;
   readonly serverMin: BrokerConfigName | null;
   readonly serverMax: BrokerConfigName | null;
 }
 
-/** Configs of one group, each with the broker configs that give its default and its bounds. */
+/** Configs that can be set dynamically on an individual group. */
 export const dynamicGroupConfigs = {
   'consumer.heartbeat.interval.ms': {
     serverDefault: 'group.consumer.heartbeat.interval.ms',
@@ -137,5 +136,4 @@ export const dynamicGroupConfigs = {
   },
 } satisfies Readonly<Record<string, GroupConfigDefinition>>;
 
-/** A name in `dynamicGroupConfigs`. */
 export type GroupConfigName = keyof typeof dynamicGroupConfigs;

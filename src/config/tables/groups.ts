@@ -1,7 +1,7 @@
 import { int, list, long, short, string } from '../definition.ts';
 import { atLeast, oneOf, oneOfIgnoringCase } from '../rules.ts';
 
-/** Configs of the group coordinator: classic, consumer and streams groups, committed offsets. */
+/** Group coordinator configs: classic, consumer and streams groups, and committed offsets. */
 export const groupConfigs = {
   'group.consumer.assignors': list({
     default: 'uniform,range',

@@ -1,7 +1,7 @@
 import { LONG_MAX, boolean, int, list, long, string } from '../definition.ts';
 import { atLeast, nonEmptyList, oneOf } from '../rules.ts';
 
-/** Configs of roles, of the controller quorum and of the metadata log. */
+/** Configs for process roles, the controller quorum and the metadata log. */
 export const kraftConfigs = {
   'broker.heartbeat.interval.ms': int({
     default: 2000,

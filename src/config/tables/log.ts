@@ -1,7 +1,7 @@
 import { LONG_MAX, boolean, double, int, javaClass, list, long, string } from '../definition.ts';
 import { atLeast, between, oneOf } from '../rules.ts';
 
-/** Configs of partition logs and of the cleaner; topics override many of them. */
+/** Configs for partition logs and the log cleaner. Topics can override many of them. */
 export const logConfigs = {
   'alter.config.policy.class.name': javaClass({
     default: null,

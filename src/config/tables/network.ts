@@ -1,7 +1,7 @@
 import { int, list, long, string } from '../definition.ts';
 import { atLeast } from '../rules.ts';
 
-/** Configs of listeners, sockets and connections. */
+/** Configs for listeners, sockets and connections. */
 export const networkConfigs = {
   'advertised.listeners': list({
     default: null,

@@ -1,7 +1,7 @@
 import { boolean, int, list, string } from '../definition.ts';
 import { between, nonEmptyString, oneOf, orExactly } from '../rules.ts';
 
-/** Configs that Kafka does not have; all begin with `odradek.`. */
+/** Odradek-specific configs. All names start with `odradek.`. */
 export const odradekConfigs = {
   'odradek.admin.host': string({
     default: '127.0.0.1',

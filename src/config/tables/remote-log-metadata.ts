@@ -2,7 +2,7 @@ import { int, long, short } from '../definition.ts';
 import { atLeast } from '../rules.ts';
 
 /**
- * Configs of the store of remote segments' metadata; in a file they stand behind the prefix `rlmm.config.`.
+ * Configs for the remote log metadata manager. In a properties file they are prefixed with `rlmm.config.`.
  */
 export const remoteLogMetadataConfigs = {
   'remote.log.metadata.consume.wait.ms': long({

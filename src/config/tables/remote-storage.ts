@@ -1,7 +1,7 @@
 import { LONG_MAX, boolean, double, int, long, string } from '../definition.ts';
 import { atLeast, between, nonEmptyString } from '../rules.ts';
 
-/** Configs of tiered storage. */
+/** Tiered storage configs. */
 export const remoteStorageConfigs = {
   'log.local.retention.bytes': long({
     default: -2,

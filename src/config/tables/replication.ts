@@ -1,7 +1,7 @@
 import { LONG_MAX, boolean, int, javaClass, long, string } from '../definition.ts';
 import { atLeast, oneOf } from '../rules.ts';
 
-/** Configs of replication, leadership and quotas. */
+/** Configs for replication, leadership and quotas. */
 export const replicationConfigs = {
   'alter.log.dirs.replication.quota.window.num': int({
     default: 11,

@@ -1,7 +1,7 @@
 import { boolean, double, int, javaClass, list, long, password, short, string } from '../definition.ts';
 import { atLeast, between, oneOf, oneOfIgnoringCase } from '../rules.ts';
 
-/** Configs of TLS, SASL, principals and delegation tokens. */
+/** Configs for TLS, SASL, principals and delegation tokens. */
 export const securityConfigs = {
   'connections.max.reauth.ms': long({
     default: 0,
