@@ -96,7 +96,9 @@ function flagSettings(flags: ConfigFlags): Settings {
 function withPort(settings: Settings, text: string): Settings {
   const origin = '--port';
   if (!/^\d{1,5}$/.test(text) || Number(text) > 65535)
-    throw configError([complaint('port', { text, origin }, 'allowed: 0 to 65535, 0 being any free one')]);
+    throw configError([
+      complaint('port', { text, origin }, 'allowed: 0 to 65535, where 0 selects a free port'),
+    ]);
   const listeners = splitList(settings.get('listeners')?.text ?? brokerConfigs.listeners.defaultText ?? '');
   const controllers = splitList(settings.get('controller.listener.names')?.text ?? '').map((name) =>
     name.toUpperCase(),

@@ -38,7 +38,10 @@ export function storeFileProblem(
     const path = next.getForListener(listenerName, name);
     if (path === null || path === current.getForListener(listenerName, name)) continue;
     if (mayTakeStoreFile(atStart, listenerName, path)) continue;
-    return `listener.name.${listenerName.toLowerCase()}.${name} must name a file beside the one that the configuration of this node names`;
+    return (
+      `listener.name.${listenerName.toLowerCase()}.${name} must be in the same directory as the ` +
+      'statically configured keystore or truststore'
+    );
   }
   return null;
 }

@@ -25,6 +25,6 @@ export function findUnsupported(
   if (selector !== null) problems.push(['replica.selector.class', selector]);
   problems.push(...quorumProblems(config, listeners, voters));
   if (config.get('remote.log.storage.system.enable'))
-    problems.push(['remote.log.storage.system.enable', 'this version has no tiered storage; allowed: false']);
+    problems.push(['remote.log.storage.system.enable', 'tiered storage is not supported; allowed: false']);
   return problems;
 }

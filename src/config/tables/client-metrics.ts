@@ -5,16 +5,18 @@ export const clientMetricsConfigs = {
   'interval.ms': int({
     default: 300_000,
     importance: 'MEDIUM',
-    doc: 'How often a matching client pushes its metrics.',
+    doc: 'Interval at which matching clients push their metrics.',
   }),
   match: list({
     default: '',
     importance: 'MEDIUM',
-    doc: 'Patterns, as attribute=regular expression, all of which a client must match; empty matches every client.',
+    doc:
+      'Patterns of the form attribute=regex. A client must match all of them; an empty list matches ' +
+      'every client.',
   }),
   metrics: list({
     default: '',
     importance: 'MEDIUM',
-    doc: 'Prefixes of the metrics that are asked for; * asks for all.',
+    doc: 'Name prefixes of the metrics to collect; * collects all metrics.',
   }),
 };

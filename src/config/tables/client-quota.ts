@@ -6,22 +6,22 @@ export const clientQuotaConfigs = {
   consumer_byte_rate: long({
     default: LONG_MAX,
     importance: 'MEDIUM',
-    doc: 'Bytes a second that the client may fetch.',
+    doc: 'Maximum rate at which the client may fetch, in bytes per second.',
   }),
   controller_mutation_rate: double({
     default: 2_147_483_647,
     importance: 'MEDIUM',
-    doc: 'Partitions a second that the client may create or delete.',
+    doc: 'Maximum number of partitions per second that the client may create or delete.',
   }),
   producer_byte_rate: long({
     default: LONG_MAX,
     importance: 'MEDIUM',
-    doc: 'Bytes a second that the client may produce.',
+    doc: 'Maximum rate at which the client may produce, in bytes per second.',
   }),
   request_percentage: double({
     default: 2_147_483_647,
     importance: 'MEDIUM',
-    doc: 'Share of the threads that requests of the client may take, 100 being one thread.',
+    doc: 'Percentage of request handling time that the client may use; 100 equals one thread.',
   }),
 };
 
@@ -31,6 +31,6 @@ export const ipQuotaConfigs = {
     default: 2_147_483_647,
     rule: atLeast(0),
     importance: 'MEDIUM',
-    doc: 'New connections a second from the address.',
+    doc: 'Maximum number of new connections per second from the address.',
   }),
 };

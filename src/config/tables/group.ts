@@ -21,7 +21,7 @@ export const dynamicGroupConfigs = {
       default: 5000,
       rule: atLeast(1),
       importance: 'MEDIUM',
-      doc: 'Heartbeat interval given to the members of this consumer group.',
+      doc: 'Heartbeat interval for members of this consumer group.',
     }),
   },
   'consumer.session.timeout.ms': {
@@ -32,7 +32,7 @@ export const dynamicGroupConfigs = {
       default: 45_000,
       rule: atLeast(1),
       importance: 'MEDIUM',
-      doc: 'A member is removed after this long without a heartbeat.',
+      doc: 'Time without a heartbeat after which a member is removed from this consumer group.',
     }),
   },
   'share.auto.offset.reset': {
@@ -43,7 +43,9 @@ export const dynamicGroupConfigs = {
       default: 'latest',
       rule: shareOffsetReset,
       importance: 'MEDIUM',
-      doc: 'Where a share group begins to read a partition: latest, earliest, or by_duration: and an ISO 8601 duration back from now.',
+      doc:
+        'Initial position of a share group in a partition: latest, earliest, or by_duration: followed by ' +
+        'an ISO 8601 duration before the current time.',
     }),
   },
   'share.heartbeat.interval.ms': {
@@ -54,7 +56,7 @@ export const dynamicGroupConfigs = {
       default: 5000,
       rule: atLeast(1),
       importance: 'MEDIUM',
-      doc: 'Heartbeat interval given to the members of this share group.',
+      doc: 'Heartbeat interval for members of this share group.',
     }),
   },
   'share.isolation.level': {
@@ -76,7 +78,9 @@ export const dynamicGroupConfigs = {
       default: 30_000,
       rule: atLeast(1000),
       importance: 'MEDIUM',
-      doc: 'How long a consumer holds an acquired record before others may have it.',
+      doc:
+        'Time that a consumer holds the lock on an acquired record before it can be delivered to another ' +
+        'consumer.',
     }),
   },
   'share.session.timeout.ms': {
@@ -87,7 +91,7 @@ export const dynamicGroupConfigs = {
       default: 45_000,
       rule: atLeast(1),
       importance: 'MEDIUM',
-      doc: 'A member is removed after this long without a heartbeat.',
+      doc: 'Time without a heartbeat after which a member is removed from this share group.',
     }),
   },
   'streams.heartbeat.interval.ms': {
@@ -98,7 +102,7 @@ export const dynamicGroupConfigs = {
       default: 5000,
       rule: atLeast(1),
       importance: 'MEDIUM',
-      doc: 'Heartbeat interval given to the members of this streams group.',
+      doc: 'Heartbeat interval for members of this streams group.',
     }),
   },
   'streams.initial.rebalance.delay.ms': {
@@ -109,7 +113,7 @@ export const dynamicGroupConfigs = {
       default: 3000,
       rule: atLeast(0),
       importance: 'MEDIUM',
-      doc: 'How long the first rebalance of the empty group waits for more members.',
+      doc: 'Time that the first rebalance of an empty group waits for more members to join.',
     }),
   },
   'streams.num.standby.replicas': {
@@ -120,7 +124,7 @@ export const dynamicGroupConfigs = {
       default: 0,
       rule: atLeast(0),
       importance: 'MEDIUM',
-      doc: 'Standby copies of each stateful task.',
+      doc: 'Number of standby replicas for each stateful task.',
     }),
   },
   'streams.session.timeout.ms': {
@@ -131,7 +135,7 @@ export const dynamicGroupConfigs = {
       default: 45_000,
       rule: atLeast(1),
       importance: 'MEDIUM',
-      doc: 'A member is removed after this long without a heartbeat.',
+      doc: 'Time without a heartbeat after which a member is removed from this streams group.',
     }),
   },
 } satisfies Readonly<Record<string, GroupConfigDefinition>>;

@@ -7,46 +7,56 @@ export const odradekConfigs = {
     default: '127.0.0.1',
     rule: nonEmptyString,
     importance: 'MEDIUM',
-    doc: 'Address of the admin port.',
+    doc: 'Address that the admin HTTP server binds to.',
   }),
   'odradek.admin.port': int({
     default: -1,
     rule: orExactly(-1, between(0, 65535)),
     importance: 'MEDIUM',
-    doc: 'Port for /metrics, /healthz and /readyz over HTTP; -1 opens none, 0 takes any free one.',
+    doc:
+      'Port of the admin HTTP server (/metrics, /healthz and /readyz); -1 disables the server and 0 ' +
+      'selects a free port.',
   }),
   'odradek.auto.format': boolean({
     default: false,
     importance: 'MEDIUM',
-    doc: 'Whether empty data directories are formatted at the start; otherwise an unformatted directory is refused, since it may be a disk that failed to mount.',
+    doc:
+      'Whether empty data directories are formatted at startup. If false, an unformatted directory is ' +
+      'rejected because it may be a disk that failed to mount.',
   }),
   'odradek.cluster.id': string({
     default: null,
     rule: nonEmptyString,
     importance: 'MEDIUM',
-    doc: 'Cluster id that a format writes and that an existing directory must have; a random one, or that of the directory, when unset.',
+    doc:
+      'Cluster id to write when formatting and to require of existing directories. If unset, the ' +
+      'existing id is used or a random id is generated.',
   }),
   'odradek.ignored.plugins': list({
     default: '',
     importance: 'LOW',
-    doc: 'Settings that name a Java class, such as principal.builder.class, which this node may run without. Otherwise --check fails on them, and so does startup where ACLs depend on the class.',
+    doc:
+      'Java plugin settings, such as principal.builder.class, that this node may ignore. Any other ' +
+      'configured plugin fails --check, and also fails startup if ACLs depend on it.',
   }),
   'odradek.io': string({
     default: 'addon',
     rule: oneOf('addon', 'portable'),
     importance: 'LOW',
-    doc: 'Implementation of sockets, files and checksums: the native addon where it loads, or plain Node.js.',
+    doc:
+      'I/O implementation for sockets, files and checksums: addon uses the native addon if it loads; ' +
+      'portable uses plain Node.js.',
   }),
   'odradek.log.format': string({
     default: 'auto',
     rule: oneOf('auto', 'human', 'json'),
     importance: 'LOW',
-    doc: 'Form of log lines; auto is human on a terminal and json otherwise.',
+    doc: 'Log output format; auto selects human on a terminal and json otherwise.',
   }),
   'odradek.log.level': string({
     default: 'info',
     rule: oneOf('debug', 'info', 'warn', 'error'),
     importance: 'LOW',
-    doc: 'Least important log lines that are written.',
+    doc: 'Minimum level of log messages to write.',
   }),
 };
