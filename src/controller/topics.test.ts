@@ -14,7 +14,7 @@ function cluster(brokers = 3, configs: Record<string, string> = {}): ControllerH
 
 type Topics = Parameters<typeof createTopics>[0];
 
-/** Error code and message of each topic, in order. */
+/** Sends CreateTopics and returns the name, error code and message of each topic, in order. */
 function outcomes(harness: ControllerHarness, topics: Topics): [string, number, string | null][] {
   const { response, records } = harness.ask(ApiKey.CREATE_TOPICS, createTopics(topics));
   const out = response.topics.map(

@@ -4,43 +4,40 @@ import type { RegisterBrokerRecord } from '../protocol/records/register-broker-r
 import { type MetadataRecordOf, metadataRecord } from './metadata-record.ts';
 import { type MetadataVersion, registerBrokerRecordVersion } from './metadata-version.ts';
 
-/** An address a node is reached at. */
 export interface NodeEndpoint {
   /** Listener name. */
   readonly name: string;
   readonly host: string;
   /** 0..65535. */
   readonly port: number;
-  /** formats §30: 0 PLAINTEXT, 1 SSL, 2 SASL_PLAINTEXT, 3 SASL_SSL. */
+  /** 0 = PLAINTEXT, 1 = SSL, 2 = SASL_PLAINTEXT, 3 = SASL_SSL. */
   readonly securityProtocol: number;
 }
 
-/** Levels of a feature that a node can run with, both inclusive. */
+/** Inclusive range of feature levels that a node supports. */
 export interface SupportedFeature {
   readonly name: string;
   readonly minSupportedVersion: number;
   readonly maxSupportedVersion: number;
 }
 
-/** A registered broker, immutable. */
 export interface BrokerRegistration {
   readonly id: number;
-  /** Random per start of the broker's process. */
+  /** Random id generated each time the broker process starts. */
   readonly incarnationId: Uuid;
-  /** Offset that the RegisterBrokerRecord of this incarnation was given. */
+  /** Offset of this incarnation's first RegisterBrokerRecord. */
   readonly epoch: number;
   readonly endpoints: readonly NodeEndpoint[];
   readonly features: readonly SupportedFeature[];
   readonly rack: string | null;
-  /** A fenced broker leads nothing and is not shown to clients. */
+  /** A fenced broker is hidden from clients and cannot be elected leader. */
   readonly fenced: boolean;
   readonly inControlledShutdown: boolean;
   readonly isMigratingZkBroker: boolean;
-  /** Ids of its online log directories, sorted; empty when unknown (metadata.version below 17). */
+  /** Sorted ids of the online log directories; empty if unknown (metadata.version below 17). */
   readonly logDirs: readonly Uuid[];
 }
 
-/** The state that a RegisterBrokerRecord sets. */
 export function brokerFromRecord(record: Readonly<RegisterBrokerRecord>): BrokerRegistration {
   return {
     id: record.brokerId,
@@ -57,8 +54,8 @@ export function brokerFromRecord(record: Readonly<RegisterBrokerRecord>): Broker
 }
 
 /**
- * The state after a BrokerRegistrationChangeRecord: `fenced` 1 fences, -1 unfences, `inControlledShutdown` 1
- * begins it, 0 leaves each as it is.
+ * Applies a BrokerRegistrationChangeRecord. For `fenced`, 1 fences and -1 unfences. For
+ * `inControlledShutdown`, 1 starts the shutdown. A value of 0 leaves either field unchanged.
  */
 export function mergeBroker(
   broker: BrokerRegistration,
@@ -72,7 +69,7 @@ export function mergeBroker(
   };
 }
 
-/** The record that sets a broker to this state, for registration and snapshots. */
+/** Converts a registration to a record, for both new registrations and snapshots. */
 export function brokerToRecord(
   broker: BrokerRegistration,
   metadataVersion: MetadataVersion,

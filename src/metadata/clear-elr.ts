@@ -3,21 +3,23 @@ import { METADATA_VERSION_FEATURE } from './metadata-version.ts';
 import { ELR_FEATURE, PRODUCT_MARKER } from './supported-features.ts';
 
 /**
- * What a ClearElrRecord adds to the epoch of a partition that it changes. A node must derive the same epoch
- * as the controller that wrote the record, or the controller rejects its AlterPartition requests forever.
+ * Returns the amount by which a ClearElrRecord bumps the epoch of each partition it changes. A node must
+ * derive the same epoch as the controller that wrote the record, or the controller rejects its AlterPartition
+ * requests forever.
  *
- * Kafka's controller adds 1. Released versions of Odradek add 0, and the current one never writes the record.
- * The record does not name its writer, so the result is a guess while both Kafka and a released version are
- * registered. docs/recovery.md describes the repair.
+ * Kafka's controller adds 1. Released versions of Odradek add 0, and the current version never writes the
+ * record. The record does not identify its writer, so the result is a guess while both Kafka and a released
+ * version are registered. See docs/recovery.md for the repair procedure.
  */
 export function clearElrEpochBump(controllers: Iterable<ControllerRegistration>): number {
   return [...controllers].every(isOdradek) ? 0 : 1;
 }
 
 /**
- * True if the active controller is Apache Kafka's, whose AssignReplicasToDirs ignores eligible leader
- * replicas: it clears the partition's ELR and elects no leader from it.
- * @param activeId -1 while it is unknown; every registered controller counts then
+ * Whether the active controller is Apache Kafka, whose AssignReplicasToDirs handler clears the partition's
+ * ELR without electing a leader from it.
+ * @param activeId id of the active controller, or -1 if unknown, in which case all registered controllers are
+ * checked
  */
 export function directoryReportClearsElr({ controllers }: ClusterImage, activeId: number): boolean {
   const active = controllers.get(activeId);
@@ -25,8 +27,9 @@ export function directoryReportClearsElr({ controllers }: ClusterImage, activeId
 }
 
 /**
- * Released versions register without the marker. They list these two features first, whereas Kafka uses hash
- * order. Kafka's snapshots reorder every registration, so in one of those a released version counts as Kafka.
+ * Released versions register without the marker, but they list these two features first, whereas Kafka uses
+ * hash order. A snapshot written by Kafka reorders the features, so a released version in such a snapshot is
+ * mistaken for Kafka.
  */
 function isOdradek({ features }: ControllerRegistration): boolean {
   if (features.some(({ name }) => name === PRODUCT_MARKER.name)) return true;

@@ -15,7 +15,6 @@ import {
 import { type MetadataRecord, metadataRecord } from './metadata-record.ts';
 import { type MetadataVersion, hasControllerRegistration } from './metadata-version.ts';
 
-/** A registered controller, immutable. */
 export interface ControllerRegistration {
   readonly id: number;
   readonly incarnationId: Uuid;
@@ -24,14 +23,11 @@ export interface ControllerRegistration {
   readonly features: readonly SupportedFeature[];
 }
 
-/** The nodes of the cluster, immutable. */
+/** Immutable view of the registered brokers and controllers. */
 export class ClusterImage {
-  /** No node. */
   static readonly EMPTY = new ClusterImage(PersistentMap.empty(), PersistentMap.empty());
 
-  /** By broker id. */
   readonly brokers: PersistentMap<number, BrokerRegistration>;
-  /** By controller id. */
   readonly controllers: PersistentMap<number, ControllerRegistration>;
 
   constructor(
@@ -42,17 +38,15 @@ export class ClusterImage {
     this.controllers = controllers;
   }
 
-  /** The registration of a broker, or undefined. */
   broker(id: number): BrokerRegistration | undefined {
     return this.brokers.get(id);
   }
 
-  /** True if the broker may lead and be shown to clients: registered and not fenced. */
+  /** Whether the broker is registered and unfenced. */
   isUnfenced(id: number): boolean {
     return this.brokers.get(id)?.fenced === false;
   }
 
-  /** Records that make this state. */
   *toRecords(metadataVersion: MetadataVersion): IterableIterator<MetadataRecord> {
     if (hasControllerRegistration(metadataVersion)) {
       for (const controller of byId(this.controllers)) yield controllerToRecord(controller);
@@ -61,11 +55,10 @@ export class ClusterImage {
   }
 }
 
-/** What changed of the nodes. */
+/** Accumulates changes to broker and controller registrations. */
 export class ClusterDelta {
-  /** The new registration of each changed broker, null for one that was unregistered. */
+  /** New registration of each changed broker, or null if it was unregistered. */
   readonly changedBrokers = new Map<number, BrokerRegistration | null>();
-  /** The new registration of each changed controller. */
   readonly changedControllers = new Map<number, ControllerRegistration>();
   readonly #brokers: MutableMap<number, BrokerRegistration>;
   readonly #controllers: MutableMap<number, ControllerRegistration>;
@@ -75,43 +68,40 @@ export class ClusterDelta {
     this.#controllers = image.controllers.toMutable();
   }
 
-  /** The broker with the changes so far, or undefined. */
+  /** Returns the registration including the changes replayed so far. */
   broker(id: number): BrokerRegistration | undefined {
     return this.#brokers.get(id);
   }
 
-  /** A new incarnation of a broker. */
   replayRegister(record: Readonly<RegisterBrokerRecord>): void {
     this.#set(brokerFromRecord(record));
   }
 
-  /** @throws BrokerError when the record does not fit the registration. */
+  /** @throws BrokerError if the broker is unknown or its epoch does not match */
   replayUnregister(record: { readonly brokerId: number; readonly brokerEpoch: number }): void {
     this.#expect('UnregisterBrokerRecord', record.brokerId, record.brokerEpoch);
     this.#brokers.delete(record.brokerId);
     this.changedBrokers.set(record.brokerId, null);
   }
 
-  /** @throws BrokerError when the record does not fit the registration. */
+  /** @throws BrokerError if the broker is unknown or its epoch does not match */
   replayFence(record: { readonly id: number; readonly epoch: number }, fenced: boolean): void {
     const type = fenced ? 'FenceBrokerRecord' : 'UnfenceBrokerRecord';
     this.#set({ ...this.#expect(type, record.id, record.epoch), fenced });
   }
 
-  /** @throws BrokerError when the record does not fit the registration. */
+  /** @throws BrokerError if the broker is unknown or its epoch does not match */
   replayChange(record: Readonly<BrokerRegistrationChangeRecord>): void {
     const broker = this.#expect('BrokerRegistrationChangeRecord', record.brokerId, record.brokerEpoch);
     this.#set(mergeBroker(broker, record));
   }
 
-  /** A new incarnation of a controller. */
   replayController(record: Readonly<RegisterControllerRecord>): void {
     const controller = controllerFromRecord(record);
     this.#controllers.set(controller.id, controller);
     this.changedControllers.set(controller.id, controller);
   }
 
-  /** The nodes with the changes. */
   apply(): ClusterImage {
     return new ClusterImage(this.#brokers.freeze(), this.#controllers.freeze());
   }

@@ -1,7 +1,4 @@
-/**
- * Changes of configs that clients ask for, AlterConfigs and IncrementalAlterConfigs: what is wrong with a
- * request, and what it makes of the present values.
- */
+/** Validates and applies the operations of AlterConfigs and IncrementalAlterConfigs requests. */
 import { ErrorCode } from '../base/errors.ts';
 import { printable } from '../base/printable.ts';
 import { brokerConfigs } from '../config/broker-configs.ts';
@@ -11,35 +8,35 @@ import { dynamicGroupConfigs } from '../config/tables/group.ts';
 import { topicConfigs } from '../config/tables/topic.ts';
 import { ConfigResourceType } from './configurations-image.ts';
 
-/** Operations of IncrementalAlterConfigs, formats §30. */
+/** Protocol codes for IncrementalAlterConfigs operations. */
 export const ConfigOperationType = { SET: 0, DELETE: 1, APPEND: 2, SUBTRACT: 3 } as const;
 
-/** One change of one config. */
 export interface ConfigOperation {
   readonly name: string;
   readonly configOperation: number;
   readonly value: string | null;
 }
 
-/** The changes of one resource. */
+/** All operations on one resource. */
 export interface ConfigAlteration {
   readonly resourceType: number;
   readonly resourceName: string;
   readonly operations: readonly ConfigOperation[];
 }
 
-/** A refusal: a Kafka error code and what the user should know. */
 export interface ConfigRefusal {
   readonly errorCode: ErrorCode;
   readonly errorMessage: string;
 }
 
-/** Longest value in a metadata record, in bytes. */
+/** Maximum size of a string in a metadata record. */
 const MAX_VALUE_BYTES = 32_767;
-/** Longest name of a client that a message repeats. */
+/** Maximum length of a client-supplied config name when it is echoed in an error message. */
 const MAX_SHOWN_LENGTH = 200;
 
-/** Changes that replace all that a resource has, as AlterConfigs wants it. */
+/**
+ * Converts an AlterConfigs request, which replaces all configs of a resource, into SET and DELETE operations.
+ */
 export function replacement(
   present: { keys(): Iterable<string> },
   configs: readonly { readonly name: string; readonly value: string | null }[],
@@ -53,8 +50,8 @@ export function replacement(
 }
 
 /**
- * What is wrong with a request as such, for each of its resources: named twice, a config named twice, a value
- * that is missing.
+ * Checks a request for duplicate resources, duplicate configs, unknown operations and missing values. Returns
+ * an error or null for each resource.
  */
 export function alterationRefusals(alterations: readonly ConfigAlteration[]): (ConfigRefusal | null)[] {
   const counts = new Map<string, number>();
@@ -87,7 +84,8 @@ function operationsRefusal(operations: readonly ConfigOperation[]): ConfigRefusa
 }
 
 /**
- * The configs of a resource after the changes, or why they cannot be made. The request as such has no fault.
+ * Returns a resource's configs after the operations, or an error. The operations must have passed
+ * `validateAlterations`.
  */
 export function applyOperations(
   resourceType: number,
@@ -115,9 +113,7 @@ export function applyOperations(
   return result;
 }
 
-/**
- * A list with elements more or less. Groups and client metrics have no lists that grow, as on Apache Kafka.
- */
+/** Applies APPEND or SUBTRACT. As in Apache Kafka, only topic and broker configs support these operations. */
 function changedList(
   resourceType: number,
   name: string,
@@ -140,7 +136,7 @@ function changedList(
   return [...new Set([...current, ...named])].join(',');
 }
 
-/** The definition of a config, undefined for a name that the resource type does not have. */
+/** Returns undefined if the resource type has no config with this name. */
 export function configDefinition(resourceType: number, name: string): ConfigDefinition | undefined {
   const table = TABLES[resourceType];
   return table !== undefined && Object.hasOwn(table, name) ? table[name] : undefined;

@@ -2,7 +2,7 @@ import { type MutableMap, PersistentMap } from '../base/timeline-map.ts';
 import type { ConfigRecord } from '../protocol/records/config-record.ts';
 import { type MetadataRecord, metadataRecord } from './metadata-record.ts';
 
-/** Config resource types, formats §30. */
+/** Protocol codes for config resource types. */
 export const ConfigResourceType = {
   TOPIC: 2,
   BROKER: 4,
@@ -12,37 +12,35 @@ export const ConfigResourceType = {
 } as const;
 
 /**
- * What a config belongs to: a topic, a broker (name '' for all brokers), a client metrics subscription, a
- * group.
+ * A topic, broker, group or client metrics subscription. The broker name '' selects the cluster-wide
+ * defaults.
  */
 export interface ConfigResource {
   readonly type: number;
   readonly name: string;
 }
 
-/** Config names and values of one resource, only those set dynamically. */
+/** The dynamic configs of one resource. */
 export type ConfigEntries = PersistentMap<string, string>;
 
 const NO_ENTRIES: ConfigEntries = PersistentMap.empty();
 
-/** All dynamic configs, immutable. */
+/** Immutable view of all dynamic configs. */
 export class ConfigurationsImage {
-  /** No config. */
   static readonly EMPTY = new ConfigurationsImage(PersistentMap.empty());
 
-  /** Entries by `configResourceKey`; a resource without entries is not here. */
+  /** Keyed by `configResourceKey`. Resources without dynamic configs are omitted. */
   readonly resources: PersistentMap<string, ConfigEntries>;
 
   constructor(resources: PersistentMap<string, ConfigEntries>) {
     this.resources = resources;
   }
 
-  /** Entries of a resource, possibly none. */
+  /** Returns a resource's dynamic configs, which may be empty. */
   of(type: number, name: string): ConfigEntries {
     return this.resources.get(configResourceKey(type, name)) ?? NO_ENTRIES;
   }
 
-  /** Records that make this state. */
   *toRecords(): IterableIterator<MetadataRecord> {
     for (const [key, entries] of this.resources) {
       const { type, name } = parseConfigResourceKey(key);
@@ -58,7 +56,6 @@ export class ConfigurationsImage {
   }
 }
 
-/** What changed of the configs. */
 export class ConfigurationsDelta {
   /** Keys (`configResourceKey`) of the resources that changed. */
   readonly changedResources = new Set<string>();
@@ -68,7 +65,7 @@ export class ConfigurationsDelta {
     this.#resources = image.resources.toMutable();
   }
 
-  /** A config was set, or removed by the value null. */
+  /** Sets a config, or deletes it if the value is null. */
   replay(record: Readonly<ConfigRecord>): void {
     const key = configResourceKey(record.resourceType, record.resourceName);
     const before = this.#resources.get(key) ?? NO_ENTRIES;
@@ -79,24 +76,23 @@ export class ConfigurationsDelta {
     this.changedResources.add(key);
   }
 
-  /** A topic was removed: its configs go with it. */
+  /** Removes the configs of a deleted topic. */
   removeTopic(name: string): void {
     const key = configResourceKey(ConfigResourceType.TOPIC, name);
     if (this.#resources.delete(key)) this.changedResources.add(key);
   }
 
-  /** The configs with the changes. */
   apply(): ConfigurationsImage {
     return new ConfigurationsImage(this.#resources.freeze());
   }
 }
 
-/** One text for a config resource, such as `2:orders`. */
+/** Returns a map key such as `2:orders`. */
 function configResourceKey(type: number, name: string): string {
   return `${type}:${name}`;
 }
 
-/** The resource that `configResourceKey` made the key of. */
+/** Inverse of `configResourceKey`. */
 export function parseConfigResourceKey(key: string): ConfigResource {
   const colon = key.indexOf(':');
   return { type: Number(key.slice(0, colon)), name: key.slice(colon + 1) };

@@ -10,29 +10,27 @@ import {
 } from './metadata-version.ts';
 import { KRAFT_VERSION_FEATURE } from './supported-features.ts';
 
-/** The finalized features of the cluster, immutable. */
+/** Immutable view of the cluster's finalized features. */
 export class FeaturesImage {
-  /** No feature finalized. */
   static readonly EMPTY = new FeaturesImage(PersistentMap.empty());
 
-  /** Finalized levels > 0 by feature name, `metadata.version` among them if it was ever set. */
+  /** Non-zero levels by feature name, including `metadata.version` once it has been set. */
   readonly levels: PersistentMap<string, number>;
 
   constructor(levels: PersistentMap<string, number>) {
     this.levels = levels;
   }
 
-  /** Level of `metadata.version`. */
   get metadataVersion(): MetadataVersion {
     return this.levels.get(METADATA_VERSION_FEATURE) ?? MINIMUM_METADATA_VERSION;
   }
 
-  /** Finalized level of a feature, 0 if it has none. */
+  /** Returns 0 if the feature is not finalized. */
   level(name: string): number {
     return this.levels.get(name) ?? 0;
   }
 
-  /** Records that make this state; `metadata.version` first, since it decides how the rest is read. */
+  /** Yields `metadata.version` first, since it determines how the other records are read. */
   *toRecords(): IterableIterator<MetadataRecord> {
     const names = [...this.levels.keys()].filter((name) => name !== METADATA_VERSION_FEATURE).sort();
     if (this.levels.has(METADATA_VERSION_FEATURE)) names.unshift(METADATA_VERSION_FEATURE);
@@ -42,9 +40,8 @@ export class FeaturesImage {
   }
 }
 
-/** What changed of the features. */
 export class FeaturesDelta {
-  /** New level by name, 0 for a feature no longer finalized. */
+  /** New level by feature name; 0 if the feature is no longer finalized. */
   readonly changes = new Map<string, number>();
   readonly #image: FeaturesImage;
 
@@ -52,10 +49,11 @@ export class FeaturesDelta {
     this.#image = image;
   }
 
-  /** @throws BrokerError `METADATA_UNSUPPORTED` for a `metadata.version` outside 7..29. */
+  /** @throws BrokerError `METADATA_UNSUPPORTED` if `metadata.version` is outside the supported range */
   replay(record: Readonly<FeatureLevelRecord>): void {
     const { name, featureLevel } = record;
-    // Some versions of Kafka wrote one; the quorum's control records are what counts (KAFKA-18979).
+    // Some Kafka versions wrote this record, but the quorum's control records are authoritative
+    // (KAFKA-18979).
     if (name === KRAFT_VERSION_FEATURE) return;
     if (
       name === METADATA_VERSION_FEATURE &&
@@ -69,12 +67,11 @@ export class FeaturesDelta {
     this.changes.set(name, featureLevel);
   }
 
-  /** Level of `metadata.version` with the changes. */
+  /** The `metadata.version` level including the changes replayed so far. */
   get metadataVersion(): MetadataVersion {
     return this.changes.get(METADATA_VERSION_FEATURE) ?? this.#image.metadataVersion;
   }
 
-  /** The features with the changes. */
   apply(): FeaturesImage {
     return new FeaturesImage(applyChanges(this.#image.levels, this.changes, (level) => level > 0));
   }

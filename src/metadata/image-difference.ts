@@ -10,9 +10,8 @@ import type { RecordTable, TableRecord } from './record-table.ts';
 import type { TopicsImage } from './topics-image.ts';
 
 /**
- * Records that lead from one image to another (but for its provenance), for a node that loads a snapshot
- * while it runs: its subscribers then see what changed, instead of everything. Nothing is said of what is the
- * same on both sides. Removals of a part come before what is new in it.
+ * Yields the records that transform `from` into `to`, ignoring provenance. A running node uses this to load a
+ * snapshot, so that its subscribers see only what changed. Within each sub-image, removals precede additions.
  */
 export function* recordsBetween(from: MetadataImage, to: MetadataImage): IterableIterator<MetadataRecord> {
   const { metadataVersion } = to.features;
@@ -47,7 +46,7 @@ function* featuresBetween(from: FeaturesImage, to: FeaturesImage): IterableItera
   }
 }
 
-/** Controllers are never removed: no record says so. */
+/** Controllers are never removed, because there is no record type for that. */
 function* clusterBetween(
   from: ClusterImage,
   to: ClusterImage,
@@ -103,7 +102,7 @@ function samePartition(a: PartitionRegistration, b: PartitionRegistration): bool
   );
 }
 
-/** Configs of a topic that is removed go with it. */
+/** Emits no removals for the configs of deleted topics, since RemoveTopicRecord deletes them. */
 function* configsBetween(from: MetadataImage, to: MetadataImage): IterableIterator<MetadataRecord> {
   const kept = configsAfterRemovals(from, to);
   for (const [key, entries] of from.configs.resources) {
@@ -126,8 +125,7 @@ function* configsBetween(from: MetadataImage, to: MetadataImage): IterableIterat
 }
 
 /**
- * Tells whether the configs under a key survive the removal of topics: those of a topic do if the topic of
- * that name and id does.
+ * Returns a predicate that is false for the config keys of topics that are deleted between the two images.
  */
 function configsAfterRemovals(from: MetadataImage, to: MetadataImage): (key: string) => boolean {
   return (key) => {

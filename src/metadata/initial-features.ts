@@ -14,13 +14,15 @@ import {
   supportedFeature,
 } from './supported-features.ts';
 
-/** What is asked of the features of a new cluster. */
+/** Requested feature levels for a new cluster. */
 export interface FeatureWishes {
-  /** The level that decides on the defaults of all others; left out, the newest. */
+  /** Determines the defaults of all other features. Defaults to the latest version. */
   readonly metadataVersion?: MetadataVersion;
-  /** Levels in place of defaults, by feature; `metadata.version` may be one of them. */
+  /** Overrides by feature name, which may include `metadata.version`. */
   readonly levels?: ReadonlyMap<string, number>;
-  /** True where the voters are in the log (kraft.version 1), false where the configuration names them. */
+  /**
+   * Whether the voters are stored in the metadata log (kraft.version 1) instead of the static configuration.
+   */
   readonly hasDynamicQuorum: boolean;
 }
 
@@ -28,8 +30,8 @@ export interface FeatureWishes {
 export type FeatureLevels = ReadonlyMap<string, number>;
 
 /**
- * The levels that a new cluster begins with, by the rules of Kafka's `format`.
- * @throws BrokerError `FEATURE_INVALID` for a level that is not supported, or not with the others
+ * Returns the feature levels for a new cluster, following the rules of Kafka's `format` command.
+ * @throws BrokerError `FEATURE_INVALID` if a level is unsupported or conflicts with another setting
  */
 export function initialFeatureLevels(wishes: FeatureWishes): FeatureLevels {
   const { levels: given = new Map<string, number>(), hasDynamicQuorum } = wishes;
@@ -53,8 +55,8 @@ export function initialFeatureLevels(wishes: FeatureWishes): FeatureLevels {
 }
 
 /**
- * The records of these levels as format puts them into `bootstrap.checkpoint` (formats §31): of features that
- * are on, but for `kraft.version`, which is a control record of the quorum.
+ * Returns the records that `format` writes to `bootstrap.checkpoint`. Disabled features are omitted, as is
+ * `kraft.version`, which is stored in a Raft control record.
  */
 export function featureLevelRecords(levels: FeatureLevels): MetadataRecord[] {
   return [...levels]

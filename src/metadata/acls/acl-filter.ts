@@ -1,15 +1,12 @@
 import { type Acl, PatternType, WILDCARD } from './acl-index.ts';
 
-/** "Any" as resource type, operation and permission of a filter (formats §30). */
+/** Filter code that matches any resource type, operation or permission type. */
 export const ANY = 1;
-/** Greatest code of a resource type. */
 export const MAX_RESOURCE_TYPE = 7;
-/** Greatest code of an operation. */
 export const MAX_OPERATION = 15;
-/** Greatest code of a permission. */
 export const MAX_PERMISSION = 3;
 
-/** Which access rights are meant. Null stands for any text. */
+/** Selects ACLs. A null string field matches any value. */
 export interface AclFilter {
   readonly resourceTypeFilter: number;
   readonly resourceNameFilter: string | null;
@@ -20,7 +17,6 @@ export interface AclFilter {
   readonly permissionType: number;
 }
 
-/** True for an access right that the filter means. */
 export function matchesAcl(filter: AclFilter, acl: Omit<Acl, 'id'>): boolean {
   return (
     isMeant(filter.resourceTypeFilter, acl.resourceType) &&
@@ -32,7 +28,7 @@ export function matchesAcl(filter: AclFilter, acl: Omit<Acl, 'id'>): boolean {
   );
 }
 
-/** Why a filter can match nothing, or null. */
+/** Returns an error message if the filter contains an unknown code, or null. */
 export function filterProblem(filter: AclFilter): string | null {
   const { resourceTypeFilter, patternTypeFilter, operation, permissionType } = filter;
   const isPattern =
@@ -51,7 +47,8 @@ function isMeant(wanted: number, value: number): boolean {
 }
 
 /**
- * `MATCH` means all patterns that the named resource falls under; others mean the pattern of that very name.
+ * `MATCH` selects every pattern that applies to the named resource. Other pattern types compare names
+ * exactly.
  */
 function matchesPattern(
   { patternTypeFilter, resourceNameFilter: name }: AclFilter,

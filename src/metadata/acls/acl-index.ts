@@ -2,32 +2,31 @@ import { PersistentMap } from '../../base/timeline-map.ts';
 import type { TableRecord } from '../record-table.ts';
 import { NameTree } from './name-tree.ts';
 
-/** One access right, or the denial of one. */
+/** An access control entry, which either allows or denies an operation. */
 export type Acl = TableRecord<'AccessControlEntryRecord'>['value'];
 
-/** Pattern types of resources (formats §30). */
+/** Protocol codes for resource pattern types. */
 export const PatternType = { ANY: 1, MATCH: 2, LITERAL: 3, PREFIXED: 4 } as const;
 
-/** Name of a literal pattern that stands for every resource of its type. */
+/** A literal pattern with this name matches every resource of its type. */
 export const WILDCARD = '*';
 
-/** How many entries a name has, of all principals. */
+/** Number of ACLs with a given resource name, across all principals. */
 interface EntryCounts {
   readonly literal: number;
   readonly prefixed: number;
 }
 
 /**
- * Access rights by whom and what they are about. Immutable: a change shares what it does not touch, and
- * finding those for a resource costs the length of its name.
+ * Immutable index of ACLs by principal and resource. Updates share unchanged structure, and the cost of a
+ * lookup is proportional to the length of the resource name.
  */
 export class AclIndex {
-  /** Without entries. */
   static readonly EMPTY = new AclIndex(PersistentMap.empty(), PersistentMap.empty());
 
-  /** Entries by `ownerKey`, then by the name in their pattern. */
+  /** ACLs by `principalKey`, then by pattern name. */
   readonly #owned: PersistentMap<string, NameTree<readonly Acl[]>>;
-  /** By resource type, then by the name in the pattern. */
+  /** ACL counts by resource type, then by pattern name. */
   readonly #counts: PersistentMap<number, NameTree<EntryCounts>>;
 
   private constructor(
@@ -38,17 +37,17 @@ export class AclIndex {
     this.#counts = counts;
   }
 
-  /** The index with an entry that it does not have. */
+  /** Returns a copy with `acl` added. It must not already be in the index. */
   with(acl: Acl): AclIndex {
     return this.#changed(acl, (acls) => [...acls, acl], 1);
   }
 
-  /** The index without an entry that it has; others about the same resource and principal stay. */
+  /** Returns a copy with `acl` removed. It must be in the index. */
   without(acl: Acl): AclIndex {
     return this.#changed(acl, (acls) => acls.filter(({ id }) => id !== acl.id), -1);
   }
 
-  /** Calls `visit` for each entry of a principal whose pattern matches the resource. */
+  /** Calls `visit` for each of the principal's ACLs whose pattern matches the resource. */
   visit(resourceType: number, principal: string, resourceName: string, visit: (acl: Acl) => void): void {
     const tree = this.#owned.get(ownerKey(resourceType, principal));
     if (tree === undefined) return;
@@ -59,13 +58,13 @@ export class AclIndex {
     for (const acl of tree.get(WILDCARD) ?? []) if (acl.patternType === PatternType.LITERAL) visit(acl);
   }
 
-  /** Entries of a principal about resources of a type. */
+  /** Yields the principal's ACLs for a resource type. */
   *of(resourceType: number, principal: string): IterableIterator<Acl> {
     const tree = this.#owned.get(ownerKey(resourceType, principal));
     if (tree !== undefined) for (const acls of tree.values()) yield* acls;
   }
 
-  /** True if the pattern of any entry, whoever's it is, matches the resource. */
+  /** Whether any ACL, for any principal, matches the resource. */
   covers(resourceType: number, resourceName: string): boolean {
     const tree = this.#counts.get(resourceType);
     if (tree === undefined) return false;
@@ -76,7 +75,7 @@ export class AclIndex {
     return found;
   }
 
-  /** True if there is an entry that says the same, under whatever id. */
+  /** Whether an equivalent ACL exists, ignoring ids. */
   has(acl: Omit<Acl, 'id'>): boolean {
     const acls = this.#owned.get(ownerKey(acl.resourceType, acl.principal))?.get(acl.resourceName) ?? [];
     return acls.some(

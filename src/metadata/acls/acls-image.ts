@@ -4,9 +4,8 @@ import { AclIndex } from './acl-index.ts';
 
 type AclRecord = TableRecord<'AccessControlEntryRecord'>;
 
-/** All access rights by their ids, with an index that decisions are made on. Immutable. */
+/** Immutable set of all ACLs, keyed by id, with the index used for authorization. */
 export class AclsImage extends RecordTable<'AccessControlEntryRecord'> {
-  /** Without access rights. */
   static readonly EMPTY = new AclsImage(PersistentMap.empty(), AclIndex.EMPTY);
 
   readonly index: AclIndex;
@@ -17,7 +16,6 @@ export class AclsImage extends RecordTable<'AccessControlEntryRecord'> {
   }
 }
 
-/** What changed of the access rights. */
 export class AclsDelta extends RecordTableDelta<'AccessControlEntryRecord'> {
   readonly #image: AclsImage;
 
@@ -26,7 +24,7 @@ export class AclsDelta extends RecordTableDelta<'AccessControlEntryRecord'> {
     this.#image = image;
   }
 
-  /** The access rights with the changes, at a cost of what changed. */
+  /** Updates the index incrementally, in time proportional to the number of changes. */
   override apply(): AclsImage {
     const { records } = super.apply();
     let { index } = this.#image;

@@ -1,15 +1,15 @@
-/** Names that begin alike share a node. `value` is null where a node stands for no name. Immutable. */
+/** An immutable node, shared by all names with the same prefix. `value` is null if no name ends here. */
 interface TreeNode<V> {
-  /** The part of the names between the parent and this node; empty for the root alone. */
+  /** The characters on the edge from the parent. Empty only for the root. */
   readonly label: string;
   readonly value: V | null;
-  /** Ordered by the first characters of their labels, which all differ. */
+  /** Sorted by the first character of the label, which is unique among siblings. */
   readonly children: readonly TreeNode<V>[];
 }
 
 /**
- * An immutable map whose keys are names, in which all names that begin a given one are found on one way down:
- * a radix tree. A lookup costs the length of the name, a change that and the siblings on its way.
+ * An immutable radix tree that finds all stored prefixes of a name in a single descent. A lookup costs O(name
+ * length); an update also copies the child arrays along the path.
  */
 export class NameTree<V> {
   readonly #root: TreeNode<V>;
@@ -18,17 +18,14 @@ export class NameTree<V> {
     this.#root = root;
   }
 
-  /** A tree without names. */
   static empty<V>(): NameTree<V> {
     return new NameTree<V>({ label: '', value: null, children: [] });
   }
 
-  /** True if it has no name. */
   get isEmpty(): boolean {
     return this.#root.value === null && this.#root.children.length === 0;
   }
 
-  /** The value of a name, null if it has none. */
   get(name: string): V | null {
     let found: V | null = null;
     this.visitBeginnings(name, (value, isWhole) => {
@@ -37,7 +34,7 @@ export class NameTree<V> {
     return found;
   }
 
-  /** Calls `visit` for each name that `name` begins with, the shortest first; `isWhole` for `name` itself. */
+  /** Calls `visit` for each stored prefix of `name`, shortest first. `isExact` is true for `name` itself. */
   visitBeginnings(name: string, visit: (value: V, isWhole: boolean) => void): void {
     let node = this.#root;
     let at = 0;
@@ -50,7 +47,7 @@ export class NameTree<V> {
     }
   }
 
-  /** All values, in no order to rely on. */
+  /** Yields all values in unspecified order. */
   *values(): IterableIterator<V> {
     const open = [this.#root];
     for (let node = open.pop(); node !== undefined; node = open.pop()) {
@@ -59,7 +56,7 @@ export class NameTree<V> {
     }
   }
 
-  /** A tree in which `name` has what `update` makes of its value; null stands for none on both sides. */
+  /** Returns a copy in which the value of `name` is replaced by the result of `update`. Null means absent. */
   with(name: string, update: (value: V | null) => V | null): NameTree<V> {
     const way: TreeNode<V>[] = [];
     let node = this.#root;
@@ -78,16 +75,14 @@ export class NameTree<V> {
   }
 }
 
-/**
- * The child that leads on to `name`, of which the first `at` characters are behind; null if there is none.
- */
+/** Returns the child whose label matches `name` at `position`, or null. */
 function childFor<V>(node: TreeNode<V>, name: string, at: number): TreeNode<V> | null {
   if (at === name.length) return null;
   const child = node.children[placeOf(node.children, name.charCodeAt(at))];
   return child !== undefined && name.startsWith(child.label, at) ? child : null;
 }
 
-/** Index of the first child whose label does not begin before `code`. */
+/** Returns the index of the first child whose label starts with a character code of at least `code`. */
 function placeOf(children: readonly TreeNode<unknown>[], code: number): number {
   let low = 0;
   let high = children.length;
@@ -99,7 +94,7 @@ function placeOf(children: readonly TreeNode<unknown>[], code: number): number {
   return low;
 }
 
-/** The node with a name below it to which no child leads on. */
+/** Inserts `rest` below `node`, splitting a child if it shares a prefix. No child's full label may match. */
 function withBranch<V>(node: TreeNode<V>, rest: string, value: V | null): TreeNode<V> {
   if (value === null) return node;
   const leaf: TreeNode<V> = { label: rest, value, children: [] };
@@ -117,7 +112,10 @@ function withBranch<V>(node: TreeNode<V>, rest: string, value: V | null): TreeNo
   return withChild(node, rest, whole);
 }
 
-/** The node with `child` in the place of the one whose label begins as `label`; null removes it. */
+/**
+ * Inserts or replaces the child whose label has the same first character as `label`. A null `child` removes
+ * it.
+ */
 function withChild<V>(node: TreeNode<V>, label: string, child: TreeNode<V> | null): TreeNode<V> {
   const code = label.charCodeAt(0);
   const place = placeOf(node.children, code);
@@ -127,7 +125,7 @@ function withChild<V>(node: TreeNode<V>, label: string, child: TreeNode<V> | nul
   return { ...node, children };
 }
 
-/** A node below the root that stands for no name is there for two children at least. */
+/** Maintains the invariant that a non-root node without a value has at least two children. */
 function shortened<V>(node: TreeNode<V>): TreeNode<V> | null {
   const [only, second] = node.children;
   if (node.value !== null || second !== undefined) return node;

@@ -75,7 +75,10 @@ import type {
 } from '../../protocol/messages/alter-user-scram-credentials.ts';
 import type { InputOf } from '../../protocol/schema.ts';
 
-/** The APIs the controller answers, by API key. A request is as decoded, a response as `encode` takes it. */
+/**
+ * Request and response types of the controller APIs, by API key. Requests are decoder output and responses
+ * are `encode` input.
+ */
 export interface ControllerApis {
   [ApiKey.CREATE_TOPICS]: { request: CreateTopicsRequest; response: InputOf<typeof CreateTopicsResponse> };
   [ApiKey.DELETE_TOPICS]: { request: DeleteTopicsRequest; response: InputOf<typeof DeleteTopicsResponse> };
@@ -153,5 +156,4 @@ export interface ControllerApis {
   };
 }
 
-/** Key of an API the controller answers. */
 export type ControllerApiKey = keyof ControllerApis;

@@ -13,8 +13,8 @@ import type { InputOf } from '../../protocol/schema.ts';
 import type { ForwardContext } from './controller-channel.ts';
 
 /**
- * APIs of the quorum that clients may call through a broker, by API key. A request is as decoded, a response
- * as `encode` takes it.
+ * Request and response types of the quorum APIs that clients can call through a broker, by API key. Requests
+ * are decoder output and responses are `encode` input.
  */
 export interface ClientQuorumApis {
   [ApiKey.DESCRIBE_QUORUM]: {
@@ -28,24 +28,24 @@ export interface ClientQuorumApis {
   };
 }
 
-/** Key of such an API. */
 export type ClientQuorumApiKey = keyof ClientQuorumApis;
 
-/** What became of such a request: the quorum's answer, or an error code where there is none. */
+/** Receives the quorum's response, or an error code and null if there is no response. */
 export type QuorumAnswer<K extends ClientQuorumApiKey> = (
   errorCode: ErrorCode,
   response: ClientQuorumApis[K]['response'] | null,
 ) => void;
 
-/** The quorum as the broker half of its node sees it. */
+/** The broker's interface to the Raft quorum. */
 export interface QuorumChannel {
-  /** Level of `kraft.version`, committed or not; 0 while the quorum is not there. */
+  /** Latest `kraft.version` level, committed or not; 0 while the quorum is unavailable. */
   readonly level: number;
-  /** Node that leads the quorum; -1 while none is known. */
+  /** Id of the quorum leader, or -1 if unknown. */
   readonly leaderId: number;
   /**
-   * Asks the node of the quorum, on behalf of a client that was authorized. `done` is called once, now or
-   * later, if the node goes on; with NOT_CONTROLLER when there is none. The caller has a deadline of its own.
+   * Sends an authorized client request to the quorum. Unless the node shuts down, `done` is called exactly
+   * once, possibly synchronously, with NOT_CONTROLLER if no quorum node is available. The caller must enforce
+   * its own deadline.
    */
   ask<K extends ClientQuorumApiKey>(
     apiKey: K,

@@ -2,24 +2,26 @@ import { ApiKey } from '../../protocol/api-keys.ts';
 import type { ControllerApiKey, ControllerApis } from './controller-apis.ts';
 import type { ControllerAnswer, ControllerChannel, ForwardContext } from './controller-channel.ts';
 
-/** Newest versions of the requests that a node makes for itself. */
+/** API versions used for the node's own requests. */
 const REGISTRATION_VERSION = 4;
 const HEARTBEAT_VERSION = 1;
 const CREATE_TOPICS_VERSION = 7;
 const ALTER_PARTITION_VERSION = 3;
 
-/** A request to the controller. */
 export interface ControllerCall<K extends ControllerApiKey> {
   readonly apiKey: K;
   readonly apiVersion: number;
   readonly body: ControllerApis[K]['request'];
-  /** The client on whose behalf it is made; null when the node makes it for itself. */
+  /** The client for which the request is forwarded, or null for the node's own requests. */
   readonly context: ForwardContext | null;
 }
 
-/** A channel on which every call is a request to the controller, in the newest version. */
+/**
+ * Implements every `ControllerChannel` method with `submit`. The node's own requests use the latest API
+ * version.
+ */
 export abstract class RequestChannel implements ControllerChannel {
-  /** Has the controller answer; `done` is called once, in a later turn. */
+  /** Sends a request to the controller. `done` must be called exactly once, asynchronously. */
   protected abstract submit<K extends ControllerApiKey>(
     call: ControllerCall<K>,
     done: ControllerAnswer<K>,
