@@ -28,7 +28,7 @@ function outcomes(harness: ControllerHarness, topics: Topics): [string, number, 
 const refusal = (harness: ControllerHarness, topic: Topics[number]) =>
   outcomes(harness, [topic])[0]?.slice(1);
 
-test('CreateTopics writes the topic, its configs and its partitions, and answers with what they became', () => {
+test('CreateTopics writes the topic, config and partition records and returns the effective values', () => {
   const harness = cluster(1);
   const configs = [{ name: 'retention.ms', value: '5000' }];
   const { records, response } = harness.ask(
@@ -54,12 +54,12 @@ test('CreateTopics writes the topic, its configs and its partitions, and answers
     readOnly: false,
     isSensitive: false,
   });
-  assert.equal(config('min.insync.replicas')?.configSource, 3, 'the bootstrap set it for the cluster');
+  assert.equal(config('min.insync.replicas')?.configSource, 3, 'bootstrap sets it as a cluster-wide default');
   assert.equal(config('segment.bytes')?.configSource, 5);
   assert.equal(config('internal.segment.bytes'), undefined);
 });
 
-test('-1 takes the defaults of the broker', () => {
+test('a partition count or replication factor of -1 selects the broker default', () => {
   const harness = cluster(3, { 'num.partitions': '4', 'default.replication.factor': '2' });
   const [topic] = harness.ask(ApiKey.CREATE_TOPICS, createTopics([{ name: 'a' }])).response.topics;
   assert.equal(topic?.numPartitions, 4);
@@ -67,7 +67,7 @@ test('-1 takes the defaults of the broker', () => {
   assert.equal(harness.controller.image.topics.byName('a')?.partitionCount, 4);
 });
 
-test('validateOnly answers as if and changes nothing', () => {
+test('validateOnly returns the usual results without creating anything', () => {
   const harness = cluster();
   const { records, response } = harness.ask(
     ApiKey.CREATE_TOPICS,
@@ -81,7 +81,7 @@ test('validateOnly answers as if and changes nothing', () => {
   assert.equal(harness.controller.image.topics.size, 0);
 });
 
-test('names are checked: form, length, existence, collision, duplicates', () => {
+test('topic names are validated for syntax, length, existence, collisions and duplicates', () => {
   const harness = cluster();
   outcomes(harness, [{ name: 'a.b' }, { name: 'taken' }]);
   const names = [
@@ -125,10 +125,10 @@ test('names are checked: form, length, existence, collision, duplicates', () => 
   );
   const remove = { topics: [{ name: 'a.b', topicId: ZERO_UUID }], topicNames: [], timeoutMs: 1 };
   assert.equal(harness.ask(ApiKey.DELETE_TOPICS, remove).response.responses[0]?.errorCode, 0);
-  assert.deepEqual(refusal(harness, { name: 'a_b' }), [0, null], 'the name it collided with is gone');
+  assert.deepEqual(refusal(harness, { name: 'a_b' }), [0, null], 'the colliding topic has been deleted');
 });
 
-test('counts and factors that cannot be are refused', () => {
+test('invalid partition counts and replication factors are rejected', () => {
   const harness = cluster(2);
   assert.deepEqual(refusal(harness, { name: 'a', numPartitions: 0 }), [
     37,
@@ -174,7 +174,7 @@ test('a broker that is shutting down gets no new replicas until it is fenced', (
   assert.deepEqual(refusal(harness, { name: 'b', ...wanted, replicationFactor: 3 }), [0, null]);
 });
 
-test('manual assignments are taken as they are or refused for what is wrong with them', () => {
+test('valid manual assignments are used unchanged and invalid ones are rejected', () => {
   const harness = cluster(3);
   const assign = (name: string, assignments: ReturnType<typeof assigned>, more: object = {}) =>
     refusal(harness, { name, assignments, ...more });
@@ -207,7 +207,7 @@ test('manual assignments are taken as they are or refused for what is wrong with
   assert.match(String(assign('b', assigned([[1]]))?.[1]), /fenced/);
 });
 
-test('bad configs stop their topic and no other', () => {
+test('an invalid config fails only its own topic', () => {
   const harness = cluster();
   const topics = [
     { name: 'a', configs: [{ name: 'retention.ms', value: 'soon' }] },
@@ -222,7 +222,7 @@ test('bad configs stop their topic and no other', () => {
   assert.equal(harness.controller.image.configs.of(2, 'd').get('cleanup.policy'), 'compact');
 });
 
-test('DeleteTopics removes by name and by id, with the configs', () => {
+test('DeleteTopics deletes topics by name or id, along with their configs', () => {
   const harness = cluster(1);
   const configs = [{ name: 'retention.ms', value: '1' }];
   outcomes(
@@ -257,7 +257,7 @@ test('DeleteTopics removes by name and by id, with the configs', () => {
   assert.equal(harness.controller.image.topics.size, 0);
 });
 
-test('DeleteTopics refuses once what is named more than once, and keeps it', () => {
+test('DeleteTopics returns one error for a topic listed more than once and does not delete it', () => {
   const harness = cluster(1);
   outcomes(
     harness,
@@ -293,7 +293,7 @@ test('DeleteTopics refuses once what is named more than once, and keeps it', () 
   assert.deepEqual(old.records, ['RemoveTopicRecord v0 topicId=b']);
 });
 
-test('DeleteTopics is refused where deletion is switched off', () => {
+test('DeleteTopics is rejected if topic deletion is disabled', () => {
   const harness = cluster(1, { 'delete.topic.enable': 'false' });
   outcomes(harness, [{ name: 'a' }]);
   const request = { topics: [{ name: 'a', topicId: ZERO_UUID }], topicNames: ['a'], timeoutMs: 1 };
@@ -303,7 +303,7 @@ test('DeleteTopics is refused where deletion is switched off', () => {
 
 type NewPartitions = ControllerApis[typeof ApiKey.CREATE_PARTITIONS]['request']['topics'][number];
 
-test('CreatePartitions adds after the last partition, at the replication factor of the first', () => {
+test('CreatePartitions appends partitions with the replication factor of partition 0', () => {
   const harness = cluster(3);
   harness.createTopic('a', [[1, 2]]);
   const add = (...topics: Partial<NewPartitions>[]) =>
@@ -330,7 +330,7 @@ test('CreatePartitions adds after the last partition, at the replication factor 
   assert.equal(topic?.partition(4)?.replicas.length, 2);
 });
 
-test('CreatePartitions leaves the topics of coordinators as they are, whose keys are placed by the partition count', () => {
+test('CreatePartitions rejects coordinator topics, whose key placement depends on the partition count', () => {
   const harness = cluster(1);
   for (const name of ['__consumer_offsets', '__transaction_state', '__share_group_state']) {
     harness.createTopic(name, [[1], [1]]);
@@ -348,7 +348,7 @@ test('CreatePartitions leaves the topics of coordinators as they are, whose keys
   }
 });
 
-test('AlterPartition takes what the leader proposes at the epochs of record and nothing else', () => {
+test('AlterPartition accepts only a valid ISR proposed by the leader with the current epochs', () => {
   const harness = cluster(3);
   harness.createTopic('a', [[1, 2, 3]]);
   const { image } = harness.controller;
@@ -393,13 +393,13 @@ test('AlterPartition takes what the leader proposes at the epochs of record and 
     leaderRecoveryState: 0,
     partitionEpoch: 1,
   });
-  assert.equal(code([1, 2, 3]), 95, 'its partition epoch is over');
+  assert.equal(code([1, 2, 3]), 95, 'the partition epoch is stale');
   assert.deepEqual(alter([1, 2], { partitionEpoch: 1 }).records, [], 'nothing changes');
   harness.beat(3, { wantFence: true });
   assert.equal(code([1, 2, 3], { partitionEpoch: 1 }), 107);
 });
 
-test('a leader whose directory is offline loses the partition when it proposes an ISR, and is told so', () => {
+test('AlterPartition from a leader whose directory is offline elects another leader and returns NEW_LEADER_ELECTED', () => {
   const harness = cluster(2);
   harness.createTopic('a', [[1, 2]]);
   const { controller } = harness;

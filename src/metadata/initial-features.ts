@@ -41,7 +41,7 @@ export function initialFeatureLevels(wishes: FeatureWishes): FeatureLevels {
   for (const name of given.keys()) {
     if (supportedFeature(name) !== undefined) continue;
     const names = ADVERTISED_FEATURES.map((feature) => feature.name).sort();
-    throw invalid(`there is no feature ${name}; allowed: ${names.join(', ')}`);
+    throw invalid(`unknown feature ${name}; allowed: ${names.join(', ')}`);
   }
   const levels = new Map([[METADATA_VERSION_FEATURE, metadataVersion]]);
   const others = ADVERTISED_FEATURES.filter(({ name }) => name !== METADATA_VERSION_FEATURE);
@@ -86,18 +86,22 @@ function checkLevel(feature: FeatureDescription, level: number, metadataVersion:
     throw invalid(`${name} ${level} is not supported; allowed: ${minLevel} to ${maxLevel}`);
   if (level > 0 && metadataVersion < neededMetadataVersion)
     throw invalid(
-      `${name} ${level} needs ${METADATA_VERSION_FEATURE} ${neededMetadataVersion} (${releaseOf(neededMetadataVersion)}) or later`,
+      `${name} ${level} requires ` +
+        `${METADATA_VERSION_FEATURE} ${neededMetadataVersion} (${releaseOf(neededMetadataVersion)}) or ` +
+        'later',
     );
 }
 
 function checkKraftVersion(level: number, hasDynamicQuorum: boolean): void {
   if (level === 0 && hasDynamicQuorum)
     throw invalid(
-      `${KRAFT_VERSION_FEATURE} 0 needs the voters in controller.quorum.voters, which is not set; leave the feature out`,
+      `${KRAFT_VERSION_FEATURE} 0 requires controller.quorum.voters, which is not set; set it or omit ` +
+        'the feature',
     );
   if (level > 0 && !hasDynamicQuorum)
     throw invalid(
-      `${KRAFT_VERSION_FEATURE} ${level} keeps the voters in the metadata log, but controller.quorum.voters names them; remove that setting, or leave the feature out`,
+      `${KRAFT_VERSION_FEATURE} ${level} stores the voters in the metadata log and conflicts with ` +
+        'controller.quorum.voters; remove that setting or omit the feature',
     );
 }
 
