@@ -343,7 +343,7 @@ test('CreatePartitions rejects coordinator topics, whose key placement depends o
       });
       assert.deepEqual(records, []);
       assert.equal(response.results[0]?.errorCode, 37);
-      assert.match(response.results[0]?.errorMessage ?? '', /partition count of __\w+ cannot change/);
+      assert.match(response.results[0]?.errorMessage ?? '', /Cannot change the partition count of __\w+/);
     }
   }
 });
