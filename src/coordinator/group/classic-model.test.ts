@@ -23,28 +23,27 @@ type Action =
   | { readonly kind: 'fate'; readonly fate: Fate }
   | { readonly kind: 'restart'; readonly answer: boolean };
 
-/** A consumer that does what the protocol asks of it, one thing at a time. */
+/** A model consumer that follows the classic protocol, with one request in flight at a time. */
 class Consumer {
   readonly #bench: GroupBench;
   readonly #name: string;
   readonly #instance: string | null;
   memberId = '';
   generationId = -1;
-  /** Told of each generation that a leader is given. */
+  /** Called when the consumer is elected leader of a generation. */
   onLed: (generationId: number, members: readonly string[]) => void = () => {};
-  /** What it does next; while it is `parked` it waits. */
+  /** The next request to send, once it is no longer `waiting` for a response. */
   next: 'join' | 'sync' | 'heartbeat' = 'join';
   parked = false;
-  /** Partitions it believes to have, in its generation. */
+  /** The partitions that the consumer believes it owns in its generation. */
   owned: readonly number[] = [];
   alive = true;
   /**
-   * Until when it is a member for sure: it asked something of a stable group, and nothing was disturbed
-   * since.
+   * Time until which the last successful heartbeat guarantees membership, provided that no fault is injected.
    */
   secureUntilMs = 0;
   #members: readonly string[] = [];
-  /** Answers to what an earlier life has asked are not for this one. */
+  /** Used to ignore responses to requests from an earlier incarnation. */
   #life = 0;
 
   constructor(bench: GroupBench, index: number) {
@@ -53,13 +52,13 @@ class Consumer {
     this.#instance = index === 0 ? 'static' : null;
   }
 
-  /** Ends without a word; the next step begins a new one. */
+  /** Stops without leaving the group. The next step starts a new incarnation. */
   crash(): void {
     this.#life++;
     this.#forget('');
   }
 
-  /** The connection is gone, and with it what was parked. */
+  /** Drops the connection and any pending request. */
   disconnected(): void {
     this.#life++;
     if (this.parked && this.next !== 'heartbeat') this.next = 'join';
@@ -74,7 +73,7 @@ class Consumer {
     this.parked = false;
   }
 
-  /** Ends, and is never begun anew. */
+  /** Crashes and never restarts. */
   die(): void {
     this.crash();
     this.alive = false;
@@ -217,7 +216,7 @@ class Consumer {
     );
   }
 
-  /** @param behind how many generations ago it thinks to be */
+  /** @param generationLag how many generations behind the commit claims to be */
   commit(partition: number, offset: number, behind: number, done: (errorCode: ErrorCode) => void): void {
     const partitions = [
       {
@@ -242,15 +241,17 @@ class Consumer {
   }
 }
 
-/** A group, its consumers, and what is known of what they were answered. */
+/** A group, its consumers, and the responses they have received. */
 class Model {
   readonly bench: GroupBench;
   readonly consumers: readonly Consumer[];
-  /** By partition: the last offset that was answered, and those tried since, one of which may count. */
+  /**
+   * For each partition, the last acknowledged offset and the later attempts, any of which may have succeeded.
+   */
   readonly #committed = new Map<number, { answered: number; tried: Set<number> }>();
   #nextOffset = 1;
   #lastGeneration = 0;
-  /** Members by generation, as leaders were told them. */
+  /** The member list that the leader received in each generation. */
   readonly #memberships = new Map<number, string>();
 
   constructor(seed: number) {
@@ -272,7 +273,7 @@ class Model {
         bench.advance(150);
         break;
       case 'lose':
-        // What is done now is not in the log when the broker ends.
+        // The writes of these rounds have not reached the log when the broker crashes.
         for (const next of [
           { kind: 'fate', fate: 'hold' },
           { kind: 'round' },
@@ -291,7 +292,7 @@ class Model {
       case 'restart':
         bench.restart({ answer: action.answer });
         for (const consumer of this.consumers) consumer.disconnected();
-        // What was not in the log may come again otherwise.
+        // Generations that never reached the log may be reused with different members.
         this.#memberships.clear();
         this.#lastGeneration = this.#group()?.generationId ?? 0;
         this.#disturb();
@@ -311,7 +312,9 @@ class Model {
     this.check();
   }
 
-  /** A leader that asks twice is told the same; a static member counts as itself under any id. */
+  /**
+   * Checks that a generation's membership never changes. The static member is the same under any member id.
+   */
   #led(generationId: number, members: readonly string[]): void {
     const told = members
       .map((memberId) => (memberId.startsWith('static-') ? 'static' : memberId))
@@ -326,7 +329,7 @@ class Model {
     return this.consumers.filter(({ alive }) => alive);
   }
 
-  /** A write that fails, or a restart, may take back what made somebody a member. */
+  /** A failed write or a restart may undo a consumer's membership. */
   #disturb(): void {
     for (const consumer of this.consumers) consumer.secureUntilMs = 0;
   }
@@ -361,7 +364,7 @@ class Model {
       assert.ok(group.generationId >= this.#lastGeneration, 'generations never go back');
       this.#lastGeneration = group.generationId;
     } else if (this.bench.log.length === 0) {
-      // It never was in the log, and begins anew if it comes again.
+      // The group never reached the log, so it starts over if it is recreated.
       this.#lastGeneration = 0;
       this.#memberships.clear();
     }
@@ -370,8 +373,8 @@ class Model {
   }
 
   /**
-   * Of those who are in the present generation, no two have a partition; neither do members of the group
-   * itself.
+   * Checks that no partition has two owners, either among consumers of one generation or in the group's
+   * assignment.
    */
   #checkOwners(group: ClassicGroup | null): void {
     const generations = new Map<number, Set<number>>();
@@ -403,7 +406,7 @@ class Model {
     }
   }
 
-  /** Without further trouble everybody works after a session and a rebalance. */
+  /** Once faults stop, the group must stabilize within a few session and rebalance timeouts. */
   settle(): void {
     this.run({ kind: 'fate', fate: 'commit' });
     const endMs = this.bench.nowMs + 2 * SESSION_TIMEOUT_MS + 2 * REBALANCE_TIMEOUT_MS;
@@ -489,7 +492,8 @@ test('whatever members, disks and restarts do: one owner a partition, generation
       const model = new Model(seed);
       for (const each of actions) model.run(each);
       model.settle();
-      // One that dies with the broker is not waited for, though nobody comes in its place.
+      // A member that crashes along with the broker must time out, even though no new member triggers a
+      // rebalance.
       model.run({ kind: 'die', client: 1 });
       model.run({ kind: 'restart', answer: false });
       model.settle();

@@ -10,11 +10,11 @@ import { type Fate, GroupBench } from './group-harness.test.ts';
 import { GROUP_METADATA } from './group-records.ts';
 import type { FetchedGroupAnswer } from './offsets/offset-fetch.ts';
 
-/** Outcomes of a JoinGroup by which a client knows its id. */
+/** JoinGroup results that give the client its member id. */
 const LEARNED: ReadonlySet<number> = new Set([ErrorCode.NONE, ErrorCode.MEMBER_ID_REQUIRED]);
 const UUID_LENGTH = 36;
 
-/** `name=value` words of a command. */
+/** The `name=value` arguments of a command. */
 type Arguments = ReadonlyMap<string, string>;
 
 const NAMES = new Map<number, string>(Object.entries(ErrorCode).map(([name, code]) => [code, name]));
@@ -33,9 +33,11 @@ const NAMES = new Map<number, string>(Object.entries(ErrorCode).map(([name, code
 export class ClassicScript {
   readonly bench: GroupBench;
   #lines: string[] = [];
-  /** The client that joined last with a client or instance id: member ids begin with either. */
+  /**
+   * The client that last joined with each client id or instance id. A member id starts with one of the two.
+   */
   readonly #clients = new Map<string, string>();
-  /** Names by member id, and the present member id of a client. */
+  /** Display names by member id, and each client's current member id. */
   readonly #names = new Map<string, string>();
   readonly #ids = new Map<string, string>();
   #states = new Map<string, string>();
@@ -45,7 +47,7 @@ export class ClassicScript {
     this.bench.onRecord = (record) => this.#lines.push(`  record ${this.#describeRecord(record)}`);
   }
 
-  /** Runs one command; its outcome, a line each. */
+  /** Runs one command and returns its output lines. */
   run(command: string): string[] {
     this.#lines = [];
     const words = command.split(/\s+/);
@@ -122,7 +124,7 @@ export class ClassicScript {
       (shard) => shard.join(caller, request, answer),
       () => {},
     );
-    // Without a delay the first rebalance is due at the next tick.
+    // With no initial delay, the first rebalance completes on the next tick.
     if (this.bench.config.initialRebalanceDelayMs === 0) this.bench.advance(1);
   }
 
@@ -316,7 +318,7 @@ export class ClassicScript {
     if (errorCode !== ErrorCode.NONE) this.#lines.push(`  ${client} failed ${errorName(errorCode)}`);
   }
 
-  // Telling.
+  // Output formatting.
 
   #learn(client: string, memberId: string): void {
     if (memberId === '') return;
@@ -391,7 +393,7 @@ function errorName(errorCode: number | undefined): string {
   return NAMES.get(errorCode ?? 0) ?? String(errorCode);
 }
 
-/** A consumer's subscription, version 0, to one topic. */
+/** Encodes a version 0 subscription to one topic. */
 function subscription(topic: string): Buffer {
   const name = Buffer.from(topic);
   const out = Buffer.alloc(2 + 4 + 2 + name.length + 4);

@@ -8,23 +8,24 @@ import { TopicImage, TopicsImage } from '../../metadata/topics-image.ts';
 
 const { EMPTY } = MetadataImage;
 
-/** A topic of a test: how many partitions, or more about it. */
+/** A test topic: either a partition count or a full description. */
 export type TopicSpec =
   | number
   | { readonly id?: Uuid; readonly partitions: number; readonly racks?: readonly string[] };
 
-/** The id of a topic of a test: its name, filled up. */
+/** Derives a topic id by padding the topic's name. */
 export function topicIdOf(name: string): Uuid {
   return `${name}_`.padEnd(22, 'A');
 }
 
-/** The name in such an id. */
+/** The inverse of `topicIdOf`. */
 export function topicNameOf(topicId: Uuid): string {
   return topicId.replace(/_A*$/, '');
 }
 
 /**
- * Metadata with some topics; each partition has a replica on each rack. @param offset version of the image
+ * Builds a metadata image with the given topics. Each partition has one replica in each of its topic's racks.
+ * @param offset the image version
  */
 export function metadataOf(topics: Readonly<Record<string, TopicSpec>>, offset = 1): MetadataImage {
   const racks = [

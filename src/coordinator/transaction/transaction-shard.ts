@@ -1,7 +1,8 @@
 /**
- * The transactions of one partition of `__transaction_state` (KIP-98, 360, 890; formats §28). An end is
- * decided by a record; only when that is committed are the markers written, and only when all are there is it
- * complete.
+ * The transaction coordinator for one partition of `__transaction_state` (KIP-98, KIP-360, KIP-890;
+ * docs/formats.md §28). A transaction ends in two phases: a PrepareCommit or PrepareAbort record decides the
+ * outcome, markers are written once that record is committed, and the transaction completes when all markers
+ * are written.
  */
 import { assert } from '../../base/assert.ts';
 import { ErrorCode } from '../../base/errors.ts';
@@ -26,7 +27,6 @@ import {
 } from './transaction.ts';
 import { TRANSACTION_LOG, transactionRecord } from './transaction-records.ts';
 
-/** Configs of the coordinator. */
 export interface TransactionConfig {
   /** `transaction.abort.timed.out.transaction.cleanup.interval.ms`. */
   readonly abortIntervalMs: number;
@@ -36,51 +36,52 @@ export interface TransactionConfig {
   readonly idExpirationMs: number;
 }
 
-/** What the coordinator needs of its broker. */
+/** The broker services that the coordinator depends on. */
 export interface TransactionHost {
   /** The finalized `transaction.version`. */
   readonly version: () => number;
   /** True if another broker could be the coordinator. */
   readonly hasOtherReplicas: () => boolean;
-  /** Has the markers of a transaction written; `markersWritten` is called when all are there. */
+  /**
+   * Starts writing a transaction's markers. The host calls `onMarkersWritten` when all of them are written.
+   */
   readonly writeMarkers: (ended: EndedTransaction) => void;
-  /** Another broker writes what markers are still missing. */
+  /** Abandons pending markers; the next coordinator will write them. */
   readonly stopMarkers: () => void;
 }
 
-/** A transaction whose end is decided. */
+/** A transaction whose outcome has been decided. */
 export interface EndedTransaction {
   readonly transactionalId: string;
   readonly producerId: number;
   readonly producerEpoch: number;
   readonly isCommitted: boolean;
   readonly partitions: TransactionPartitions;
-  /** See `Transaction`. */
+  /** See `Transaction.version`. */
   readonly version: number;
 }
 
-/** A producer as a request names it. */
+/** The producer id and epoch sent in a request. */
 export interface ProducerIdentity {
   readonly producerId: number;
   readonly producerEpoch: number;
 }
 
-/** A producer, or why there is none. */
+/** A producer id and epoch, or an error. */
 export interface ProducerAnswer extends ProducerIdentity {
   readonly errorCode: ErrorCode;
 }
 
-/** What InitProducerId asks for. */
 export interface InitRequest {
   readonly transactionalId: string;
   readonly timeoutMs: number;
-  /** The producer as the client knows it; null for a new one. */
+  /** The client's current producer id and epoch; null for a new producer. */
   readonly expected: ProducerIdentity | null;
-  /** An id that nobody has; null until one is asked for with `NEEDS_PRODUCER_ID`. */
+  /** An unused producer id. Null unless a previous attempt returned `NEEDS_PRODUCER_ID`. */
   readonly newProducerId: number | null;
 }
 
-/** The answer to an operation that is to be repeated with a new producer id. */
+/** Tells the caller to allocate a producer id and retry the operation. */
 export const NEEDS_PRODUCER_ID: ProducerAnswer = {
   errorCode: ErrorCode.UNKNOWN_PRODUCER_ID,
   producerId: NONE,
@@ -88,25 +89,27 @@ export const NEEDS_PRODUCER_ID: ProducerAnswer = {
 };
 
 /**
- * The highest epoch. It only fences: no producer is given it, and no transaction starts in it. Logs of older
- * versions and of Apache Kafka may still hold a transaction that is open in this epoch.
+ * The maximum epoch, reserved for fencing: it is never given to a producer and no transaction starts in it.
+ * Logs written by older versions or by Apache Kafka may still contain an open transaction with this epoch.
  */
 const MAX_EPOCH = 0x7fff;
 
-/** No producer can use this transactional id, so its tombstone changes nothing. */
+/** No producer can use this transactional id, so its tombstone is a no-op. */
 const UNUSED_ID = '';
 
-/** See the head of the file. */
 export class TransactionShard implements Coordinator {
   readonly #context: ShardContext;
   readonly #config: TransactionConfig;
   readonly #host: TransactionHost;
   readonly #transactions: TimelineMap<string, Transaction>;
-  /** Those of them that are open. */
+  /** Transactional ids with an open transaction. */
   readonly #ongoing: TimelineMap<string, true>;
-  /** The one thing of a transaction that is not in the log, by the value of its record. */
+  /**
+   * Carries `lastProducerEpoch`, which is not stored in the log, from an operation to the replay of its
+   * record. Keyed by the record's value.
+   */
   readonly #lastEpochs = new WeakMap<object, number>();
-  /** The state that each set of markers was requested for. */
+  /** The transaction state for which each set of markers was requested. */
   readonly #decisions = new WeakMap<EndedTransaction, Transaction>();
   readonly #abortTimer = new CallbackTimer(() => this.#abortTimedOut());
   readonly #expiryTimer = new CallbackTimer(() => this.#expire());
@@ -119,22 +122,22 @@ export class TransactionShard implements Coordinator {
     this.#ongoing = context.timeline.createMap<string, true>();
   }
 
-  /** Transactional ids. */
+  /** Number of transactional ids. */
   get size(): number {
     return this.#transactions.size;
   }
 
-  /** Transactions that are open. */
+  /** Number of open transactions. */
   get openCount(): number {
     return this.#ongoing.size;
   }
 
-  /** What is committed of all transactional ids. */
+  /** Returns the committed state of all transactional ids. */
   committed(): Iterable<readonly [string, Transaction]> {
     return this.#context.committed(this.#transactions);
   }
 
-  /** What is committed of one, undefined without it. */
+  /** Returns the committed state of a transactional id, or undefined if it is unknown. */
   committedOf(transactionalId: string): Transaction | undefined {
     return this.#context.committed(this.#transactions).get(transactionalId);
   }
@@ -142,8 +145,8 @@ export class TransactionShard implements Coordinator {
   // Operations.
 
   /**
-   * Gives a producer its id and epoch, and fences all earlier ones of the same transactional id. A
-   * transaction that one of them left open is aborted first: the client asks again.
+   * Assigns a producer id and epoch, fencing earlier producers with the same transactional id. If a
+   * transaction is still open, it is aborted first and the client must retry.
    */
   initProducerId(request: InitRequest): CoordinatorResult<ProducerAnswer> {
     const { transactionalId, timeoutMs, expected, newProducerId } = request;
@@ -178,7 +181,7 @@ export class TransactionShard implements Coordinator {
         producerEpoch: producerEpoch + 1,
         lastProducerEpoch: expected === null ? NONE : producerEpoch,
       });
-    // The answer to the first attempt was lost.
+    // A retry after the response to the first attempt was lost.
     if (expected.producerEpoch === known.lastProducerEpoch)
       return this.#initialized(transactionalId, {
         ...begun,
@@ -189,7 +192,7 @@ export class TransactionShard implements Coordinator {
     return this.#failed(ErrorCode.PRODUCER_FENCED);
   }
 
-  /** Adds partitions to the transaction of a producer, which begins with the first. */
+  /** Adds partitions to the producer's transaction, starting a new one if none is open. */
   addPartitions(
     transactionalId: string,
     producer: ProducerIdentity,
@@ -215,7 +218,7 @@ export class TransactionShard implements Coordinator {
     return written([this.#record(transactionalId, changed)], ErrorCode.NONE);
   }
 
-  /** Tells which partitions are in the open transaction of a producer, or why it has none. */
+  /** Returns the partitions of the producer's open transaction, or an error if the producer is not valid. */
   verifyPartitions(
     transactionalId: string,
     producer: ProducerIdentity,
@@ -230,9 +233,10 @@ export class TransactionShard implements Coordinator {
   }
 
   /**
-   * Commits or aborts the transaction of a producer; answered when that is decided for good.
-   * @param version by which the client works: from 2 on the answer has a new epoch
-   * @param newProducerId see `InitRequest`
+   * Commits or aborts the producer's transaction. The response is sent once the decision is committed to the
+   * log.
+   * @param version the client's transaction version; from 2 on, the response carries a new epoch
+   * @param newProducerId see `InitProducerIdParams`
    */
   endTransaction(
     transactionalId: string,
@@ -268,8 +272,8 @@ export class TransactionShard implements Coordinator {
   }
 
   /**
-   * All markers of a transaction are written. A late or repeated call must not complete the next transaction,
-   * which may have the same producer id and epoch.
+   * Completes a transaction once all its markers are written. A late or duplicate call must not complete the
+   * next transaction, which may have the same producer id and epoch.
    * @param ended the object that was passed to `writeMarkers`
    */
   markersWritten(ended: EndedTransaction): CoordinatorResult<null> {
@@ -280,7 +284,7 @@ export class TransactionShard implements Coordinator {
     return written([this.#record(transactionalId, done)], null);
   }
 
-  // Responses that change nothing.
+  // Responses that do not change state.
 
   /**
    * Delays a fatal error or a repeated EndTxn response until a no-op record is committed. A deposed
@@ -300,9 +304,9 @@ export class TransactionShard implements Coordinator {
     return this.#rejected(errorCode, { errorCode, producerId: NONE, producerEpoch: NONE });
   }
 
-  // Ends.
+  // Ending transactions.
 
-  /** Aborts the open transaction of a producer, which can do nothing more. */
+  /** Aborts the producer's open transaction and bumps the epoch to fence the producer. */
   #fence(
     transactionalId: string,
     known: Transaction,
@@ -315,8 +319,8 @@ export class TransactionShard implements Coordinator {
   }
 
   /**
-   * Gives a new id to a producer whose timed-out transaction used up the last epoch. The timeout itself does
-   * not rotate the id, so that it never waits for the controller.
+   * Assigns a new producer id after a timed-out transaction exhausted the epochs. The timeout handler does
+   * not rotate the id itself, so that it never has to wait for the controller.
    */
   #rotate(
     transactionalId: string,
@@ -366,8 +370,8 @@ export class TransactionShard implements Coordinator {
   }
 
   /**
-   * Writes the markers once the decision is committed: a client waits for that only so long, but what is in
-   * the log stays decided.
+   * Writes the markers once the decision is committed. The client's request may time out first, but a
+   * decision that reached the log is final, so keep waiting for it.
    */
   #settled(transactionalId: string, ended: Transaction, errorCode: ErrorCode): void {
     if (errorCode === ErrorCode.NONE) return this.#writeMarkers(transactionalId, ended);
@@ -390,7 +394,7 @@ export class TransactionShard implements Coordinator {
   #writeMarkers(transactionalId: string, ended: Transaction): void {
     const { producerId, producerEpoch, partitions } = ended;
     const isCommitted = ended.state === TransactionState.PREPARE_COMMIT;
-    // A marker of version 2 needs a higher epoch than its records, which may already have the highest.
+    // A version 2 marker needs a higher epoch than its records, which may already be at the maximum.
     const version = producerEpoch === MAX_EPOCH ? Math.min(ended.version, 1) : ended.version;
     const markers = { transactionalId, producerId, producerEpoch, isCommitted, partitions, version };
     this.#decisions.set(markers, this.#transactions.get(transactionalId) ?? ended);
@@ -430,7 +434,6 @@ export class TransactionShard implements Coordinator {
     return record;
   }
 
-  /** See `Coordinator`. */
   replay({ type, key, value }: CoordinatorRecord): void {
     assert(type === TRANSACTION_LOG, 'the topic has one type of records');
     const { transactionalId } = key as { readonly transactionalId: string };
@@ -446,12 +449,11 @@ export class TransactionShard implements Coordinator {
     else this.#ongoing.delete(transactionalId);
   }
 
-  /** See `Coordinator`: the topic has no transactional records. */
+  /** The transaction log has no transactional records. */
   replayTransactionEnd(): void {}
 
-  // Time.
+  // Lifecycle and timeouts.
 
-  /** See `Coordinator`. */
   onLoaded(): void {
     const { abortIntervalMs, expiryIntervalMs } = this.#config;
     this.#context.schedule(this.#abortTimer, abortIntervalMs);
@@ -461,12 +463,11 @@ export class TransactionShard implements Coordinator {
     }
   }
 
-  /** See `Coordinator`. */
   onUnloaded(): void {
     this.#host.stopMarkers();
   }
 
-  /** Aborts transactions that are open for longer than their producers have asked for. */
+  /** Aborts transactions that have exceeded their timeout. */
   #abortTimedOut(): void {
     this.#context.schedule(this.#abortTimer, this.#config.abortIntervalMs);
     const { wallMs } = this.#context;
@@ -481,7 +482,7 @@ export class TransactionShard implements Coordinator {
     }
   }
 
-  /** Forgets transactional ids that were not used for long. */
+  /** Deletes transactional ids that have been idle for `transactional.id.expiration.ms`. */
   #expire(): void {
     this.#context.schedule(this.#expiryTimer, this.#config.expiryIntervalMs);
     const { wallMs } = this.#context;
@@ -492,7 +493,6 @@ export class TransactionShard implements Coordinator {
     }
   }
 
-  /** See `Coordinator`. */
   checkInvariants(): void {
     for (const [transactionalId] of this.#ongoing.view())
       assert(
@@ -502,7 +502,7 @@ export class TransactionShard implements Coordinator {
   }
 }
 
-/** The transaction once all its markers are written. */
+/** Returns the transaction's state after all its markers are written. */
 function completed(ended: Transaction): Transaction {
   const rotates = ended.version >= VERSION_WITH_NEW_EPOCHS && ended.nextProducerId !== NONE;
   return {
@@ -519,14 +519,19 @@ function completed(ended: Transaction): Transaction {
   };
 }
 
-/** True if a producer that names itself may go on: it is the present one, or the one before it retries. */
+/**
+ * True if the request has the current producer id, or is a retry with the id from before the last rotation.
+ */
 function isSuccessor(known: Transaction, { producerId, producerEpoch }: ProducerIdentity): boolean {
   return (
     producerId === known.producerId || (producerId === known.previousProducerId && isExhausted(producerEpoch))
   );
 }
 
-/** Who asks is looked at once the last transaction has ended: its end may give the producer another id. */
+/**
+ * The producer is checked only after the previous transaction has completed, because completion may rotate
+ * the producer id.
+ */
 function problemOf(known: Transaction | undefined, producer: ProducerIdentity): ErrorCode {
   if (known === undefined) return ErrorCode.INVALID_PRODUCER_ID_MAPPING;
   if (isEnding(known)) return ErrorCode.CONCURRENT_TRANSACTIONS;

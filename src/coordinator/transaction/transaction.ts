@@ -15,10 +15,9 @@ export const TransactionState = {
   COMPLETE_COMMIT: 4,
   COMPLETE_ABORT: 5,
 } as const;
-/** One of these numbers. */
 export type TransactionState = (typeof TransactionState)[keyof typeof TransactionState];
 
-/** Names of the states as operators read them. */
+/** State names as reported by the admin APIs. */
 export const STATE_NAMES: Readonly<Record<TransactionState, string>> = {
   0: 'Empty',
   1: 'Ongoing',
@@ -28,52 +27,50 @@ export const STATE_NAMES: Readonly<Record<TransactionState, string>> = {
   5: 'CompleteAbort',
 };
 
-/** No producer id, epoch or time. */
+/** Sentinel for a missing producer id, epoch or timestamp. */
 export const NONE = -1;
-/** The last epoch that a producer may have: the one behind it is kept to fence that producer. */
+/** The highest epoch that a producer may have. The next one is reserved for fencing it. */
 const LAST_EPOCH = 0x7ffe;
 
-/** `transaction.version` from which every end begins a new epoch. */
+/** First `transaction.version` in which every commit or abort bumps the producer epoch. */
 export const VERSION_WITH_NEW_EPOCHS = 2;
 
 /** Partitions by topic. */
 export type TransactionPartitions = ReadonlyMap<string, ReadonlySet<number>>;
 
-/** What is known of a transactional id: its producer, and its last transaction. Immutable. */
+/** The immutable state of a transactional id: its producer and its latest transaction. */
 export interface Transaction {
   readonly producerId: number;
-  /** The id before this one, after its epochs were used up. */
+  /** The producer id that was in use before the last rotation. */
   readonly previousProducerId: number;
-  /** The id that takes over when the transaction is complete, -1 in general. */
+  /** The producer id that takes over when the transaction completes; -1 unless the epochs are exhausted. */
   readonly nextProducerId: number;
-  /** -1 before the first InitProducerId is done. */
+  /** -1 until the first InitProducerId completes. */
   readonly producerEpoch: number;
-  /** The epoch before this one, if a retry with it is to get the same answer; not in the log. */
+  /** The previous epoch, kept so that a retry using it gets the same response. Not stored in the log. */
   readonly lastProducerEpoch: number;
   readonly timeoutMs: number;
   readonly state: TransactionState;
   readonly partitions: TransactionPartitions;
-  /** When the first partition was added, wall clock; -1 without a transaction. */
+  /** Wall-clock time at which the first partition was added; -1 if there is no transaction. */
   readonly startMs: number;
   readonly updatedMs: number;
-  /** `transaction.version` by which the client works, from 2 on with a new epoch for each transaction. */
+  /** The client's transaction version. From 2 on, each transaction gets a new epoch. */
   readonly version: number;
 }
 
-/** No partitions. */
 export const NO_PARTITIONS: TransactionPartitions = new Map();
 
-/** True if a producer with that epoch needs another producer id. */
+/** True if the epoch cannot be bumped again, so the producer needs a new producer id. */
 export function isExhausted(producerEpoch: number): boolean {
   return producerEpoch >= LAST_EPOCH;
 }
 
-/** True while the markers of its end are being written. */
+/** True while the transaction's markers are being written. */
 export function isEnding({ state }: Transaction): boolean {
   return state === TransactionState.PREPARE_COMMIT || state === TransactionState.PREPARE_ABORT;
 }
 
-/** True if all partitions of `some` are among `all`. */
 export function hasAll(all: TransactionPartitions, some: TransactionPartitions): boolean {
   for (const [topic, partitions] of some) {
     const known = all.get(topic);
@@ -83,14 +80,16 @@ export function hasAll(all: TransactionPartitions, some: TransactionPartitions):
   return true;
 }
 
-/** The partitions of both. */
 export function union(a: TransactionPartitions, b: TransactionPartitions): TransactionPartitions {
   const all = new Map(a);
   for (const [topic, partitions] of b) all.set(topic, new Set([...(a.get(topic) ?? []), ...partitions]));
   return all;
 }
 
-/** The transaction as it stands in the log. @param recordVersion 0 has no former and next producer ids */
+/**
+ * Converts a transaction to a record value.
+ * @param recordVersion version 0 omits the previous and next producer ids
+ */
 export function toValue(transaction: Transaction, recordVersion: number): TransactionLogValue {
   const isOld = recordVersion === 0;
   return {
@@ -114,7 +113,6 @@ export function toValue(transaction: Transaction, recordVersion: number): Transa
   };
 }
 
-/** The transaction in a record. */
 export function fromValue(value: TransactionLogValue): Transaction {
   return {
     producerId: value.producerId,
