@@ -184,7 +184,7 @@ class Consumer {
         if (told === ErrorCode.NONE)
           this.secureUntilMs = askedMs + Math.min(SESSION_TIMEOUT_MS, REBALANCE_TIMEOUT_MS);
         if (told === ErrorCode.UNKNOWN_MEMBER_ID || told === ErrorCode.ILLEGAL_GENERATION)
-          assert.ok(askedMs >= this.secureUntilMs, 'nobody is thrown out before his time is over');
+          assert.ok(askedMs >= this.secureUntilMs, 'a member must not be removed before its timeout');
         this.#rejected(told);
       },
     );
@@ -211,7 +211,10 @@ class Consumer {
       (errorCode, response) => {
         if (errorCode !== ErrorCode.NONE || response?.members?.[0]?.errorCode !== ErrorCode.NONE) return;
         const group = this.#bench.shard.coordinator.state.groups.get(GROUP);
-        assert.ok(!(group instanceof ClassicGroup && group.members.has(memberId)), 'who has left is gone');
+        assert.ok(
+          !(group instanceof ClassicGroup && group.members.has(memberId)),
+          'a member that left must be removed',
+        );
       },
     );
   }
@@ -321,7 +324,7 @@ class Model {
       .sort()
       .join(' ');
     const before = this.#memberships.get(generationId) ?? told;
-    assert.equal(told, before, `generation ${generationId} has the same members for ever`);
+    assert.equal(told, before, `membership of generation ${generationId} must not change`);
     this.#memberships.set(generationId, told);
   }
 
@@ -344,7 +347,7 @@ class Model {
     entry.tried.add(offset);
     const isOld = consumer.generationId - behind !== this.#group()?.generationId;
     consumer.commit(partition, offset, behind, (errorCode) => {
-      assert.ok(!isOld || errorCode !== ErrorCode.NONE, 'a commit of an old generation is refused');
+      assert.ok(!isOld || errorCode !== ErrorCode.NONE, 'a commit from an old generation must be rejected');
       if (errorCode === ErrorCode.NONE && offset > entry.answered) {
         entry.answered = offset;
         for (const tried of entry.tried) if (tried <= offset) entry.tried.delete(tried);
@@ -361,7 +364,7 @@ class Model {
     this.bench.shard.checkInvariants();
     const group = this.#group();
     if (group !== null) {
-      assert.ok(group.generationId >= this.#lastGeneration, 'generations never go back');
+      assert.ok(group.generationId >= this.#lastGeneration, 'the generation must never decrease');
       this.#lastGeneration = group.generationId;
     } else if (this.bench.log.length === 0) {
       // The group never reached the log, so it starts over if it is recreated.
@@ -384,14 +387,18 @@ class Model {
       for (const partition of owned) {
         assert.ok(
           !taken.has(partition),
-          `partition ${partition} has one owner in generation ${generationId}`,
+          `partition ${partition} must have one owner in generation ${generationId}`,
         );
         taken.add(partition);
       }
     }
     if (group?.state !== 'Stable') return;
     const assigned = [...group.members.values()].flatMap(({ assignment }) => [...assignment]);
-    assert.equal(new Set(assigned).size, assigned.length, 'the group gives a partition to one member');
+    assert.equal(
+      new Set(assigned).size,
+      assigned.length,
+      'each partition must be assigned to only one member',
+    );
   }
 
   #checkCommits(): void {
@@ -401,7 +408,7 @@ class Model {
       const found = committed?.get(partition)?.committedOffset ?? -1;
       assert.ok(
         found === answered || tried.has(found),
-        `partition ${partition}: ${found} is there, ${answered} was answered`,
+        `partition ${partition}: found offset ${found}, but ${answered} was acknowledged`,
       );
     }
   }
@@ -415,7 +422,7 @@ class Model {
       this.bench.advance(500);
       this.check();
     }
-    assert.ok(this.#isSettled(), 'the group settles when churn stops');
+    assert.ok(this.#isSettled(), 'the group must stabilize when churn stops');
   }
 
   #isSettled(): boolean {
@@ -474,7 +481,7 @@ const action: fc.Arbitrary<Action> = fc.oneof(
   },
 );
 
-test('a group whose first write failed is gone, and comes again as a new one', () => {
+test('a group whose first write failed is dropped and can be recreated', () => {
   const model = new Model(0);
   const before: Action[] = [{ kind: 'fate', fate: 'hold' }, { kind: 'round' }, { kind: 'leave', client: 0 }];
   const after: Action[] = [
@@ -486,7 +493,7 @@ test('a group whose first write failed is gone, and comes again as a new one', (
   model.settle();
 });
 
-test('whatever members, disks and restarts do: one owner a partition, generations rise, answered commits stay, and the group settles', () => {
+test('under random churn, write failures and restarts, partitions have one owner, generations increase, acknowledged commits survive and the group stabilizes', () => {
   fc.assert(
     fc.property(fc.integer(), fc.array(action, { maxLength: 120 }), (seed, actions) => {
       const model = new Model(seed);

@@ -85,7 +85,7 @@ export class ClassicScript {
       bench.settle();
     } else if (verb === 'committed') bench.commit();
     else if (verb === 'restart') bench.restart();
-    else throw new Error(`no such command: ${verb}`);
+    else throw new Error(`Unknown command: ${verb}`);
   }
 
   #join(client: string, isNew: boolean, named: Arguments): void {

@@ -435,7 +435,7 @@ export class TransactionShard implements Coordinator {
   }
 
   replay({ type, key, value }: CoordinatorRecord): void {
-    assert(type === TRANSACTION_LOG, 'the topic has one type of records');
+    assert(type === TRANSACTION_LOG, 'unexpected record type in the transaction log');
     const { transactionalId } = key as { readonly transactionalId: string };
     if (value === null) {
       this.#transactions.delete(transactionalId);
@@ -497,7 +497,7 @@ export class TransactionShard implements Coordinator {
     for (const [transactionalId] of this.#ongoing.view())
       assert(
         this.#transactions.get(transactionalId)?.state === TransactionState.ONGOING,
-        'what is noted as open is open',
+        'ongoing index must contain only ongoing transactions',
       );
   }
 }

@@ -20,7 +20,7 @@ function stepsOf(subscribed: SubscribedTopics): number {
   return steps;
 }
 
-test('a large group whose members subscribe to the same topics is read in two steps', () => {
+test('a large group with identical subscriptions is parsed in two steps', () => {
   const metadata = Array.from({ length: MEMBERS }, (_, i) =>
     subscription(TOPICS, Buffer.from(`owned by ${i}`), i % 4),
   );
@@ -29,7 +29,7 @@ test('a large group whose members subscribe to the same topics is read in two st
   assert.deepEqual([...(subscribed.topics ?? [])], TOPICS);
 });
 
-test('different subscriptions of many topics are read in many steps, or at once when they are asked for', () => {
+test('large distinct subscriptions are parsed incrementally, or immediately on demand', () => {
   const lists = Array.from({ length: MEMBERS }, (_, i) => [...TOPICS.slice(i), `own-${i}`]);
   const metadata = lists.map((topics) => subscription(topics));
   const subscribed = new SubscribedTopics(metadata);
@@ -41,16 +41,16 @@ test('different subscriptions of many topics are read in many steps, or at once 
   assert.equal(asked.advance(), true);
 });
 
-test('two subscriptions of which one begins like the other are two', () => {
+test('a topic list is not confused with another that is its prefix', () => {
   const metadata = [['a', 'b'], ['a'], ['a', 'b', 'c'], []].map((topics) => subscription(topics));
   assert.deepEqual(new SubscribedTopics(metadata).topics, new Set(['a', 'b', 'c']));
   assert.deepEqual(new SubscribedTopics([]).topics, new Set());
 });
 
-test('one member whose metadata cannot be read leaves the topics of the group unknown', () => {
+test("the topics are unknown if any member's metadata is malformed", () => {
   const whole = subscription(['a', 'b'], Buffer.from('user data'));
   for (const cut of [0, 1, 2, 5, 9, whole.length - 10, whole.length - 1]) {
-    assert.equal(new SubscribedTopics([whole, whole.subarray(0, cut)]).topics, null, `cut at ${cut}`);
-    assert.equal(new SubscribedTopics([whole.subarray(0, cut), whole]).topics, null, `cut at ${cut}`);
+    assert.equal(new SubscribedTopics([whole, whole.subarray(0, cut)]).topics, null, `truncated at ${cut}`);
+    assert.equal(new SubscribedTopics([whole.subarray(0, cut), whole]).topics, null, `truncated at ${cut}`);
   }
 });
