@@ -12,7 +12,7 @@ function config(overrides: Record<string, string> = {}): BrokerConfig {
   return developmentConfig(overrides, SURROUNDINGS);
 }
 
-/** The lines of the error that the settings give. */
+/** Returns the lines of the error that `create` throws. */
 function problems(make: () => BrokerConfig): string[] {
   try {
     make();

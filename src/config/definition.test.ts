@@ -6,11 +6,11 @@ import { checkText, type ConfigTable, double, int } from './definition.ts';
 import { dynamicGroupConfigs } from './tables/group.ts';
 import { topicConfigs } from './tables/topic.ts';
 
-/** What Kafka's own ConfigDef makes of texts, for one config of every type and rule. */
+/** Results from Kafka's ConfigDef for one config of each type and rule. */
 interface Golden {
   readonly table: 'broker' | 'topic' | 'group';
   readonly name: string;
-  /** Texts that it takes, with its own spelling of the value. */
+  /** Maps each accepted input to Kafka's canonical form. */
   readonly accepted: Record<string, string>;
   readonly refused: readonly string[];
 }

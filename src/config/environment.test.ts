@@ -11,7 +11,7 @@ function texts(variables: Readonly<Record<string, string>>): string[] {
   return [...environmentSettings(variables)].map(([name, { text, origin }]) => `${name}=${text} (${origin})`);
 }
 
-/** The configuration of a start without a file. */
+/** Builds the configuration used when no file is given. */
 function configOf(variables: Readonly<Record<string, string>>): BrokerConfig {
   const given = environmentSettings(variables);
   return new BrokerConfig(overlay(developmentSettings(given), given), HOST);

@@ -1,4 +1,4 @@
-/** Configs of topics: a topic's own over what the broker gives. */
+/** Validates topic configs and resolves them against the broker's defaults. */
 import { printable } from '../base/printable.ts';
 import type { BrokerConfig } from './broker-config.ts';
 import { readText, defaultOf, type ValueOf } from './definition.ts';
@@ -7,78 +7,80 @@ import { NO_VALUE, parseValue, type TypedValue } from './values.ts';
 
 export type { TopicConfigName } from './tables/topic.ts';
 
-/** The type of the value of a topic config. */
 export type TopicConfigValue<K extends TopicConfigName> = ValueOf<(typeof topicConfigs)[K]>;
 
-/** What a topic itself sets: names and texts, as its metadata records have them. */
+/** A topic's unparsed config overrides, as stored in the cluster metadata. */
 export type TopicOverrides = Pick<ReadonlyMap<string, string>, 'get'>;
 
-/** The configs of one topic that its log and its leader go by, as plain data. */
+/** The effective topic configs that the log and the partition leader use, as plain data. */
 export interface ResolvedTopicConfig {
-  /** `internal.segment.bytes`, else `segment.bytes`: largest segment file; 1..2147483647. */
+  /** `internal.segment.bytes`, falling back to `segment.bytes`: maximum segment size, 1 to 2147483647. */
   readonly segmentBytes: number;
-  /** `segment.ms`: a segment is rolled when its records span more than this. */
+  /** `segment.ms`: a segment is rolled when its records span more than this time. */
   readonly segmentMs: number;
-  /** `segment.jitter.ms`: at most so much is taken off `segmentMs`, at random per segment. */
+  /** `segment.jitter.ms`: maximum random amount subtracted from `segmentMs` for each segment. */
   readonly segmentJitterMs: number;
-  /** `index.interval.bytes`: bytes of log between two index entries. */
+  /** `index.interval.bytes`: log bytes between index entries. */
   readonly indexIntervalBytes: number;
-  /** `segment.index.bytes`: largest index file. */
+  /** `segment.index.bytes`: maximum index file size. */
   readonly indexSizeMaxBytes: number;
-  /** `max.message.bytes`: largest batch. */
+  /** `max.message.bytes`: maximum batch size. */
   readonly maxMessageBytes: number;
   /** `message.timestamp.type`. */
   readonly messageTimestampType: 'CreateTime' | 'LogAppendTime';
-  /** `message.timestamp.before.max.ms`: how far a record's CreateTime may lie in the past. */
+  /** `message.timestamp.before.max.ms`: how far in the past a record's CreateTime may be. */
   readonly messageTimestampBeforeMaxMs: number;
-  /** `message.timestamp.after.max.ms`: how far a record's CreateTime may lie in the future. */
+  /** `message.timestamp.after.max.ms`: how far in the future a record's CreateTime may be. */
   readonly messageTimestampAfterMaxMs: number;
   /** `cleanup.policy`; on a compacted topic every record needs a key. */
   readonly cleanupPolicy: readonly ('compact' | 'delete')[];
-  /** `compression.type`: `producer` keeps what came. */
+  /** `compression.type`: `producer` keeps the producer's codec. */
   readonly compressionType: 'producer' | 'uncompressed' | 'gzip' | 'snappy' | 'lz4' | 'zstd';
-  /** Level for `compressionType` from `compression.{gzip,lz4,zstd}.level`; null takes the codec's default. */
+  /** `compression.{gzip,lz4,zstd}.level` for `compressionType`; null means the codec's default. */
   readonly compressionLevel: number | null;
   /**
-   * `flush.messages`: records after which a flush is started; 1 makes the flushed end the one that counts.
+   * `flush.messages`: number of records that triggers a flush. With 1, records are acknowledged only after
+   * they are flushed.
    */
   readonly flushMessages: number;
   /** `flush.ms`: time after which unflushed records are flushed. */
   readonly flushMs: number;
-  /** `retention.ms`, -1 for ever. */
+  /** `retention.ms`: -1 means unlimited. */
   readonly retentionMs: number;
-  /** `retention.bytes`, -1 without bound. */
+  /** `retention.bytes`: -1 means unlimited. */
   readonly retentionBytes: number;
-  /** `min.cleanable.dirty.ratio`: share of its bytes that must be dirty before a log is cleaned, 0 to 1. */
+  /** `min.cleanable.dirty.ratio`: fraction of the log (0 to 1) that must be dirty before it is cleaned. */
   readonly minCleanableDirtyRatio: number;
   /** `min.compaction.lag.ms`: records younger than this are not cleaned. */
   readonly minCompactionLagMs: number;
-  /** `max.compaction.lag.ms`: a dirty record that is older has its log cleaned, however clean the rest is. */
+  /**
+   * `max.compaction.lag.ms`: a dirty record older than this triggers cleaning regardless of the dirty ratio.
+   */
   readonly maxCompactionLagMs: number;
   /**
-   * `delete.retention.ms`: how long tombstones and transaction markers stay after they were first cleaned.
+   * `delete.retention.ms`: how long tombstones and transaction markers are retained after their first
+   * cleaning.
    */
   readonly deleteRetentionMs: number;
-  /** `file.delete.delay.ms`: how long the files of a deleted segment or log stay under their new name. */
+  /** `file.delete.delay.ms`: how long the renamed files of a deleted segment or log remain on disk. */
   readonly fileDeleteDelayMs: number;
   /**
-   * `preallocate`: the file of a new segment is made `segmentBytes` long at once, and cut to what is in it at
-   * the roll and a clean close.
+   * `preallocate`: a new segment file is created with `segmentBytes` bytes and truncated to its content when
+   * it is rolled or closed cleanly.
    */
   readonly preallocate: boolean;
   /** `min.insync.replicas`. */
   readonly minInsyncReplicas: number;
 }
 
-/** Longest text of a client that a message repeats. */
+/** Maximum length of a client-supplied string quoted in an error message. */
 const MAX_SHOWN_LENGTH = 200;
 
-/** True for a name that topics have. */
 export function isTopicConfig(name: string): name is TopicConfigName {
   return Object.hasOwn(topicConfigs, name);
 }
 
-/** Checks one config of a topic; returns what is wrong for the client's eyes, or null. */
+/** Validates one topic config. Returns an error message for the client, or null. */
 export function validateTopicConfig(name: string, text: string | null): string | null {
   if (!isTopicConfig(name)) return `There is no topic config ${printable(name, MAX_SHOWN_LENGTH)}`;
   if (text === null) return `${name} needs a value`;
@@ -87,8 +89,8 @@ export function validateTopicConfig(name: string, text: string | null): string |
 }
 
 /**
- * Checks all configs of a topic, each and together, over what the broker gives; returns the first thing that
- * is wrong, or null.
+ * Validates a topic's configs individually and in combination with the broker's defaults. Returns the first
+ * error message, or null.
  */
 export function validateTopicConfigs(
   broker: BrokerConfig,
@@ -108,10 +110,7 @@ export function validateTopicConfigs(
   return null;
 }
 
-/**
- * The value of one config of a topic: its own, else the broker's. An override that is not valid counts as
- * none.
- */
+/** Returns the topic's override or else the broker's default. An invalid override is ignored. */
 export function topicConfigValue(
   broker: BrokerConfig,
   overrides: TopicOverrides,
@@ -123,7 +122,6 @@ export function topicConfigValue(
   return own ?? brokerDefault(broker, name, definition);
 }
 
-/** All configs of a topic that its log and its leader go by. */
 export function resolveTopicConfig(broker: BrokerConfig, overrides: TopicOverrides): ResolvedTopicConfig {
   const value = <K extends TopicConfigName>(name: K) =>
     topicConfigValue(broker, overrides, name).value as TopicConfigValue<K>;
@@ -173,7 +171,9 @@ function compressionLevel(
   }
 }
 
-/** What the broker gives: configs with several names in their own units are the broker's to decide. */
+/**
+ * Configs with synonyms in several units are resolved through `BrokerConfig`, which knows their precedence.
+ */
 function brokerDefault(
   broker: BrokerConfig,
   name: TopicConfigName,

@@ -4,8 +4,8 @@ import type { Settings } from './settings.ts';
 const KEY_SET = 'sasl.oauthbearer.jwks.endpoint.url';
 
 /**
- * One line for each listener whose clients may log in with OAuth tokens that nobody has signed: Apache
- * Kafka's default for OAUTHBEARER, which is good for trying it out alone.
+ * Returns a warning for each listener that accepts unsigned OAuth tokens. This is Kafka's default for
+ * OAUTHBEARER and is suitable only for testing.
  */
 export function warnOfUnsignedTokens(settings: Settings): string[] {
   const textOf = (...names: readonly string[]) =>

@@ -1,6 +1,6 @@
-/** Values of configs: from text and back, by Kafka's rules for each type. */
+/** Parses and formats config values, following Kafka's rules for each type. */
 
-/** Kafka's names of the types. */
+/** Kafka's config type names. */
 export type ConfigType =
   | 'BOOLEAN'
   | 'STRING'
@@ -12,7 +12,7 @@ export type ConfigType =
   | 'CLASS'
   | 'PASSWORD';
 
-/** A text that no message, log line or answer may show. */
+/** A secret that must not appear in messages, logs or responses. */
 export class Password {
   readonly #text: string;
 
@@ -20,7 +20,7 @@ export class Password {
     this.#text = text;
   }
 
-  /** The text itself, for the one place that needs it. */
+  /** Returns the plaintext. Call this only where the secret is actually used. */
   reveal(): string {
     return this.#text;
   }
@@ -34,31 +34,27 @@ export class Password {
   }
 }
 
-/** What stands for a password wherever values are shown. */
 const HIDDEN = '[hidden]';
 
 /**
- * A value in the program. A LONG past 2^53 is the nearest number; its exact digits stay in the text beside
- * it.
+ * A parsed value. A LONG above 2^53 is rounded to the nearest number; `TypedValue.text` keeps the exact
+ * digits.
  */
 export type ConfigValue = boolean | number | string | readonly string[] | Password;
 
 /**
- * A value and its text in Kafka's own spelling (`007` becomes `7`; a password is `[hidden]`). Both null: no
- * value.
+ * A parsed value and its canonical string form as in Kafka (`007` becomes `7`, a password `[hidden]`). Both
+ * are null if there is no value.
  */
 export type TypedValue =
   | { readonly value: ConfigValue; readonly text: string }
   | { readonly value: null; readonly text: null };
 
-/** No value at all. */
 export const NO_VALUE: TypedValue = { value: null, text: null };
 
 const INTEGER_BITS = { SHORT: 16, INT: 32, LONG: 64 } as const;
 
-/**
- * Reads a text as a value of the type; white space around it does not count. Null if it is not of the type.
- */
+/** Parses a string as the given type, ignoring surrounding whitespace. Returns null if it is malformed. */
 export function parseValue(type: ConfigType, text: string): TypedValue | null {
   const trimmed = text.trim();
   switch (type) {
@@ -80,7 +76,7 @@ export function parseValue(type: ConfigType, text: string): TypedValue | null {
   }
 }
 
-/** What a type takes, in words, to follow "allowed: ". */
+/** Describes the values of a type, phrased to follow "allowed: ". */
 export function describeType(type: ConfigType): string {
   switch (type) {
     case 'BOOLEAN':
@@ -107,7 +103,7 @@ function parseBoolean(text: string): TypedValue | null {
   return { value: lower === 'true', text: lower };
 }
 
-/** Whole numbers of up to 64 bits. Configs are read rarely, so BigInt may check the range. */
+/** Parses an integer of up to 64 bits. This is not a hot path, so BigInt is fine for the range check. */
 function parseInteger(text: string, bits: number): TypedValue | null {
   if (!/^[+-]?\d{1,40}$/.test(text)) return null;
   const exact = BigInt(text.startsWith('+') ? text.slice(1) : text);
@@ -121,7 +117,7 @@ function parseDouble(text: string): TypedValue | null {
   return Number.isFinite(value) ? { value, text: doubleText(value) } : null;
 }
 
-/** Elements between commas, none empty and none twice. */
+/** Parses a comma-separated list, rejecting empty and duplicate elements. */
 function parseList(text: string): TypedValue | null {
   if (text === '') return { value: [], text: '' };
   const items = text.split(',').map((item) => item.trim());
@@ -130,7 +126,10 @@ function parseList(text: string): TypedValue | null {
     : { value: items, text: items.join(',') };
 }
 
-/** A double as Java writes it: always with a fraction, and with an exponent below 10^-3 and from 10^7 on. */
+/**
+ * Formats a double as Java does: always with a fractional part, and in scientific notation outside [10^-3,
+ * 10^7).
+ */
 export function doubleText(value: number): string {
   const size = Math.abs(value);
   if (size === 0) return Object.is(value, -0) ? '-0.0' : '0.0';
@@ -142,7 +141,7 @@ export function doubleText(value: number): string {
   return `${digits.includes('.') ? digits : `${digits}.0`}E${Number(exponent)}`;
 }
 
-/** The text of a list without the elements that come again; files of brokers may have such. */
+/** Removes duplicate elements from a list. Existing Kafka configuration files may contain duplicates. */
 export function withoutRepeats(list: string): string {
   return [...new Set(list.split(',').map((item) => item.trim()))].join(',');
 }

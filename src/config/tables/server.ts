@@ -1,7 +1,7 @@
 import { boolean, int, list, long, string } from '../definition.ts';
 import { atLeast, between, nonNullString, oneOf, orExactly } from '../rules.ts';
 
-/** Configs of the node as a whole: threads, requests, compression, metrics. */
+/** Node-wide configs: threads, requests, compression and metrics. */
 export const serverConfigs = {
   'authorizer.class.name': string({
     default: '',

@@ -1,7 +1,7 @@
 import { boolean, int, list, short, string } from '../definition.ts';
 import { atLeast, between } from '../rules.ts';
 
-/** Configs of share groups and of the coordinator of their state. */
+/** Configs for share groups and the share coordinator. */
 export const shareGroupConfigs = {
   'group.share.assignors': list({
     default: 'simple',

@@ -3,14 +3,13 @@ import { type ConfigDefinition, LONG_MAX, boolean, double, int, list, long, stri
 import { atLeast, between, oneOf, orExactly, throttledReplicas } from '../rules.ts';
 import type { ConfigValue } from '../values.ts';
 
-/** A config of topics. */
 export interface TopicConfigDefinition<V extends ConfigValue | null = ConfigValue | null>
   extends ConfigDefinition<V> {
-  /** Broker configs that give the default, in order of precedence; empty where only the topic itself says. */
+  /** The broker configs that supply the default, in order of precedence. Empty for topic-only configs. */
   readonly serverDefaults: readonly BrokerConfigName[];
 }
 
-/** Configs of a topic, each with the broker configs that give its default, in order of precedence. */
+/** All topic configs, by name. */
 export const topicConfigs = {
   'cleanup.policy': {
     serverDefaults: ['log.cleanup.policy'],
@@ -314,5 +313,4 @@ export const topicConfigs = {
   },
 } satisfies Readonly<Record<string, TopicConfigDefinition>>;
 
-/** A name in `topicConfigs`. */
 export type TopicConfigName = keyof typeof topicConfigs;

@@ -1,7 +1,7 @@
 import { boolean, int, short } from '../definition.ts';
 import { atLeast } from '../rules.ts';
 
-/** Configs of transactions and of idempotent producers. */
+/** Configs for transactions and idempotent producers. */
 export const transactionConfigs = {
   'add.partitions.to.txn.retry.backoff.max.ms': int({
     default: 100,
