@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { configureForHost } from './advertised-host.ts';
 import { developmentConfig } from './development.ts';
 
-test('the canonical name is advertised for listeners on all addresses, and looked up for no others', async () => {
+test('the canonical host name is looked up and advertised only for listeners bound to all interfaces', async () => {
   let asked = 0;
   const advertisedOf = async (settings: Record<string, string>) => {
     const config = await configureForHost(
@@ -22,5 +22,5 @@ test('the canonical name is advertised for listeners on all addresses, and looke
   assert.equal(asked, 0);
   assert.deepEqual(await advertisedOf({ listeners: 'PLAINTEXT://:9092' }), ['b1.example.com']);
   const named = { listeners: 'PLAINTEXT://:9092', 'advertised.listeners': 'PLAINTEXT://b1:9092' };
-  assert.deepEqual(await advertisedOf(named), ['b1'], 'what the user names stays');
+  assert.deepEqual(await advertisedOf(named), ['b1'], 'an explicitly advertised host is kept');
 });

@@ -11,14 +11,14 @@ controller.listener.names=CONTROLLER\n${line}\n`;
   return new BrokerConfig(fileSettings('f', Buffer.from(file)), { hostName: 'h', workingDirectory: '/' });
 }
 
-test('assignors are known by their short names and by the names of their classes', () => {
+test('assignors are accepted by short name and by class name', () => {
   const classes = 'org.apache.kafka.coordinator.group.assignor';
   read(`group.consumer.assignors=${classes}.RangeAssignor,uniform`);
   read(`group.share.assignors=${classes}.SimpleAssignor`);
   assert.deepEqual([...new Set(SERVER_ASSIGNORS['group.consumer.assignors'].values())], ASSIGNOR_NAMES);
 });
 
-test('an assignor that is not there stops the start, and what may have been meant is named', () => {
+test('an unknown assignor fails startup with a suggestion', () => {
   for (const [line, problem] of [
     [
       'group.consumer.assignors=uniform,rang',

@@ -20,10 +20,10 @@ function problems(make: () => BrokerConfig): string[] {
     assert.ok(error instanceof BrokerError && error.code === 'CONFIG_INVALID', String(error));
     return error.message.split('\n');
   }
-  return assert.fail('no error');
+  return assert.fail('expected a configuration error');
 }
 
-test('the development profile is one node for this machine with its data below the working directory', () => {
+test('the development profile is a single loopback node with its data under the working directory', () => {
   const development = config();
   assert.equal(development.nodeId, 1);
   assert.ok(development.isBroker && development.isController);
@@ -46,7 +46,7 @@ test('the development profile is one node for this machine with its data below t
   assert.deepEqual(development.warnings, []);
 });
 
-test('values have the type of their config, and texts keep their digits', () => {
+test("values are parsed to their config's type, and the string form keeps exact digits", () => {
   const given = config({ 'log.flush.interval.messages': '9007199254740993', 'ssl.key.password': 'secret' });
   const bytes: number = given.get('socket.request.max.bytes');
   const assignors: readonly string[] = given.get('group.consumer.assignors');
@@ -61,7 +61,7 @@ test('values have the type of their config, and texts keep their digits', () => 
   assert.ok(given.isSet('ssl.key.password') && !given.isSet('broker.rack'));
 });
 
-test('a bad value is told with its name, origin and what is allowed, and all of them at once', () => {
+test('all invalid values are reported together, each with its name, origin and allowed values', () => {
   const bad = {
     'log.roll.hours': '0',
     'socket.request.max.bytes': 'lots\n',
@@ -72,20 +72,21 @@ test('a bad value is told with its name, origin and what is allowed, and all of 
     problems(() => config(bad)),
     [
       'log.roll.hours = "0" (given) is not valid; allowed: 1 or more',
-      'socket.request.max.bytes = "lots\\n" (given) is not valid; allowed: a whole number from -2147483648 to 2147483647, 1 or more',
+      'socket.request.max.bytes = "lots\\n" (given) is not valid; allowed: an integer from -2147483648 ' +
+        'to 2147483647, 1 or more',
       'compression.type = "rar" (given) is not valid; allowed: uncompressed, zstd, lz4, snappy, gzip, producer',
     ],
   );
 });
 
-test('what must be set is asked for', () => {
+test('missing required configs are reported', () => {
   const lines = problems(() => new BrokerConfig(settingsFrom({ 'node.id': 'x' }, 'f'), SURROUNDINGS));
   assert.equal(lines.length, 3);
   assert.match(lines[0] ?? '', /^node.id = "x" \(f\) is not valid/);
   assert.match(lines.slice(1).join(), /controller.listener.names must be set: .*process.roles must be set: /);
 });
 
-test('an unknown name is a warning that suggests the nearest one', () => {
+test('an unknown name produces a warning that suggests the closest known name', () => {
   const { warnings } = config({
     'log.retention.hour': '1',
     'retention.ms': '1',
@@ -96,11 +97,11 @@ test('an unknown name is a warning that suggests the nearest one', () => {
     'Unknown setting log.retention.hour (given) is ignored; did you mean log.retention.hours?',
     'Unknown setting retention.ms (given) is ignored; did you mean log.retention.ms?',
     'Unknown setting zzz.unheard.of (given) is ignored',
-    'leader.replication.throttled.rate (given) is ignored: it can only be set while the broker runs',
+    'leader.replication.throttled.rate (given) is ignored: it can only be set dynamically',
   ]);
 });
 
-test('settings of plug-ins and of single listeners are known by their prefixes', () => {
+test('plugin and per-listener settings are recognized by their prefixes', () => {
   const given = config({
     'rsm.config.bucket': 'b',
     'rlmm.config.x': 'y',
@@ -112,7 +113,7 @@ test('settings of plug-ins and of single listeners are known by their prefixes',
   });
   assert.deepEqual(given.warnings, [
     'Unknown setting rsm.config.bucket (given) is ignored',
-    'remote.log.storage.manager.impl.prefix (given) has no effect: this version has no tiered storage',
+    'remote.log.storage.manager.impl.prefix (given) has no effect: tiered storage is not supported',
   ]);
   assert.equal(given.getForListener('PLAINTEXT', 'socket.send.buffer.bytes'), 1);
   assert.equal(given.getForListener('OTHER', 'socket.send.buffer.bytes'), 102400);
@@ -122,13 +123,13 @@ test('settings of plug-ins and of single listeners are known by their prefixes',
   );
 });
 
-test('broker.id stands in for node.id and must not contradict it', () => {
+test('broker.id is a synonym of node.id and must not contradict it', () => {
   assert.equal(config({ 'broker.id': '7' }).nodeId, 7);
   assert.equal(config({ 'broker.id': '7', 'node.id': '7' }).nodeId, 7);
   assert.match(problems(() => config({ 'broker.id': '7', 'node.id': '8' })).join(), /^broker.id = "7"/);
 });
 
-test('the finer unit of a time goes first', () => {
+test('the time config with the finest unit takes precedence', () => {
   assert.equal(config().logRetentionMs, 168 * 3_600_000);
   assert.equal(config({ 'log.retention.hours': '1' }).logRetentionMs, 3_600_000);
   assert.equal(config({ 'log.retention.hours': '1', 'log.retention.minutes': '2' }).logRetentionMs, 120_000);
@@ -145,7 +146,7 @@ test('the finer unit of a time goes first', () => {
   assert.match(problems(() => config({ 'log.retention.ms': '0' })).join(), /1 or more, or -1/);
 });
 
-test('data directories are absolute, several, and different', () => {
+test('data directories are resolved to absolute paths and must be distinct', () => {
   assert.deepEqual(config({ 'log.dirs': 'a, /b/../c ,../d/' }).logDirs, ['/work/a', '/c', '/d']);
   assert.deepEqual(config({ 'log.dir': '/one' }).logDirs, ['/one']);
   assert.deepEqual(config({ 'log.dir': '/one', 'log.dirs': '/two' }).logDirs, ['/two']);
@@ -155,7 +156,7 @@ test('data directories are absolute, several, and different', () => {
   assert.match(problems(() => config({ 'log.dirs': '' })).join(), /a list that is not empty/);
 });
 
-test("several listeners are advertised as they are, or under this machine's name", () => {
+test('listeners are advertised unchanged, with the host name replacing an empty host', () => {
   const given = config({
     listeners: 'INTERNAL://:9092,EXTERNAL://127.0.0.1:9093,V6://[::1]:9094,CONTROLLER://localhost:9095',
     'listener.security.protocol.map':
@@ -174,7 +175,7 @@ test("several listeners are advertised as they are, or under this machine's name
   assert.equal(given.interBrokerName, 'INTERNAL');
 });
 
-test('only the listeners that advertised.listeners names are told to clients', () => {
+test('only the listeners in advertised.listeners are advertised to clients', () => {
   const listeners = 'PLAINTEXT://:9092,EXTERNAL://:9093,CONTROLLER://0.0.0.0:9094';
   const given = config({
     listeners,
@@ -190,7 +191,7 @@ test('only the listeners that advertised.listeners names are told to clients', (
   assert.deepEqual([empty?.host, empty?.port], ['my-host', 1]);
 });
 
-test('a controller listener takes plaintext from the default map, and a map that is set must have it', () => {
+test('a controller listener defaults to PLAINTEXT but must appear in an explicit protocol map', () => {
   const listeners = 'PLAINTEXT://:9092,CONTROLLER://:9093';
   assert.equal(config({ listeners }).listeners.controller[0]?.securityProtocol, 'PLAINTEXT');
   const lines = problems(() =>
@@ -199,7 +200,7 @@ test('a controller listener takes plaintext from the default map, and a map that
   assert.match(lines.join(), /no protocol for the listener CONTROLLER/);
 });
 
-test('listeners that cannot work are refused', () => {
+test('invalid listener configurations are rejected', () => {
   const cases: [Record<string, string>, RegExp][] = [
     [{ listeners: 'PLAINTEXT://h:1,PLAINTEXT://h:2' }, /PLAINTEXT is there twice/],
     [{ listeners: 'PLAINTEXT://h:1,SSL://h:1' }, /cannot both have port 1/],
@@ -230,7 +231,7 @@ test('listeners that cannot work are refused', () => {
     assert.match(problems(() => config(overrides)).join('\n'), expected);
 });
 
-test('what this version cannot keep safe stops the start, and Java classes are told to have no effect', () => {
+test('unsupported settings that affect safety fail startup, and Java classes produce a warning', () => {
   const cases: [Record<string, string>, RegExp][] = [
     [{ 'authorizer.class.name': 'X' }, /does not load Java classes; allowed: .*StandardAuthorizer/],
     [{ 'process.roles': 'broker' }, /must be told where controllers are/],
@@ -244,7 +245,7 @@ test('what this version cannot keep safe stops the start, and Java classes are t
   ]);
 });
 
-test('settings without effect are told in one line for each reason, unless they have their default', () => {
+test('ignored settings produce one warning per reason unless they have their default value', () => {
   const given = config({
     'num.io.threads': '16',
     'num.network.threads': ' 3',
@@ -254,13 +255,13 @@ test('settings without effect are told in one line for each reason, unless they 
     'ssl.provider': 'hunter2',
   });
   assert.deepEqual(given.warnings, [
-    'num.io.threads (given), background.threads (given) have no effect: one thread does this work',
-    'transaction.two.phase.commit.enable (given) has no effect: this version has no transactions of two phases',
-    'ssl.provider (given) has no effect: there are no Java implementations to choose from',
+    'num.io.threads (given), background.threads (given) have no effect: this work runs on a single thread',
+    'transaction.two.phase.commit.enable (given) has no effect: two-phase commit is not supported',
+    'ssl.provider (given) has no effect: Java security providers are not used',
   ]);
 });
 
-test('voters are read, and bad ones refused', () => {
+test('valid voters are parsed and malformed or duplicate voters are rejected', () => {
   assert.deepEqual(config({ 'controller.quorum.voters': '1@[::1]:9093' }).quorumVoters, [
     { nodeId: 1, host: '::1', port: 9093 },
   ]);
@@ -273,7 +274,7 @@ test('voters are read, and bad ones refused', () => {
   }
 });
 
-test('values that do not fit together are refused', () => {
+test('inconsistent values are rejected', () => {
   const cases: [Record<string, string>, RegExp][] = [
     [
       { 'group.consumer.heartbeat.interval.ms': '60000' },
@@ -296,7 +297,7 @@ test('values that do not fit together are refused', () => {
     assert.match(problems(() => config(overrides)).join('\n'), expected);
 });
 
-test('limits of single addresses are read', () => {
+test('per-address connection limits are parsed', () => {
   const given = config({
     'max.connections.per.ip': '0',
     'max.connections.per.ip.overrides': '127.0.0.1:5, ::1:6',
@@ -310,6 +311,6 @@ test('limits of single addresses are read', () => {
   );
 });
 
-test('the admin port has an address of its own', () => {
+test('the admin server binds to loopback by default', () => {
   assert.deepEqual(config({ 'odradek.admin.port': '0' }).admin, { host: '127.0.0.1', port: 0 });
 });

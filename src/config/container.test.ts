@@ -35,7 +35,7 @@ function endpointsOf({ listeners }: BrokerConfig): string {
   return [listeners.broker, listeners.advertised].map((each) => each.map(formatEndpoint).join()).join(' as ');
 }
 
-test('the image serves a published port without any setting', () => {
+test('the image works on a published port without any settings', () => {
   const config = inImage({});
   assert.equal(endpointsOf(config), 'PLAINTEXT://0.0.0.0:9092 as PLAINTEXT://localhost:9092');
   assert.deepEqual(config.logDirs, ['/var/lib/odradek']);
@@ -50,7 +50,7 @@ test('a mounted file overrides every default of the image', () => {
   assert.equal(config.admin, null);
 });
 
-test('listeners and advertised listeners default to what fits the other', () => {
+test('listeners and advertised.listeners each default to match the other', () => {
   for (const [variables, expected] of [
     [
       { KAFKA_ADVERTISED_LISTENERS: 'PLAINTEXT://localhost:29092' },
@@ -78,7 +78,7 @@ test('a dedicated controller gets no broker listener from the image', () => {
   assert.deepEqual([config.listeners.broker, config.listeners.advertised], [[], []]);
 });
 
-test('with a mounted file the image formats only if it is given a cluster id', () => {
+test('with a mounted file, the image formats storage only if a cluster id is set', () => {
   assert.equal(inImage({}, NODE).get('odradek.auto.format'), false);
   assert.equal(inImage({ CLUSTER_ID: 'c' }, NODE).get('odradek.auto.format'), true);
 });
@@ -101,7 +101,7 @@ test("the FILENAME and CREDENTIALS variables of Kafka's image name files in /etc
   });
 });
 
-test('the data in the volume stays in use where older images ignored the configured directories', () => {
+test('existing data in the volume is kept in use if older images ignored the configured directories', () => {
   const volume = '/var/lib/odradek';
   const file = `${NODE}log.dirs=/data`;
   for (const config of [
@@ -117,7 +117,7 @@ test('the data in the volume stays in use where older images ignored the configu
   assert.deepEqual(inImage({}, file).logDirs, ['/data']);
 });
 
-test("a file that is mounted where Kafka's image expects it is used in the image only", () => {
+test("a file mounted at the path used by Kafka's image is read only inside the image", () => {
   const sources = { readFile: () => Buffer.alloc(0), kindOf: () => 'file' as const };
   assert.equal(mountedConfigFile({ ...sources, environment: IMAGE }), '/mnt/shared/config/server.properties');
   assert.equal(mountedConfigFile({ ...sources, environment: {} }), undefined);

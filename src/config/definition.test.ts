@@ -24,7 +24,7 @@ const tables: Record<Golden['table'], ConfigTable> = {
   group: dynamicGroupConfigs,
 };
 
-test('values of every type and rule are taken, spelled and refused as Kafka does', () => {
+test('values of every type and rule are accepted, formatted and rejected as in Kafka', () => {
   assert.ok(golden.length > 40);
   for (const { table, name, accepted, refused } of golden) {
     const definition = tables[table][name];
@@ -37,7 +37,7 @@ test('values of every type and rule are taken, spelled and refused as Kafka does
   }
 });
 
-test('a default that is not in its own spelling is a bug', () => {
+test('a default that is not in canonical form fails an assertion', () => {
   assert.throws(() => int({ default: 0.5, importance: 'LOW', doc: 'No.' }), /default 0.5/);
   assert.equal(double({ default: 1, importance: 'LOW', doc: 'Yes.' }).defaultText, '1.0');
 });

@@ -22,7 +22,7 @@ function problem(
   return configs.problem(scope, mapOf(proposed), { common: mapOf(common), own: mapOf(own) });
 }
 
-test('what stops a start cannot be set while the broker runs either', () => {
+test('a value that fails startup is also rejected as a dynamic config', () => {
   const dynamic = Object.entries<ConfigDefinition>(brokerConfigs).filter(
     ([, { updateMode }]) => updateMode === 'cluster-wide' || updateMode === 'per-broker',
   );
@@ -43,7 +43,7 @@ test('what stops a start cannot be set while the broker runs either', () => {
   assert.ok(refused > 150, `${refused}`);
 });
 
-test('rules over several configs hold across what is set for all, for one and at the start', () => {
+test('cross-config constraints span static, cluster-wide and per-broker configs', () => {
   const size = 'log.cleaner.dedupe.buffer.size';
   const allowed = /log\.cleaner\.dedupe\.buffer\.size = ".*" \(.*\) is not valid; allowed: more than/;
   assert.match(problem('all-brokers', { [size]: '1000' }) ?? '', allowed);
@@ -55,7 +55,7 @@ test('rules over several configs hold across what is set for all, for one and at
   assert.equal(problem('one-broker', { 'log.cleaner.threads': '2' }, {}, { [size]: '4000000' }), null);
 });
 
-test('threads at most double or halve at a time, from what is in force', () => {
+test('an update can at most double or halve the effective thread count', () => {
   assert.match(problem('one-broker', { 'num.io.threads': '17' }) ?? '', /double the current value 8/);
   assert.match(problem('one-broker', { 'num.io.threads': '3' }) ?? '', /half the current value 8/);
   const own = { 'num.io.threads': '16' };
@@ -65,7 +65,7 @@ test('threads at most double or halve at a time, from what is in force', () => {
   assert.match(problem('all-brokers', ofListener) ?? '', /double the current value 3/);
 });
 
-test('stores and passwords are set for a listener of one broker only', () => {
+test('keystore configs can only be set per listener and per broker', () => {
   assert.match(problem('one-broker', { 'ssl.keystore.password': 'hunter2' }) ?? '', /per-listener/);
   const ofListener = { 'listener.name.internal.ssl.keystore.password': 'hunter2' };
   assert.equal(problem('one-broker', ofListener), null);
@@ -74,10 +74,14 @@ test('stores and passwords are set for a listener of one broker only', () => {
     problem('one-broker', { 'node.id': '2' }) ?? '',
     /Cannot update these configs dynamically: node\.id/,
   );
-  assert.equal(problem('all-brokers', { 'some.plugin.thing': 'x' }), null, 'a plug-in may know it');
+  assert.equal(
+    problem('all-brokers', { 'some.plugin.thing': 'x' }),
+    null,
+    'unknown names may belong to a plugin',
+  );
 });
 
-test('what is stored and not valid has no effect and does not stand in the way', () => {
+test('invalid stored values are ignored and do not block other updates', () => {
   const stored = new Map([
     ['log.retention.ms', 'x'],
     ['node.id', '7'],
@@ -90,13 +94,13 @@ test('what is stored and not valid has no effect and does not stand in the way',
   assert.equal(config.nodeId, 1);
   assert.equal(config.get('log.segment.bytes'), 2_000_000);
   assert.equal(config.get('log.cleaner.dedupe.buffer.size'), 134_217_728);
-  assert.equal(configs.inForce(stored, NOTHING), config, 'it is resolved once');
+  assert.equal(configs.inForce(stored, NOTHING), config, 'the result is cached');
   const more = new Map(stored).set('log.roll.ms', '5000');
   more.delete('log.cleaner.dedupe.buffer.size');
   assert.equal(configs.problem('all-brokers', more, { common: stored, own: NOTHING }), null);
 });
 
-test('what is set for one broker goes before what is set for all, that before the start', () => {
+test('per-broker configs override cluster-wide configs, which override static configs', () => {
   const configs = new DynamicBrokerConfigs(developmentConfig({ 'log.retention.hours': '5' }, SURROUNDINGS));
   const of = (common: Texts, own: Texts) =>
     configs.inForce(new Map(Object.entries(common)), new Map(Object.entries(own))).logRetentionMs;

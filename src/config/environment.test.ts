@@ -17,7 +17,7 @@ function configOf(variables: Readonly<Record<string, string>>): BrokerConfig {
   return new BrokerConfig(overlay(developmentSettings(given), given), HOST);
 }
 
-test("Bitnami's names are read, also those with an underscore of their own", () => {
+test('Bitnami variables are read, including listener names that contain an underscore', () => {
   assert.deepEqual(
     texts({
       KAFKA_CFG_LISTENER_NAME_SASL_SSL_SSL_KEY_PASSWORD: 'a',
@@ -36,18 +36,18 @@ test("Bitnami's names are read, also those with an underscore of their own", () 
   );
 });
 
-test('of two variables for one setting the same counts in any order, with a warning', () => {
+test('KAFKA_ overrides KAFKA_CFG_ in either order, with a warning', () => {
   const both = { KAFKA_NUM_PARTITIONS: '2', KAFKA_CFG_NUM_PARTITIONS: '1' };
   for (const variables of [both, Object.fromEntries(Object.entries(both).reverse())]) {
     const config = configOf(variables);
     assert.equal(config.get('num.partitions'), 2);
     assert.deepEqual(config.warnings, [
-      'num.partitions is set twice (KAFKA_CFG_NUM_PARTITIONS; KAFKA_NUM_PARTITIONS); the later one counts',
+      'num.partitions is set twice (KAFKA_CFG_NUM_PARTITIONS; KAFKA_NUM_PARTITIONS); the last value is used',
     ]);
   }
 });
 
-test('the cluster id of an image is for new directories, and none when it is empty', () => {
+test("an image's cluster id variable applies only to formatting and is ignored if empty", () => {
   const idOf = (variables: Readonly<Record<string, string>>) => configOf(variables).clusterId;
   assert.deepEqual(idOf({ CLUSTER_ID: 'a', KAFKA_KRAFT_CLUSTER_ID: 'b', KAFKA_CLUSTER_ID: '' }), {
     id: 'b',
@@ -57,7 +57,7 @@ test('the cluster id of an image is for new directories, and none when it is emp
   assert.deepEqual(idOf({ CLUSTER_ID: '', KAFKA_CLUSTER_ID: '' }), { id: null, isRequired: false });
 });
 
-test('variables of clients, scripts and services do not stop a start, and are told in one line at most', () => {
+test('client, script and Kubernetes service variables produce at most one warning', () => {
   const { warnings } = configOf({
     KAFKA_HOME: '/opt/kafka',
     KAFKA_HEAP_OPTS: '-Xmx1G',
@@ -75,11 +75,12 @@ test('variables of clients, scripts and services do not stop a start, and are to
     KAFKA_PASSWORD: 'p',
   };
   assert.deepEqual(configOf(clients).warnings, [
-    'Variables that are no settings of a broker have no effect: KAFKA_TOPIC, KAFKA_BROKERS, KAFKA_BOOTSTRAP_SERVERS, KAFKA_PASSWORD',
+    'Ignoring variables that are not broker settings: KAFKA_TOPIC, KAFKA_BROKERS, ' +
+      'KAFKA_BOOTSTRAP_SERVERS, KAFKA_PASSWORD',
   ]);
 });
 
-test('a misspelled variable is told with the right one as a variable', () => {
+test('a misspelled variable produces a warning that suggests the correct variable', () => {
   const { warnings } = configOf({
     KAFKA_CFG_NUM_PARTITONS: '3',
     KAFKA_ADVERTISED_LISTNERS: 'x',

@@ -82,7 +82,7 @@ export function isTopicConfig(name: string): name is TopicConfigName {
 
 /** Validates one topic config. Returns an error message for the client, or null. */
 export function validateTopicConfig(name: string, text: string | null): string | null {
-  if (!isTopicConfig(name)) return `There is no topic config ${printable(name, MAX_SHOWN_LENGTH)}`;
+  if (!isTopicConfig(name)) return `Unknown topic config ${printable(name, MAX_SHOWN_LENGTH)}`;
   if (text === null) return `${name} needs a value`;
   const { problem } = readText(topicConfigs[name], text);
   return problem === null ? null : `${name} cannot be "${printable(text, MAX_SHOWN_LENGTH)}"; ${problem}`;
@@ -106,7 +106,7 @@ export function validateTopicConfigs(
     topicConfigValue(broker, valid, name).value as TopicConfigValue<K>;
   if (value('min.compaction.lag.ms') > value('max.compaction.lag.ms'))
     return 'min.compaction.lag.ms must not be greater than max.compaction.lag.ms';
-  if (value('remote.storage.enable')) return 'remote.storage.enable: this version has no tiered storage';
+  if (value('remote.storage.enable')) return 'remote.storage.enable: tiered storage is not supported';
   return null;
 }
 

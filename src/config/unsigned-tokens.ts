@@ -27,6 +27,7 @@ export function warnOfUnsignedTokens(settings: Settings): string[] {
     })
     .map(
       (name) =>
-        `Whoever reaches the listener ${name} can log in as anybody: it takes OAuth tokens without a signature; set ${KEY_SET}`,
+        `Listener ${name} accepts unsigned OAuth tokens, so any client can authenticate as any user; ` +
+        `set ${KEY_SET}`,
     );
 }

@@ -83,17 +83,17 @@ export function describeType(type: ConfigType): string {
       return 'true or false';
     case 'SHORT':
     case 'INT':
-      return `a whole number from ${-(2 ** (INTEGER_BITS[type] - 1))} to ${2 ** (INTEGER_BITS[type] - 1) - 1}`;
+      return `an integer from ${-(2 ** (INTEGER_BITS[type] - 1))} to ${2 ** (INTEGER_BITS[type] - 1) - 1}`;
     case 'LONG':
-      return 'a whole number of 64 bits';
+      return 'a 64-bit integer';
     case 'DOUBLE':
       return 'a number';
     case 'LIST':
-      return 'words separated by commas, none of them empty or there twice';
+      return 'a comma-separated list without empty or duplicate elements';
     case 'STRING':
     case 'CLASS':
     case 'PASSWORD':
-      return 'any text';
+      return 'any string';
   }
 }
 

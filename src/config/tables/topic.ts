@@ -17,7 +17,7 @@ export const topicConfigs = {
       default: 'delete',
       rule: oneOf('compact', 'delete'),
       importance: 'MEDIUM',
-      doc: 'What becomes of old segments: delete, compact, or both.',
+      doc: 'Cleanup policy for old segments: delete, compact, or both.',
     }),
   },
   'compression.gzip.level': {
@@ -26,7 +26,7 @@ export const topicConfigs = {
       default: -1,
       rule: orExactly(-1, between(1, 9)),
       importance: 'MEDIUM',
-      doc: "Level for gzip where the broker itself compresses; -1 is the library's default.",
+      doc: 'Compression level when the broker compresses with gzip; -1 uses the library default.',
     }),
   },
   'compression.lz4.level': {
@@ -35,7 +35,7 @@ export const topicConfigs = {
       default: 9,
       rule: between(1, 17),
       importance: 'MEDIUM',
-      doc: 'Level for lz4 where the broker itself compresses.',
+      doc: 'Compression level when the broker compresses with lz4.',
     }),
   },
   'compression.type': {
@@ -44,7 +44,7 @@ export const topicConfigs = {
       default: 'producer',
       rule: oneOf('uncompressed', 'zstd', 'lz4', 'snappy', 'gzip', 'producer'),
       importance: 'MEDIUM',
-      doc: 'Codec that batches are stored in; producer keeps them as they were sent.',
+      doc: 'Compression codec for stored batches; producer keeps the codec that the producer used.',
     }),
   },
   'compression.zstd.level': {
@@ -53,7 +53,7 @@ export const topicConfigs = {
       default: 3,
       rule: between(-131072, 22),
       importance: 'MEDIUM',
-      doc: 'Level for zstd where the broker itself compresses.',
+      doc: 'Compression level when the broker compresses with zstd.',
     }),
   },
   'delete.retention.ms': {
@@ -62,7 +62,7 @@ export const topicConfigs = {
       default: 86_400_000,
       rule: atLeast(0),
       importance: 'MEDIUM',
-      doc: 'How long a delete marker stays in the compacted log, so that readers can still see it.',
+      doc: 'Time that tombstones are retained in a compacted log so that consumers can still read them.',
     }),
   },
   'file.delete.delay.ms': {
@@ -71,7 +71,7 @@ export const topicConfigs = {
       default: 60_000,
       rule: atLeast(0),
       importance: 'MEDIUM',
-      doc: 'How long the files of a deleted segment stay on disk under another name.',
+      doc: 'Time that the renamed files of a deleted segment remain on disk.',
     }),
   },
   'flush.messages': {
@@ -80,7 +80,7 @@ export const topicConfigs = {
       default: LONG_MAX,
       rule: atLeast(1),
       importance: 'MEDIUM',
-      doc: 'Records after which the log is flushed to the device.',
+      doc: 'Number of records appended before the log is flushed to disk.',
     }),
   },
   'flush.ms': {
@@ -89,7 +89,7 @@ export const topicConfigs = {
       default: LONG_MAX,
       rule: atLeast(0),
       importance: 'MEDIUM',
-      doc: 'Longest time that records stay unflushed.',
+      doc: 'Maximum time that records remain unflushed.',
     }),
   },
   'follower.replication.throttled.replicas': {
@@ -98,7 +98,9 @@ export const topicConfigs = {
       default: '',
       rule: throttledReplicas,
       importance: 'MEDIUM',
-      doc: 'Replicas whose followers are throttled, as partition:broker, or * for all.',
+      doc:
+        'Replicas whose replication is throttled on the follower side, as partition:broker pairs, or * ' +
+        'for all.',
     }),
   },
   'index.interval.bytes': {
@@ -107,7 +109,7 @@ export const topicConfigs = {
       default: 4096,
       rule: atLeast(0),
       importance: 'MEDIUM',
-      doc: 'Bytes of records between two entries of the offset index.',
+      doc: 'Number of log bytes between offset index entries.',
     }),
   },
   'internal.segment.bytes': {
@@ -116,7 +118,7 @@ export const topicConfigs = {
       default: null,
       importance: 'MEDIUM',
       internal: true,
-      doc: 'Segment size below the public minimum, for tests.',
+      doc: 'Segment size without the usual minimum, for tests.',
     }),
   },
   'leader.replication.throttled.replicas': {
@@ -125,7 +127,7 @@ export const topicConfigs = {
       default: '',
       rule: throttledReplicas,
       importance: 'MEDIUM',
-      doc: 'Replicas whose leaders are throttled, as partition:broker, or * for all.',
+      doc: 'Replicas whose replication is throttled on the leader side, as partition:broker pairs, or * for all.',
     }),
   },
   'local.retention.bytes': {
@@ -134,7 +136,7 @@ export const topicConfigs = {
       default: -2,
       rule: atLeast(-2),
       importance: 'MEDIUM',
-      doc: 'Bytes of a tiered partition that stay on local disks; -2 takes retention.bytes.',
+      doc: 'Local retention size of a tiered partition; -2 uses retention.bytes.',
     }),
   },
   'local.retention.ms': {
@@ -143,7 +145,7 @@ export const topicConfigs = {
       default: -2,
       rule: atLeast(-2),
       importance: 'MEDIUM',
-      doc: 'Time that records of a tiered partition stay on local disks; -2 takes retention.ms.',
+      doc: 'Local retention time of a tiered partition; -2 uses retention.ms.',
     }),
   },
   'max.compaction.lag.ms': {
@@ -152,7 +154,7 @@ export const topicConfigs = {
       default: LONG_MAX,
       rule: atLeast(1),
       importance: 'MEDIUM',
-      doc: 'Longest time that a record may stay out of compaction.',
+      doc: 'Maximum time that a record can remain uncompacted.',
     }),
   },
   'max.message.bytes': {
@@ -161,7 +163,7 @@ export const topicConfigs = {
       default: 1_048_588,
       rule: atLeast(0),
       importance: 'MEDIUM',
-      doc: 'Largest record batch that is accepted.',
+      doc: 'Maximum size of a record batch.',
     }),
   },
   'message.timestamp.after.max.ms': {
@@ -170,7 +172,7 @@ export const topicConfigs = {
       default: 3_600_000,
       rule: atLeast(0),
       importance: 'MEDIUM',
-      doc: "How far a record's timestamp may lie ahead of the broker's clock.",
+      doc: "Maximum time by which a record's timestamp may be later than the broker's clock.",
     }),
   },
   'message.timestamp.before.max.ms': {
@@ -179,7 +181,7 @@ export const topicConfigs = {
       default: LONG_MAX,
       rule: atLeast(0),
       importance: 'MEDIUM',
-      doc: "How far a record's timestamp may lie behind the broker's clock.",
+      doc: "Maximum time by which a record's timestamp may be earlier than the broker's clock.",
     }),
   },
   'message.timestamp.type': {
@@ -188,7 +190,7 @@ export const topicConfigs = {
       default: 'CreateTime',
       rule: oneOf('CreateTime', 'LogAppendTime'),
       importance: 'MEDIUM',
-      doc: "Whether records keep the producer's timestamp or get that of the append.",
+      doc: "Whether records keep the producer's timestamp or are stamped with the append time.",
     }),
   },
   'min.cleanable.dirty.ratio': {
@@ -197,7 +199,7 @@ export const topicConfigs = {
       default: 0.5,
       rule: between(0, 1),
       importance: 'MEDIUM',
-      doc: 'Share of uncompacted bytes from which on the log is compacted.',
+      doc: 'Minimum fraction of uncompacted bytes that makes the log eligible for compaction.',
     }),
   },
   'min.compaction.lag.ms': {
@@ -206,7 +208,7 @@ export const topicConfigs = {
       default: 0,
       rule: atLeast(0),
       importance: 'MEDIUM',
-      doc: 'Shortest time that a record stays out of compaction.',
+      doc: 'Minimum time that a record remains uncompacted.',
     }),
   },
   'min.insync.replicas': {
@@ -215,7 +217,7 @@ export const topicConfigs = {
       default: 1,
       rule: atLeast(1),
       importance: 'MEDIUM',
-      doc: 'In-sync replicas that must have a batch before a producer with acks=all gets its answer, and below which it is refused.',
+      doc: 'Minimum number of in-sync replicas required to accept and acknowledge a write with acks=all.',
     }),
   },
   preallocate: {
@@ -223,7 +225,7 @@ export const topicConfigs = {
     ...boolean({
       default: false,
       importance: 'MEDIUM',
-      doc: 'Whether a new segment file is given its full size at once.',
+      doc: 'Whether new segment files are preallocated to their full size.',
     }),
   },
   'remote.log.copy.disable': {
@@ -231,7 +233,9 @@ export const topicConfigs = {
     ...boolean({
       default: false,
       importance: 'MEDIUM',
-      doc: 'Whether a tiered topic stops copying to remote storage and only reads from it.',
+      doc:
+        'Whether a tiered topic stops copying segments to remote storage while keeping existing remote ' +
+        'data readable.',
     }),
   },
   'remote.log.delete.on.disable': {
@@ -239,7 +243,7 @@ export const topicConfigs = {
     ...boolean({
       default: false,
       importance: 'MEDIUM',
-      doc: 'Whether turning tiered storage off deletes what lies in remote storage.',
+      doc: "Whether disabling tiered storage deletes the topic's remote data.",
     }),
   },
   'remote.storage.enable': {
@@ -247,7 +251,7 @@ export const topicConfigs = {
     ...boolean({
       default: false,
       importance: 'MEDIUM',
-      doc: 'Whether the topic is tiered.',
+      doc: 'Whether tiered storage is enabled for the topic.',
     }),
   },
   'retention.bytes': {
@@ -255,7 +259,7 @@ export const topicConfigs = {
     ...long({
       default: -1,
       importance: 'MEDIUM',
-      doc: 'Bytes of a partition past which its oldest segments are deleted; -1 is no bound.',
+      doc: 'Partition size above which the oldest segments are deleted; -1 means unlimited.',
     }),
   },
   'retention.ms': {
@@ -264,7 +268,7 @@ export const topicConfigs = {
       default: 604_800_000,
       rule: atLeast(-1),
       importance: 'MEDIUM',
-      doc: 'Milliseconds that records are kept; -1 is for ever.',
+      doc: 'Retention time in milliseconds; -1 means unlimited.',
     }),
   },
   'segment.bytes': {
@@ -273,7 +277,7 @@ export const topicConfigs = {
       default: 1_073_741_824,
       rule: atLeast(1048576),
       importance: 'MEDIUM',
-      doc: 'Size at which a segment is closed for a new one.',
+      doc: 'Size at which a segment is rolled.',
     }),
   },
   'segment.index.bytes': {
@@ -282,7 +286,7 @@ export const topicConfigs = {
       default: 10_485_760,
       rule: atLeast(4),
       importance: 'MEDIUM',
-      doc: 'Largest size of an offset or time index; a full one rolls the segment.',
+      doc: 'Maximum size of an offset or time index; the segment is rolled when an index is full.',
     }),
   },
   'segment.jitter.ms': {
@@ -291,7 +295,7 @@ export const topicConfigs = {
       default: 0,
       rule: atLeast(0),
       importance: 'MEDIUM',
-      doc: 'Random part taken off segment.ms so that segments do not all roll at once.',
+      doc: 'Maximum random jitter subtracted from segment.ms so that segments do not all roll together.',
     }),
   },
   'segment.ms': {
@@ -300,7 +304,7 @@ export const topicConfigs = {
       default: 604_800_000,
       rule: atLeast(1),
       importance: 'MEDIUM',
-      doc: 'Age at which a segment is closed for a new one.',
+      doc: 'Age at which a segment is rolled.',
     }),
   },
   'unclean.leader.election.enable': {
@@ -308,7 +312,7 @@ export const topicConfigs = {
     ...boolean({
       default: false,
       importance: 'MEDIUM',
-      doc: 'Whether a replica outside the in-sync ones may lead when no other is left, at the price of lost records.',
+      doc: 'Whether a replica outside the ISR may become leader as a last resort, which can lose records.',
     }),
   },
 } satisfies Readonly<Record<string, TopicConfigDefinition>>;
