@@ -22,26 +22,26 @@ type Action =
   | { readonly kind: 'fate'; readonly fate: Fate }
   | { readonly kind: 'restart'; readonly answer: boolean };
 
-/** One of the members, of either protocol. */
+/** A model member that uses either protocol. */
 interface Member {
   readonly memberId: string;
   readonly owned: readonly number[];
-  /** It is away until it comes. */
+  /** An inactive member sends no requests until it is started. */
   isAway: boolean;
   readonly isSettled: boolean;
   step(): void;
   leave(): void;
-  /** Ends without a word and begins anew. */
+  /** Restarts without leaving the group. */
   crash(): void;
   disconnected(): void;
 }
 
-/** A consumer of the consumer protocol. */
+/** A member that uses the consumer protocol. */
 class ModernMember implements Member {
   readonly #bench: GroupBench;
   readonly #name: string;
   #lives = 0;
-  /** Number of the newest request: what comes of an older one is nobody's. */
+  /** Sequence number of the latest request. Responses to older requests are ignored. */
   #request = 0;
   #epoch = 0;
   #target: readonly number[] = [];
@@ -118,7 +118,7 @@ class ModernMember implements Member {
         this.#waiting = false;
         if (errorCode === ErrorCode.FENCED_MEMBER_EPOCH || errorCode === ErrorCode.UNKNOWN_MEMBER_ID)
           this.#forget();
-        // The group is a classic one again, as if this member had left it.
+        // The group has been downgraded, so this member is no longer in it.
         else if (errorCode === ErrorCode.GROUP_ID_NOT_FOUND) this.crash();
         if (errorCode !== ErrorCode.NONE || answer === null) return;
         this.#epoch = answer.memberEpoch;
@@ -130,7 +130,7 @@ class ModernMember implements Member {
   }
 }
 
-/** An eager consumer of the classic protocol: it gives everything up before it joins. */
+/** A classic consumer with eager rebalancing: it revokes all its partitions before it joins. */
 class ClassicConsumer implements Member {
   readonly #bench: GroupBench;
   readonly #name: string;
@@ -303,7 +303,7 @@ class Model {
   readonly bench: GroupBench;
   readonly members: readonly Member[];
 
-  /** @param assignmentWork how much of an assignment is made in one turn */
+  /** @param assignmentWork work units per assignment step */
   constructor(seed: number, assignmentWork: number) {
     const consumer = { ...TEST_CONFIG.consumer, assignmentWork };
     this.bench = new GroupBench({ initialRebalanceDelayMs: 100, consumer }, { seed });
@@ -314,7 +314,7 @@ class Model {
       new ModernMember(this.bench, 'm0'),
       new ModernMember(this.bench, 'm1'),
     ];
-    // It begins as a classic group.
+    // The group starts as a classic group.
     for (const member of this.members.slice(2)) member.isAway = true;
   }
 

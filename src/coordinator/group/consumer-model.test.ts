@@ -14,7 +14,7 @@ const GROUP = 'g';
 const CLIENTS = 5;
 const SESSION_TIMEOUT_MS = 45_000;
 const REBALANCE_TIMEOUT_MS = 20_000;
-/** Topics by turns: some grow, some come and go. */
+/** Partition counts by topic. Switching between layouts creates, grows and deletes topics. */
 const WORLDS = [{ t: 4 }, { t: 4, u: 3 }, { t: 6, u: 3 }, { t: 6 }];
 const SUBSCRIPTIONS = [['t'], ['t', 'u'], ['u'], null];
 
@@ -27,7 +27,7 @@ type Action =
   | { readonly kind: 'fate'; readonly fate: Fate }
   | { readonly kind: 'restart'; readonly answer: boolean };
 
-/** A consumer that does what the protocol asks of it, one heartbeat at a time. */
+/** A model consumer that follows the consumer protocol, with one heartbeat in flight at a time. */
 class Consumer {
   readonly #bench: GroupBench;
   readonly #name: string;
@@ -36,13 +36,13 @@ class Consumer {
   memberId: string;
   memberEpoch = 0;
   owned: readonly string[] = [];
-  /** Told to give up, it says so with the next heartbeat. */
+  /** The latest assignment received. Other partitions are revoked on the next heartbeat. */
   #target: readonly string[] = [];
-  /** Null for a pattern that stands for all. */
+  /** Null means a regex that matches all topics. */
   topics: readonly string[] | null = ['t'];
   #hasNews = true;
   #waiting = false;
-  /** Number of the newest request: what comes of an older one is nobody's. */
+  /** Sequence number of the latest request. Responses to older requests are ignored. */
   #request = 0;
 
   constructor(bench: GroupBench, index: number) {
@@ -56,7 +56,7 @@ class Consumer {
     return !this.#hasNews && !this.#waiting && this.memberEpoch > 0;
   }
 
-  /** Begins anew under another id. */
+  /** Restarts with a new member id. */
   crash(): void {
     this.#lives++;
     this.memberId = `${this.#name}.${this.#lives}`;
@@ -76,7 +76,7 @@ class Consumer {
     this.#hasNews = true;
   }
 
-  /** The connection is gone; what was asked is asked again in full. */
+  /** Drops the connection. The next heartbeat is a full request. */
   disconnected(): void {
     this.#waiting = false;
     this.#hasNews = true;
@@ -85,7 +85,7 @@ class Consumer {
   step(): void {
     if (this.#waiting) return;
     this.#waiting = true;
-    // What it was told to give up it has given up by now.
+    // Complete any revocation that the last response asked for.
     this.owned = this.owned.filter((partition) => this.#target.includes(partition));
     const isJoining = this.memberEpoch === 0;
     const isFull = isJoining || this.#hasNews;
@@ -121,7 +121,7 @@ class Consumer {
       const { assignment } = answer;
       if (assignment === null || assignment === undefined) return;
       this.#target = tell(assignment.topicPartitions);
-      // It takes what is new at once, and gives up what is not among it before the next heartbeat.
+      // New partitions are taken immediately; revoked ones are released before the next heartbeat.
       this.owned = [...new Set([...this.owned, ...this.#target])];
     }
   }
@@ -131,7 +131,7 @@ class Consumer {
     this.#forget();
   }
 
-  /** A static member goes for a while; the next life takes its place. */
+  /** A static member leaves temporarily, and its next incarnation replaces it. */
   pause(): void {
     if (this.#instanceId === null) return;
     this.#goodbye(-2);
@@ -216,7 +216,7 @@ function listOf(partitions: readonly string[]): { topicId: string; partitions: n
   return [...topics].map(([topicId, numbers]) => ({ topicId, partitions: numbers }));
 }
 
-/** A group, its consumers, and what is known of what they were answered. */
+/** A group, its consumers, and the responses they have received. */
 class Model {
   readonly bench: GroupBench;
   readonly consumers: readonly Consumer[];
@@ -226,7 +226,7 @@ class Model {
   #version = 1;
   #groupEpoch = 0;
 
-  /** @param assignmentWork how much of an assignment is made in one turn */
+  /** @param assignmentWork work units per assignment step */
   constructor(seed: number, assignmentWork: number) {
     const consumer = { ...TEST_CONFIG.consumer, assignmentWork };
     this.bench = new GroupBench({ consumer }, { seed });
@@ -255,7 +255,7 @@ class Model {
       case 'restart':
         bench.restart({ answer: action.answer });
         for (const consumer of this.consumers) consumer.disconnected();
-        // What was not in the log may come again otherwise.
+        // Epochs that never reached the log may be reused.
         this.#epochs.clear();
         this.#groupEpoch = 0;
         break;
@@ -299,14 +299,14 @@ class Model {
   }
 
   check(): void {
-    // Of the group itself: no partition has two owners, no member is ahead of its group.
+    // Covers the group's own invariants: one owner per partition, and no member epoch above the group epoch.
     this.bench.shard.checkInvariants();
     this.#checkEpochs();
     this.#checkOwners();
     this.#checkCommits();
   }
 
-  /** While nothing that was replayed is taken back, epochs only rise. */
+  /** Checks that epochs in the committed state never decrease. */
   #checkEpochs(): void {
     const committed = this.bench.shard.coordinator.state.context.committed(
       this.bench.shard.coordinator.state.groups,
@@ -319,7 +319,7 @@ class Model {
       if (!group.members.has(memberId)) this.#epochs.delete(memberId);
     for (const [memberId, { memberEpoch }] of group.members) {
       const before = this.#epochs.get(memberId) ?? -1;
-      // A static member that has gone for a while stands at -2 until another takes its place.
+      // A static member that left temporarily has epoch -2 until it is replaced.
       assert.ok(memberEpoch >= before || memberEpoch === -2, `the epoch of ${memberId} never goes back`);
       this.#epochs.set(memberId, memberEpoch);
     }
@@ -339,8 +339,8 @@ class Model {
   }
 
   /**
-   * No two consumers that are members own the same: who has to give a partition up owns it until it says
-   * otherwise.
+   * Checks that no two members own the same partition. A member owns a partition until it confirms the
+   * revocation.
    */
   #checkOwners(): void {
     const group = this.#group();
@@ -354,7 +354,7 @@ class Model {
     }
   }
 
-  /** Without further trouble all have what they are to have after a session and a rebalance. */
+  /** Once faults stop, the group must converge within a few session and rebalance timeouts. */
   settle(): void {
     this.run({ kind: 'fate', fate: 'commit' });
     const endMs = this.bench.nowMs + 2 * SESSION_TIMEOUT_MS + 2 * REBALANCE_TIMEOUT_MS;
@@ -366,7 +366,7 @@ class Model {
     assert.ok(this.#isSettled(), 'the group settles when churn stops');
   }
 
-  /** All partitions of topics that are there and that anybody subscribes to. */
+  /** Returns all partitions of the existing topics that have a subscriber. */
   #wanted(): string[] {
     const topics = new Set(this.consumers.flatMap((consumer) => [...(consumer.topics ?? ['t', 'u'])]));
     const { topics: image } = this.bench.metadata;

@@ -5,12 +5,12 @@ import { test } from 'node:test';
 import { ConsumerScript } from './consumer-script.test.ts';
 
 const FOLDER = join(import.meta.dirname, '../../../testdata/consumer-groups');
-/** Writes what comes into the files, to be read by a person. */
+/** Overwrites the transcripts with the actual output, so that the diff can be reviewed. */
 const REWRITE = process.env['ODRADEK_REWRITE'] === '1';
 
 /**
- * Plays a file: `set name value` lines at the head are settings; a line without indent is a command, indented
- * ones are what came of it.
+ * Runs a transcript and returns it with the actual output. Leading `set name value` lines are settings, other
+ * unindented lines are commands, and indented lines are output.
  */
 function play(text: string): string {
   const settings: Record<string, number | boolean> = {};

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ConsumerScript } from '../consumer-script.test.ts';
 
-/** A group in which A has 10 s to revoke a partition, and a function that runs commands on it. */
+/** Creates a group in which A has 10 s to revoke a partition. Returns a function that runs commands on it. */
 function revokingGroup(): (...commands: string[]) => string {
   const script = new ConsumerScript({});
   const run = (...commands: string[]): string => commands.flatMap((each) => script.run(each)).join('\n');

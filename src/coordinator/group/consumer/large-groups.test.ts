@@ -17,7 +17,7 @@ interface Member {
   owned: readonly TopicPartitions[];
 }
 
-/** Sends a heartbeat of a member, a full one with a subscription. Who is refused begins again. */
+/** Sends a heartbeat, as a full request if `subscription` is given. A rejected member resets to epoch 0. */
 function beat(bench: GroupBench, memberId: string, member: Member, subscription: object = {}): void {
   const isFull = Object.keys(subscription).length > 0;
   const request = {
@@ -55,7 +55,7 @@ function groupOf(bench: GroupBench): ConsumerGroup {
   return group;
 }
 
-/** Has every look-up of a topic by its name counted. */
+/** Instruments the image to count topic lookups by name. */
 function countLookups({ topics }: MetadataImage): () => number {
   const byName = topics.byName.bind(topics);
   let count = 0;
@@ -85,7 +85,7 @@ test('members of a pattern that covers many topics do not look at all of them wi
     members.reduce((sum, { owned }) => sum + owned.length, 0),
     TOPICS,
   );
-  // The group's assignment and hash need all topics a few times, its heartbeats none.
+  // The assignment and the group hash scan all topics a few times; heartbeats never do.
   assert.ok(lookups() < 10 * TOPICS, `${lookups()} topics were looked up by ${5 * MEMBERS} heartbeats`);
 });
 

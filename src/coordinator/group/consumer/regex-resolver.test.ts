@@ -6,7 +6,7 @@ import { GROUP_LIMITS } from '../group-config.ts';
 import { GroupBench } from '../group-harness.test.ts';
 import { ConsumerGroup } from './consumer-group.ts';
 
-/** Joins with a pattern; the answer's error. */
+/** Joins with a regex subscription and returns the error code. */
 function join(bench: GroupBench, regex: string): ErrorCode {
   let outcome: ErrorCode = ErrorCode.UNKNOWN_SERVER_ERROR;
   const request = {

@@ -6,10 +6,10 @@ import { ConsumerGroup } from './consumer-group.ts';
 import type { TopicPartitions } from './partitions.ts';
 
 const PARTITIONS = 12;
-/** Every step of an assignment has one unit of work, so that it takes some dozen turns. */
+/** With one work unit per step, an assignment takes a few dozen steps. */
 const STEPS = 60;
 
-/** Members that send heartbeats when the test says so; whoever is refused begins anew. */
+/** Members whose heartbeats the test drives explicitly. A rejected member resets to epoch 0. */
 class Members {
   readonly bench: GroupBench;
   readonly #members = new Map<
@@ -59,7 +59,10 @@ class Members {
     );
   }
 
-  /** All go on until they have what they are to have; between two turns everything has to hold. */
+  /**
+   * Sends heartbeats until the group is stable and balanced. The harness checks the invariants after every
+   * tick.
+   */
   settle(): void {
     for (let round = 0; round < 40; round++) {
       for (const memberId of this.#members.keys()) this.beat(memberId);
@@ -81,7 +84,9 @@ class Members {
   }
 }
 
-/** Two members that have six partitions each, and a third that has just come: its assignment is under way. */
+/**
+ * Creates two members with six partitions each, and a third that has just joined and triggered an assignment.
+ */
 function withNewcomer(): Members {
   const members = new Members();
   members.beat('a', { instanceId: 'i' });
@@ -119,7 +124,7 @@ test('an assignment is not made for what is taken back', () => {
   for (let step = 0; step < STEPS; step++) {
     const members = withNewcomer();
     members.settle();
-    // Three members; the fourth is never written, another comes in the same epoch.
+    // The join of d is rolled back, and then e joins with the same group epoch.
     members.bench.fate = 'hold';
     members.beat('d');
     members.turns(step);

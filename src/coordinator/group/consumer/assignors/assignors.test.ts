@@ -13,7 +13,7 @@ const TOPICS = ['a', 'b', 'c', 'd'];
 
 type Targets = ReadonlyMap<string, Partitions>;
 
-/** In slices as small as can be: where they end must not matter. */
+/** Runs an assignor to completion, and checks that the slice size does not affect the result. */
 function whole(assign: Assignor): (spec: GroupSpec) => Targets {
   return (spec) => {
     const targets = finishSteps(assign(spec, new Pace(1)));
@@ -27,7 +27,7 @@ const assignRange = whole(range.assignRange);
 
 interface Group {
   readonly counts: Readonly<Record<string, number>>;
-  /** Topics of each member, by its id. */
+  /** Subscribed topics by member id. */
   readonly subscriptions: ReadonlyMap<string, readonly string[]>;
 }
 
@@ -46,7 +46,7 @@ function specOf(group: Group, before: ReadonlyMap<string, Partitions>): GroupSpe
   };
 }
 
-/** Every partition of a topic with subscribers has one owner, who subscribes to it. */
+/** Checks that every partition of a subscribed topic has exactly one owner, which subscribes to the topic. */
 function checkComplete(group: Group, targets: ReadonlyMap<string, Partitions>): void {
   const owners = new Map<string, string>();
   for (const [memberId, target] of targets) {
@@ -106,7 +106,7 @@ const heterogeneous: fc.Arbitrary<Group> = fc
     subscriptions: new Map(it.topics.map((topics, i) => [`m${i}`, topics] as const)),
   }));
 
-/** Plays a history of groups, each assigned on top of the last. */
+/** Assigns a sequence of groups, each starting from the previous assignment. */
 function play(assign: (spec: GroupSpec) => Targets, groups: readonly Group[]): void {
   let before: ReadonlyMap<string, Partitions> = new Map();
   for (const group of groups) {
@@ -178,7 +178,7 @@ test('uniform moves only what a member that leaves had, and only what a member t
 });
 
 test('uniform with different topics levels what can be levelled', () => {
-  // m0 has all it may have of a; b goes to the others.
+  // The only balanced assignment gives all of a to m0 and splits b between the others.
   const group: Group = {
     counts: { a: 4, b: 8 },
     subscriptions: new Map([
