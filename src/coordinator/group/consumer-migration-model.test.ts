@@ -363,7 +363,7 @@ class Model {
     for (const { memberId, owned } of this.members) {
       if (!group.members.has(memberId)) continue;
       for (const partition of owned) {
-        assert.ok(!owners.has(partition), `partition ${partition} has one owner`);
+        assert.ok(!owners.has(partition), `partition ${partition} must have only one owner`);
         owners.add(partition);
       }
     }
@@ -377,7 +377,7 @@ class Model {
       this.bench.advance(500);
       this.check();
     }
-    assert.ok(this.#isSettled(), 'the group settles when churn stops');
+    assert.ok(this.#isSettled(), 'the group must stabilize when churn stops');
   }
 
   #isSettled(): boolean {
@@ -428,15 +428,15 @@ function checkModels(assignmentWork: number): void {
   );
 }
 
-test('a group goes back and forth between the protocols, whatever members, disks and restarts do: one owner a partition, and it settles', () => {
+test('under random upgrades, downgrades, write failures and restarts, partitions have one owner and the group stabilizes', () => {
   checkModels(2_000);
 });
 
-test('the same while assignments are made in many small steps beside the heartbeats', () => {
+test('the migration invariants also hold when assignments are computed in many small steps', () => {
   checkModels(2);
 });
 
-test('a member whose join is uncommitted and whose leave is rolled back after its session timeout still expires', () => {
+test('a member still expires if its join is uncommitted and its leave is rolled back after its session timeout', () => {
   const model = new Model(0, 2_000);
   const actions: Action[] = [
     { kind: 'fate', fate: 'write' },
@@ -454,7 +454,7 @@ test('a member whose join is uncommitted and whose leave is rolled back after it
   model.settle();
 });
 
-test('a classic member whose session ends during an upgrade that is rolled back still expires', () => {
+test('a classic member still expires if its session times out during an upgrade that is rolled back', () => {
   const model = new Model(0, 2_000);
   model.settle();
   const [crashed, survivor] = model.members as [Member, Member];

@@ -116,7 +116,7 @@ class Consumer {
     } else if (errorCode !== ErrorCode.NONE || answer === null) {
       this.#hasNews = true;
     } else {
-      assert.ok(answer.memberEpoch >= this.memberEpoch, 'the epochs that a member is told never go back');
+      assert.ok(answer.memberEpoch >= this.memberEpoch, 'the member epoch in responses must never decrease');
       this.memberEpoch = answer.memberEpoch;
       const { assignment } = answer;
       if (assignment === null || assignment === undefined) return;
@@ -313,14 +313,14 @@ class Model {
     );
     const group = committed.get(GROUP);
     if (!(group instanceof ConsumerGroup)) return;
-    assert.ok(group.groupEpoch >= this.#groupEpoch, 'the epoch of a group never goes back');
+    assert.ok(group.groupEpoch >= this.#groupEpoch, 'the group epoch must never decrease');
     this.#groupEpoch = group.groupEpoch;
     for (const memberId of this.#epochs.keys())
       if (!group.members.has(memberId)) this.#epochs.delete(memberId);
     for (const [memberId, { memberEpoch }] of group.members) {
       const before = this.#epochs.get(memberId) ?? -1;
       // A static member that left temporarily has epoch -2 until it is replaced.
-      assert.ok(memberEpoch >= before || memberEpoch === -2, `the epoch of ${memberId} never goes back`);
+      assert.ok(memberEpoch >= before || memberEpoch === -2, `the epoch of ${memberId} must never decrease`);
       this.#epochs.set(memberId, memberEpoch);
     }
   }
@@ -333,7 +333,7 @@ class Model {
       const found = committed?.get(topic)?.get(Number(index))?.committedOffset ?? -1;
       assert.ok(
         found === answered || tried.has(found),
-        `${partition}: ${found} is there, ${answered} was answered`,
+        `${partition}: found offset ${found}, but ${answered} was acknowledged`,
       );
     }
   }
@@ -348,7 +348,7 @@ class Model {
     for (const { memberId, owned } of this.consumers) {
       if (group === null || !group.members.has(memberId)) continue;
       for (const partition of owned) {
-        assert.ok(!owners.has(partition), `${partition} has one owner`);
+        assert.ok(!owners.has(partition), `${partition} must have only one owner`);
         owners.set(partition, memberId);
       }
     }
@@ -363,7 +363,7 @@ class Model {
       this.bench.advance(1_000);
       this.check();
     }
-    assert.ok(this.#isSettled(), 'the group settles when churn stops');
+    assert.ok(this.#isSettled(), 'the group must stabilize when churn stops');
   }
 
   /** Returns all partitions of the existing topics that have a subscriber. */
@@ -431,10 +431,10 @@ function checkModels(assignmentWork: number): void {
   );
 }
 
-test('whatever members, topics, disks and restarts do: one owner a partition, epochs rise, answered commits stay, and the group settles', () => {
+test('under random churn, topic changes, write failures and restarts, partitions have one owner, epochs increase, acknowledged commits survive and the group stabilizes', () => {
   checkModels(2_000);
 });
 
-test('the same while assignments are made in many small steps beside the heartbeats', () => {
+test('the invariants also hold when assignments are computed in many small steps', () => {
   checkModels(3);
 });

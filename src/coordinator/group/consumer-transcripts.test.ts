@@ -32,7 +32,7 @@ function play(text: string): string {
 for (const name of readdirSync(FOLDER)
   .filter((file) => file.endsWith('.txt'))
   .sort()) {
-  test(`the transcript ${name} is what a shard with consumer groups does`, () => {
+  test(`consumer group transcript ${name} matches`, () => {
     const path = join(FOLDER, name);
     const text = readFileSync(path, 'utf8');
     const played = play(text);

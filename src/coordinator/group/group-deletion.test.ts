@@ -52,7 +52,7 @@ function join(bench: GroupBench, groupId: string): ErrorCode | undefined {
   return outcome;
 }
 
-test('a group with very many offsets is deleted in steps, and nobody gets in between', () => {
+test('a group with many offsets is deleted in steps, and rejects commits and joins in the meantime', () => {
   const bench = new GroupBench();
   const groupId = `${'long name '.repeat(500)}0`;
   for (let from = 0; from < 1_200; from += 100) {
@@ -75,7 +75,7 @@ test('a group with very many offsets is deleted in steps, and nobody gets in bet
     assert.equal(join(bench, groupId), ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
   }
   assert.deepEqual(outcomes, [ErrorCode.NONE]);
-  assert.equal(commit(bench, groupId, [0]), ErrorCode.NONE, 'it may begin anew');
+  assert.equal(commit(bench, groupId, [0]), ErrorCode.NONE, 'the group can be recreated');
   bench.write(
     (shard) => shard.delete([groupId]),
     () => {},
@@ -86,7 +86,7 @@ test('a group with very many offsets is deleted in steps, and nobody gets in bet
   assert.equal(offsets.ofGroup(groupId), undefined);
 });
 
-test('a group that is half deleted is let go when nobody asks for the rest', () => {
+test('a partially deleted group is unlocked if the deletion is not resumed', () => {
   const bench = new GroupBench();
   const partitions = Array.from({ length: 1_200 }, (_, i) => i);
   assert.equal(commit(bench, 'g', partitions), ErrorCode.NONE);

@@ -22,7 +22,7 @@ test('a revocation timeout that expires during a leave that is rolled back still
   assert.match(run('beat A epoch=1'), /UNKNOWN_MEMBER_ID/);
 });
 
-test('a member that revokes its partitions before the failed fencing is retried stays in the group', () => {
+test('a member stays in the group if it revokes its partitions before a failed fencing is retried', () => {
   const run = revokingGroup();
   run('fate fail', 'advance 10100', 'fate commit', 'beat A owns=nothing', 'advance 1000');
   assert.doesNotMatch(run('beat A'), /UNKNOWN_MEMBER_ID/);

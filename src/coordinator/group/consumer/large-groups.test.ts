@@ -66,7 +66,7 @@ function countLookups({ topics }: MetadataImage): () => number {
   return () => count;
 }
 
-test('members of a pattern that covers many topics do not look at all of them with each heartbeat', () => {
+test('heartbeats do not scan all topics when a regex matches many of them', () => {
   const bench = new GroupBench();
   const names = Array.from({ length: TOPICS }, (_, i) => `t${i}`);
   bench.metadata = metadataOf(Object.fromEntries(names.map((name) => [name, 1])));
@@ -89,7 +89,7 @@ test('members of a pattern that covers many topics do not look at all of them wi
   assert.ok(lookups() < 10 * TOPICS, `${lookups()} topics were looked up by ${5 * MEMBERS} heartbeats`);
 });
 
-test('the hash that a group keeps is that of its topics, however subscriptions change', () => {
+test('the cached group hash stays correct as subscriptions change', () => {
   const random = new Random(3);
   const bench = new GroupBench();
   bench.metadata = metadataOf({ a: 1, b: 2, c: 3, d: 4 });

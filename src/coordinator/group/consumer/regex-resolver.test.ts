@@ -37,7 +37,7 @@ function resolved(bench: GroupBench, regex: string): readonly string[] | undefin
   return group.data.resolvedRegexes.get(regex)?.topics;
 }
 
-test('patterns that would cost too much, or are none of RE2, are refused and leave no group', () => {
+test('an invalid or overly expensive regex is rejected without creating the group', () => {
   const bench = new GroupBench();
   const hostile = [
     'a'.repeat(GROUP_LIMITS.regexLength + 1),
@@ -54,7 +54,7 @@ test('patterns that would cost too much, or are none of RE2, are refused and lea
   assert.equal(bench.shard.coordinator.state.groups.size, 0);
 });
 
-test('what takes a backtracking engine for ever takes time in proportion to the names', () => {
+test('a regex that causes catastrophic backtracking in other engines is matched in linear time', () => {
   const bench = new GroupBench();
   bench.metadata = metadataOf({ ['a'.repeat(249)]: 1, b: 1 });
   assert.equal(join(bench, '(a+)+b|b'), ErrorCode.NONE);
@@ -62,18 +62,18 @@ test('what takes a backtracking engine for ever takes time in proportion to the 
   assert.deepEqual(resolved(bench, '(a+)+b|b'), ['b']);
 });
 
-test('many topics are looked through in steps, between which heartbeats are answered', () => {
+test('a regex is resolved against many topics in several steps', () => {
   const bench = new GroupBench();
   const topics = Object.fromEntries(Array.from({ length: 5_000 }, (_, i) => [`orders-${i}`, 1]));
   bench.metadata = metadataOf(topics);
   assert.equal(join(bench, 'orders-.*7'), ErrorCode.NONE);
   bench.advance(1);
-  assert.equal(resolved(bench, 'orders-.*7'), undefined, 'one step does not do it');
+  assert.equal(resolved(bench, 'orders-.*7'), undefined, 'resolution must take more than one step');
   bench.advance(1_000);
   assert.equal(resolved(bench, 'orders-.*7')?.length, 500);
 });
 
-test('a pattern stands for whole names', () => {
+test('a regex must match the whole topic name', () => {
   const bench = new GroupBench();
   bench.metadata = metadataOf({ ab: 1, abc: 1, xab: 1 });
   assert.equal(join(bench, 'ab'), ErrorCode.NONE);

@@ -76,7 +76,7 @@ class Members {
       assert.deepEqual(new Set(loads), new Set([PARTITIONS / loads.length]), `loads ${loads.join()}`);
       return;
     }
-    assert.fail('the group does not settle');
+    assert.fail('the group did not stabilize');
   }
 
   turns(count: number): void {
@@ -97,7 +97,7 @@ function withNewcomer(): Members {
   return members;
 }
 
-test('another may come in the place of a static member at any step of an assignment', () => {
+test('a static member can be replaced at any step of an assignment', () => {
   for (let step = 0; step < STEPS; step++) {
     const members = withNewcomer();
     members.turns(step);
@@ -108,7 +108,7 @@ test('another may come in the place of a static member at any step of an assignm
   }
 });
 
-test('a write may fail at any step of an assignment', () => {
+test('the group recovers from a write failure at any step of an assignment', () => {
   for (let step = 0; step < STEPS; step++) {
     const members = withNewcomer();
     members.turns(step);
@@ -120,7 +120,7 @@ test('a write may fail at any step of an assignment', () => {
   }
 });
 
-test('an assignment is not made for what is taken back', () => {
+test('no assignment is written for a group state that was rolled back', () => {
   for (let step = 0; step < STEPS; step++) {
     const members = withNewcomer();
     members.settle();
@@ -138,7 +138,7 @@ test('an assignment is not made for what is taken back', () => {
   }
 });
 
-test('a group that is deleted and made anew has nothing of what was being assigned', () => {
+test("a recreated group does not inherit the deleted group's in-progress assignment", () => {
   for (let step = 0; step < STEPS; step++) {
     const members = new Members();
     members.beat('a');
@@ -153,7 +153,7 @@ test('a group that is deleted and made anew has nothing of what was being assign
     members.beat('c');
     const group = members.bench.shard.coordinator.state.groups.get('g');
     assert.ok(group instanceof ConsumerGroup);
-    assert.equal(group.assignmentEpoch, 1, 'the first member is assigned at once: it is told an epoch');
+    assert.equal(group.assignmentEpoch, 1, 'the first member must be assigned immediately');
     members.beat('d');
     members.settle();
   }

@@ -51,15 +51,18 @@ function checkComplete(group: Group, targets: ReadonlyMap<string, Partitions>): 
   const owners = new Map<string, string>();
   for (const [memberId, target] of targets) {
     for (const [topicId, numbers] of target) {
-      assert.ok(group.subscriptions.get(memberId)?.includes(topicId), `${memberId} subscribes to ${topicId}`);
-      assert.ok(numbers.length > 0, 'no list is empty');
+      assert.ok(
+        group.subscriptions.get(memberId)?.includes(topicId),
+        `${memberId} must subscribe to ${topicId}`,
+      );
+      assert.ok(numbers.length > 0, 'partition lists must not be empty');
       assert.deepEqual(
         [...numbers].sort((x, y) => x - y),
         numbers,
-        'numbers rise',
+        'partition lists must be sorted',
       );
       for (const number of numbers) {
-        assert.ok(!owners.has(`${topicId}-${number}`), `${topicId}-${number} has one owner`);
+        assert.ok(!owners.has(`${topicId}-${number}`), `${topicId}-${number} must have only one owner`);
         owners.set(`${topicId}-${number}`, memberId);
       }
     }
@@ -67,7 +70,7 @@ function checkComplete(group: Group, targets: ReadonlyMap<string, Partitions>): 
   for (const topic of TOPICS) {
     const hasSubscribers = [...group.subscriptions.values()].some((topics) => topics.includes(topic));
     for (let i = 0; hasSubscribers && i < (group.counts[topic] ?? 0); i++) {
-      assert.ok(owners.has(`${topic}-${i}`), `${topic}-${i} has an owner`);
+      assert.ok(owners.has(`${topic}-${i}`), `${topic}-${i} must have an owner`);
     }
   }
 }
@@ -115,13 +118,13 @@ function play(assign: (spec: GroupSpec) => Targets, groups: readonly Group[]): v
     assert.deepEqual(
       assign(specOf(group, after)),
       assign(specOf(group, after)),
-      'the same comes of the same',
+      'the assignor must be deterministic',
     );
     before = after;
   }
 }
 
-test('uniform: whatever happens, every partition has one owner who subscribes to it', () => {
+test('uniform assigns every partition to exactly one subscriber', () => {
   const history = fc.array(fc.oneof(homogeneous, heterogeneous), { minLength: 1, maxLength: 6 });
   fc.assert(
     fc.property(history, (groups) => play(assignUniform, groups)),
@@ -129,7 +132,7 @@ test('uniform: whatever happens, every partition has one owner who subscribes to
   );
 });
 
-test('range: whatever happens, every partition has one owner who subscribes to it', () => {
+test('range assigns every partition to exactly one subscriber', () => {
   const history = fc.array(fc.oneof(homogeneous, heterogeneous), { minLength: 1, maxLength: 6 });
   fc.assert(
     fc.property(history, (groups) => play(assignRange, groups)),
@@ -137,7 +140,7 @@ test('range: whatever happens, every partition has one owner who subscribes to i
   );
 });
 
-test('uniform with the same topics for all: loads differ by one at most, and no more moves than must', () => {
+test('with identical subscriptions, uniform keeps loads within one of each other and a balanced assignment unchanged', () => {
   const history = fc.array(homogeneous, { minLength: 2, maxLength: 6 });
   fc.assert(
     fc.property(history, (groups) => {
@@ -146,7 +149,11 @@ test('uniform with the same topics for all: loads differ by one at most, and no 
         const after = assignUniform(specOf(group, before));
         const loads = [...group.subscriptions.keys()].map((memberId) => loadOf(after.get(memberId)));
         assert.ok(Math.max(...loads) - Math.min(...loads) <= 1, `loads ${loads.join()}`);
-        assert.equal(moved(after, assignUniform(specOf(group, after))), 0, 'assigned again, nothing moves');
+        assert.equal(
+          moved(after, assignUniform(specOf(group, after))),
+          0,
+          'reassigning an unchanged group must move nothing',
+        );
         before = after;
       }
     }),
@@ -154,7 +161,7 @@ test('uniform with the same topics for all: loads differ by one at most, and no 
   );
 });
 
-test('uniform moves only what a member that leaves had, and only what a member that comes is to have', () => {
+test('uniform moves only the partitions of a leaving member, or the share of a joining member', () => {
   const three: Group = {
     counts: { a: 9 },
     subscriptions: new Map([
@@ -177,7 +184,7 @@ test('uniform moves only what a member that leaves had, and only what a member t
   assert.equal(moved(second, third), 3);
 });
 
-test('uniform with different topics levels what can be levelled', () => {
+test('uniform balances members with different subscriptions', () => {
   // The only balanced assignment gives all of a to m0 and splits b between the others.
   const group: Group = {
     counts: { a: 4, b: 8 },
@@ -191,7 +198,7 @@ test('uniform with different topics levels what can be levelled', () => {
   assert.deepEqual(loads, [4, 4, 4]);
 });
 
-test('range cuts topics alike, in the order of instance ids and then of member ids', () => {
+test('range co-partitions topics, ordering members by instance id and then by member id', () => {
   const members: MemberSpec[] = [
     { memberId: 'a', instanceId: null, topicIds: new Set(['a', 'b']), assignment: NO_PARTITIONS },
     { memberId: 'z', instanceId: 'i', topicIds: new Set(['a', 'b']), assignment: NO_PARTITIONS },
