@@ -9,8 +9,9 @@ import { MetadataLoader } from './metadata-loader.ts';
 import { decodeRecord } from './metadata-record.ts';
 
 /**
- * RegisterControllerRecords in base64, from the log and a snapshot of a Kafka 4.2.1 controller. Controller 1
- * ran Kafka, controller 2 the released 9546be5, and controller 3 a version with the product marker.
+ * Base64-encoded RegisterControllerRecords from the log and a snapshot of a Kafka 4.2.1 controller.
+ * Controller 1 ran Kafka, controller 2 ran Odradek release 9546be5, and controller 3 ran a version with the
+ * product marker.
  */
 const RECORDS: Readonly<Record<string, string>> = JSON.parse(
   readFileSync(new URL('../../testdata/metadata/controller-registrations.json', import.meta.url), 'utf8'),

@@ -11,16 +11,15 @@ import type { MetadataRecord } from './metadata-record.ts';
 import { RecordTableDelta, type TableRecord, clientQuotaKey, scramKey } from './record-table.ts';
 import { TopicsDelta } from './topics-delta.ts';
 
-/** Records taken between two points where the loop may have its turn. */
+/** Number of records to process before yielding to the event loop. */
 const RECORDS_A_SLICE = 128;
 
 /**
- * The way from one image to the next: takes records in log order, says what they change, and makes the next
- * image at a cost of what changed. A part that no record touched is null. Transactions are not its business:
- * see `MetadataLoader`.
+ * Accumulates records in log order and builds the next image, in time proportional to the changes. A
+ * sub-delta is null if no record affected it. Metadata transactions are handled by `MetadataLoader`.
  */
 export class MetadataDelta {
-  /** The image it starts from. */
+  /** The image that this delta applies to. */
   readonly image: MetadataImage;
   #features: FeaturesDelta | null = null;
   #cluster: ClusterDelta | null = null;
@@ -39,14 +38,14 @@ export class MetadataDelta {
   }
 
   /**
-   * A delta from nothing to `image`, for a subscriber that comes late; apply it to get an equal image, which
-   * shares its topics. Costs what there is besides partitions.
+   * Returns a delta from the empty image to `image`, for a subscriber that joins late. The resulting image
+   * shares its topics with `image`, so the cost does not depend on the number of partitions.
    */
   static fromNothing(image: MetadataImage): MetadataDelta {
     return finishSteps(MetadataDelta.fromNothingInSteps(image));
   }
 
-  /** As `fromNothing`, where there may be many topics. */
+  /** Incremental version of `fromEmpty` for images with many topics. */
   static *fromNothingInSteps(image: MetadataImage): Steps<MetadataDelta> {
     const delta = new MetadataDelta(MetadataImage.EMPTY);
     let count = 0;
@@ -58,7 +57,6 @@ export class MetadataDelta {
     return delta;
   }
 
-  /** Number of records taken. */
   get recordCount(): number {
     return this.#recordCount;
   }
@@ -75,7 +73,7 @@ export class MetadataDelta {
   get configs(): ConfigurationsDelta | null {
     return this.#configs;
   }
-  /** The producer ids as changed, or null. */
+  /** The new producer id state, or null if it is unchanged. */
   get producerIds(): ProducerIdsImage {
     return this.#producerIds;
   }
@@ -93,9 +91,9 @@ export class MetadataDelta {
   }
 
   /**
-   * Takes one record. It must not be changed afterwards: the image keeps parts of it.
-   * @throws BrokerError `METADATA_INCONSISTENT` when it does not fit the state, `METADATA_UNSUPPORTED` for
-   * what this version cannot apply.
+   * Applies a record. The image keeps references into it, so it must not be modified afterwards.
+   * @throws BrokerError `METADATA_INCONSISTENT` if the record conflicts with the state, or
+   * `METADATA_UNSUPPORTED` if this version cannot apply it
    */
   replay(record: MetadataRecord): void {
     assert(!this.#applied, 'a delta takes no records once it was applied');
@@ -109,7 +107,7 @@ export class MetadataDelta {
         this.#producerIds = record.value;
         return;
       case 'NoOpRecord':
-      case 'ZkMigrationStateRecord': // Says how far a migration from ZooKeeper had come; nothing depends on it since Kafka 4.0.
+      case 'ZkMigrationStateRecord': // ZooKeeper migration progress, unused since Kafka 4.0.
         return;
       case 'BeginTransactionRecord':
       case 'EndTransactionRecord':
@@ -133,12 +131,12 @@ export class MetadataDelta {
     }
   }
 
-  /** The image with all records taken; called once. */
+  /** Builds the new image. May be called only once. */
   apply(provenance: MetadataProvenance): MetadataImage {
     return finishSteps(this.applyInSteps(provenance));
   }
 
-  /** As `apply`, where there may be many topics. */
+  /** Incremental version of `apply` for deltas with many topics. */
   *applyInSteps(provenance: MetadataProvenance): Steps<MetadataImage> {
     assert(!this.#applied, 'a delta is applied once');
     this.#applied = true;

@@ -35,7 +35,7 @@ function partition(topicId: string, partitionId: number, replicas: number[], ran
   );
 }
 
-/** Makes records that fit what it made before. */
+/** Generates random records that are consistent with the ones generated before. */
 class RecordSource {
   readonly #random: Random;
   readonly #topics: { name: string; id: string; partitions: number }[] = [];
@@ -383,9 +383,9 @@ test('the records between any two images lead from the one to the other, and say
       if (i % 30 === 0) images.push(loader.complete({ offset: i, epoch: 1, timestampMs: i }).image);
     }
     for (const [i, from] of images.entries()) {
-      // A snapshot is never of an earlier state than the one it replaces.
+      // A snapshot is never older than the image it replaces.
       for (const to of images.slice(Math.max(i, 1))) {
-        // The image as a snapshot gives it, which shares nothing with the other.
+        // Rebuild the image as loading a snapshot would.
         const target = MetadataDelta.fromNothing(to).apply(to.provenance);
         const delta = new MetadataDelta(from);
         for (const record of recordsBetween(from, target)) delta.replay(record);
@@ -402,10 +402,7 @@ test('the records between any two images lead from the one to the other, and say
   }
 });
 
-/**
- * Tables keep their records in an order of their keys' hashes: compared as sets. Topics are in an order of
- * their own as well.
- */
+/** Returns the records in sorted order, so that the comparison does not depend on hash order. */
 function sorted(image: MetadataImage): string[] {
   return content(image)
     .map((record) => JSON.stringify(record))

@@ -7,23 +7,21 @@ import { type MetadataRecord, metadataRecord } from './metadata-record.ts';
 import { RecordTable } from './record-table.ts';
 import { TopicsImage } from './topics-image.ts';
 
-/** Up to where in the metadata log an image reaches. */
+/** Identifies the last log record that an image includes. */
 export interface MetadataProvenance {
-  /** Offset of the last record it contains (inclusive), -1 for none. */
+  /** Offset of the last included record, or -1 for the empty image. */
   readonly offset: number;
-  /** Leader epoch of that record, -1 for none. */
+  /** Leader epoch of that record, or -1. */
   readonly epoch: number;
-  /** Timestamp of that record's batch, ms since the Unix epoch; -1 for none. */
+  /** Timestamp of that record's batch in milliseconds since the Unix epoch, or -1. */
   readonly timestampMs: number;
 }
 
-/** Provenance of an image of no records. */
 const NO_PROVENANCE: MetadataProvenance = { offset: -1, epoch: -1, timestampMs: -1 };
 
-/** The producer ids given out, as the last record says; null before the first. */
+/** The most recent producer id block allocation, or null if there has been none. */
 export type ProducerIdsImage = Readonly<ProducerIdsRecord> | null;
 
-/** The parts of an image. */
 export interface MetadataParts {
   readonly features: FeaturesImage;
   readonly cluster: ClusterImage;
@@ -37,11 +35,10 @@ export interface MetadataParts {
 }
 
 /**
- * The state of the cluster at one offset of the metadata log, immutable and sharing with its predecessors all
- * that did not change. Made by `MetadataDelta.apply`.
+ * The immutable cluster state at one offset of the metadata log. Built by `MetadataDelta.apply`, it shares
+ * all unchanged structure with the previous image.
  */
 export class MetadataImage implements MetadataParts {
-  /** The state before the first record. */
   static readonly EMPTY = new MetadataImage(NO_PROVENANCE, {
     features: FeaturesImage.EMPTY,
     cluster: ClusterImage.EMPTY,
@@ -79,9 +76,9 @@ export class MetadataImage implements MetadataParts {
   }
 
   /**
-   * Records that, applied to the empty image, make this one (but for its provenance), at the record versions
-   * of its own `metadata.version`. The order is the same for equal images.
-   * @param withTopics false leaves topics and partitions out, but not their configs
+   * Yields the records that rebuild this image, except its provenance, from the empty image. Record versions
+   * follow the image's `metadata.version`, and equal images yield the same order.
+   * @param withTopics if false, topics and partitions are omitted but topic configs are still included
    */
   *toRecords(withTopics = true): IterableIterator<MetadataRecord> {
     const metadataVersion = this.features.metadataVersion;

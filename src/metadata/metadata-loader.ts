@@ -5,42 +5,41 @@ import { MetadataDelta } from './metadata-delta.ts';
 import { MetadataImage, type MetadataProvenance } from './metadata-image.ts';
 import type { MetadataRecord } from './metadata-record.ts';
 
-/** Records taken between two points where the loop may have its turn. */
+/** Number of records to process before yielding to the event loop. */
 const RECORDS_A_SLICE = 128;
 
-/** A step from one image to the next, as it is published. */
+/** A new image and the delta that produced it. */
 export interface MetadataPublication {
   readonly delta: MetadataDelta;
   readonly image: MetadataImage;
   /**
-   * True if a metadata transaction is open at the image's offset: the image lacks its records, so that no
-   * snapshot may be made of it.
+   * Whether a metadata transaction is open at the image's offset. If so, the image excludes the transaction's
+   * records and must not be written as a snapshot.
    */
   readonly inTransaction: boolean;
 }
 
-/** A record of an open transaction and those before it. */
+/** Node in a linked list of an open transaction's records, newest first. */
 interface HiddenRecord {
   readonly record: MetadataRecord;
   readonly previous: HiddenRecord | null;
 }
 
-/** An open transaction: BeginTransactionRecord was seen, its end was not. Immutable. */
+/** A transaction that has begun but has not yet ended or been aborted. */
 interface OpenTransaction {
   readonly startOffset: number;
   readonly records: HiddenRecord | null;
 }
 
-/** What a loader remembers between two batches; immutable, to come back to. */
+/** Immutable loader state between two batches, used for rollback. */
 export interface LoaderState {
   readonly image: MetadataImage;
   readonly transaction: OpenTransaction | null;
 }
 
 /**
- * Makes images out of the records of the metadata log, in log order. Records between BeginTransactionRecord
- * and EndTransactionRecord are held back until the end and then count together; those before an
- * AbortTransactionRecord never count (KIP-868).
+ * Builds images from metadata records in log order. The records in a metadata transaction (KIP-868) are
+ * buffered, then applied together on EndTransactionRecord or discarded on AbortTransactionRecord.
  */
 export class MetadataLoader {
   #image = MetadataImage.EMPTY;
@@ -57,15 +56,12 @@ export class MetadataLoader {
     return this.#transaction?.startOffset ?? null;
   }
 
-  /** State to `restore`; taken between batches. */
+  /** State to pass to `restore`. Valid only between batches. */
   get state(): LoaderState {
     return { image: this.#image, transaction: this.#transaction };
   }
 
-  /**
-   * Takes the record at `offset`.
-   * @throws BrokerError as `MetadataDelta.replay`, and when transaction records do not pair.
-   */
+  /** @throws BrokerError if `MetadataDelta.replay` fails or the transaction records are unbalanced */
   replay(record: MetadataRecord, offset: number): void {
     switch (record.type) {
       case 'BeginTransactionRecord':
@@ -92,12 +88,12 @@ export class MetadataLoader {
     }
   }
 
-  /** Ends a batch, or several: makes the image of all that counts so far. */
+  /** Builds the image at the end of one or more batches. */
   complete(provenance: MetadataProvenance): MetadataPublication {
     return finishSteps(this.completeInSteps(provenance));
   }
 
-  /** As `complete`, where there may be much; the loader is left alone meanwhile. */
+  /** Incremental version of `complete` for large deltas. The loader must not be used until it finishes. */
   *completeInSteps(provenance: MetadataProvenance): Steps<MetadataPublication> {
     const delta = this.#delta ?? new MetadataDelta(this.#image);
     this.#delta = null;
@@ -106,8 +102,8 @@ export class MetadataLoader {
   }
 
   /**
-   * Takes the records that lead to `image`, that of a snapshot; to be completed by the caller. An open
-   * transaction is forgotten: no snapshot is of an offset inside one.
+   * Replays the difference between the current image and a snapshot's `image`. The caller must then call
+   * `complete`. Any open transaction is discarded, since snapshots are never taken inside one.
    */
   *goTo(image: MetadataImage): Steps<void> {
     this.#transaction = null;
@@ -118,7 +114,7 @@ export class MetadataLoader {
     }
   }
 
-  /** Goes back to an earlier state; records since are forgotten. */
+  /** Restores an earlier state, discarding all records replayed since. */
   restore(state: LoaderState): void {
     this.#delta = null;
     this.#image = state.image;

@@ -1,60 +1,62 @@
-/** A level of the feature `metadata.version`: 7 (3.3-IV3) to 29 (4.2-IV1). See formats §31. */
+/** A level of the `metadata.version` feature, from 7 (3.3-IV3) to 29 (4.2-IV1). */
 export type MetadataVersion = number;
 
-/** Name of the feature that chooses the form of metadata records. */
+/** The feature that determines the format of metadata records. */
 export const METADATA_VERSION_FEATURE = 'metadata.version';
-/** Lowest level this version can run with; also what a log without a FeatureLevelRecord counts as. */
+/** Lowest supported level. Also assumed for a log without a FeatureLevelRecord. */
 export const MINIMUM_METADATA_VERSION: MetadataVersion = 7;
-/** Level of Kafka 4.2: the highest understood, and the one a new cluster gets. */
+/** Highest supported level (Kafka 4.2) and the default for new clusters. */
 export const LATEST_METADATA_VERSION: MetadataVersion = 29;
 
-/** Levels that brought new metadata: records, or fields of them, that the level before cannot read. */
+/** Levels that introduced records or fields that earlier levels cannot read. */
 const LEVELS_WITH_NEW_METADATA: ReadonlySet<MetadataVersion> = new Set([7, 8, 11, 13, 14, 15, 17, 23]);
 
-/** True if what `high` may have written could be unreadable for `low`, a lower level. */
+/** Whether metadata written at level `high` may be unreadable at the lower level `low`. */
 export function changesMetadata(high: MetadataVersion, low: MetadataVersion): boolean {
   for (let level = high; level > low; level--) if (LEVELS_WITH_NEW_METADATA.has(level)) return true;
   return false;
 }
 
-/** Version at which RegisterBrokerRecord is written. */
 export function registerBrokerRecordVersion(level: MetadataVersion): number {
   if (hasDirectoryAssignment(level)) return 3;
   return level >= 8 ? 2 : 1;
 }
 
-/** Version at which PartitionRecord and PartitionChangeRecord are written. */
+/** Version of both PartitionRecord and PartitionChangeRecord. */
 export function partitionRecordVersion(level: MetadataVersion): number {
   if (hasEligibleLeaderReplicas(level)) return 2;
   return hasDirectoryAssignment(level) ? 1 : 0;
 }
 
-/** Replicas name their directories (KIP-858). */
+/** Whether the metadata records each replica's log directory (KIP-858). */
 export function hasDirectoryAssignment(level: MetadataVersion): boolean {
   return level >= 17;
 }
 
-/** Partitions keep eligible leader replicas (KIP-966). */
+/** Whether partitions track eligible leader replicas (KIP-966). */
 export function hasEligibleLeaderReplicas(level: MetadataVersion): boolean {
   return level >= 23;
 }
 
-/** Controllers register themselves. */
+/** Whether controller registration is supported (KIP-919). */
 export function hasControllerRegistration(level: MetadataVersion): boolean {
   return level >= 15;
 }
 
-/** SCRAM credentials are metadata. */
+/** Whether SCRAM credentials can be stored in the metadata log. */
 export function hasScramCredentials(level: MetadataVersion): boolean {
   return level >= 11;
 }
 
-/** Several batches can be made to count at once. */
+/** Whether metadata transactions, which apply several batches atomically, are supported (KIP-868). */
 export function hasTransactions(level: MetadataVersion): boolean {
   return level >= 13;
 }
 
-/** A smaller ISR must begin a new leader epoch, because followers of that age do not notice it otherwise. */
+/**
+ * Whether an ISR shrink must bump the leader epoch, because followers at this level would not notice it
+ * otherwise.
+ */
 export function needsEpochBumpOnIsrShrink(level: MetadataVersion): boolean {
   return level < 12;
 }

@@ -7,12 +7,11 @@ import { type MetadataRecordOf, metadataRecord } from './metadata-record.ts';
 import { type MetadataVersion, partitionRecordVersion } from './metadata-version.ts';
 import { sameList, sharedBrokers, sharedDirectories } from './shared-lists.ts';
 
-/** Leader of a partition that has none. */
 export const NO_LEADER = -1;
-/** In a PartitionChangeRecord: the leader and its epoch stay. */
+/** Leader value in a PartitionChangeRecord that leaves the leader and leader epoch unchanged. */
 export const NO_LEADER_CHANGE = -2;
 
-/** The fields of a PartitionChangeRecord that changes nothing. */
+/** Field values for a PartitionChangeRecord that changes nothing. */
 export const NO_PARTITION_CHANGE = {
   isr: null,
   leader: NO_LEADER_CHANGE,
@@ -24,15 +23,18 @@ export const NO_PARTITION_CHANGE = {
   eligibleLeaderReplicas: null,
   lastKnownElr: null,
 } as const;
-/** Leader recovery state: the leader has (or needs) nothing to recover. */
+/** Leader recovery state of a cleanly elected leader, or of one that has finished recovery. */
 export const RECOVERED = 0;
-/** Leader recovery state: elected uncleanly; the ISR stays the leader alone until it has recovered. */
+/**
+ * Leader recovery state after an unclean election. The ISR contains only the leader until it has recovered.
+ */
 export const RECOVERING = 1;
 
 const NO_BROKERS: readonly number[] = [];
 
 /**
- * The state of one partition, immutable. Broker ids in the order of the records; equal lists are one array.
+ * Immutable state of a partition. Broker lists keep the order of the records, and equal lists are usually
+ * interned.
  */
 export interface PartitionRegistration {
   readonly replicas: readonly number[];
@@ -41,21 +43,20 @@ export interface PartitionRegistration {
   readonly isr: readonly number[];
   readonly removingReplicas: readonly number[];
   readonly addingReplicas: readonly number[];
-  /** Eligible leader replicas (KIP-966): outside the ISR, yet holding all that was ever acknowledged. */
+  /** Eligible leader replicas (KIP-966), which are outside the ISR but have all committed records. */
   readonly elr: readonly number[];
-  /** Holds the last leader alone while there is none, else is empty. */
+  /** Contains only the last known leader while the partition is offline, and is empty otherwise. */
   readonly lastKnownElr: readonly number[];
   /** Broker id or `NO_LEADER`. */
   readonly leader: number;
   /** `RECOVERED` or `RECOVERING`. */
   readonly leaderRecoveryState: number;
-  /** Grows with each change of the leader. */
+  /** Incremented by every change record that sets the leader. */
   readonly leaderEpoch: number;
-  /** Grows with each change. */
+  /** Incremented by every change. */
   readonly partitionEpoch: number;
 }
 
-/** The state that a PartitionRecord sets. */
 export function partitionFromRecord(record: Readonly<PartitionRecord>): PartitionRegistration {
   const replicas = sharedBrokers(record.replicas);
   const directories = sharedDirectories(
@@ -78,8 +79,8 @@ export function partitionFromRecord(record: Readonly<PartitionRecord>): Partitio
 }
 
 /**
- * The state after a PartitionChangeRecord: a field at its "no change" value stays; a named leader begins a
- * new leader epoch even if it is the same.
+ * Applies a PartitionChangeRecord. Fields set to their "no change" value are kept. Setting the leader bumps
+ * the leader epoch, even if it is the same broker.
  */
 export function mergePartition(
   partition: PartitionRegistration,
@@ -108,7 +109,7 @@ export function mergePartition(
   };
 }
 
-/** The record that sets a partition to this state, for creation and snapshots. */
+/** Converts a partition to a record, for both new partitions and snapshots. */
 export function partitionToRecord(
   topicId: Uuid,
   partitionId: number,
@@ -137,17 +138,21 @@ export function partitionToRecord(
   );
 }
 
-/** The directory of a broker's replica; `UNASSIGNED_DIRECTORY` if it is no replica. */
+/**
+ * Returns the directory of the broker's replica, or `UNASSIGNED_DIRECTORY` if the broker is not a replica.
+ */
 export function directoryOf(partition: PartitionRegistration, brokerId: number): Uuid {
   return partition.directories[partition.replicas.indexOf(brokerId)] ?? UNASSIGNED_DIRECTORY;
 }
 
-/** `likely` when it equals `list`: most ISRs are the replicas, most of the other lists are empty. */
+/**
+ * Interns `list`, checking `likely` first. Most ISRs equal the replica list, and most other lists are empty.
+ */
 function shared(list: readonly number[], likely: readonly number[]): readonly number[] {
   return sameList(list, likely) ? likely : sharedBrokers(list);
 }
 
-/** Directories after a change of replicas by a record too old to name them. */
+/** Derives the directories for a replica change whose record version has no directories field. */
 function movedDirectories(partition: PartitionRegistration, replicas: readonly number[]): Uuid[] {
   return replicas.map((replica) => directoryOf(partition, replica));
 }

@@ -4,7 +4,7 @@ import {
   MINIMUM_METADATA_VERSION,
 } from './metadata-version.ts';
 
-/** Releases of Apache Kafka that brought the levels of `metadata.version`, from the lowest level on. */
+/** Apache Kafka release name of each `metadata.version` level, starting at `MINIMUM_METADATA_VERSION`. */
 const RELEASES = [
   '3.3-IV3',
   '3.4-IV0',
@@ -31,19 +31,19 @@ const RELEASES = [
   '4.2-IV1',
 ];
 
-/** The name that Apache Kafka's tools have for a level of `metadata.version`, null for one not known here. */
+/** Returns the release name that Kafka's tools use for a level, or null if the level is unsupported. */
 export function releaseOf(level: MetadataVersion): string | null {
   return RELEASES[level - MINIMUM_METADATA_VERSION] ?? null;
 }
 
-/** The releases whose `metadata.version` is supported, oldest first, without patch levels: `3.3`, `3.4`, … */
+/** Returns the supported major.minor releases, oldest first: `3.3`, `3.4`, ... */
 export function supportedReleases(): string[] {
   return [...new Set(RELEASES.map(shortName))];
 }
 
 /**
- * The level of a release as Kafka's tools take it: `4.1-IV0` is exact, `4.1` and `4.1.2` are the newest of
- * that release. Null for a release that is not supported.
+ * Parses a release name as Kafka's tools do. `4.1-IV0` selects that exact level, while `4.1` and `4.1.2`
+ * select the latest level of the release. Returns null if the release is unsupported.
  */
 export function levelOfRelease(release: string): MetadataVersion | null {
   const name = release.split('.').slice(0, 2).join('.');

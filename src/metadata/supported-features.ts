@@ -4,31 +4,34 @@ import {
   MINIMUM_METADATA_VERSION,
 } from './metadata-version.ts';
 
-/** A feature as this version knows it. Source: formats §31 and the table of features of Kafka 4.2. */
+/** Supported levels and defaults of a feature, matching Kafka 4.2. */
 export interface FeatureDescription {
   readonly name: string;
-  /** Lowest and highest level supported, both inclusive; 0 means that the feature can be off. */
+  /** Inclusive range of supported levels. A minimum of 0 means that the feature can be disabled. */
   readonly minLevel: number;
   readonly maxLevel: number;
-  /** Level that a new cluster of the latest `metadata.version` gets. */
+  /** Default level for a new cluster at the latest `metadata.version`. */
   readonly defaultLevel: number;
-  /** Lowest `metadata.version` whose new clusters get that level; the feature is off below it. */
+  /**
+   * Lowest `metadata.version` at which `defaultLevel` applies. Below it, the feature is disabled by default.
+   */
   readonly defaultSince: number;
   /** Lowest `metadata.version` at which a level above 0 may be finalized. */
   readonly neededMetadataVersion: number;
 }
 
-/** Eligible leader replicas are kept (KIP-966). */
+/** Enables eligible leader replicas (KIP-966). */
 export const ELR_FEATURE = 'eligible.leader.replicas.version';
 
 /**
- * Whether voters may change (KIP-853). A control record of the quorum raises it, never a FeatureLevelRecord.
+ * Enables dynamic voter changes (KIP-853). Its level is set by a Raft control record, never by a
+ * FeatureLevelRecord.
  */
 export const KRAFT_VERSION_FEATURE = 'kraft.version';
 
 /**
- * The features this version supports whose levels are metadata, `metadata.version` first; `kraft.version` is
- * not among them.
+ * Supported features whose levels are stored in metadata records, with `metadata.version` first. Excludes
+ * `kraft.version`.
  */
 export const SUPPORTED_FEATURES: readonly FeatureDescription[] = [
   {
@@ -46,7 +49,7 @@ export const SUPPORTED_FEATURES: readonly FeatureDescription[] = [
   optional('transaction.version', { maxLevel: 2, defaultSince: 24 }),
 ];
 
-/** All features this version supports, as a node tells them: those of the metadata, and `kraft.version`. */
+/** All features that a node advertises, including `kraft.version`. */
 export const ADVERTISED_FEATURES: readonly FeatureDescription[] = [
   ...SUPPORTED_FEATURES,
   {
@@ -65,12 +68,12 @@ export const ADVERTISED_FEATURES: readonly FeatureDescription[] = [
  */
 export const PRODUCT_MARKER = { name: 'odradek.controller', minLevel: 0, maxLevel: 0 } as const;
 
-/** The description of a feature, `kraft.version` too, or undefined. */
+/** Looks up any advertised feature, including `kraft.version`. */
 export function supportedFeature(name: string): FeatureDescription | undefined {
   return ADVERTISED_FEATURES.find((feature) => feature.name === name);
 }
 
-/** A feature that can be off; a new cluster gets its highest level. */
+/** Describes a feature that can be disabled and defaults to its highest level. */
 function optional(
   name: string,
   levels: {

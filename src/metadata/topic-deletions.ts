@@ -1,12 +1,12 @@
 import { type Uuid, ZERO_UUID } from '../base/uuid.ts';
 
-/** An entry of DeleteTopics. A valid one has either a name or a non-zero id. */
+/** An entry in a DeleteTopics request. A valid entry has either a name or a non-zero id. */
 export interface TopicDeletion {
   readonly name: string | null;
   readonly topicId: Uuid;
 }
 
-/** Equal for duplicate entries. A name never collides with an id. */
+/** Returns a key for detecting duplicate entries. Keys for names and ids never collide. */
 export function deletionKey({ name, topicId }: TopicDeletion): string {
   return name === null ? topicId : `${topicId} ${name}`;
 }

@@ -1,2 +1,2 @@
-/** Most partitions that one request may make. */
+/** Maximum number of partitions that one request may create. */
 export const MAX_NEW_PARTITIONS = 10_000;

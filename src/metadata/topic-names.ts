@@ -1,9 +1,8 @@
-/** Longest name of a topic. */
 export const MAX_TOPIC_NAME_LENGTH = 249;
 
 const ALLOWED = /^[a-zA-Z0-9._-]+$/;
 
-/** What is wrong with a topic's name, for the client; null for a good one. Source: formats §30. */
+/** Returns an error message for the client if the name is invalid, or null. */
 export function topicNameProblem(name: string): string | null {
   if (name === '') return 'Topic name is invalid: the empty string is not allowed';
   if (name === '.' || name === '..') return `Topic name is invalid: '.' or '..' is not allowed`;
@@ -17,18 +16,17 @@ export function topicNameProblem(name: string): string | null {
 }
 
 /**
- * True for a name that another may collide with: metrics and directories of Kafka write `.` and `_` alike.
+ * Whether the name could collide with another, because Kafka's metric names do not distinguish `.` from `_`.
  */
 export function canCollide(name: string): boolean {
   return name.includes('.') || name.includes('_');
 }
 
-/** The form under which colliding names are the same. */
+/** Maps colliding names to the same string. */
 export function collisionForm(name: string): string {
   return name.replaceAll('.', '_');
 }
 
-/** True if a topic may have this name. */
 export function isValidTopicName(name: string): boolean {
   return topicNameProblem(name) === null;
 }

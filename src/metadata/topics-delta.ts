@@ -9,17 +9,17 @@ import type { TopicRecord } from '../protocol/records/topic-record.ts';
 import { type PartitionRegistration, mergePartition, partitionFromRecord } from './partition-registration.ts';
 import { TopicImage, TopicsImage } from './topics-image.ts';
 
-/** What changed of one topic. */
+/** Accumulates changes to one topic. */
 class TopicDelta {
-  /** The topic before; null for a new one. */
+  /** The previous state, or null for a new topic. */
   readonly before: TopicImage | null;
   readonly name: string;
   readonly id: Uuid;
-  /** Of a topic that was there; of a new one all partitions are new. */
+  /** Null for a new topic, where every partition is new. */
   readonly #changed: Map<number, PartitionRegistration> | null;
   readonly #partitions: MutableMap<number, PartitionRegistration>;
 
-  /** @param partitions those of a new topic that are known already */
+  /** @param partitions initial partitions, which default to those of `before` */
   constructor(
     before: TopicImage | null,
     name: string,
@@ -33,23 +33,22 @@ class TopicDelta {
     this.#partitions = partitions.toMutable();
   }
 
-  /** New state of each changed or new partition. Not to be kept while there are further changes. */
+  /** New state of each changed or added partition. Do not retain it across further changes. */
   get changedPartitions(): ChangedPartitions {
     return this.#changed ?? this.#partitions;
   }
 
-  /** The partition with the changes so far, or undefined. */
+  /** Returns the partition including the changes replayed so far. */
   partition(partitionId: number): PartitionRegistration | undefined {
     return this.#partitions.get(partitionId);
   }
 
-  /** Sets a partition. */
   set(partitionId: number, partition: PartitionRegistration): void {
     this.#partitions.set(partitionId, partition);
     this.#changed?.set(partitionId, partition);
   }
 
-  /** Drops the eligible leader replicas of all partitions (ClearElrRecord). */
+  /** Applies a ClearElrRecord to every partition. */
   clearElr(epochBump: number): void {
     for (const [id, partition] of this.#partitions.freeze()) {
       if (partition.elr.length === 0 && partition.lastKnownElr.length === 0) continue;
@@ -58,31 +57,30 @@ class TopicDelta {
     }
   }
 
-  /** The topic with the changes. */
   apply(): TopicImage {
     return new TopicImage(this.name, this.id, this.#partitions.freeze());
   }
 }
 
-/** Partitions by number. */
+/** Partitions by id. */
 export interface ChangedPartitions extends Iterable<[number, PartitionRegistration]> {
   readonly size: number;
 }
 
 const NO_PARTITIONS: PersistentMap<number, PartitionRegistration> = PersistentMap.empty();
 
-/** Topics taken between two points where the loop may have its turn. */
+/** Number of topics to process before yielding to the event loop. */
 const TOPICS_A_SLICE = 256;
 
-/** What changed of the topics. */
+/** Accumulates changes to all topics. Lookups reflect the changes replayed so far. */
 export class TopicsDelta {
-  /** New and changed topics by id; a topic that was made and removed meanwhile is not here. */
+  /** New and changed topics by id. Excludes topics that were created and deleted within this delta. */
   readonly changedTopics = new Map<Uuid, TopicDelta>();
-  /** Topics that are gone, by id, as they were before. */
+  /** Previous state of each deleted topic, by id. */
   readonly deletedTopics = new Map<Uuid, TopicImage>();
   readonly #image: TopicsImage;
   readonly #idOf: MutableMap<string, Uuid>;
-  /** What it leads to, where that is known; it takes no changes then. */
+  /** The resulting image, if it was supplied by `fromEmpty`. Such a delta is read-only. */
   #whole: TopicsImage | null = null;
 
   constructor(image: TopicsImage) {
@@ -90,7 +88,7 @@ export class TopicsDelta {
     this.#idOf = image.maps.idOf.toMutable();
   }
 
-  /** The delta from no topics to these; it takes no further changes. */
+  /** Returns a read-only delta that creates all of `topics`. */
   static *whole(topics: TopicsImage): Steps<TopicsDelta> {
     const delta = new TopicsDelta(TopicsImage.EMPTY);
     for (const topic of topics.all()) {
@@ -101,18 +99,15 @@ export class TopicsDelta {
     return delta;
   }
 
-  /** Id of the topic of that name with the changes so far. */
   idOf(name: string): Uuid | undefined {
     return this.#idOf.get(name);
   }
 
-  /** Name of the topic with the changes so far. */
   nameOf(id: Uuid): string | undefined {
     if (this.deletedTopics.has(id)) return undefined;
     return this.changedTopics.get(id)?.name ?? this.#image.byId(id)?.name;
   }
 
-  /** A partition with the changes so far. */
   partition(topicId: Uuid, partitionId: number): PartitionRegistration | undefined {
     if (this.deletedTopics.has(topicId)) return undefined;
     const changed = this.changedTopics.get(topicId);
@@ -121,7 +116,7 @@ export class TopicsDelta {
       : changed.partition(partitionId);
   }
 
-  /** A topic was made. @throws BrokerError when its name or id is taken. */
+  /** @throws BrokerError if the topic's name or id is already in use */
   replayTopic(record: Readonly<TopicRecord>): void {
     assert(this.#whole === null, 'a delta that is whole takes no changes');
     if (this.#idOf.has(record.name) || this.nameOf(record.topicId) !== undefined) {
@@ -131,12 +126,15 @@ export class TopicsDelta {
     this.changedTopics.set(record.topicId, new TopicDelta(null, record.name, record.topicId));
   }
 
-  /** A partition was made or set whole. @throws BrokerError when there is no such topic. */
+  /**
+   * Creates or replaces a partition.
+   * @throws BrokerError if the topic does not exist
+   */
   replayPartition(record: Readonly<PartitionRecord>): void {
     this.#topic(record.topicId, 'PartitionRecord').set(record.partitionId, partitionFromRecord(record));
   }
 
-  /** @throws BrokerError when there is no such partition. */
+  /** @throws BrokerError if the partition does not exist */
   replayPartitionChange(record: Readonly<PartitionChangeRecord>): void {
     const topic = this.#topic(record.topicId, 'PartitionChangeRecord');
     const partition = topic.partition(record.partitionId);
@@ -148,7 +146,10 @@ export class TopicsDelta {
     topic.set(record.partitionId, mergePartition(partition, record));
   }
 
-  /** Returns the name of the topic removed. @throws BrokerError when there is none of that id. */
+  /**
+   * Returns the name of the removed topic.
+   * @throws BrokerError if the topic does not exist
+   */
   replayRemove(topicId: Uuid): string {
     const topic = this.#topic(topicId, 'RemoveTopicRecord');
     this.changedTopics.delete(topicId);
@@ -158,8 +159,8 @@ export class TopicsDelta {
   }
 
   /**
-   * Clears eligible leader replicas of the named topic, or of all when the name is empty.
-   * @param epochBump added to the epoch of each partition that changes; see `clearElrEpochBump`
+   * Clears the ELRs of a topic, or of all topics if the name is empty.
+   * @param epochBump added to the epoch of each changed partition; see `clearElrEpochBump`
    */
   replayClearElr(topicName: string, epochBump: number): void {
     const names = topicName === '' ? [...this.#idOf.freeze().keys()] : [topicName];
@@ -170,7 +171,6 @@ export class TopicsDelta {
     }
   }
 
-  /** The topics with the changes. */
   *apply(): Steps<TopicsImage> {
     if (this.#whole !== null) return this.#whole;
     const byId = this.#image.maps.byId.toMutable();

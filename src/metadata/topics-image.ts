@@ -4,11 +4,11 @@ import { type MetadataRecord, metadataRecord } from './metadata-record.ts';
 import type { MetadataVersion } from './metadata-version.ts';
 import { type PartitionRegistration, partitionToRecord } from './partition-registration.ts';
 
-/** A topic and its partitions, immutable. */
+/** Immutable view of a topic and its partitions. */
 export class TopicImage {
   readonly name: string;
   readonly id: Uuid;
-  /** By partition number; numbers run from 0 without a gap. Iterates in no useful order: see `inOrder`. */
+  /** Keyed by partition id, consecutive from 0. Iteration order is unspecified; see `inOrder`. */
   readonly partitions: PersistentMap<number, PartitionRegistration>;
 
   constructor(name: string, id: Uuid, partitions: PersistentMap<number, PartitionRegistration>) {
@@ -17,24 +17,21 @@ export class TopicImage {
     this.partitions = partitions;
   }
 
-  /** Number of partitions. */
   get partitionCount(): number {
     return this.partitions.size;
   }
 
-  /** The state of a partition, or undefined. */
   partition(partitionId: number): PartitionRegistration | undefined {
     return this.partitions.get(partitionId);
   }
 
-  /** The partitions by rising number. */
+  /** Yields the partitions in ascending id order. */
   *inOrder(): IterableIterator<[number, PartitionRegistration]> {
     for (const id of [...this.partitions.keys()].sort((a, b) => a - b)) {
       yield [id, this.partitions.get(id) as PartitionRegistration];
     }
   }
 
-  /** Records that make this topic. */
   *toRecords(metadataVersion: MetadataVersion): IterableIterator<MetadataRecord> {
     yield metadataRecord('TopicRecord', { name: this.name, topicId: this.id });
     for (const [id, partition] of this.inOrder()) {
@@ -43,9 +40,8 @@ export class TopicImage {
   }
 }
 
-/** All topics, immutable. */
+/** Immutable view of all topics. */
 export class TopicsImage {
-  /** No topic. */
   static readonly EMPTY = new TopicsImage(PersistentMap.empty(), PersistentMap.empty());
 
   readonly #byId: PersistentMap<Uuid, TopicImage>;
@@ -56,33 +52,29 @@ export class TopicsImage {
     this.#idOf = idOf;
   }
 
-  /** Number of topics. */
   get size(): number {
     return this.#byId.size;
   }
 
-  /** The topic of that name, or undefined. */
   byName(name: string): TopicImage | undefined {
     const id = this.#idOf.get(name);
     return id === undefined ? undefined : this.#byId.get(id);
   }
 
-  /** The topic of that id, or undefined. */
   byId(id: Uuid): TopicImage | undefined {
     return this.#byId.get(id);
   }
 
-  /** A partition by topic id, or undefined. */
   partition(topicId: Uuid, partitionId: number): PartitionRegistration | undefined {
     return this.#byId.get(topicId)?.partition(partitionId);
   }
 
-  /** All topics in an order that depends on the topics alone. */
+  /** Yields all topics in an order that is independent of their creation order. */
   all(): IterableIterator<TopicImage> {
     return this.#byId.values();
   }
 
-  /** The maps behind, for the delta. */
+  /** The underlying maps, for use by `TopicsDelta` only. */
   get maps(): {
     readonly byId: PersistentMap<Uuid, TopicImage>;
     readonly idOf: PersistentMap<string, Uuid>;
@@ -90,7 +82,6 @@ export class TopicsImage {
     return { byId: this.#byId, idOf: this.#idOf };
   }
 
-  /** Records that make this state. */
   *toRecords(metadataVersion: MetadataVersion): IterableIterator<MetadataRecord> {
     for (const topic of this.all()) yield* topic.toRecords(metadataVersion);
   }
