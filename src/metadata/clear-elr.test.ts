@@ -43,11 +43,11 @@ test('a directory report clears the ELR if the active controller is, or may be, 
   );
 });
 
-test('a released controller counts as Kafka once a Kafka snapshot has reordered its features', () => {
+test('a released Odradek controller is mistaken for Kafka once a Kafka snapshot has reordered its features', () => {
   assert.equal(directoryReportClearsElr(clusterOf('9546be5-in-kafka-snapshot'), 2), true);
 });
 
-test('a controller of this version is recognized whatever the order of its features', async () => {
+test('a controller of the current version is recognized regardless of its feature order', async () => {
   const cluster = await VirtualNodes.start({ brokers: [1], controllers: [9] });
   await cluster.until(() => cluster.node(1).image.cluster.controllers.has(9));
   const registration = cluster.node(1).image.cluster.controllers.get(9);

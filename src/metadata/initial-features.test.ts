@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { featureLevelRecords, type FeatureWishes, initialFeatureLevels } from './initial-features.ts';
 import { levelOfRelease, releaseOf, supportedReleases } from './releases.ts';
 
-test('a release is known by its name, with or without what Kafka adds to it', () => {
+test('release names are parsed with or without a patch version or -IV suffix', () => {
   for (const [name, level] of [
     ['3.3', 7],
     ['3.7', 19],
@@ -24,7 +24,7 @@ test('a release is known by its name, with or without what Kafka adds to it', ()
   assert.equal(releaseOf(30), null);
 });
 
-test('the features of a new cluster follow its metadata.version', () => {
+test("a new cluster's default feature levels depend on its metadata.version", () => {
   const on = (wishes: Partial<FeatureWishes>) =>
     Object.fromEntries(
       [...initialFeatureLevels({ hasDynamicQuorum: false, ...wishes })].filter(([, level]) => level > 0),
@@ -58,7 +58,7 @@ test('the features of a new cluster follow its metadata.version', () => {
   });
 });
 
-test('the level of kraft.version is no metadata record', () => {
+test('kraft.version is not written as a FeatureLevelRecord', () => {
   const records = featureLevelRecords(initialFeatureLevels({ metadataVersion: 22, hasDynamicQuorum: true }));
   assert.deepEqual(
     records.map(({ value }) => value),
@@ -69,7 +69,7 @@ test('the level of kraft.version is no metadata record', () => {
   );
 });
 
-test('levels that do not exist, or not together, are refused', () => {
+test('unsupported or conflicting feature levels are rejected', () => {
   for (const [levels, hasDynamicQuorum, message] of [
     [
       { 'metadata.version': 6 },

@@ -96,7 +96,7 @@ export class MetadataDelta {
    * `METADATA_UNSUPPORTED` if this version cannot apply it
    */
   replay(record: MetadataRecord): void {
-    assert(!this.#applied, 'a delta takes no records once it was applied');
+    assert(!this.#applied, 'cannot replay records into a delta that has been applied');
     this.#recordCount++;
     switch (record.type) {
       case 'FeatureLevelRecord':
@@ -112,7 +112,7 @@ export class MetadataDelta {
       case 'BeginTransactionRecord':
       case 'EndTransactionRecord':
       case 'AbortTransactionRecord':
-        return assert(false, `${record.type} is for the loader`);
+        return assert(false, `${record.type} must be handled by MetadataLoader`);
       case 'TopicRecord':
       case 'PartitionRecord':
       case 'PartitionChangeRecord':
@@ -138,7 +138,7 @@ export class MetadataDelta {
 
   /** Incremental version of `apply` for deltas with many topics. */
   *applyInSteps(provenance: MetadataProvenance): Steps<MetadataImage> {
-    assert(!this.#applied, 'a delta is applied once');
+    assert(!this.#applied, 'the delta has already been applied');
     this.#applied = true;
     const image = this.image;
     const topics = this.#topics === null ? image.topics : yield* this.#topics.apply();
@@ -272,5 +272,5 @@ export class MetadataDelta {
 
 function expectRemoved(removed: boolean, type: string, what: string): void {
   if (removed) return;
-  throw new BrokerError('METADATA_INCONSISTENT', `a ${type} removes ${what}, which is not there`);
+  throw new BrokerError('METADATA_INCONSISTENT', `${type} refers to unknown entry ${what}`);
 }

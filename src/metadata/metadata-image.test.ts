@@ -236,7 +236,7 @@ function content(image: MetadataImage): MetadataRecord[] {
   return [...image.toRecords()];
 }
 
-test('an image made step by step, one made at once from the bytes of the records, and one made from a snapshot of it are equal', () => {
+test('incremental replay, one-shot replay of the encoded records, and a snapshot produce equal images', () => {
   for (let seed = 1; seed <= 30; seed++) {
     const random = new Random(seed);
     const source = new RecordSource(random);
@@ -262,7 +262,8 @@ test('an image made step by step, one made at once from the bytes of the records
     assert.deepEqual(steps.image.provenance, whole.provenance);
     const copy = MetadataDelta.fromNothing(whole).apply(whole.provenance);
     assert.deepEqual(content(copy), content(whole), `seed ${seed}: snapshot`);
-    for (const { image, records } of history) assert.deepEqual(content(image), records, 'old images stay');
+    for (const { image, records } of history)
+      assert.deepEqual(content(image), records, 'earlier images must not change');
     for (const topic of whole.topics.all()) {
       assert.equal(whole.topics.byName(topic.name), topic);
       assert.equal(whole.topics.byId(topic.id), topic);
@@ -274,7 +275,7 @@ test('an image made step by step, one made at once from the bytes of the records
   }
 });
 
-test('a change shares every other topic and every other part with the image before', () => {
+test('a new image shares all unchanged topics and sub-images with the previous one', () => {
   const random = new Random(5);
   const loader = new MetadataLoader();
   const ids = Array.from({ length: 50 }, () => randomUuid(random));
@@ -306,7 +307,7 @@ test('a change shares every other topic and every other part with the image befo
   assert.equal(before.topics.partition(changed, 0)?.leaderEpoch, 0);
 });
 
-test('records of a transaction count all at its end, and never if it is aborted', () => {
+test("a transaction's records are applied when it ends and discarded if it is aborted", () => {
   const loader = new MetadataLoader();
   const end = (offset: number) => loader.complete({ offset, epoch: 1, timestampMs: 1 });
   loader.replay(feature('metadata.version', 29), 0);
@@ -336,7 +337,7 @@ test('records of a transaction count all at its end, and never if it is aborted'
   assert.throws(() => loader.replay(metadataRecord('EndTransactionRecord', {}), 4), /does not fit/);
 });
 
-test('a record that does not fit the state or is not known is refused by name', () => {
+test('an inconsistent or unknown record is rejected with an error that identifies it', () => {
   const delta = new MetadataDelta(MetadataImage.EMPTY);
   const topicId = randomUuid(new Random(1));
   assert.throws(() => delta.replay(metadataRecord('RemoveTopicRecord', { topicId })), {
@@ -354,7 +355,7 @@ test('a record that does not fit the state or is not known is refused by name', 
   assert.throws(() => decodeRecord(Buffer.from([1, 20, 0, 0, 0]), 8), { code: 'METADATA_CORRUPT' });
 });
 
-test('removing a topic removes its configs and nothing else of that name', () => {
+test('removing a topic removes its configs but not those of other resources with the same name', () => {
   const random = new Random(2);
   const topicId = randomUuid(random);
   const config = (resourceType: number) =>
@@ -371,7 +372,7 @@ test('removing a topic removes its configs and nothing else of that name', () =>
   assert.deepEqual([...(delta.topics?.deletedTopics ?? [])], []);
 });
 
-test('the records between any two images lead from the one to the other, and say nothing of what is the same', () => {
+test('recordsBetween transforms one image into another and is empty for equal images', () => {
   for (let seed = 1; seed <= 40; seed++) {
     const random = new Random(seed);
     const source = new RecordSource(random);

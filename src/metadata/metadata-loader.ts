@@ -136,6 +136,6 @@ function inOrder(last: HiddenRecord | null): HiddenRecord[] {
 function unpaired(type: string, offset: number): BrokerError {
   return new BrokerError(
     'METADATA_INCONSISTENT',
-    `the ${type} at offset ${offset} does not fit the one before it`,
+    `unexpected ${type} at offset ${offset}: metadata transaction records are unbalanced`,
   );
 }

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { sharedBrokers, sharedDirectories } from './shared-lists.ts';
 
-test('a shared list always equals the one that was given', () => {
+test('an interned list always equals the original', () => {
   fc.assert(
     fc.property(
       fc.array(fc.array(fc.integer({ min: -1, max: 6 }), { maxLength: 4 }), { maxLength: 200 }),
@@ -18,7 +18,7 @@ test('a shared list always equals the one that was given', () => {
   );
 });
 
-test('equal lists become one array', () => {
+test('equal lists are interned as the same array', () => {
   const first = sharedBrokers([7, 8, 9]);
   assert.equal(sharedBrokers([7, 8, 9]), first);
   assert.notEqual(sharedBrokers([7, 9, 8]), first);

@@ -118,9 +118,11 @@ export class TopicsDelta {
 
   /** @throws BrokerError if the topic's name or id is already in use */
   replayTopic(record: Readonly<TopicRecord>): void {
-    assert(this.#whole === null, 'a delta that is whole takes no changes');
+    assert(this.#whole === null, 'cannot replay records into a read-only delta');
     if (this.#idOf.has(record.name) || this.nameOf(record.topicId) !== undefined) {
-      throw inconsistent(`a TopicRecord makes topic ${record.name} (${record.topicId}), which is there`);
+      throw inconsistent(
+        `TopicRecord creates topic ${record.name} (${record.topicId}), which already exists`,
+      );
     }
     this.#idOf.set(record.name, record.topicId);
     this.changedTopics.set(record.topicId, new TopicDelta(null, record.name, record.topicId));
@@ -140,7 +142,7 @@ export class TopicsDelta {
     const partition = topic.partition(record.partitionId);
     if (partition === undefined) {
       throw inconsistent(
-        `a PartitionChangeRecord names ${topic.name}-${record.partitionId}, which is not there`,
+        `PartitionChangeRecord refers to unknown partition ${topic.name}-${record.partitionId}`,
       );
     }
     topic.set(record.partitionId, mergePartition(partition, record));
@@ -166,7 +168,7 @@ export class TopicsDelta {
     const names = topicName === '' ? [...this.#idOf.freeze().keys()] : [topicName];
     for (const name of names) {
       const id = this.#idOf.get(name);
-      if (id === undefined) throw inconsistent(`a ClearElrRecord names topic ${name}, which is not there`);
+      if (id === undefined) throw inconsistent(`ClearElrRecord refers to unknown topic ${name}`);
       this.#topic(id, 'ClearElrRecord').clearElr(epochBump);
     }
   }
@@ -184,11 +186,11 @@ export class TopicsDelta {
   }
 
   #topic(id: Uuid, type: string): TopicDelta {
-    assert(this.#whole === null, 'a delta that is whole takes no changes');
+    assert(this.#whole === null, 'cannot replay records into a read-only delta');
     const known = this.changedTopics.get(id);
     if (known !== undefined) return known;
     const before = this.deletedTopics.has(id) ? undefined : this.#image.byId(id);
-    if (before === undefined) throw inconsistent(`a ${type} names topic ${id}, which is not there`);
+    if (before === undefined) throw inconsistent(`${type} refers to unknown topic ${id}`);
     const delta = new TopicDelta(before, before.name, id);
     this.changedTopics.set(id, delta);
     return delta;
