@@ -116,7 +116,7 @@ export class ClusterDelta {
     if (broker === undefined || broker.epoch !== epoch) {
       throw new BrokerError(
         'METADATA_INCONSISTENT',
-        `a ${type} names broker ${id} at epoch ${epoch}, but ${broker === undefined ? 'there is no such broker' : `its epoch is ${broker.epoch}`}`,
+        `${type} refers to broker ${id} at epoch ${epoch}, but ${broker === undefined ? 'it is not registered' : `its epoch is ${broker.epoch}`}`,
       );
     }
     return broker;

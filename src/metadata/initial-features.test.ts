@@ -77,20 +77,16 @@ test('unsupported or conflicting feature levels are rejected', () => {
       /^metadata\.version 6 is not supported; allowed: 7 \(3\.3-IV3\) to 29/,
     ],
     [{ 'metadata.version': 30 }, false, /^metadata\.version 30 is not/],
-    [
-      { 'group.versoin': 1 },
-      false,
-      /^there is no feature group\.versoin; allowed: eligible\..*, group\.version/,
-    ],
+    [{ 'group.versoin': 1 }, false, /^unknown feature group\.versoin; allowed: eligible\..*, group\.version/],
     [{ 'group.version': 2 }, false, /^group\.version 2 is not supported; allowed: 0 to 1$/],
     [{ 'group.version': -1 }, false, /^group\.version -1 is not/],
     [
       { 'metadata.version': 22, 'eligible.leader.replicas.version': 1 },
       false,
-      /^eligible\.leader\.replicas\.version 1 needs metadata\.version 23 \(4\.0-IV1\) or later$/,
+      /^eligible\.leader\.replicas\.version 1 requires metadata\.version 23 \(4\.0-IV1\) or later$/,
     ],
-    [{ 'kraft.version': 1 }, false, /^kraft\.version 1 keeps .* controller\.quorum\.voters names them/],
-    [{ 'kraft.version': 0 }, true, /^kraft\.version 0 needs .* controller\.quorum\.voters, which is not set/],
+    [{ 'kraft.version': 1 }, false, /^kraft\.version 1 stores .* conflicts with controller\.quorum\.voters/],
+    [{ 'kraft.version': 0 }, true, /^kraft\.version 0 requires controller\.quorum\.voters, which is not set/],
     [{ 'kraft.version': 2 }, true, /^kraft\.version 2 is not supported/],
   ] as const)
     assert.throws(() => initialFeatureLevels({ levels: new Map(Object.entries(levels)), hasDynamicQuorum }), {

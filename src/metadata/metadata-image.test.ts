@@ -334,7 +334,7 @@ test("a transaction's records are applied when it ends and discarded if it is ab
   loader.replay(metadataRecord('AbortTransactionRecord', { reason: 'over' }), 3);
   assert.equal(end(3).image.features.level('group.version'), 0);
   assert.equal(loader.transactionStartOffset, null);
-  assert.throws(() => loader.replay(metadataRecord('EndTransactionRecord', {}), 4), /does not fit/);
+  assert.throws(() => loader.replay(metadataRecord('EndTransactionRecord', {}), 4), /are unbalanced/);
 });
 
 test('an inconsistent or unknown record is rejected with an error that identifies it', () => {
@@ -347,7 +347,7 @@ test('an inconsistent or unknown record is rejected with an error that identifie
   assert.throws(() => delta.replay(metadataRecord('FenceBrokerRecord', { id: 9, epoch: 1 })), /broker 9/);
   assert.throws(() => delta.replay(feature('metadata.version', 30)), { code: 'METADATA_UNSUPPORTED' });
   delta.replay(metadataRecord('TopicRecord', { name: 'a', topicId }));
-  assert.throws(() => delta.replay(metadataRecord('TopicRecord', { name: 'a', topicId })), /is there/);
+  assert.throws(() => delta.replay(metadataRecord('TopicRecord', { name: 'a', topicId })), /already exists/);
   assert.throws(() => decodeRecord(Buffer.from([1, 99, 0, 0]), 7), {
     code: 'METADATA_UNSUPPORTED',
     message: /offset 7 .*type 99/,
