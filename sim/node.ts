@@ -15,6 +15,7 @@ import { type DiskLatency, SSD_LATENCY } from './virtual/disk.ts';
 import { VirtualHttpServer } from './virtual/http.ts';
 import { MachineClock } from './virtual/machine-clock.ts';
 import type { VirtualInternet, VirtualNetwork } from './virtual/network.ts';
+import { virtualSecurityPorts } from './virtual/secrets.ts';
 import type { World } from './world.ts';
 
 /** Where the simulated broker listens. */
@@ -137,6 +138,7 @@ export class SimulatedNode {
         network: this.#network,
         compute: new VirtualCompute(clock),
         http: new VirtualHttpServer(clock),
+        ...virtualSecurityPorts(clock, this.host),
         random,
       },
       logger: this.#logger(clock),

@@ -2,6 +2,7 @@
 // and the heads of the handlers. `--check` only says whether the page is up to date.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { virtualSecurityPorts } from '../sim/virtual/secrets.ts';
 import { nullLogger } from '../src/base/logger.ts';
 import { Random } from '../src/base/random.ts';
 import { Broker } from '../src/node/broker.ts';
@@ -36,6 +37,7 @@ async function advertised(): Promise<Map<number, { min: number; max: number }>> 
       network: internet.host(BROKER.host),
       compute: new VirtualCompute(clock),
       http: new VirtualHttpServer(clock),
+      ...virtualSecurityPorts(clock, BROKER.host),
       random,
     },
     logger: nullLogger,

@@ -1,15 +1,9 @@
 import type { Clock } from '../../src/io/clock.ts';
-import {
-  type CompressionCodec,
-  type ComputeCallback,
-  ComputeError,
-  provideSecrets,
-} from '../../src/io/compute.ts';
+import { type CompressionCodec, type ComputeCallback, ComputeError } from '../../src/io/compute.ts';
 import { AddonCompute } from '../../src/io/node/addon/compute.ts';
 import { loadAddon } from '../../src/io/node/addon/loader.ts';
 import { compressNow, decompressNow } from '../../src/io/node/compression.ts';
 import { PortableCompute } from '../../src/io/node/portable/compute.ts';
-import { virtualSecrets } from './secrets.ts';
 
 /** Inputs up to this are worked on inline, as the real ports do. */
 const INLINE_INPUT_BYTES = 64 * 1024;
@@ -37,7 +31,6 @@ export class VirtualCompute extends FastCompute {
   constructor(clock: Clock) {
     super();
     this.#clock = clock;
-    provideSecrets(virtualSecrets(clock));
   }
 
   override decompress(

@@ -1,16 +1,36 @@
 import { Random } from '../../src/base/random.ts';
 import type { Clock } from '../../src/io/clock.ts';
-import type { Secrets } from '../../src/io/compute.ts';
 import { nodeSecrets } from '../../src/io/node/node-secrets.ts';
+import { ResourceError, type Resources } from '../../src/io/resources.ts';
+import type { Secrets } from '../../src/io/secrets.ts';
 
 const FIRST_BLOCK = Buffer.from([0, 0, 0, 1]);
 
-/**
- * Secrets of a simulated host: the same keys and hashes as outside, made before the call returns, with random
- * bytes that are the same in each run and the host's own time.
- */
-export function virtualSecrets(clock: Clock): Secrets {
-  const random = new Random(1);
+/** The `secrets` and `resources` ports for one process of a simulated host. */
+export function virtualSecurityPorts(
+  clock: Clock,
+  hostName: string,
+): { secrets: Secrets; resources: Resources } {
+  // Hosts and restarts must not generate the same token ids. Forking the run's generator would shift its
+  // schedule, so the seed comes from the host name and the start time.
+  const hostSeed = Buffer.from(hostName).reduce((hash, byte) => (Math.imul(hash, 31) + byte) | 0, 0);
+  return {
+    secrets: virtualSecrets(new Random(hostSeed, clock.wallMs())),
+    resources: virtualResources(clock),
+  };
+}
+
+/** A simulated host reaches neither an identity provider nor the real file system. */
+function virtualResources(clock: Clock): Resources {
+  const problem = 'URLs are not available in the simulator';
+  return {
+    read: (_request, done) => clock.defer(() => done(new ResourceError(problem))),
+    fileProblem: () => problem,
+  };
+}
+
+/** Computes real hashes, but synchronously, and takes its random bytes from a seeded generator. */
+function virtualSecrets(random: Random): Secrets {
   return {
     ...nodeSecrets,
     saltPassword(hash, password, { salt, iterations }, done) {
@@ -24,6 +44,5 @@ export function virtualSecrets(clock: Clock): Secrets {
       done(salted);
     },
     random: (lengthBytes) => random.bytes(lengthBytes),
-    wallMs: () => clock.wallMs(),
   };
 }

@@ -35,8 +35,8 @@ export async function check(
     if (isServer && identity === null)
       throw new BrokerError('TLS_INVALID', 'ssl.keystore.location is not set');
   };
-  const { disk } = createPorts({ background: true });
-  const prediction = predictStartup(config, { disk, loadTls });
+  const ports = createPorts({ background: true });
+  const prediction = predictStartup(config, { ...ports, loadTls });
   for (const line of [
     ...warnings,
     ...prediction.warnings,

@@ -13,7 +13,7 @@ import { connectionOf } from './profile/connection.ts';
 
 /** What a command towards a cluster works with. */
 export interface Session {
-  readonly ports: ClientPorts;
+  readonly ports: ClientPorts & Pick<Ports, 'secrets'>;
   readonly bootstrap: readonly string[];
   /** For every client that the command makes. */
   readonly security: PeerSecurity;

@@ -7,6 +7,7 @@ import {
   DescribeUserScramCredentialsRequest,
   DescribeUserScramCredentialsResponse,
 } from '../protocol/messages/describe-user-scram-credentials.ts';
+import type { Secrets } from '../io/secrets.ts';
 import type { InputOf } from '../protocol/schema.ts';
 import type { Admin } from './admin.ts';
 import { callOf } from './apis.ts';
@@ -20,6 +21,12 @@ const ALTER = callOf(AlterUserScramCredentialsRequest, AlterUserScramCredentials
 export interface ScramUserInfo {
   readonly user: string;
   readonly credentials: readonly { readonly mechanism: string; readonly iterations: number }[];
+}
+
+export interface ScramPasswordOptions {
+  readonly mechanism: ScramMechanism;
+  readonly iterations: number;
+  readonly secrets: Secrets;
 }
 
 /** The users that are named, all if none is. @throws ClientError, also for a user that does not exist */
@@ -43,10 +50,10 @@ export async function setScramPassword(
   admin: Admin,
   user: string,
   password: string,
-  { mechanism, iterations }: { readonly mechanism: ScramMechanism; readonly iterations: number },
+  { mechanism, iterations, secrets }: ScramPasswordOptions,
 ): Promise<void> {
-  const salt = randomSalt();
-  const saltedPassword = await saltPassword(mechanism.hash, password, { salt, iterations });
+  const salt = randomSalt(secrets);
+  const saltedPassword = await saltPassword(secrets, mechanism.hash, password, { salt, iterations });
   const upsertion = { name: user, mechanism: mechanism.id, iterations, salt, saltedPassword };
   await alter(admin, `set the password of ${user}`, { deletions: [], upsertions: [upsertion] });
 }

@@ -122,6 +122,8 @@ export class ClusterNode {
         network: ports.network,
         compute: ports.compute,
         http: ports.http,
+        secrets: ports.secrets,
+        resources: ports.resources,
       },
       logger,
       signal: giveUp.signal,

@@ -24,3 +24,6 @@ export interface Clock {
    */
   defer(callback: () => void): void;
 }
+
+/** For code that only checks expiration times. */
+export type WallClock = Pick<Clock, 'wallMs'>;

@@ -2,7 +2,6 @@
  * The compute port: work on bytes that a native implementation does faster, or that leaves the thread when it
  * is large.
  */
-import { assert } from '../base/assert.ts';
 
 /** Codec ids of the record batch attributes (bits 0–2). */
 export type CompressionCodec = 0 | 1 | 2 | 3 | 4;
@@ -55,44 +54,6 @@ export function emptyRecordWalk(): RecordWalk {
     hasNullKey: false,
     firstNullKeyIndex: -1,
   };
-}
-
-/** Hash functions of logins. */
-export type SecretHash = 'sha256' | 'sha512';
-
-/** What passwords, keys and tokens are checked and made with. */
-export interface Secrets {
-  hash(hash: SecretHash, data: Buffer): Buffer;
-  hmac(hash: SecretHash, key: Buffer, data: Buffer): Buffer;
-  /** PBKDF2 with a result as long as the hash. Off the thread; `done` is called once. */
-  saltPassword(
-    hash: SecretHash,
-    password: string,
-    salting: { readonly salt: Buffer; readonly iterations: number },
-    done: (saltedPassword: Buffer) => void,
-  ): void;
-  /** Takes the same time wherever two texts of a length differ. */
-  areEqual(a: Buffer, b: Buffer): boolean;
-  /** Bytes that nobody can guess. */
-  random(lengthBytes: number): Buffer;
-  /** Milliseconds since 1970, for what expires. */
-  wallMs(): number;
-}
-
-let provided: Secrets | null = null;
-
-/** Has `secrets` give this implementation; each `Compute` that is made does so. */
-export function provideSecrets(implementation: Secrets): void {
-  provided = implementation;
-}
-
-/**
- * What this process checks secrets with. Logins are made from settings alone, by parts that have no ports;
- * all implementations give the same results, so one does for all.
- */
-export function secrets(): Secrets {
-  assert(provided !== null, 'a compute port was made before anybody logs in');
-  return provided;
 }
 
 /** Native or portable work on bytes. */

@@ -9,6 +9,8 @@ import type { Disk } from './disk.ts';
 import type { HttpListener, HttpServer } from './http.ts';
 import { KillableDisk, Pulse } from './killable-disk.ts';
 import type { Network, NetworkHandler } from './network.ts';
+import type { Resources } from './resources.ts';
+import type { Secrets } from './secrets.ts';
 
 /** The ports of one node alone. */
 export interface NodePorts {
@@ -17,6 +19,8 @@ export interface NodePorts {
   readonly network: Network;
   readonly compute: Compute;
   readonly http: HttpServer;
+  readonly secrets: Secrets;
+  readonly resources: Resources;
 }
 
 /** See the head of the file. */
@@ -26,6 +30,8 @@ export class KillablePorts implements NodePorts {
   readonly network: Network;
   readonly compute: Compute;
   readonly http: HttpServer;
+  readonly secrets: Secrets;
+  readonly resources: Resources;
   readonly #ports: NodePorts;
   readonly #timers = new Set<TimerHandle>();
   readonly #httpListeners = new Set<HttpListener>();
@@ -39,6 +45,8 @@ export class KillablePorts implements NodePorts {
     this.network = this.#guardedNetwork();
     this.compute = this.#guardedCompute();
     this.http = this.#guardedHttp();
+    this.secrets = this.#guardedSecrets();
+    this.resources = this.#guardedResources();
   }
 
   /** Kills the node. `done` when another may take its place. */
@@ -120,6 +128,26 @@ export class KillablePorts implements NodePorts {
       decompress: (codec, buffer, start, end, maxOutputBytes, done) =>
         compute.decompress(codec, buffer, start, end, maxOutputBytes, this.#pulse.guard(done)),
       compress: (codec, input, level, done) => compute.compress(codec, input, level, this.#pulse.guard(done)),
+    };
+  }
+
+  #guardedSecrets(): Secrets {
+    const { secrets } = this.#ports;
+    return {
+      hash: (hash, data) => secrets.hash(hash, data),
+      hmac: (hash, key, data) => secrets.hmac(hash, key, data),
+      saltPassword: (hash, password, salting, done) =>
+        secrets.saltPassword(hash, password, salting, this.#pulse.guard(done)),
+      areEqual: (a, b) => secrets.areEqual(a, b),
+      random: (lengthBytes) => secrets.random(lengthBytes),
+    };
+  }
+
+  #guardedResources(): Resources {
+    const { resources } = this.#ports;
+    return {
+      read: (request, done) => resources.read(request, this.#pulse.guard(done)),
+      fileProblem: (url) => resources.fileProblem(url),
     };
   }
 

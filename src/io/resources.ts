@@ -1,5 +1,4 @@
 /** The port to small texts that settings name by URL, such as keys and tokens of an identity provider. */
-import { assert } from '../base/assert.ts';
 import type { TlsClient } from './tls.ts';
 
 /** One text that is asked for. */
@@ -47,23 +46,9 @@ export interface Resources {
 /** Longest text that is taken. */
 export const MAX_RESOURCE_BYTES = 1 << 20;
 
-let provided: Resources | null = null;
-
-/** Has `resources` give this implementation. */
-export function provideResources(implementation: Resources): void {
-  provided = implementation;
-}
-
-/** How this process gets them; null where nothing provides it. As `secrets`, for parts without ports. */
-export function resources(): Resources | null {
-  return provided;
-}
-
 /** Reads one text. @throws ResourceError */
-export async function readResource(request: ResourceRequest): Promise<Resource> {
-  assert(provided !== null, 'settings with URLs are refused where nothing reads them');
-  const reader = provided;
-  const outcome = await new Promise<ResourceOutcome>((resolve) => reader.read(request, resolve));
+export async function readResource(resources: Resources, request: ResourceRequest): Promise<Resource> {
+  const outcome = await new Promise<ResourceOutcome>((resolve) => resources.read(request, resolve));
   if (outcome instanceof ResourceError) throw outcome;
   return outcome;
 }

@@ -4,6 +4,8 @@ import type { Compute } from '../io/compute.ts';
 import type { Disk } from '../io/disk.ts';
 import type { HttpServer } from '../io/http.ts';
 import type { Network } from '../io/network.ts';
+import type { Resources } from '../io/resources.ts';
+import type { Secrets } from '../io/secrets.ts';
 
 /** The world as a broker sees it. Nothing else of the machine is touched. */
 export interface BrokerPorts {
@@ -12,5 +14,7 @@ export interface BrokerPorts {
   readonly network: Network;
   readonly compute: Compute;
   readonly http: HttpServer;
+  readonly secrets: Secrets;
+  readonly resources: Resources;
   readonly random: Random;
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ProviderSources } from '../config/providers.ts';
+import { nodeSecurityPorts } from '../io/node/security-ports.ts';
 import { clientSecurity } from './client-security.ts';
 
 const SOURCES: ProviderSources = {
@@ -18,7 +19,7 @@ test('client properties use config.providers and the KafkaClient section of the 
     ['ssl.truststore.location', '/trust.p12'],
     ['ssl.truststore.password', '${env:STORE_PASSWORD}'],
   ]);
-  const { tls, login } = clientSecurity(properties, () => undefined, SOURCES);
+  const { tls, login } = clientSecurity(nodeSecurityPorts, properties, () => undefined, SOURCES);
   assert.equal(tls?.settings().trustStore?.password, 'secret');
   assert.notEqual(login, null);
 });

@@ -1,4 +1,5 @@
 import { BrokerError } from '../base/broker-error.ts';
+import type { SecurityPorts } from '../io/secrets.ts';
 import { type PeerSecurity, UNSECURED } from '../security/peer-security.ts';
 import { jaasFileOf } from '../config/jaas-file.ts';
 import { SECURITY_PROTOCOLS } from '../config/listeners.ts';
@@ -17,6 +18,7 @@ const PROTOCOL = 'security.protocol';
  * @throws BrokerError that names the property and what is wrong
  */
 export function clientSecurity(
+  ports: SecurityPorts,
   written: ReadonlyMap<string, string>,
   report: TlsReport,
   sources?: ProviderSources,
@@ -30,7 +32,9 @@ export function clientSecurity(
   return {
     tls: isEncrypted(protocol) ? clientTls(properties, report) : null,
     login:
-      protocol === 'SSL' ? null : clientLogin(properties, sources === undefined ? null : jaasFileOf(sources)),
+      protocol === 'SSL'
+        ? null
+        : clientLogin(ports, properties, sources === undefined ? null : jaasFileOf(sources)),
   };
 }
 

@@ -60,7 +60,7 @@ export class ControllerListeners {
   /** Answers requests with what the controller says, and registers it. */
   serve(controller: QuorumController, serving: ControllerServing): void {
     const { clock, clusterId, incarnationId, view, channel, transport } = serving;
-    const { config, logger, network, wheel } = this.#options;
+    const { config, logger, network, securityPorts, wheel } = this.#options;
     const authorizer = configuredAuthorizer(config, view, {
       logger,
       monotonicMs: () => clock.monotonicMs(),
@@ -76,6 +76,7 @@ export class ControllerListeners {
       limits: { deleteTopics: config.get('delete.topic.enable') },
       logger,
       network,
+      securityPorts,
       view,
       wheel,
     });

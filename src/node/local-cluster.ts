@@ -19,7 +19,7 @@ const CLUSTER_FILE = 'cluster.properties';
 
 /** Which cluster is to be in a directory. */
 export interface LocalClusterPlace {
-  readonly ports: Omit<BrokerPorts, 'http' | 'network'>;
+  readonly ports: Pick<BrokerPorts, 'clock' | 'disk' | 'compute' | 'random'>;
   /** Absolute path. */
   readonly directory: string;
   /** The configurations of all nodes. */

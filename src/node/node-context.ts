@@ -39,6 +39,6 @@ export function createNodeContext(config: BrokerConfig, ports: BrokerPorts, logg
     wheel: new TimerWheel(clock),
     counters: new Counters(),
     view: new MetadataCache(),
-    interBrokerSecurity: peerSecurity(config, config.listeners.interBrokerName ?? ''),
+    interBrokerSecurity: peerSecurity(ports, config, config.listeners.interBrokerName ?? ''),
   };
 }

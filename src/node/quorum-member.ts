@@ -89,7 +89,12 @@ export class QuorumMember {
           )
         : null;
     this.#listeners = hasListener
-      ? new ControllerListeners({ ...options, network, monotonicMs: () => clock.monotonicMs() })
+      ? new ControllerListeners({
+          ...options,
+          network,
+          securityPorts: ports,
+          monotonicMs: () => clock.monotonicMs(),
+        })
       : null;
   }
 
@@ -317,7 +322,7 @@ export class QuorumMember {
     const { config, ports } = this.#options;
     const { clock, network } = ports;
     const clientId = `${purpose}-${config.nodeId}`;
-    const security = peerSecurity(config, config.controllerListenerNames[0] ?? '');
+    const security = peerSecurity(ports, config, config.controllerListenerNames[0] ?? '');
     return new PeerLinks({ clock, network, security, clientId, requestTimeoutMs });
   }
 

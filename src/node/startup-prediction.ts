@@ -3,6 +3,7 @@ import { BrokerError } from '../base/broker-error.ts';
 import { authorizerConfig } from '../config/authorizers.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { type Disk, DiskError } from '../io/disk.ts';
+import type { SecurityPorts } from '../io/secrets.ts';
 import type { TlsSettings, TlsSide } from '../io/tls.ts';
 import { checkOwner, holdsLogs, lacksMeta, readMeta } from '../log/directory-owner.ts';
 import type { MetaProperties } from '../log/meta-properties.ts';
@@ -13,7 +14,7 @@ import { listenerTls } from '../security/tls/listener-tls.ts';
 import { principalOf } from '../security/tls/principals.ts';
 
 /** What a prediction needs from the machine. */
-export interface PredictionPorts {
+export interface PredictionPorts extends SecurityPorts {
   readonly disk: Disk;
   /** Loads the stores of one side. @throws BrokerError */
   readonly loadTls: (side: TlsSide<TlsSettings>, isServer: boolean) => void;
@@ -27,7 +28,8 @@ export interface StartupPrediction {
 }
 
 /** Reports every problem, where startup stops at the first. */
-export function predictStartup(config: BrokerConfig, { disk, loadTls }: PredictionPorts): StartupPrediction {
+export function predictStartup(config: BrokerConfig, ports: PredictionPorts): StartupPrediction {
+  const { disk, loadTls } = ports;
   const problems = new Set(config.pluginProblems);
   const warnings: string[] = [];
   const attempt = (step: () => unknown): void => {
@@ -44,11 +46,11 @@ export function predictStartup(config: BrokerConfig, { disk, loadTls }: Predicti
     const tls = listenerTls(config, endpoint);
     if (tls !== null) attempt(() => loadTls(tls, true));
     if (endpoint.securityProtocol === 'SSL') attempt(() => principalOf(config, endpoint.listenerName));
-    attempt(() => listenerSasl(config, endpoint, () => MetadataImage.EMPTY));
+    attempt(() => listenerSasl(config, endpoint, { ports, image: () => MetadataImage.EMPTY }));
   }
   for (const listenerName of [interBrokerName, config.controllerListenerNames[0]]) {
     attempt(() => {
-      const { tls } = peerSecurity(config, listenerName ?? '');
+      const { tls } = peerSecurity(ports, config, listenerName ?? '');
       if (tls !== null) loadTls(tls, false);
     });
   }

@@ -1,3 +1,4 @@
+import type { SecurityPorts } from '../io/secrets.ts';
 import { type PeerSecurity, UNSECURED } from './peer-security.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { parseProtocolMap, type SecurityProtocol } from '../config/listeners.ts';
@@ -5,7 +6,7 @@ import { peerLogin } from './sasl/peer-login.ts';
 import { isEncrypted, nodeTls } from './tls/node-tls.ts';
 
 /** How this node connects to listeners of that name on others. */
-export function peerSecurity(config: BrokerConfig, listenerName: string): PeerSecurity {
+export function peerSecurity(ports: SecurityPorts, config: BrokerConfig, listenerName: string): PeerSecurity {
   const protocol = protocolOf(config, listenerName);
   const setupTimeout = {
     initialMs: config.get('socket.connection.setup.timeout.ms'),
@@ -15,7 +16,7 @@ export function peerSecurity(config: BrokerConfig, listenerName: string): PeerSe
   return {
     setupTimeout,
     tls: isEncrypted(protocol) ? nodeTls(config).client(listenerName) : null,
-    login: protocol === 'SSL' ? null : peerLogin(config, listenerName),
+    login: protocol === 'SSL' ? null : peerLogin(ports, config, listenerName),
   };
 }
 

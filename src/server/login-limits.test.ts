@@ -11,10 +11,9 @@ import { callOf } from '../client/apis.ts';
 import type { Call } from '../client/call.ts';
 import { BrokerConfig } from '../config/broker-config.ts';
 import { settingsFrom } from '../config/settings.ts';
-import { provideSecrets } from '../io/compute.ts';
 import type { ConnectionLimits } from '../io/network.ts';
-import { nodeSecrets } from '../io/node/node-secrets.ts';
 import { createPorts } from '../io/node/ports.ts';
+import { nodeSecurityPorts } from '../io/node/security-ports.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
 import { MetadataRequest, MetadataResponse } from '../protocol/messages/metadata.ts';
 import { SaslAuthenticateRequest, SaslAuthenticateResponse } from '../protocol/messages/sasl-authenticate.ts';
@@ -22,8 +21,6 @@ import { SaslHandshakeRequest, SaslHandshakeResponse } from '../protocol/message
 import { Counters } from './counters.ts';
 import { api } from './dispatch.ts';
 import { RequestServer } from './request-server.ts';
-
-provideSecrets(nodeSecrets);
 
 const HOST = '127.0.0.1';
 const MAX_TOKEN_BYTES = 524_288;
@@ -72,6 +69,7 @@ function serve(t: TestContext, prefer: 'addon' | 'portable') {
   const server = new RequestServer({
     config,
     network,
+    securityPorts: nodeSecurityPorts,
     wheel: new TimerWheel(clock),
     monotonicMs: () => clock.monotonicMs(),
     logger: nullLogger,

@@ -3,8 +3,8 @@ import { limitRepeats, type RepeatLimiter } from '../base/repeat-limiter.ts';
 import type { TimerWheel } from '../base/timer-wheel.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { ListenerEndpoint } from '../config/listeners.ts';
-import { secrets } from '../io/compute.ts';
 import type { ConnectionLimits, Listener, Network, ReceiveBudget } from '../io/network.ts';
+import type { SecurityPorts } from '../io/secrets.ts';
 import { listenerTls } from '../security/tls/listener-tls.ts';
 import { ConfigurationsImage } from '../metadata/configurations-image.ts';
 import { saslApis } from './api/sasl.ts';
@@ -30,6 +30,7 @@ const PEER_LINES = { maxPerInterval: 10, intervalMs: 10_000 };
 export interface RequestServerOptions {
   readonly config: BrokerConfig;
   readonly network: Network;
+  readonly securityPorts: SecurityPorts;
   readonly wheel: TimerWheel;
   readonly monotonicMs: () => number;
   readonly logger: Logger;
@@ -87,7 +88,7 @@ export class RequestServer {
     this.#authentication = new Authentication({
       ...options,
       table: this.table,
-      nowMs: () => secrets().wallMs(),
+      nowMs: () => options.securityPorts.clock.wallMs(),
       peerLogger: this.#peerLog.logger,
     });
     this.connections = new Connections({

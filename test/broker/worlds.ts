@@ -8,6 +8,7 @@ import { VirtualClock } from '../../sim/virtual/clock.ts';
 import { VirtualCompute } from '../../sim/virtual/compute.ts';
 import { SSD_LATENCY, VirtualDisk } from '../../sim/virtual/disk.ts';
 import { VirtualInternet } from '../../sim/virtual/network.ts';
+import { virtualSecurityPorts } from '../../sim/virtual/secrets.ts';
 import { type LogFields, type Logger } from '../../src/base/logger.ts';
 import { Random } from '../../src/base/random.ts';
 import { Broker } from '../../src/node/broker.ts';
@@ -194,11 +195,11 @@ export function virtualWorld(seed = 1, latency = SSD_LATENCY): VirtualTestWorld 
         disk,
         network: internet.host('broker'),
         compute: new VirtualCompute(hostClock),
+        ...virtualSecurityPorts(hostClock, 'broker'),
         http,
         random: random.fork(),
       };
-      const config = virtualConfig(settings);
-      const starting = Broker.start({ config, ports, logger: collector(lines) });
+      const starting = Broker.start({ config: virtualConfig(settings), ports, logger: collector(lines) });
       const started = await clock.drive(starting, 120_000).catch(async (error: unknown) => {
         await clock.drive(new Promise<void>((done) => ports.network.shutdown(done)));
         throw error;

@@ -5,6 +5,7 @@ import { VirtualCompute } from '../../sim/virtual/compute.ts';
 import { SSD_LATENCY, VirtualDisk } from '../../sim/virtual/disk.ts';
 import { MachineClock } from '../../sim/virtual/machine-clock.ts';
 import { VirtualInternet } from '../../sim/virtual/network.ts';
+import { virtualSecurityPorts } from '../../sim/virtual/secrets.ts';
 import type { BrokerError } from '../../src/base/broker-error.ts';
 import { ErrorCode } from '../../src/base/errors.ts';
 import type { LogFields, Logger } from '../../src/base/logger.ts';
@@ -92,6 +93,7 @@ export class VirtualNode {
       config,
       ports: {
         ...storage,
+        ...virtualSecurityPorts(clock, this.host),
         network,
         http: {
           listen: ({ host, port, handler }, done) => {

@@ -4,6 +4,7 @@ import {
   CreateDelegationTokenRequest,
   CreateDelegationTokenResponse,
 } from '../../src/protocol/messages/create-delegation-token.ts';
+import { nodeSecurityPorts } from '../../src/io/node/security-ports.ts';
 import { clientLogin } from '../../src/security/sasl/client-login.ts';
 import { realPorts } from './own-client.ts';
 
@@ -18,7 +19,7 @@ export async function createDelegationToken(
     ['sasl.jaas.config', `${module} required username="${user}" password="${password}";`],
   ]);
   const { ports, close } = realPorts();
-  const security = { tls: null, login: clientLogin(properties) };
+  const security = { tls: null, login: clientLogin(nodeSecurityPorts, properties) };
   const admin = new Admin(ports, { bootstrap: [bootstrap], security, timeoutMs: 10_000 });
   try {
     const call = callOf(CreateDelegationTokenRequest, CreateDelegationTokenResponse);

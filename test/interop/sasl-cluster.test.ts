@@ -11,6 +11,7 @@ import {
   CreateDelegationTokenRequest,
   CreateDelegationTokenResponse,
 } from '../../src/protocol/messages/create-delegation-token.ts';
+import { nodeSecurityPorts } from '../../src/io/node/security-ports.ts';
 import { clientLogin } from '../../src/security/sasl/client-login.ts';
 import { BrokerProcess } from '../harness/broker-process.ts';
 import { findTool } from '../harness/environment.ts';
@@ -34,7 +35,7 @@ async function createToken(bootstrap: string, mechanism: string, jaas: string) {
     ['sasl.mechanism', mechanism],
     ['sasl.jaas.config', jaas],
   ]);
-  const security = { tls: null, login: clientLogin(properties) };
+  const security = { tls: null, login: clientLogin(nodeSecurityPorts, properties) };
   const { ports, close } = realPorts();
   const admin = new Admin(ports, { bootstrap: [bootstrap], security, timeoutMs: 5000 });
   const request = {

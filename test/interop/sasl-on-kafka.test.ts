@@ -14,6 +14,7 @@ import {
   SaslAuthenticateRequest,
   SaslAuthenticateResponse,
 } from '../../src/protocol/messages/sasl-authenticate.ts';
+import { nodeSecurityPorts } from '../../src/io/node/security-ports.ts';
 import { SaslHandshakeRequest, SaslHandshakeResponse } from '../../src/protocol/messages/sasl-handshake.ts';
 import { clientLogin } from '../../src/security/sasl/client-login.ts';
 import { BrokerProcess } from '../harness/broker-process.ts';
@@ -174,7 +175,7 @@ async function useOwnClient(port: number): Promise<void> {
   ] as const;
   for (const [mechanism, jaas] of logins) {
     const properties = new Map(Object.entries({ 'sasl.mechanism': mechanism, 'sasl.jaas.config': jaas }));
-    const security = { tls: null, login: clientLogin(properties) };
+    const security = { tls: null, login: clientLogin(nodeSecurityPorts, properties) };
     const admin = new Admin(ports, { bootstrap: [`127.0.0.1:${port}`], security, timeoutMs: TIMEOUT_MS });
     await admin.probe();
     admin.close();

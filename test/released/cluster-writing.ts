@@ -10,6 +10,7 @@ import {
   CreateDelegationTokenRequest,
   CreateDelegationTokenResponse,
 } from '../../src/protocol/messages/create-delegation-token.ts';
+import { nodeSecrets } from '../../src/io/node/node-secrets.ts';
 import { SCRAM_MECHANISMS } from '../../src/security/sasl/scram.ts';
 import { setScramPassword } from '../../src/client/scram-users.ts';
 import { odradekProgram } from '../harness/cluster/node-program.ts';
@@ -89,7 +90,7 @@ async function addUser(
 ): Promise<void> {
   const mechanism = SCRAM_MECHANISMS.find((one) => one.name === name);
   assert.ok(mechanism !== undefined);
-  await setScramPassword(admin, username, password, { mechanism, iterations: 4096 });
+  await setScramPassword(admin, username, password, { mechanism, iterations: 4096, secrets: nodeSecrets });
 }
 
 async function createToken(cluster: SecuredCluster): Promise<ScramCredentials> {

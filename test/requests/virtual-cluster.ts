@@ -8,6 +8,7 @@ import { VirtualCompute } from '../../sim/virtual/compute.ts';
 import { SSD_LATENCY, VirtualDisk } from '../../sim/virtual/disk.ts';
 import { VirtualHttpServer } from '../../sim/virtual/http.ts';
 import { VirtualInternet } from '../../sim/virtual/network.ts';
+import { virtualSecurityPorts } from '../../sim/virtual/secrets.ts';
 import { createLogger } from '../../src/base/logger.ts';
 import { Random } from '../../src/base/random.ts';
 import { STANDARD_AUTHORIZER } from '../../src/config/authorizers.ts';
@@ -110,7 +111,12 @@ export class VirtualCluster {
     });
     const starting = Broker.start({
       config: this.#config(nodeId),
-      ports: { ...ports, network, http: new VirtualHttpServer(ports.clock) },
+      ports: {
+        ...ports,
+        network,
+        http: new VirtualHttpServer(ports.clock),
+        ...virtualSecurityPorts(ports.clock, `n${nodeId}`),
+      },
       logger,
       metadataObserver: { onMetadata: (_delta, image) => this.#images.set(nodeId, image) },
     });

@@ -7,6 +7,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { callOf } from '../../src/client/apis.ts';
+import type { Secrets } from '../../src/io/secrets.ts';
 import { SCRAM_MECHANISMS } from '../../src/security/sasl/scram.ts';
 import { STANDARD_AUTHORIZER } from '../../src/config/authorizers.ts';
 import { CONSUMER_GROUP_CURRENT } from '../../src/coordinator/group/consumer/consumer-records.ts';
@@ -14,7 +15,6 @@ import {
   coordinatorRecord,
   encodeCoordinatorRecord,
 } from '../../src/coordinator/runtime/coordinator-record.ts';
-import { provideSecrets } from '../../src/io/compute.ts';
 import { nodeSecrets } from '../../src/io/node/node-secrets.ts';
 import { MetadataImage } from '../../src/metadata/metadata-image.ts';
 import type { Broker } from '../../src/node/broker.ts';
@@ -86,20 +86,20 @@ test('no setting of a client has the broker read a file, ask a URL or load code'
 
 test('passwords and proofs are compared in a time that tells nothing of them', () => {
   const compared: (readonly [Buffer, Buffer])[] = [];
-  provideSecrets({
+  const secrets: Secrets = {
     ...nodeSecrets,
     areEqual(a, b) {
       compared.push([a, b]);
       return nodeSecrets.areEqual(a, b);
     },
-  });
-  const plain = new PlainServer(new Map([['anna', 'geheim']]));
+  };
+  const plain = new PlainServer(secrets, new Map([['anna', 'geheim']]));
   for (const token of ['\0anna\0g', '\0anna\0geheim', '\0nobody\0geheim', `\0anna\0${'x'.repeat(1000)}`])
     plain.step(Buffer.from(token), () => undefined);
   assert.equal(compared.length, 4, 'unknown users too');
   const [mechanism] = SCRAM_MECHANISMS;
   assert.ok(mechanism !== undefined);
-  const scram = new ScramServer(mechanism, (_mechanism, _user, _isToken, done) => done(null));
+  const scram = new ScramServer(secrets, mechanism, (_mechanism, _user, _isToken, done) => done(null));
   scram.step(Buffer.from('n,,n=nobody,r=abc'), () => undefined);
   scram.step(Buffer.from('c=biws,r=abc,p=AAAA'), () => undefined);
   assert.equal(compared.length, 5);
@@ -107,7 +107,6 @@ test('passwords and proofs are compared in a time that tells nothing of them', (
     compared.every(([a, b]) => a.length === b.length),
     'what has another length would be refused sooner',
   );
-  provideSecrets(nodeSecrets);
 });
 
 test('who is a super user is told by each character of the name', () => {

@@ -2,6 +2,7 @@ import type { Logger } from '../../base/logger.ts';
 import type { TimerWheel } from '../../base/timer-wheel.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Network } from '../../io/network.ts';
+import type { SecurityPorts } from '../../io/secrets.ts';
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
 import type { Counters } from '../../server/counters.ts';
 import type { FetchSessions } from './records/fetch-session.ts';
@@ -32,6 +33,7 @@ export interface Services {
   readonly limits: ServingLimits;
   readonly clock: Clock;
   readonly network: Pick<Network, 'addressOf'>;
+  readonly securityPorts: SecurityPorts;
   readonly wheel: TimerWheel;
   readonly wakes: WakeQueue;
   readonly view: MetadataCache;

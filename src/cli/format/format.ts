@@ -28,7 +28,7 @@ export async function format(flags: FormatFlags): Promise<void> {
   const voters = votersOf(flags, config, ports.random);
   const levels = levelsOf(flags, config);
   const metadataVersion = levels.get(METADATA_VERSION_FEATURE) ?? 0;
-  const records = await Promise.all((flags.addScram ?? []).map(scramRecord));
+  const records = await Promise.all((flags.addScram ?? []).map((text) => scramRecord(ports.secrets, text)));
   if (records.length > 0 && !hasScramCredentials(metadataVersion))
     throw new UsageError(`--add-scram needs release 3.5 or later, not ${releaseOf(metadataVersion)}`);
   const result = await formatNode({

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { nodeSecrets } from '../../io/node/node-secrets.ts';
 import { scramRecord } from './scram.ts';
 
 interface Vector {
@@ -21,7 +22,7 @@ const VECTORS = readFileSync(new URL('../../../testdata/protocol/hashes.jsonl', 
   .filter(({ scram }) => scram !== undefined);
 
 async function valueOf(text: string) {
-  const record = await scramRecord(text);
+  const record = await scramRecord(nodeSecrets, text);
   assert.ok(record.type === 'UserScramCredentialRecord');
   return record.value;
 }
@@ -80,7 +81,7 @@ test('a malformed credential is refused, and its password is not repeated', asyn
       /a saltedpassword of eve that is not base64/,
     ],
   ] as const)
-    await assert.rejects(scramRecord(text), (error: Error) => {
+    await assert.rejects(scramRecord(nodeSecrets, text), (error: Error) => {
       assert.match(error.message, message);
       assert.doesNotMatch(error.message, /hidden/);
       return true;

@@ -7,8 +7,7 @@ import {
   scramKeys,
   type ScramMechanism,
 } from '../../security/sasl/scram.ts';
-import { type SecretHash, provideSecrets } from '../../io/compute.ts';
-import { nodeSecrets } from '../../io/node/node-secrets.ts';
+import type { SecretHash, Secrets } from '../../io/secrets.ts';
 import { type MetadataRecord, metadataRecord } from '../../metadata/metadata-record.ts';
 import { UsageError, wholeNumber } from '../command-options.ts';
 
@@ -28,8 +27,7 @@ const FIELDS = ['name', 'password', 'iterations', 'salt', 'saltedpassword'];
  * given.
  * @throws UsageError, which never has a password in it
  */
-export async function scramRecord(text: string): Promise<MetadataRecord> {
-  provideSecrets(nodeSecrets);
+export async function scramRecord(secrets: Secrets, text: string): Promise<MetadataRecord> {
   const [, name = '', inner] = /^([^=]*)=\[(.*)\]$/s.exec(text.trim()) ?? [];
   const mechanism = MECHANISMS[name];
   if (inner === undefined || mechanism === undefined)
@@ -45,14 +43,14 @@ export async function scramRecord(text: string): Promise<MetadataRecord> {
     MIN_ITERATIONS,
     MAX_ITERATIONS,
   );
-  const salt = bytesOf(fields, 'salt', user) ?? randomSalt();
+  const salt = bytesOf(fields, 'salt', user) ?? randomSalt(secrets);
   const { id, hash } = mechanism;
-  const saltedPassword = await saltedPasswordOf(fields, { hash, salt, iterations, user });
+  const saltedPassword = await saltedPasswordOf(secrets, fields, { hash, salt, iterations, user });
   return metadataRecord('UserScramCredentialRecord', {
     name: user,
     mechanism: id,
     salt,
-    ...scramKeys(hash, saltedPassword),
+    ...scramKeys(secrets, hash, saltedPassword),
     iterations,
   });
 }
@@ -74,6 +72,7 @@ function fieldsOf(inner: string): ReadonlyMap<string, string> {
 }
 
 async function saltedPasswordOf(
+  secrets: Secrets,
   fields: ReadonlyMap<string, string>,
   about: {
     readonly hash: SecretHash;
@@ -84,7 +83,7 @@ async function saltedPasswordOf(
 ): Promise<Buffer> {
   const password = fields.get('password');
   if (password === '') throw new UsageError(`${OPTION} has an empty password for ${about.user}`);
-  if (password !== undefined) return await saltPassword(about.hash, password, about);
+  if (password !== undefined) return await saltPassword(secrets, about.hash, password, about);
   const salted = bytesOf(fields, 'saltedpassword', about.user);
   if (salted === null)
     throw new UsageError(`${OPTION} needs a password= or saltedpassword= for ${about.user}`);

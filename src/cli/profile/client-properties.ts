@@ -1,5 +1,6 @@
 /** Properties of Apache Kafka's clients, as profiles and the files of `--command-config` have them. */
 import { BrokerError } from '../../base/broker-error.ts';
+import { nodeSecurityPorts } from '../../io/node/security-ports.ts';
 import type { PeerSecurity } from '../../security/peer-security.ts';
 import { decodePropertiesFile, parseProperties } from '../../config/properties.ts';
 import { lineSink, readSmallFile } from '../../io/node/process.ts';
@@ -38,7 +39,7 @@ export function securityOf(properties: ClientProperties, origin: string): PeerSe
   const report: TlsReport = (_level, message, details) =>
     lineSink('stderr')(`odradek: ${message} (${Object.values(details).join(', ')})`);
   try {
-    return clientSecurity(properties, report, providerSources());
+    return clientSecurity(nodeSecurityPorts, properties, report, providerSources());
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error;
     throw new UsageError(`${origin}: ${error.message}`);

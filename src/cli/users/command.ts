@@ -12,7 +12,6 @@ import {
   SCRAM_MECHANISMS,
   type ScramMechanism,
 } from '../../security/sasl/scram.ts';
-import { secrets } from '../../io/compute.ts';
 import {
   collected,
   type ConfirmationFlags,
@@ -93,9 +92,10 @@ async function addUser(user: string, flags: AddFlags): Promise<void> {
   const iterations = wholeNumber('--iterations', flags.iterations, MIN_ITERATIONS, MAX_ITERATIONS);
   const given = flags.passwordFile === undefined ? null : passwordIn(flags.passwordFile);
   await inSession(flags, async (session) => {
-    const password = given ?? secrets().random(PASSWORD_BYTES).toString('base64url');
+    const { secrets } = session.ports;
+    const password = given ?? secrets.random(PASSWORD_BYTES).toString('base64url');
     for (const mechanism of mechanisms)
-      await setScramPassword(session.admin, user, password, { mechanism, iterations });
+      await setScramPassword(session.admin, user, password, { mechanism, iterations, secrets });
     const names = mechanisms.map(({ name }) => name);
     const drawn = given === null ? { password } : {};
     if (session.json) session.out(JSON.stringify({ user, mechanisms: names, ...drawn }, null, 2));

@@ -1,6 +1,4 @@
-import type { SecretHash, Secrets } from '../compute.ts';
-import { provideResources } from '../resources.ts';
-import { nodeResources } from './resources.ts';
+import type { SecretHash, Secrets } from '../secrets.ts';
 
 /** Lengths of results in bytes. */
 const HASH_BYTES: Readonly<Record<SecretHash, number>> = { sha256: 32, sha512: 64 };
@@ -22,8 +20,4 @@ export const nodeSecrets: Secrets = {
   },
   areEqual: (a, b) => a.length === b.length && crypto().timingSafeEqual(a, b),
   random: (lengthBytes) => crypto().randomBytes(lengthBytes),
-  wallMs: () => Date.now(),
 };
-
-// Logins need both, and are made without ports.
-provideResources(nodeResources);

@@ -4,6 +4,8 @@ import type { Compute } from '../compute.ts';
 import type { Disk } from '../disk.ts';
 import type { HttpServer } from '../http.ts';
 import type { Network } from '../network.ts';
+import type { Resources } from '../resources.ts';
+import type { Secrets } from '../secrets.ts';
 import { AddonCompute } from './addon/compute.ts';
 import { AddonFileOperations } from './addon/file-operations.ts';
 import { loadAddon } from './addon/loader.ts';
@@ -13,9 +15,11 @@ import { entropy } from './entropy.ts';
 import { HostResolver } from './host-resolver.ts';
 import { NodeHttpServer } from './http-server.ts';
 import { NodeDisk } from './node-disk.ts';
+import { nodeSecrets } from './node-secrets.ts';
 import { PortableCompute } from './portable/compute.ts';
 import { PortableFileOperations } from './portable/file-operations.ts';
 import { PortableNetwork } from './portable/network.ts';
+import { nodeResources } from './resources.ts';
 
 /** Everything a broker needs of the machine. */
 export interface Ports {
@@ -24,6 +28,8 @@ export interface Ports {
   readonly network: Network;
   readonly compute: Compute;
   readonly http: HttpServer;
+  readonly secrets: Secrets;
+  readonly resources: Resources;
   /** Seeded by the system. Not for secrets. */
   readonly random: Random;
   /** Which implementation serves. */
@@ -61,6 +67,8 @@ export function createPorts(options: PortsOptions = {}): Ports {
       clock,
       http,
       random,
+      secrets: nodeSecrets,
+      resources: nodeResources,
       disk: new NodeDisk({ clock, operations: new PortableFileOperations(), ...limits }),
       network: new PortableNetwork({ clock, debugPoison, background }),
       compute: new PortableCompute(),
@@ -74,6 +82,8 @@ export function createPorts(options: PortsOptions = {}): Ports {
     clock,
     http,
     random,
+    secrets: nodeSecrets,
+    resources: nodeResources,
     disk: new NodeDisk({ clock, operations: new AddonFileOperations(binding), ...limits }),
     network: new AddonNetwork({
       binding,

@@ -105,6 +105,7 @@ export class BrokerStartup {
       counters,
       network,
       monotonicMs: () => clock.monotonicMs(),
+      securityPorts: this.#context.ports,
       cork: () => logs.cork(),
       uncork: () => logs.uncork(),
     });

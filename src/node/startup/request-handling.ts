@@ -86,6 +86,7 @@ function createServices(context: NodeContext, options: RequestHandlingOptions, r
     },
     clock,
     network,
+    securityPorts: context.ports,
     wheel,
     wakes,
     view,

@@ -1,6 +1,7 @@
 import { BrokerError } from '../../base/broker-error.ts';
 import { clientLoginOf, type JaasFile } from '../../config/jaas-file.ts';
 import { configError } from '../../config/settings.ts';
+import type { SecurityPorts } from '../../io/secrets.ts';
 import { ClientSettings } from './oauth/settings-reader.ts';
 import { CLIENT_MECHANISMS, type LoginFactory, loginFactory } from './jaas-login.ts';
 
@@ -10,6 +11,7 @@ import { CLIENT_MECHANISMS, type LoginFactory, loginFactory } from './jaas-login
  * `CONFIG_INVALID` that names the property and what is wrong, without any secret
  */
 export function clientLogin(
+  ports: SecurityPorts,
   properties: ReadonlyMap<string, string>,
   jaasFile: JaasFile | null = null,
 ): LoginFactory {
@@ -22,7 +24,7 @@ export function clientLogin(
     properties.get('sasl.jaas.config') ?? clientLoginOf(jaasFile?.section('KafkaClient') ?? [], mechanism);
   if (jaas === null) throw configError([`sasl.jaas.config is not set, which ${mechanism} needs`]);
   try {
-    return loginFactory(mechanism, jaas, new ClientSettings(properties));
+    return loginFactory(ports, mechanism, jaas, new ClientSettings(properties));
   } catch (error) {
     if (error instanceof BrokerError) throw error;
     const problem = error instanceof Error ? error.message : String(error);

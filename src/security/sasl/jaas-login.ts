@@ -1,3 +1,4 @@
+import type { SecurityPorts } from '../../io/secrets.ts';
 import type { SaslLogin } from '../peer-security.ts';
 import { type JaasLogin, parseJaasLogin } from '../../config/jaas.ts';
 import { SCRAM_MECHANISMS } from './scram.ts';
@@ -21,6 +22,7 @@ export const CLIENT_MECHANISMS: readonly string[] = [
  * @throws Error whose message says what is wrong with them, without any secret
  */
 export function loginFactory(
+  ports: SecurityPorts,
   mechanism: string,
   jaas: string | JaasLogin,
   settings: SettingsReader,
@@ -28,13 +30,13 @@ export function loginFactory(
   const login = typeof jaas === 'string' ? parseJaasLogin(jaas) : jaas;
   if (!CLIENT_MECHANISMS.includes(mechanism))
     throw new Error(`this version does not log in by ${mechanism}; allowed: ${CLIENT_MECHANISMS.join(', ')}`);
-  if (mechanism === 'OAUTHBEARER') return oauthLogins(settings, login.options);
+  if (mechanism === 'OAUTHBEARER') return oauthLogins(ports, settings, login.options);
   const user = required(login, 'username');
   const password = required(login, 'password');
   const scram = SCRAM_MECHANISMS.find(({ name }) => name === mechanism);
   if (scram === undefined) return () => new PlainLogin(user, password);
   const isToken = login.options.get('tokenauth')?.toLowerCase() === 'true';
-  return () => new ScramLogin(scram, { user, password, isToken });
+  return () => new ScramLogin(ports.secrets, scram, { user, password, isToken });
 }
 
 function required({ options, module }: JaasLogin, name: string): string {

@@ -1,5 +1,6 @@
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { ListenerEndpoint } from '../../config/listeners.ts';
+import type { SecurityPorts } from '../../io/secrets.ts';
 import { SCRAM_MECHANISMS } from './scram.ts';
 import { configError } from '../../config/settings.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
@@ -27,20 +28,31 @@ export interface ListenerSasl {
   readonly mechanisms: ReadonlyMap<string, EnabledMechanism>;
 }
 
+export interface ListenerSaslDependencies {
+  readonly ports: SecurityPorts;
+  /** The latest metadata, which contains the SCRAM credentials. */
+  readonly image: () => MetadataImage;
+  /** Called at runtime when the identity provider's keys cannot be fetched. */
+  readonly onProblem?: (problem: string) => void;
+}
+
+interface MechanismDependencies {
+  readonly ports: SecurityPorts;
+  readonly accounts: FindAccount;
+  readonly onProblem: (problem: string) => void;
+}
+
 const ENABLED = 'sasl.enabled.mechanisms';
 
 /**
  * How clients of a listener log in, from `sasl.enabled.mechanisms` and the logins of the listener; null
  * where its protocol has no SASL.
- * @param image the newest metadata, with the credentials of SCRAM
- * @param onProblem told why keys that logins need cannot be had, while the node runs
  * @throws BrokerError `CONFIG_INVALID`
  */
 export function listenerSasl(
   config: BrokerConfig,
   endpoint: ListenerEndpoint,
-  image: () => MetadataImage,
-  onProblem: (problem: string) => void = () => {},
+  { ports, image, onProblem = () => {} }: ListenerSaslDependencies,
 ): ListenerSasl | null {
   const { listenerName, securityProtocol } = endpoint;
   if (!securityProtocol.startsWith('SASL_')) return null;
@@ -58,14 +70,14 @@ export function listenerSasl(
     ]);
   }
   const secretKey = config.get('delegation.token.secret.key');
-  const tokenKeys = secretKey === null ? null : new TokenKeys(secretKey.reveal());
-  const means = { accounts: scramAccounts(image, tokenKeys), onProblem };
+  const tokenKeys = secretKey === null ? null : new TokenKeys(ports.secrets, secretKey.reveal());
+  const dependencies = { ports, accounts: scramAccounts(ports, image, tokenKeys), onProblem };
   return {
     mechanisms: new Map(
       names.map((name) => {
         const settings = new MechanismSettings(config, listenerName, name);
         const maxSessionMs = Math.max(0, settings.get('connections.max.reauth.ms'));
-        return [name, { start: startOf(name, settings, means), maxSessionMs }];
+        return [name, { start: startOf(name, settings, dependencies), maxSessionMs }];
       }),
     ),
   };
@@ -74,12 +86,12 @@ export function listenerSasl(
 function startOf(
   name: string,
   settings: MechanismSettings,
-  { accounts, onProblem }: { readonly accounts: FindAccount; readonly onProblem: (problem: string) => void },
+  { ports, accounts, onProblem }: MechanismDependencies,
 ): () => ServerMechanism {
   const scram = SCRAM_MECHANISMS.find((known) => known.name === name);
-  if (scram !== undefined) return () => new ScramServer(scram, accounts);
+  if (scram !== undefined) return () => new ScramServer(ports.secrets, scram, accounts);
   if (name === 'OAUTHBEARER') {
-    const check = listenerTokens(settings, onProblem);
+    const check = listenerTokens(ports, settings, onProblem);
     return () => new OAuthServer(check);
   }
   const login = settings.jaas();
@@ -88,5 +100,5 @@ function startOf(
       `${settings.jaasName} must be set: it names the users of ${name} as user_NAME="PASSWORD"`,
     ]);
   const users = plainUsers(login.options);
-  return () => new PlainServer(users);
+  return () => new PlainServer(ports.secrets, users);
 }

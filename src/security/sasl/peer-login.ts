@@ -1,6 +1,7 @@
 import { BrokerError } from '../../base/broker-error.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { configError } from '../../config/settings.ts';
+import type { SecurityPorts } from '../../io/secrets.ts';
 import { CLIENT_MECHANISMS, type LoginFactory, loginFactory } from './jaas-login.ts';
 import { MechanismSettings } from './mechanism-settings.ts';
 
@@ -9,7 +10,7 @@ import { MechanismSettings } from './mechanism-settings.ts';
  * `sasl.mechanism.inter.broker.protocol`, as the user in the listener's `sasl.jaas.config`. To be asked only
  * for a listener whose protocol has SASL. @throws BrokerError `CONFIG_INVALID`
  */
-export function peerLogin(config: BrokerConfig, listenerName: string): LoginFactory {
+export function peerLogin(ports: SecurityPorts, config: BrokerConfig, listenerName: string): LoginFactory {
   const setting = config.controllerListenerNames.includes(listenerName.toUpperCase())
     ? 'sasl.mechanism.controller.protocol'
     : 'sasl.mechanism.inter.broker.protocol';
@@ -24,7 +25,7 @@ export function peerLogin(config: BrokerConfig, listenerName: string): LoginFact
   if (jaas === null)
     throw configError([`${name} must be set: nodes log in to one another as the user there`]);
   try {
-    return loginFactory(mechanism, jaas, settings);
+    return loginFactory(ports, mechanism, jaas, settings);
   } catch (error) {
     if (error instanceof BrokerError) throw error;
     const problem = error instanceof Error ? error.message : String(error);

@@ -1,4 +1,4 @@
-import { secrets } from '../../io/compute.ts';
+import type { Secrets } from '../../io/secrets.ts';
 import { completeFor, refused, type ServerMechanism, type ServerStep } from './server-mechanism.ts';
 
 /** Passwords by user. */
@@ -18,9 +18,11 @@ export function plainUsers(options: ReadonlyMap<string, string>): PlainUsers {
 
 /** PLAIN as the server takes it (RFC 4616): `[authorization id] NUL user NUL password`. */
 export class PlainServer implements ServerMechanism {
+  readonly #secrets: Secrets;
   readonly #users: PlainUsers;
 
-  constructor(users: PlainUsers) {
+  constructor(secrets: Secrets, users: PlainUsers) {
+    this.#secrets = secrets;
     this.#users = users;
   }
 
@@ -37,7 +39,7 @@ export class PlainServer implements ServerMechanism {
     if (password === '') return refused('Authentication failed: password not specified');
     const expected = this.#users.get(user);
     // Compared also for an unknown user, so that the time tells nothing.
-    const isRight = areAlike(password, expected ?? '');
+    const isRight = areAlike(this.#secrets, password, expected ?? '');
     if (!isRight || expected === undefined)
       return refused('Authentication failed: Invalid username or password');
     if (authorizationId !== '' && authorizationId !== user)
@@ -51,8 +53,10 @@ export class PlainServer implements ServerMechanism {
 /**
  * Compares keyed hashes, so that the time tells neither the length nor the beginning of the right password.
  */
-function areAlike(a: string, b: string): boolean {
-  const means = secrets();
-  const key = means.random(32);
-  return means.areEqual(means.hmac('sha256', key, Buffer.from(a)), means.hmac('sha256', key, Buffer.from(b)));
+function areAlike(secrets: Secrets, a: string, b: string): boolean {
+  const key = secrets.random(32);
+  return secrets.areEqual(
+    secrets.hmac('sha256', key, Buffer.from(a)),
+    secrets.hmac('sha256', key, Buffer.from(b)),
+  );
 }

@@ -1,18 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { provideSecrets } from '../../io/compute.ts';
 import { nodeSecrets } from '../../io/node/node-secrets.ts';
 import { PlainLogin } from './plain-login.ts';
 import { PlainServer, plainUsers } from './plain-server.ts';
 import type { ServerStep } from './server-mechanism.ts';
 
-provideSecrets(nodeSecrets);
-
 const USERS = plainUsers(new Map(Object.entries({ username: 'node', user_anna: 'geheim', user_ben: '' })));
 
 function step(token: Buffer | string): string {
   let found: ServerStep | null = null;
-  new PlainServer(USERS).step(Buffer.from(token), (answer) => (found = answer));
+  new PlainServer(nodeSecrets, USERS).step(Buffer.from(token), (answer) => (found = answer));
   const { kind, ...rest } = found as unknown as ServerStep;
   if ('identity' in rest) return rest.identity.principal;
   return 'message' in rest ? (rest.message ?? '') : kind;

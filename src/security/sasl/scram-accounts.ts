@@ -1,5 +1,5 @@
+import type { Secrets, SecurityPorts } from '../../io/secrets.ts';
 import { MIN_ITERATIONS, SCRAM_MECHANISMS, scramKeys, type ScramMechanism } from './scram.ts';
-import { secrets } from '../../io/compute.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { scramKey } from '../../metadata/record-table.ts';
 import type { AlterUserScramCredentialsRequest } from '../../protocol/messages/alter-user-scram-credentials.ts';
@@ -15,8 +15,12 @@ const MAX_EXAMPLES = 16;
  * Finds the users whose credentials the newest metadata has, and its delegation tokens.
  * @param keys null where there are no tokens
  */
-export function scramAccounts(image: () => MetadataImage, keys: TokenKeys | null): FindAccount {
-  const tokens = keys === null ? null : new TokenAccounts(image, keys);
+export function scramAccounts(
+  ports: SecurityPorts,
+  image: () => MetadataImage,
+  keys: TokenKeys | null,
+): FindAccount {
+  const tokens = keys === null ? null : new TokenAccounts(ports, image, keys);
   return (mechanism, user, isToken, done) => {
     if (isToken) {
       if (tokens === null) done(null);
@@ -43,12 +47,14 @@ function examplesOf({ records }: MetadataImage['scram'], { id }: ScramMechanism)
 
 /** Delegation tokens as accounts: the id is the user, the HMAC in base64 the password. */
 class TokenAccounts {
+  readonly #ports: SecurityPorts;
   readonly #image: () => MetadataImage;
   readonly #keys: TokenKeys;
   /** By mechanism and id, oldest first. */
   readonly #credentials = new Map<string, ScramCredential>();
 
-  constructor(image: () => MetadataImage, keys: TokenKeys) {
+  constructor(ports: SecurityPorts, image: () => MetadataImage, keys: TokenKeys) {
+    this.#ports = ports;
     this.#image = image;
     this.#keys = keys;
   }
@@ -56,7 +62,7 @@ class TokenAccounts {
   find(mechanism: ScramMechanism, tokenId: string, done: (account: ScramAccount | null) => void): void {
     const token = this.#image().delegationTokens.records.get(tokenId)?.value;
     const expiresAtMs = Math.min(Number(token?.expirationTimestamp), Number(token?.maxTimestamp));
-    if (token === undefined || expiresAtMs <= secrets().wallMs()) {
+    if (token === undefined || expiresAtMs <= this.#ports.clock.wallMs()) {
       done(null);
       return;
     }
@@ -74,8 +80,9 @@ class TokenAccounts {
     const { hash } = mechanism;
     const salting = { salt: this.#keys.saltOf(tokenId), iterations: MIN_ITERATIONS };
     const password = this.#keys.hmacOf(tokenId).toString('base64');
-    secrets().saltPassword(hash, password, salting, (salted) => {
-      const credential = { ...salting, ...scramKeys(hash, salted) };
+    const { secrets } = this.#ports;
+    secrets.saltPassword(hash, password, salting, (salted) => {
+      const credential = { ...salting, ...scramKeys(secrets, hash, salted) };
       this.#credentials.set(key, credential);
       const [oldest] = this.#credentials.keys();
       if (this.#credentials.size > MAX_REMEMBERED && oldest !== undefined) this.#credentials.delete(oldest);
@@ -88,12 +95,15 @@ class TokenAccounts {
  * The request with the keys of each salted password beside it. The controller computes no hashes: it is given
  * them by the node that it is on, and they are never sent.
  */
-export function withScramKeys(request: AlterUserScramCredentialsRequest): AlterUserScramCredentialsRequest {
+export function withScramKeys(
+  secrets: Secrets,
+  request: AlterUserScramCredentialsRequest,
+): AlterUserScramCredentialsRequest {
   const upsertions = request.upsertions.map((upsertion) => {
     const mechanism = SCRAM_MECHANISMS.find(({ id }) => id === upsertion.mechanism);
     return mechanism === undefined
       ? upsertion
-      : { ...upsertion, ...scramKeys(mechanism.hash, upsertion.saltedPassword) };
+      : { ...upsertion, ...scramKeys(secrets, mechanism.hash, upsertion.saltedPassword) };
   });
   return { ...request, upsertions };
 }

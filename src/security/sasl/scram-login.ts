@@ -1,6 +1,6 @@
+import type { Secrets } from '../../io/secrets.ts';
 import type { LoginStep, SaslLogin } from '../peer-security.ts';
 import { MIN_ITERATIONS, type ScramMechanism, scramKeys } from './scram.ts';
-import { secrets } from '../../io/compute.ts';
 
 /** Who logs in. */
 export interface ScramUser {
@@ -17,16 +17,19 @@ const NONCE_BYTES = 18;
 /** SCRAM as the client speaks it (RFC 5802), without channel binding. */
 export class ScramLogin implements SaslLogin {
   readonly mechanism: string;
+  readonly #secrets: Secrets;
   readonly #mechanism: ScramMechanism;
   readonly #user: ScramUser;
-  readonly #nonce = secrets().random(NONCE_BYTES).toString('base64url');
+  readonly #nonce: string;
   /** What the server must prove itself with; null before it has been asked to. */
   #expected: Buffer | null = null;
 
-  constructor(mechanism: ScramMechanism, user: ScramUser) {
+  constructor(secrets: Secrets, mechanism: ScramMechanism, user: ScramUser) {
+    this.#secrets = secrets;
     this.mechanism = mechanism.name;
     this.#mechanism = mechanism;
     this.#user = user;
+    this.#nonce = secrets.random(NONCE_BYTES).toString('base64url');
   }
 
   /** See `SaslLogin`. */
@@ -56,22 +59,22 @@ export class ScramLogin implements SaslLogin {
       return done(new Error(`the server asks for ${iterations} iterations, fewer than ${MIN_ITERATIONS}`));
     const { hash } = this.#mechanism;
     const salting = { salt: Buffer.from(saltText, 'base64'), iterations };
-    const means = secrets();
-    return means.saltPassword(hash, this.#user.password, salting, (salted) => {
+    const secrets = this.#secrets;
+    return secrets.saltPassword(hash, this.#user.password, salting, (salted) => {
       const withoutProof = `c=${Buffer.from(HEADER).toString('base64')},r=${nonce}`;
       const message = Buffer.from(`${this.#firstBare()},${serverFirst},${withoutProof}`);
-      const { storedKey, serverKey } = scramKeys(hash, salted);
-      const clientKey = means.hmac(hash, salted, Buffer.from('Client Key'));
-      const signature = means.hmac(hash, storedKey, message);
+      const { storedKey, serverKey } = scramKeys(secrets, hash, salted);
+      const clientKey = secrets.hmac(hash, salted, Buffer.from('Client Key'));
+      const signature = secrets.hmac(hash, storedKey, message);
       const proof = Buffer.from(clientKey.map((byte, i) => byte ^ (signature[i] as number)));
-      this.#expected = means.hmac(hash, serverKey, message);
+      this.#expected = secrets.hmac(hash, serverKey, message);
       done(Buffer.from(`${withoutProof},p=${proof.toString('base64')}`));
     });
   }
 
   #check(serverFinal: string, expected: Buffer): null | Error {
     const [, signature = ''] = /^v=([A-Za-z0-9+/]+={0,2})(?:,|$)/.exec(serverFinal) ?? [];
-    return secrets().areEqual(Buffer.from(signature, 'base64'), expected)
+    return this.#secrets.areEqual(Buffer.from(signature, 'base64'), expected)
       ? null
       : new Error('the server does not know the password either');
   }

@@ -1,6 +1,6 @@
+import type { Secrets } from '../../io/secrets.ts';
 import type { ScramMechanism } from './scram.ts';
 import { MIN_ITERATIONS } from './scram.ts';
-import { secrets } from '../../io/compute.ts';
 import { type Identity, refused, type ServerMechanism, type ServerStep } from './server-mechanism.ts';
 
 /** What a server keeps of a password. */
@@ -42,8 +42,11 @@ const NONCE_BYTES = 18;
 const SALT_BYTES = 20;
 /** Apache Kafka's tools draw salts of these characters. */
 const TEXT_SALT = /^[\da-z]+$/;
-/** Draws the salts of users that do not exist: each has the same one as long as this process lives. */
-let imaginaryKey: Buffer | null = null;
+/**
+ * The key that derives the salts of unknown users, one per port. A salt must be the same on every attempt and
+ * every listener, or it would reveal that the user does not exist.
+ */
+const imaginaryKeys = new WeakMap<Secrets, Buffer>();
 
 interface Challenge {
   readonly account: ScramAccount | null;
@@ -59,11 +62,13 @@ interface Challenge {
  * proof like any other.
  */
 export class ScramServer implements ServerMechanism {
+  readonly #secrets: Secrets;
   readonly #mechanism: ScramMechanism;
   readonly #find: FindAccount;
   #challenge: Challenge | null = null;
 
-  constructor(mechanism: ScramMechanism, find: FindAccount) {
+  constructor(secrets: Secrets, mechanism: ScramMechanism, find: FindAccount) {
+    this.#secrets = secrets;
     this.#mechanism = mechanism;
     this.#find = find;
   }
@@ -89,7 +94,7 @@ export class ScramServer implements ServerMechanism {
         ),
       );
     return this.#find(this.#mechanism, user, isToken, (account, examples = []) => {
-      const credential = account?.credential ?? imaginary(this.#mechanism, user, examples);
+      const credential = account?.credential ?? imaginary(this.#secrets, this.#mechanism, user, examples);
       done(this.#ask(account, credential, { header, firstBare, clientNonce }));
     });
   }
@@ -104,7 +109,7 @@ export class ScramServer implements ServerMechanism {
     },
   ): ServerStep {
     const { header, firstBare, clientNonce } = first;
-    const nonce = clientNonce + secrets().random(NONCE_BYTES).toString('base64url');
+    const nonce = clientNonce + this.#secrets.random(NONCE_BYTES).toString('base64url');
     const serverFirst = `r=${nonce},s=${credential.salt.toString('base64')},i=${credential.iterations}`;
     this.#challenge = { account, credential, header, firstBare, serverFirst, nonce };
     return { kind: 'challenge', token: Buffer.from(serverFirst) };
@@ -114,12 +119,12 @@ export class ScramServer implements ServerMechanism {
     const { hash } = this.#mechanism;
     const { account, credential, header, firstBare, serverFirst } = challenge;
     const [, withoutProof = '', binding = '', nonce = '', proofText = ''] = CLIENT_FINAL.exec(text) ?? [];
-    const means = secrets();
+    const secrets = this.#secrets;
     const message = Buffer.from(`${firstBare},${serverFirst},${withoutProof}`);
-    const signature = means.hmac(hash, credential.storedKey, message);
+    const signature = secrets.hmac(hash, credential.storedKey, message);
     const proof = Buffer.from(proofText, 'base64');
     const clientKey = Buffer.from(signature.map((byte, i) => byte ^ (proof[i] ?? 0)));
-    const isProven = means.areEqual(means.hash(hash, clientKey), credential.storedKey);
+    const isProven = secrets.areEqual(secrets.hash(hash, clientKey), credential.storedKey);
     const isWhole =
       proof.length === signature.length &&
       nonce === challenge.nonce &&
@@ -127,20 +132,21 @@ export class ScramServer implements ServerMechanism {
     if (nonce.endsWith(challenge.nonce) && nonce !== challenge.nonce)
       return { kind: 'refused', message: null, detail: NONCE_TWICE };
     if (!isProven || !isWhole || account === null) return refused();
-    const token = Buffer.from(`v=${means.hmac(hash, credential.serverKey, message).toString('base64')}`);
+    const token = Buffer.from(`v=${secrets.hmac(hash, credential.serverKey, message).toString('base64')}`);
     return { kind: 'complete', token, identity: account.identity };
   }
 }
 
 /** What a user without a credential is asked with; nothing proves it. */
 function imaginary(
+  secrets: Secrets,
   { hash }: ScramMechanism,
   user: string,
   examples: readonly ScramSalting[],
 ): ScramCredential {
-  const means = secrets();
-  imaginaryKey ??= means.random(32);
-  const key = means.hmac(hash, imaginaryKey, Buffer.from(user));
+  const imaginaryKey = imaginaryKeys.get(secrets) ?? secrets.random(32);
+  imaginaryKeys.set(secrets, imaginaryKey);
+  const key = secrets.hmac(hash, imaginaryKey, Buffer.from(user));
   const example = examples[key.readUInt8(key.length - 1) % examples.length];
   const drawn = key.subarray(0, example?.salt.length ?? SALT_BYTES);
   const isText = example !== undefined && TEXT_SALT.test(example.salt.toString('latin1'));

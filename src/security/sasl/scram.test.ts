@@ -2,21 +2,21 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { SaslLogin } from '../peer-security.ts';
 import { SCRAM_MECHANISMS, saltPassword, type ScramMechanism, scramKeys } from './scram.ts';
-import { provideSecrets } from '../../io/compute.ts';
 import { nodeSecrets } from '../../io/node/node-secrets.ts';
 import { ScramLogin } from './scram-login.ts';
 import { type FindAccount, ScramServer } from './scram-server.ts';
 import type { ServerStep } from './server-mechanism.ts';
-
-provideSecrets(nodeSecrets);
 
 const [SHA_256, SHA_512] = SCRAM_MECHANISMS as readonly [ScramMechanism, ScramMechanism];
 const SALT = Buffer.from('salt of anna');
 
 /** Knows one user with the password `anna-secret`. */
 async function accounts(mechanism: ScramMechanism, user = 'anna'): Promise<FindAccount> {
-  const salted = await saltPassword(mechanism.hash, 'anna-secret', { salt: SALT, iterations: 4096 });
-  const credential = { salt: SALT, iterations: 4096, ...scramKeys(mechanism.hash, salted) };
+  const salted = await saltPassword(nodeSecrets, mechanism.hash, 'anna-secret', {
+    salt: SALT,
+    iterations: 4096,
+  });
+  const credential = { salt: SALT, iterations: 4096, ...scramKeys(nodeSecrets, mechanism.hash, salted) };
   const identity = { principal: `User:${user}`, isTokenAuthenticated: false, expiresAtMs: null };
   return (_, name, isToken, done) => done(name === user && !isToken ? { credential, identity } : null);
 }
@@ -49,8 +49,8 @@ async function exchange(server: ScramServer, login: SaslLogin): Promise<ServerSt
 test('the right password logs in by both mechanisms, also with signs that are escaped', async () => {
   for (const mechanism of SCRAM_MECHANISMS) {
     const user = 'a=b,c ü';
-    const server = new ScramServer(mechanism, await accounts(mechanism, user));
-    const login = new ScramLogin(mechanism, { user, password: 'anna-secret', isToken: false });
+    const server = new ScramServer(nodeSecrets, mechanism, await accounts(mechanism, user));
+    const login = new ScramLogin(nodeSecrets, mechanism, { user, password: 'anna-secret', isToken: false });
     const step = await exchange(server, login);
     assert.ok(!(step instanceof Error) && step.kind === 'complete', JSON.stringify(step));
     assert.equal(step.identity.principal, `User:${user}`);
@@ -61,8 +61,8 @@ test('an unknown user is refused as late, and in the same words, as a wrong pass
   const find = await accounts(SHA_512);
   const steps = [];
   for (const user of ['anna', 'nobody']) {
-    const server = new ScramServer(SHA_512, find);
-    const login = new ScramLogin(SHA_512, { user, password: 'guess', isToken: false });
+    const server = new ScramServer(nodeSecrets, SHA_512, find);
+    const login = new ScramLogin(nodeSecrets, SHA_512, { user, password: 'guess', isToken: false });
     const challenge = stepOf(server, login.first());
     assert.equal(challenge.kind, 'challenge');
     const proof = await answerOf(login, (challenge as { readonly token: Buffer }).token);
@@ -77,7 +77,7 @@ test('an unknown user is refused as late, and in the same words, as a wrong pass
 test('a user that does not exist keeps its salt from one login to the next', async () => {
   const find = await accounts(SHA_256);
   const salts = ['ghost', 'ghost', 'other'].map((user) => {
-    const step = stepOf(new ScramServer(SHA_256, find), `n,,n=${user},r=abc`);
+    const step = stepOf(new ScramServer(nodeSecrets, SHA_256, find), `n,,n=${user},r=abc`);
     return /,s=([^,]+),/.exec((step as { readonly token: Buffer }).token.toString())?.[1];
   });
   assert.equal(salts[0], salts[1]);
@@ -86,7 +86,9 @@ test('a user that does not exist keeps its salt from one login to the next', asy
 
 test('a user that does not exist is asked like one that a tool of Apache Kafka has made', () => {
   const examples = [{ salt: Buffer.from('1b2c3d4e5f6g7h8i9j0k1l2m3n'), iterations: 8192 }];
-  const server = new ScramServer(SHA_256, (_mechanism, _user, _isToken, done) => done(null, examples));
+  const server = new ScramServer(nodeSecrets, SHA_256, (_mechanism, _user, _isToken, done) =>
+    done(null, examples),
+  );
   const { token } = stepOf(server, 'n,,n=ghost,r=abc') as { readonly token: Buffer };
   const [, salt = '', iterations] = /,s=([^,]+),i=(\d+)$/.exec(token.toString()) ?? [];
   assert.match(Buffer.from(salt, 'base64').toString(), /^[\da-z]{26}$/);
@@ -103,8 +105,12 @@ test('the last message must repeat the nonce of both sides and the header of the
     () => '',
   ];
   for (const change of changes) {
-    const server = new ScramServer(SHA_256, await accounts(SHA_256));
-    const login = new ScramLogin(SHA_256, { user: 'anna', password: 'anna-secret', isToken: false });
+    const server = new ScramServer(nodeSecrets, SHA_256, await accounts(SHA_256));
+    const login = new ScramLogin(nodeSecrets, SHA_256, {
+      user: 'anna',
+      password: 'anna-secret',
+      isToken: false,
+    });
     const challenge = stepOf(server, login.first()) as { readonly token: Buffer };
     const proof = (await answerOf(login, challenge.token)) as Buffer;
     assert.equal(stepOf(server, change(proof.toString())).kind, 'refused', String(change));
@@ -113,15 +119,22 @@ test('the last message must repeat the nonce of both sides and the header of the
 
 test('nobody acts for somebody else', async () => {
   const find = await accounts(SHA_256);
-  const step = stepOf(new ScramServer(SHA_256, find), 'n,a=admin,n=anna,r=abc');
+  const step = stepOf(new ScramServer(nodeSecrets, SHA_256, find), 'n,a=admin,n=anna,r=abc');
   assert.match((step as { readonly message: string }).message, /authorization id that is different/);
-  assert.equal(stepOf(new ScramServer(SHA_256, find), 'n,a=anna,n=anna,r=abc').kind, 'challenge');
+  assert.equal(
+    stepOf(new ScramServer(nodeSecrets, SHA_256, find), 'n,a=anna,n=anna,r=abc').kind,
+    'challenge',
+  );
   for (const text of ['y,,n=anna,r=abc', 'p=tls-unique,,n=anna,r=abc', 'n,,n=anna', '', 'n,,n=a=b,r=abc'])
-    assert.equal(stepOf(new ScramServer(SHA_256, find), text).kind, 'refused', text);
+    assert.equal(stepOf(new ScramServer(nodeSecrets, SHA_256, find), text).kind, 'refused', text);
 });
 
 test('a client leaves a server that does not know the password or asks for too little work', async () => {
-  const login = new ScramLogin(SHA_256, { user: 'anna', password: 'anna-secret', isToken: false });
+  const login = new ScramLogin(nodeSecrets, SHA_256, {
+    user: 'anna',
+    password: 'anna-secret',
+    isToken: false,
+  });
   const nonce = /r=(.*)/.exec(login.first().toString())?.[1] ?? '';
   const wrong: readonly (readonly [string, RegExp])[] = [
     [`r=other,s=c2FsdA==,i=4096`, /nonce/],

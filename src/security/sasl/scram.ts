@@ -1,5 +1,5 @@
 /** SCRAM (RFC 5802) as far as clients and servers share it. */
-import { type SecretHash, secrets } from '../../io/compute.ts';
+import type { SecretHash, Secrets } from '../../io/secrets.ts';
 
 /** One of the two mechanisms. */
 export interface ScramMechanism {
@@ -29,26 +29,26 @@ export interface ScramKeys {
 }
 
 /** A salt that nobody can guess. */
-export function randomSalt(): Buffer {
-  return secrets().random(SALT_BYTES);
+export function randomSalt(secrets: Secrets): Buffer {
+  return secrets.random(SALT_BYTES);
 }
 
 /** Hashes a password as often as `iterations` says, off the thread. */
 export function saltPassword(
+  secrets: Secrets,
   hash: SecretHash,
   password: string,
   { salt, iterations }: { readonly salt: Buffer; readonly iterations: number },
 ): Promise<Buffer> {
   return new Promise((resolve) => {
-    secrets().saltPassword(hash, password, { salt, iterations }, resolve);
+    secrets.saltPassword(hash, password, { salt, iterations }, resolve);
   });
 }
 
 /** The keys of a salted password. */
-export function scramKeys(hash: SecretHash, saltedPassword: Buffer): ScramKeys {
-  const means = secrets();
+export function scramKeys(secrets: Secrets, hash: SecretHash, saltedPassword: Buffer): ScramKeys {
   return {
-    storedKey: means.hash(hash, means.hmac(hash, saltedPassword, Buffer.from('Client Key'))),
-    serverKey: means.hmac(hash, saltedPassword, Buffer.from('Server Key')),
+    storedKey: secrets.hash(hash, secrets.hmac(hash, saltedPassword, Buffer.from('Client Key'))),
+    serverKey: secrets.hmac(hash, saltedPassword, Buffer.from('Server Key')),
   };
 }

@@ -2,14 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { saslConfig } from '../../../test/harness/sasl-config.ts';
 import { BrokerError } from '../../base/broker-error.ts';
-import { provideSecrets } from '../../io/compute.ts';
-import { nodeSecrets } from '../../io/node/node-secrets.ts';
+import { nodeSecurityPorts } from '../../io/node/security-ports.ts';
 import { MetadataImage } from '../../metadata/metadata-image.ts';
 import { clientLogin } from './client-login.ts';
 import { listenerSasl } from './listener-sasl.ts';
 import { peerLogin } from './peer-login.ts';
-
-provideSecrets(nodeSecrets);
 
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 const USERS = 'listener.name.sasl_plaintext.plain.sasl.jaas.config';
@@ -18,7 +15,7 @@ function saslOf(settings: Readonly<Record<string, string>>) {
   const config = saslConfig(settings);
   const [endpoint] = config.listeners.broker;
   assert.ok(endpoint !== undefined);
-  return listenerSasl(config, endpoint, () => MetadataImage.EMPTY);
+  return listenerSasl(config, endpoint, { ports: nodeSecurityPorts, image: () => MetadataImage.EMPTY });
 }
 
 /** The error's message, which must not have a password in it. */
@@ -86,7 +83,7 @@ test('a listener that nobody could log in to stops the start with one clear line
 test('a node logs in to others as the user of the listener', () => {
   const plain = { 'sasl.mechanism.inter.broker.protocol': 'PLAIN' };
   const user = `${PLAIN} username="node" password="geheim" user_anna="x";`;
-  const login = peerLogin(saslConfig({ ...plain, [USERS]: user }), 'SASL_PLAINTEXT')();
+  const login = peerLogin(nodeSecurityPorts, saslConfig({ ...plain, [USERS]: user }), 'SASL_PLAINTEXT')();
   assert.equal(login.first().toString(), '\0node\0geheim');
   const cases: readonly (readonly [Readonly<Record<string, string>>, RegExp])[] = [
     [{}, /^sasl\.mechanism\.inter\.broker\.protocol .*no Kerberos/],
@@ -95,26 +92,29 @@ test('a node logs in to others as the user of the listener', () => {
   ];
   for (const [settings, message] of cases)
     assert.match(
-      problemOf(() => peerLogin(saslConfig(settings), 'SASL_PLAINTEXT')),
+      problemOf(() => peerLogin(nodeSecurityPorts, saslConfig(settings), 'SASL_PLAINTEXT')),
       message,
     );
 });
 
 test("the properties of Kafka's clients name who logs in", () => {
   const jaas = `${PLAIN} username="anna" password="geheim";`;
-  const login = clientLogin(new Map(Object.entries({ 'sasl.mechanism': 'PLAIN', 'sasl.jaas.config': jaas })));
+  const login = clientLogin(
+    nodeSecurityPorts,
+    new Map(Object.entries({ 'sasl.mechanism': 'PLAIN', 'sasl.jaas.config': jaas })),
+  );
   assert.equal(login().mechanism, 'PLAIN');
   assert.match(
-    problemOf(() => clientLogin(new Map())),
+    problemOf(() => clientLogin(nodeSecurityPorts, new Map())),
     /^sasl\.mechanism is GSSAPI, its default/,
   );
   assert.match(
-    problemOf(() => clientLogin(new Map([['sasl.mechanism', 'PLAIN']]))),
+    problemOf(() => clientLogin(nodeSecurityPorts, new Map([['sasl.mechanism', 'PLAIN']]))),
     /^sasl\.jaas\.config is not set/,
   );
   const broken = new Map(Object.entries({ 'sasl.mechanism': 'PLAIN', 'sasl.jaas.config': 'geheim' }));
   assert.match(
-    problemOf(() => clientLogin(broken)),
+    problemOf(() => clientLogin(nodeSecurityPorts, broken)),
     /^sasl\.jaas\.config or sasl\.mechanism is not valid: .*required/,
   );
 });

@@ -1,4 +1,4 @@
-import { secrets } from '../../io/compute.ts';
+import type { Secrets } from '../../io/secrets.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 
 /** Remembered for tokens that are gone, at most. */
@@ -9,23 +9,25 @@ const MAX_FORGOTTEN = 1000;
  * `delegation.token.secret.key` and so the same ones.
  */
 export class TokenKeys {
+  readonly #secrets: Secrets;
   readonly #secretKey: Buffer;
   /** Ids by HMAC in base64, and the other way round. */
   readonly #ids = new Map<string, string>();
   readonly #hmacs = new Map<string, Buffer>();
 
-  constructor(secretKey: string) {
+  constructor(secrets: Secrets, secretKey: string) {
+    this.#secrets = secrets;
     this.#secretKey = Buffer.from(secretKey);
   }
 
   /** The HMAC of a token; in base64 it is the password of a login. */
   hmacOf(tokenId: string): Buffer {
-    return secrets().hmac('sha512', this.#secretKey, Buffer.from(tokenId));
+    return this.#secrets.hmac('sha512', this.#secretKey, Buffer.from(tokenId));
   }
 
   /** A salt for the password of a token, the same on all nodes. */
   saltOf(tokenId: string): Buffer {
-    return secrets().hmac('sha256', this.#secretKey, Buffer.from(`salt of ${tokenId}`));
+    return this.#secrets.hmac('sha256', this.#secretKey, Buffer.from(`salt of ${tokenId}`));
   }
 
   /** The id of the token that is shown; empty when there is none like it. */

@@ -1,4 +1,5 @@
 import type { Network } from '../../io/network.ts';
+import type { SecurityPorts } from '../../io/secrets.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { Authorizer } from '../../security/authorizer.ts';
 import type { Quotas } from '../../security/quotas.ts';
@@ -8,6 +9,7 @@ import type { ForwardServices } from '../forward.ts';
 export interface AdminServices extends ForwardServices {
   readonly authorizer: Authorizer;
   readonly network: Pick<Network, 'addressOf'>;
+  readonly securityPorts: SecurityPorts;
   /** Left out by controllers, which clients ask through brokers. */
   readonly quotas?: Quotas;
   /** The newest published metadata. */

@@ -4,9 +4,9 @@
  * describes, the active controller changes.
  */
 import { ErrorCode } from '../../base/errors.ts';
+import type { Secrets } from '../../io/secrets.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
-import { secrets } from '../../io/compute.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
 import {
   CreateDelegationTokenRequest,
@@ -80,7 +80,8 @@ class TokenSettings {
     if (this.#config !== null) return;
     this.#config = config;
     const secretKey = config.get('delegation.token.secret.key');
-    this.keys = secretKey === null ? null : new TokenKeys(secretKey.reveal());
+    this.keys =
+      secretKey === null ? null : new TokenKeys(this.#services.securityPorts.secrets, secretKey.reveal());
   };
 
   /**
@@ -104,10 +105,12 @@ class TokenSettings {
   /** What the controller needs beside a request; see `TokenWork` there. Never sent. */
   workFor({ connection }: RequestContext<never>, hmac: Buffer | null) {
     const { keys } = this;
-    const shown = () => (hmac === null ? newTokenId() : (keys?.find(this.#services.view.image, hmac) ?? ''));
+    const { clock, secrets } = this.#services.securityPorts;
+    const shown = () =>
+      hmac === null ? newTokenId(secrets) : (keys?.find(this.#services.view.image, hmac) ?? '');
     return {
       isEnabled: keys !== null,
-      nowMs: secrets().wallMs(),
+      nowMs: clock.wallMs(),
       requester: connection.principal,
       tokenId: keys === null ? '' : shown(),
       maxLifetimeMs: this.#config?.get('delegation.token.max.lifetime.ms') ?? 0,
@@ -116,8 +119,8 @@ class TokenSettings {
   }
 }
 
-function newTokenId(): string {
-  return secrets().random(16).toString('base64url');
+function newTokenId(secrets: Secrets): string {
+  return secrets.random(16).toString('base64url');
 }
 
 function createApi(services: AdminServices, tokens: TokenSettings): ApiHandler {

@@ -90,13 +90,19 @@ function alterApi(services: AdminServices): ApiHandler {
     response: AlterUserScramCredentialsResponse,
     handle(context, request) {
       const users = new Set([...request.deletions, ...request.upsertions].map(({ name }) => name));
-      passOnForCluster(services, ApiKey.ALTER_USER_SCRAM_CREDENTIALS, context, withScramKeys(request), {
-        operation: AclOperation.ALTER,
-        refuse: (errorCode) => ({
-          throttleTimeMs: 0,
-          results: [...users].map((user) => ({ user, errorCode, errorMessage: null })),
-        }),
-      });
+      passOnForCluster(
+        services,
+        ApiKey.ALTER_USER_SCRAM_CREDENTIALS,
+        context,
+        withScramKeys(services.securityPorts.secrets, request),
+        {
+          operation: AclOperation.ALTER,
+          refuse: (errorCode) => ({
+            throttleTimeMs: 0,
+            results: [...users].map((user) => ({ user, errorCode, errorMessage: null })),
+          }),
+        },
+      );
     },
   });
 }

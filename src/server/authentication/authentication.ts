@@ -1,6 +1,7 @@
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { ListenerEndpoint } from '../../config/listeners.ts';
 import type { Peer } from '../../io/network.ts';
+import type { SecurityPorts } from '../../io/secrets.ts';
 import { listenerSasl } from '../../security/sasl/listener-sasl.ts';
 import { principalOf } from '../../security/tls/principals.ts';
 import type { Connection } from '../connection.ts';
@@ -11,6 +12,7 @@ import { SaslSession } from './sasl-session.ts';
 export interface AuthenticationOptions
   extends Omit<SaslServices, 'sasl' | 'maxTokenBytes' | 'failureDelayMs'> {
   readonly config: BrokerConfig;
+  readonly securityPorts: SecurityPorts;
 }
 
 /** Begins with a new connection; false ends it. */
@@ -28,19 +30,18 @@ export class Authentication {
 
   /** Reads what a listener asks of its clients; true if it has SASL. @throws BrokerError `CONFIG_INVALID` */
   add(endpoint: ListenerEndpoint): boolean {
-    const { config, table, peerLogger } = this.#options;
+    const { config, table, peerLogger, securityPorts } = this.#options;
     const { listenerName, securityProtocol } = endpoint;
-    const sasl = listenerSasl(
-      config,
-      endpoint,
-      () => table.metadata,
-      (problem) =>
+    const sasl = listenerSasl(config, endpoint, {
+      ports: securityPorts,
+      image: () => table.metadata,
+      onProblem: (problem) =>
         peerLogger.warn('Request to the OAuth identity provider failed', {
           event: 'sasl.identity_provider_failed',
           problem,
           listener: listenerName,
         }),
-    );
+    });
     if (sasl !== null) {
       const services: SaslServices = {
         ...this.#options,

@@ -5,7 +5,6 @@ import { nullLogger } from '../../base/logger.ts';
 import { TimerWheel } from '../../base/timer-wheel.ts';
 import { API_VERSIONS, callOf, METADATA } from '../../client/apis.ts';
 import type { Call } from '../../client/call.ts';
-import { provideSecrets } from '../../io/compute.ts';
 import { nodeSecrets } from '../../io/node/node-secrets.ts';
 import { MetadataImage } from '../../metadata/metadata-image.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
@@ -28,8 +27,6 @@ import { OwnedFrame } from '../frame.ts';
 import type { RequestContext } from '../request-context.ts';
 import { SaslSession } from './sasl-session.ts';
 
-provideSecrets(nodeSecrets);
-
 const HANDSHAKE = callOf(SaslHandshakeRequest, SaslHandshakeResponse);
 const AUTHENTICATE = callOf(SaslAuthenticateRequest, SaslAuthenticateResponse);
 const DELAY_MS = 100;
@@ -50,7 +47,7 @@ class Client {
   readonly refusals: unknown[] = [];
   #correlationId = 0;
 
-  constructor(maxSessionMs = 0, start = (): ServerMechanism => new PlainServer(USERS)) {
+  constructor(maxSessionMs = 0, start = (): ServerMechanism => new PlainServer(nodeSecrets, USERS)) {
     const monotonicMs = () => this.nowMs;
     const wheel = new TimerWheel({
       monotonicMs,

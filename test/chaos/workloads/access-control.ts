@@ -1,5 +1,6 @@
 /** The users of a cluster with SASL: one that the third-party clients run as, and one without ACLs. */
 import { ErrorCode } from '../../../src/base/errors.ts';
+import { nodeSecrets } from '../../../src/io/node/node-secrets.ts';
 import { operationByName } from '../../../src/security/acl/acl-names.ts';
 import { AclPattern, createAcls } from '../../../src/client/acls.ts';
 import { Admin } from '../../../src/client/admin.ts';
@@ -48,7 +49,11 @@ export async function createUsers(
   await arena.ask(async (admin) => {
     for (const error of await createAcls(admin, acls)) if (error !== null) throw error;
     for (const { username, password } of [WRITER, OUTSIDER])
-      await setScramPassword(admin, username, password, { mechanism, iterations: 4096 });
+      await setScramPassword(admin, username, password, {
+        mechanism,
+        iterations: 4096,
+        secrets: nodeSecrets,
+      });
   });
   for (const address of arena.saslBootstrap) await untilHolds(() => visibleTopics(ports, address));
 }

@@ -1,4 +1,5 @@
 /** SASL and ACLs for the nodes of a `NodeCluster`. */
+import { nodeSecurityPorts } from '../../../src/io/node/security-ports.ts';
 import type { PeerSecurity } from '../../../src/security/peer-security.ts';
 import { clientLogin } from '../../../src/security/sasl/client-login.ts';
 import { freePort } from '../temporary.ts';
@@ -67,5 +68,8 @@ export function scramProperties(credentials: ScramCredentials): Record<string, s
 
 /** The same for the built-in client. */
 export function scramSecurity(credentials: ScramCredentials): PeerSecurity {
-  return { tls: null, login: clientLogin(new Map(Object.entries(scramProperties(credentials)))) };
+  return {
+    tls: null,
+    login: clientLogin(nodeSecurityPorts, new Map(Object.entries(scramProperties(credentials)))),
+  };
 }

@@ -4,6 +4,7 @@ import { VirtualCompute } from '../../../sim/virtual/compute.ts';
 import { SSD_LATENCY, VirtualDisk } from '../../../sim/virtual/disk.ts';
 import { VirtualHttpServer } from '../../../sim/virtual/http.ts';
 import { VirtualInternet } from '../../../sim/virtual/network.ts';
+import { virtualSecurityPorts } from '../../../sim/virtual/secrets.ts';
 import { createLogger } from '../../../src/base/logger.ts';
 import { Random } from '../../../src/base/random.ts';
 import { Admin } from '../../../src/client/admin.ts';
@@ -115,6 +116,7 @@ export class VirtualBrokers {
         disk: this.disk(id),
         compute: new VirtualCompute(clock),
         http: new VirtualHttpServer(clock),
+        ...virtualSecurityPorts(clock, `n${id}`),
         random: this.#random.fork(),
       },
       logger: createLogger({

@@ -1,14 +1,7 @@
-import {
-  type CompressionCodec,
-  type Compute,
-  type ComputeCallback,
-  provideSecrets,
-  type RecordWalk,
-} from '../../compute.ts';
+import type { CompressionCodec, Compute, ComputeCallback, RecordWalk } from '../../compute.ts';
 import { compress, decompress } from '../compression.ts';
 import { crc32c } from '../portable/crc32c.ts';
 import { RecordWalker } from '../portable/record-walk.ts';
-import { nodeSecrets } from '../node-secrets.ts';
 import type { ChecksumBinding, RecordsBinding } from './binding.ts';
 
 /**
@@ -40,7 +33,6 @@ export class AddonCompute implements Compute {
 
   constructor(binding: ChecksumBinding & RecordsBinding) {
     this.#binding = binding;
-    provideSecrets(nodeSecrets);
   }
 
   crc32c(buffer: Buffer, start: number, end: number, seed = 0): number {

@@ -1,22 +1,11 @@
-import {
-  type Compute,
-  type CompressionCodec,
-  type ComputeCallback,
-  provideSecrets,
-  type RecordWalk,
-} from '../../compute.ts';
+import type { Compute, CompressionCodec, ComputeCallback, RecordWalk } from '../../compute.ts';
 import { compress, decompress } from '../compression.ts';
-import { nodeSecrets } from '../node-secrets.ts';
 import { crc32c } from './crc32c.ts';
 import { RecordWalker } from './record-walk.ts';
 
 /** Checksums and record walks in JavaScript. */
 export class PortableCompute implements Compute {
   readonly #walker = new RecordWalker();
-
-  constructor() {
-    provideSecrets(nodeSecrets);
-  }
 
   crc32c(buffer: Buffer, start: number, end: number, seed?: number): number {
     return crc32c(buffer, start, end, seed);

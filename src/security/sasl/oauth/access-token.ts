@@ -1,4 +1,4 @@
-import { secrets } from '../../../io/compute.ts';
+import type { Secrets, SecurityPorts } from '../../../io/secrets.ts';
 import { fieldOf, tokenParts } from './token-parts.ts';
 
 /** When a token is renewed; the settings `sasl.login.refresh.…`. */
@@ -26,19 +26,21 @@ const RETRY_MS = 10_000;
  * good: sessions end with their tokens, so there is one in time.
  */
 export class AccessToken {
+  readonly #ports: SecurityPorts;
   readonly #retrieve: () => Promise<string>;
   readonly #rules: RenewalRules;
   #held: HeldToken | null = null;
   #renewal: Promise<HeldToken> | null = null;
 
-  constructor(retrieve: () => Promise<string>, rules: RenewalRules) {
+  constructor(ports: SecurityPorts, retrieve: () => Promise<string>, rules: RenewalRules) {
+    this.#ports = ports;
     this.#retrieve = retrieve;
     this.#rules = rules;
   }
 
   /** A token that is good now. @throws Error that says why there is none */
   async current(): Promise<string> {
-    const nowMs = secrets().wallMs();
+    const nowMs = this.#ports.clock.wallMs();
     const held = this.#held;
     if (held === null || nowMs >= held.expiresMs) return (await this.#renew()).text;
     if (nowMs >= held.renewMs)
@@ -50,28 +52,29 @@ export class AccessToken {
 
   #renew(): Promise<HeldToken> {
     this.#renewal ??= this.#retrieve()
-      .then((text) => (this.#held = hold(text, this.#rules)))
+      .then((text) => (this.#held = hold(this.#ports, text, this.#rules)))
       .finally(() => (this.#renewal = null));
     return this.#renewal;
   }
 }
 
-function hold(text: string, rules: RenewalRules): HeldToken {
+function hold({ clock, secrets }: SecurityPorts, text: string, rules: RenewalRules): HeldToken {
   const claims = tokenParts(text)?.claims;
   if (claims === undefined) throw new Error('the identity provider has given no JSON Web Token');
   const expires = fieldOf(claims, 'exp');
   const issued = fieldOf(claims, 'iat');
   if (typeof expires !== 'number')
     throw new Error('the token of the identity provider has no time of expiry');
-  const nowMs = secrets().wallMs();
+  const nowMs = clock.wallMs();
   const expiresMs = expires * 1000;
   if (expiresMs <= nowMs) throw new Error('the token of the identity provider has expired');
   const beganMs = typeof issued === 'number' ? Math.min(issued * 1000, nowMs) : nowMs;
-  return { text, expiresMs, renewMs: renewalTime({ nowMs, beganMs, expiresMs }, rules) };
+  return { text, expiresMs, renewMs: renewalTime(secrets, { nowMs, beganMs, expiresMs }, rules) };
 }
 
 /** As in Apache Kafka: the buffers count only where the token lives long enough for both. */
 export function renewalTime(
+  secrets: Secrets,
   {
     nowMs,
     beganMs,
@@ -79,7 +82,7 @@ export function renewalTime(
   }: { readonly nowMs: number; readonly beganMs: number; readonly expiresMs: number },
   { windowFactor, windowJitter, minPeriodMs, bufferMs }: RenewalRules,
 ): number {
-  const share = windowFactor + windowJitter * (secrets().random(4).readUInt32BE() / 2 ** 32);
+  const share = windowFactor + windowJitter * (secrets.random(4).readUInt32BE() / 2 ** 32);
   if (nowMs + minPeriodMs + bufferMs > expiresMs) return nowMs + (expiresMs - nowMs) * share;
   const proposedMs = beganMs + (expiresMs - beganMs) * share;
   return Math.max(nowMs + minPeriodMs, Math.min(expiresMs - bufferMs, proposedMs));

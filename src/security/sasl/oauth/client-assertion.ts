@@ -1,8 +1,8 @@
 /** The grant `jwt-bearer` (RFC 7523): a client proves who it is with a token that it has signed itself. */
 import { pathToFileURL } from 'node:url';
 import { configError } from '../../../config/settings.ts';
-import { secrets } from '../../../io/compute.ts';
-import { readResource, type ResourceRequest } from '../../../io/resources.ts';
+import { readResource, type ResourceRequest, type Resources } from '../../../io/resources.ts';
+import type { SecurityPorts } from '../../../io/secrets.ts';
 import type { SettingsReader } from './settings-reader.ts';
 
 const KEY_FILE = 'sasl.oauthbearer.assertion.private.key.file';
@@ -17,9 +17,10 @@ interface Template {
 
 /** Signs a new assertion for each token. @throws BrokerError `CONFIG_INVALID` */
 export function clientAssertion(
+  ports: SecurityPorts,
   settings: SettingsReader,
 ): () => Promise<Pick<ResourceRequest, 'form' | 'authorization'>> {
-  const assertion = assertions(settings);
+  const assertion = assertions(ports, settings);
   const scope = settings.get('sasl.oauthbearer.scope')?.trim() ?? '';
   return async () => {
     const fields = { grant_type: GRANT, assertion: await assertion(), ...(scope !== '' && { scope }) };
@@ -27,9 +28,9 @@ export function clientAssertion(
   };
 }
 
-function assertions(settings: SettingsReader): () => Promise<string> {
+function assertions(ports: SecurityPorts, settings: SettingsReader): () => Promise<string> {
   const ready = settings.get('sasl.oauthbearer.assertion.file');
-  if (ready !== null) return async () => (await fileText(ready)).trim();
+  if (ready !== null) return async () => (await fileText(ports.resources, ready)).trim();
   const keyFile = settings.get(KEY_FILE);
   if (keyFile === null)
     throw configError([`${KEY_FILE} must be set: the key signs what proves who this client is`]);
@@ -38,10 +39,10 @@ function assertions(settings: SettingsReader): () => Promise<string> {
   const templateFile = settings.get(TEMPLATE_FILE);
   const algorithm = settings.get('sasl.oauthbearer.assertion.algorithm').toUpperCase();
   return async () => {
-    const template = templateFile === null ? {} : templateOf(await fileText(templateFile));
+    const template = templateFile === null ? {} : templateOf(await fileText(ports.resources, templateFile));
     const { importPKCS8, SignJWT } = await import('jose');
-    const key = await importPKCS8(await fileText(keyFile), algorithm);
-    return await new SignJWT({ ...namedClaims(settings), ...template.payload, ...ownClaims(settings) })
+    const key = await importPKCS8(await fileText(ports.resources, keyFile), algorithm);
+    return await new SignJWT({ ...namedClaims(settings), ...template.payload, ...ownClaims(ports, settings) })
       .setProtectedHeader({ ...template.header, alg: algorithm, typ: 'JWT' })
       .sign(key);
   };
@@ -58,14 +59,17 @@ function namedClaims(settings: SettingsReader): Record<string, string> {
   );
 }
 
-function ownClaims(settings: SettingsReader): Record<string, string | number> {
-  const now = Math.floor(secrets().wallMs() / 1000);
+function ownClaims(
+  { clock, secrets }: SecurityPorts,
+  settings: SettingsReader,
+): Record<string, string | number> {
+  const now = Math.floor(clock.wallMs() / 1000);
   return {
     iat: now,
     exp: now + settings.get('sasl.oauthbearer.assertion.claim.exp.seconds'),
     nbf: now - settings.get('sasl.oauthbearer.assertion.claim.nbf.seconds'),
     ...(settings.get('sasl.oauthbearer.assertion.claim.jti.include') && {
-      jti: secrets().random(16).toString('hex'),
+      jti: secrets.random(16).toString('hex'),
     }),
   };
 }
@@ -78,7 +82,7 @@ function templateOf(text: string): Template {
   }
 }
 
-async function fileText(path: string): Promise<string> {
+async function fileText(resources: Resources, path: string): Promise<string> {
   const request: ResourceRequest = {
     url: pathToFileURL(path).href,
     form: null,
@@ -89,5 +93,5 @@ async function fileText(path: string): Promise<string> {
     retryMs: 0,
     maxRetryMs: 0,
   };
-  return (await readResource(request)).text;
+  return (await readResource(resources, request)).text;
 }

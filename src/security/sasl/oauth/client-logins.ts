@@ -1,3 +1,4 @@
+import type { SecurityPorts } from '../../../io/secrets.ts';
 import type { SaslLogin } from '../../peer-security.ts';
 import { configError } from '../../../config/settings.ts';
 import { checkExtensions } from './client-message.ts';
@@ -17,19 +18,23 @@ const UNSECURED_HANDLER = `${PACKAGE}internals.unsecured.OAuthBearerUnsecuredLog
  * else with tokens without a signature. @param options of the login module @throws Error that says what is
  * wrong, without any secret
  */
-export function oauthLogins(settings: SettingsReader, options: ReadonlyMap<string, string>): () => SaslLogin {
+export function oauthLogins(
+  ports: SecurityPorts,
+  settings: SettingsReader,
+  options: ReadonlyMap<string, string>,
+): () => SaslLogin {
   const handler = settings.get(HANDLER);
   const handlerName = settings.nameOf(HANDLER);
   if (handler !== null && handler !== PROVIDER_HANDLER && handler !== UNSECURED_HANDLER)
     throw configError([
       `${handlerName} names a class that Odradek does not know; allowed: ${PROVIDER_HANDLER}`,
     ]);
-  const getToken = handler === UNSECURED_HANDLER ? null : tokenSource(settings, options);
+  const getToken = handler === UNSECURED_HANDLER ? null : tokenSource(ports, settings, options);
   if (getToken === null && handler === PROVIDER_HANDLER)
     throw configError([`sasl.oauthbearer.token.endpoint.url must be set: ${handlerName} gets tokens there`]);
   const extensions = extensionsOf(options, getToken === null ? 'unsecuredLoginExtension_' : 'extension_');
   if (getToken !== null) return () => new ProvidedLogin(getToken, extensions);
-  const token = unsecuredTokens(options);
+  const token = unsecuredTokens(ports.clock, options);
   return () => new OAuthLogin(token, extensions);
 }
 

@@ -1,6 +1,6 @@
 import type { JSONWebKeySet, JWTVerifyGetKey } from 'jose';
-import { secrets } from '../../../io/compute.ts';
-import { readResource, type ResourceRequest } from '../../../io/resources.ts';
+import { readResource, type ResourceRequest, type Resources } from '../../../io/resources.ts';
+import type { SecurityPorts } from '../../../io/secrets.ts';
 
 /** Where the keys are, and how often they are fetched. */
 export interface KeySetSettings {
@@ -24,13 +24,15 @@ const MIN_AGE_MS = 5000;
  * is not there waits for the provider, and keys that are there remain while it does not answer.
  */
 export class KeySet {
+  readonly #ports: SecurityPorts;
   readonly #settings: KeySetSettings;
   #keys: JWTVerifyGetKey | null = null;
   #fetching: Promise<void> | null = null;
   #endedMs = 0;
   #problem = '';
 
-  constructor(settings: KeySetSettings) {
+  constructor(ports: SecurityPorts, settings: KeySetSettings) {
+    this.#ports = ports;
     this.#settings = settings;
   }
 
@@ -42,7 +44,7 @@ export class KeySet {
   /** The keys; waits for them only where there are none, or none that were looked at lately. */
   async current(): Promise<JWTVerifyGetKey | null> {
     const { refreshMs, request } = this.#settings;
-    const ageMs = Math.abs(secrets().wallMs() - this.#endedMs);
+    const ageMs = Math.abs(this.#ports.clock.wallMs() - this.#endedMs);
     const isDue = ageMs >= (this.#problem === '' ? refreshMs : Math.min(refreshMs, request.maxRetryMs));
     if (this.#keys === null || ageMs > 2 * refreshMs) await this.#fetch();
     else if (isDue) void this.#fetch();
@@ -51,7 +53,7 @@ export class KeySet {
 
   /** The keys with those that are new; null if the provider was asked a moment ago, or has failed. */
   async renewed(): Promise<JWTVerifyGetKey | null> {
-    const ageMs = Math.abs(secrets().wallMs() - this.#endedMs);
+    const ageMs = Math.abs(this.#ports.clock.wallMs() - this.#endedMs);
     if (this.#fetching === null && ageMs < Math.min(MIN_AGE_MS, this.#settings.refreshMs)) return null;
     await this.#fetch();
     return this.#problem === '' ? this.#keys : null;
@@ -60,14 +62,14 @@ export class KeySet {
   #fetch(): Promise<void> {
     this.#fetching ??= this.#load().then(() => {
       this.#fetching = null;
-      this.#endedMs = secrets().wallMs();
+      this.#endedMs = this.#ports.clock.wallMs();
     });
     return this.#fetching;
   }
 
   async #load(): Promise<void> {
     try {
-      const found = await fetchKeys(this.#settings.request);
+      const found = await fetchKeys(this.#ports.resources, this.#settings.request);
       const { createLocalJWKSet } = await import('jose');
       this.#keys = createLocalJWKSet(found);
       this.#problem = '';
@@ -79,8 +81,8 @@ export class KeySet {
 }
 
 /** @throws Error that says why there are no keys */
-async function fetchKeys(request: ResourceRequest): Promise<JSONWebKeySet> {
-  const { status, text } = await readResource(request);
+async function fetchKeys(resources: Resources, request: ResourceRequest): Promise<JSONWebKeySet> {
+  const { status, text } = await readResource(resources, request);
   if (status !== 200) throw new Error(`the answer has status ${status}`);
   const keys = keysOf(text);
   if (keys === null) throw new Error('it is no JSON with "keys"');

@@ -6,15 +6,9 @@ import { saslConfig } from '../../../../test/harness/sasl-config.ts';
 import { pathToFileURL } from 'node:url';
 import { temporaryDirectory } from '../../../../test/harness/temporary.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
-import { provideSecrets } from '../../../io/compute.ts';
-import { nodeResources } from '../../../io/node/resources.ts';
-import { nodeSecrets } from '../../../io/node/node-secrets.ts';
-import { provideResources } from '../../../io/resources.ts';
+import { nodeSecurityPorts } from '../../../io/node/security-ports.ts';
 import { MetadataImage } from '../../../metadata/metadata-image.ts';
 import { listenerSasl } from '../listener-sasl.ts';
-
-provideSecrets(nodeSecrets);
-provideResources(nodeResources);
 
 const PACKAGE = 'org.apache.kafka.common.security.oauthbearer.';
 const PREFIX = 'listener.name.sasl_plaintext.oauthbearer.';
@@ -29,7 +23,11 @@ const configOf = (settings: Readonly<Record<string, string>>): BrokerConfig =>
 function open(config: BrokerConfig): void {
   const [endpoint] = config.listeners.broker;
   assert.ok(endpoint !== undefined);
-  assert.equal(listenerSasl(config, endpoint, () => MetadataImage.EMPTY)?.mechanisms.size, 1);
+  assert.equal(
+    listenerSasl(config, endpoint, { ports: nodeSecurityPorts, image: () => MetadataImage.EMPTY })?.mechanisms
+      .size,
+    1,
+  );
 }
 
 const warningOf = (config: BrokerConfig) =>

@@ -1,6 +1,6 @@
 import { configError } from '../../../config/settings.ts';
+import type { SecurityPorts } from '../../../io/secrets.ts';
 import type { MechanismSettings } from '../mechanism-settings.ts';
-import { resources } from '../../../io/resources.ts';
 import { KeySet } from './key-set.ts';
 import { providerRequest } from './settings-reader.ts';
 import { signedCheck } from './signed-check.ts';
@@ -24,6 +24,7 @@ const FILE_REFRESH_MS = 1000;
  * @throws BrokerError `CONFIG_INVALID`
  */
 export function listenerTokens(
+  ports: SecurityPorts,
   settings: MechanismSettings,
   onProblem: (problem: string) => void,
 ): CheckToken {
@@ -44,7 +45,7 @@ export function listenerTokens(
         `${KEY_SET} must be set: OAUTHBEARER checks tokens with the keys there. For development, ` +
           `${settings.jaasName} with an OAuthBearerLoginModule allows tokens without a signature`,
       ]);
-    return settings.checked(() => unsecuredCheck(login.options));
+    return settings.checked(() => unsecuredCheck(ports.clock, login.options));
   }
   if (handler === UNSECURED_HANDLER)
     throw configError([
@@ -55,10 +56,10 @@ export function listenerTokens(
       `${settings.nameOf(VALIDATOR)} names a class that Odradek does not know; allowed: ${VALIDATORS.join(', ')}`,
     ]);
   const isFile = request.url.startsWith('file:');
-  const problem = isFile ? (resources()?.fileProblem(request.url) ?? null) : null;
+  const problem = isFile ? ports.resources.fileProblem(request.url) : null;
   if (problem !== null) throw configError([`${settings.nameOf(KEY_SET)} cannot be read: ${problem}`]);
   const refreshMs = isFile ? FILE_REFRESH_MS : settings.get('sasl.oauthbearer.jwks.endpoint.refresh.ms');
-  return signedCheck(new KeySet({ request, refreshMs, onProblem }), {
+  return signedCheck(ports.clock, new KeySet(ports, { request, refreshMs, onProblem }), {
     expectedAudience: settings.get('sasl.oauthbearer.expected.audience'),
     expectedIssuer: settings.get('sasl.oauthbearer.expected.issuer'),
     clockSkewSeconds: settings.get('sasl.oauthbearer.clock.skew.seconds'),

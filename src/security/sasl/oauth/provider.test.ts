@@ -9,17 +9,14 @@ import { before, test, type TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { exportJWK, exportSPKI, generateKeyPair, type JWTPayload, SignJWT } from 'jose';
 import { freePort, temporaryDirectory } from '../../../../test/harness/temporary.ts';
-import { provideSecrets } from '../../../io/compute.ts';
-import { nodeResources } from '../../../io/node/resources.ts';
-import { nodeSecrets } from '../../../io/node/node-secrets.ts';
-import { MAX_RESOURCE_BYTES, provideResources, type ResourceRequest } from '../../../io/resources.ts';
+import { nodeSecurityPorts } from '../../../io/node/security-ports.ts';
+import { MAX_RESOURCE_BYTES, type ResourceRequest } from '../../../io/resources.ts';
 import { KeySet } from './key-set.ts';
 import { signedCheck, type TokenRules } from './signed-check.ts';
 import type { BadToken, CheckToken, GoodToken } from './token-check.ts';
 
 let nowMs = 1_700_000_000_000;
-provideSecrets({ ...nodeSecrets, wallMs: () => nowMs });
-provideResources(nodeResources);
+const ports = { ...nodeSecurityPorts, clock: { wallMs: () => nowMs } };
 
 type KeyPair = Awaited<ReturnType<typeof generateKeyPair>>;
 
@@ -81,7 +78,10 @@ function checkOf(
     maxRetryMs: 0,
     ...changes,
   };
-  return signedCheck(new KeySet({ request, refreshMs: 60_000, onProblem }), { ...RULES, ...rules });
+  return signedCheck(ports.clock, new KeySet(ports, { request, refreshMs: 60_000, onProblem }), {
+    ...RULES,
+    ...rules,
+  });
 }
 
 const outcomeOf = (check: CheckToken, token: string) =>

@@ -3,7 +3,7 @@ import { brokerConfigs } from '../../../config/broker-configs.ts';
 import { type ConfigDefinition, defaultOf, readText } from '../../../config/definition.ts';
 import { configError } from '../../../config/settings.ts';
 import type { TlsClient } from '../../../io/tls.ts';
-import { type ResourceRequest, resources } from '../../../io/resources.ts';
+import type { ResourceRequest } from '../../../io/resources.ts';
 import { tlsSettings } from '../../tls/tls-settings.ts';
 
 /** Gives settings, which nodes and clients have under the same names and with the same defaults. */
@@ -67,8 +67,6 @@ export function providerRequest(
   if (url === '') return null;
   if (!PROTOCOLS.includes(URL.parse(url)?.protocol ?? ''))
     throw configError([`${settings.nameOf(name)} is no URL of a file, or of HTTP`]);
-  if (resources() === null)
-    throw configError([`${settings.nameOf(name)} cannot be used: this program reaches no identity provider`]);
   return {
     url,
     form: null,

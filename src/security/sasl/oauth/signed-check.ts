@@ -1,6 +1,6 @@
 import type { JWTPayload, JWTVerifyGetKey, JWTVerifyOptions } from 'jose';
 import { printable } from '../../../base/printable.ts';
-import { secrets } from '../../../io/compute.ts';
+import type { WallClock } from '../../../io/clock.ts';
 import type { KeySet } from './key-set.ts';
 import { type BadToken, type CheckToken, type GoodToken, invalidToken } from './token-check.ts';
 import { fieldOf, tokenParts } from './token-parts.ts';
@@ -21,19 +21,24 @@ const ALGORITHMS = 'RS256 RS384 RS512 PS256 PS384 PS512 ES256 ES384 ES512 EdDSA 
 const MAX_SHOWN_LENGTH = 100;
 
 /** Checks tokens that an identity provider has signed. */
-export function signedCheck(keySet: KeySet, rules: TokenRules): CheckToken {
+export function signedCheck(clock: WallClock, keySet: KeySet, rules: TokenRules): CheckToken {
   return (token, done) => {
-    check(token, keySet, rules).then(done, (error: unknown) => done(refusal(error)));
+    check(clock, token, keySet, rules).then(done, (error: unknown) => done(refusal(error)));
   };
 }
 
-async function check(token: string, keySet: KeySet, rules: TokenRules): Promise<GoodToken | BadToken> {
+async function check(
+  clock: WallClock,
+  token: string,
+  keySet: KeySet,
+  rules: TokenRules,
+): Promise<GoodToken | BadToken> {
   const keys = await keySet.current();
   if (keys === null) return invalidToken(keySet.problem);
-  let outcome = await verify(token, keys, rules);
+  let outcome = await verify(clock, token, keys, rules);
   if (outcome === 'unknown key') {
     const newer = await keySet.renewed();
-    if (newer !== null) outcome = await verify(token, newer, rules);
+    if (newer !== null) outcome = await verify(clock, token, newer, rules);
   }
   if (outcome !== 'unknown key') return outcome;
   const id = fieldOf(tokenParts(token)?.header ?? {}, 'kid');
@@ -43,6 +48,7 @@ async function check(token: string, keySet: KeySet, rules: TokenRules): Promise<
 }
 
 async function verify(
+  clock: WallClock,
   token: string,
   keys: JWTVerifyGetKey,
   rules: TokenRules,
@@ -52,7 +58,7 @@ async function verify(
   const options: JWTVerifyOptions = {
     algorithms: ALGORITHMS,
     clockTolerance: clockSkewSeconds,
-    currentDate: new Date(secrets().wallMs()),
+    currentDate: new Date(clock.wallMs()),
     requiredClaims: ['exp', 'iat'],
     ...(expectedIssuer !== null && { issuer: expectedIssuer }),
     ...(expectedAudience.length > 0 && { audience: [...expectedAudience] }),

@@ -1,6 +1,7 @@
 /** Where a client gets its tokens: from an identity provider, or from a file that something else renews. */
 import { configError } from '../../../config/settings.ts';
-import { readResource, type ResourceRequest } from '../../../io/resources.ts';
+import { readResource, type ResourceRequest, type Resources } from '../../../io/resources.ts';
+import type { SecurityPorts } from '../../../io/secrets.ts';
 import { AccessToken } from './access-token.ts';
 import { clientAssertion } from './client-assertion.ts';
 import { providerRequest, type SettingsReader } from './settings-reader.ts';
@@ -19,19 +20,25 @@ export type GetToken = () => Promise<string>;
  * The tokens that a client with these settings logs in with; null where they name no token endpoint.
  * @param options of the login module @throws BrokerError `CONFIG_INVALID`
  */
-export function tokenSource(settings: SettingsReader, options: ReadonlyMap<string, string>): GetToken | null {
+export function tokenSource(
+  ports: SecurityPorts,
+  settings: SettingsReader,
+  options: ReadonlyMap<string, string>,
+): GetToken | null {
   const request = providerRequest(settings, ENDPOINT, options);
   if (request === null) return null;
   const retriever = settings.get(RETRIEVER).replace(PACKAGE, '');
-  if (request.url.startsWith('file:')) return async () => checked(await textOf(request), request.url);
+  if (request.url.startsWith('file:'))
+    return async () => checked(await textOf(ports.resources, request), request.url);
   const isAssertion = retriever === 'JwtBearerJwtRetriever';
   if (!isAssertion && !['DefaultJwtRetriever', 'ClientCredentialsJwtRetriever'].includes(retriever))
     throw configError([
       `${settings.nameOf(RETRIEVER)} names a class that Odradek does not know; allowed: ` +
         `${PACKAGE}DefaultJwtRetriever and ${PACKAGE}JwtBearerJwtRetriever`,
     ]);
-  const grant = isAssertion ? clientAssertion(settings) : clientCredentials(settings, options);
-  const token = new AccessToken(async () => tokenOf(await textOf({ ...request, ...(await grant()) })), {
+  const grant = isAssertion ? clientAssertion(ports, settings) : clientCredentials(settings, options);
+  const retrieve = async () => tokenOf(await textOf(ports.resources, { ...request, ...(await grant()) }));
+  const token = new AccessToken(ports, retrieve, {
     windowFactor: settings.get('sasl.login.refresh.window.factor'),
     windowJitter: settings.get('sasl.login.refresh.window.jitter'),
     minPeriodMs: settings.get('sasl.login.refresh.min.period.seconds') * 1000,
@@ -70,8 +77,8 @@ function clientCredentials(settings: SettingsReader, options: ReadonlyMap<string
 }
 
 /** The text behind a URL. @throws Error that says why there is none */
-export async function textOf(request: ResourceRequest): Promise<string> {
-  const { status, text } = await readResource(request);
+export async function textOf(resources: Resources, request: ResourceRequest): Promise<string> {
+  const { status, text } = await readResource(resources, request);
   if (status === 200 || status === 201) return text;
   const error = fieldOf(jsonOf(text), 'error');
   const why = typeof error === 'string' && ERROR_CODE.test(error) ? ` (${error})` : '';

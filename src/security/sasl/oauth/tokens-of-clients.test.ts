@@ -8,18 +8,14 @@ import { test, type TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { exportPKCS8, generateKeyPair, jwtVerify } from 'jose';
 import { temporaryDirectory } from '../../../../test/harness/temporary.ts';
+import { nodeSecurityPorts } from '../../../io/node/security-ports.ts';
 import type { SaslLogin } from '../../peer-security.ts';
-import { provideSecrets } from '../../../io/compute.ts';
-import { nodeResources } from '../../../io/node/resources.ts';
-import { nodeSecrets } from '../../../io/node/node-secrets.ts';
-import { provideResources } from '../../../io/resources.ts';
 import { clientLogin } from '../client-login.ts';
 import { AccessToken, renewalTime, type RenewalRules } from './access-token.ts';
 
 const NOW_MS = 1_700_000_000_000;
 let nowMs = NOW_MS;
-provideSecrets({ ...nodeSecrets, wallMs: () => nowMs });
-provideResources(nodeResources);
+const ports = { ...nodeSecurityPorts, clock: { wallMs: () => nowMs } };
 
 const MODULE = 'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required';
 const RULES: RenewalRules = { windowFactor: 0.8, windowJitter: 0, minPeriodMs: 60_000, bufferMs: 300_000 };
@@ -57,6 +53,7 @@ const ENDPOINT = 'sasl.oauthbearer.token.endpoint.url';
 
 const loginOf = (properties: Readonly<Record<string, string>>, options = '') =>
   clientLogin(
+    ports,
     new Map(
       Object.entries({
         'sasl.mechanism': 'OAUTHBEARER',
@@ -179,11 +176,15 @@ test('a token is renewed while it is good, and replaced when it is not', async (
   nowMs = NOW_MS;
   let count = 0;
   let isDown = false;
-  const token = new AccessToken(async () => {
-    count++;
-    if (isDown) throw new Error('down');
-    return tokenOf(1000_000, String(count));
-  }, RULES);
+  const token = new AccessToken(
+    ports,
+    async () => {
+      count++;
+      if (isDown) throw new Error('down');
+      return tokenOf(1000_000, String(count));
+    },
+    RULES,
+  );
   const first = await token.current();
   nowMs += 600_000;
   assert.equal(await token.current(), first);
@@ -206,7 +207,7 @@ test('a token is renewed while it is good, and replaced when it is not', async (
 
 test('the time of a renewal keeps to its buffers where there is room for them', () => {
   const times = (lifetimeMs: number, ageMs = 0) =>
-    renewalTime({ nowMs: ageMs, beganMs: 0, expiresMs: lifetimeMs }, RULES);
+    renewalTime(ports.secrets, { nowMs: ageMs, beganMs: 0, expiresMs: lifetimeMs }, RULES);
   assert.equal(times(10_000_000), 8_000_000);
   assert.equal(times(1_000_000), 700_000, 'five minutes before its end');
   assert.equal(times(2_000_000, 1_600_000), 1_660_000, 'a minute from now');

@@ -2,7 +2,7 @@
  * Tokens without a signature, which anybody can write. They are Apache Kafka's default for trying
  * OAUTHBEARER out; the options are those of its `OAuthBearerUnsecuredValidatorCallbackHandler`.
  */
-import { secrets } from '../../../io/compute.ts';
+import type { WallClock } from '../../../io/clock.ts';
 import { type CheckToken, type BadToken, type GoodToken, invalidToken } from './token-check.ts';
 import { fieldOf, type JsonFields, tokenParts } from './token-parts.ts';
 
@@ -14,7 +14,7 @@ interface UnsecuredRules {
 }
 
 /** @param options of the login module @throws Error that names an option with a bad value */
-export function unsecuredCheck(options: ReadonlyMap<string, string>): CheckToken {
+export function unsecuredCheck(clock: WallClock, options: ReadonlyMap<string, string>): CheckToken {
   const option = (name: string) => options.get(`unsecuredValidator${name}`)?.trim() ?? '';
   const skew = option('AllowableClockSkewMs') || '0';
   if (!/^\d{1,9}$/.test(skew))
@@ -27,10 +27,10 @@ export function unsecuredCheck(options: ReadonlyMap<string, string>): CheckToken
       .filter((scope) => scope !== ''),
     clockSkewMs: Number(skew),
   };
-  return (token, done) => done(check(token, rules));
+  return (token, done) => done(check(token, rules, clock.wallMs()));
 }
 
-function check(token: string, rules: UnsecuredRules): GoodToken | BadToken {
+function check(token: string, rules: UnsecuredRules, nowMs: number): GoodToken | BadToken {
   const parts = tokenParts(token);
   if (parts === null) return invalidToken('the token is not a JSON Web Token');
   if (fieldOf(parts.header, 'alg') !== 'none' || parts.signature !== '')
@@ -45,7 +45,6 @@ function check(token: string, rules: UnsecuredRules): GoodToken | BadToken {
   if (typeof expires !== 'number') return invalidToken('the token has no time of expiry');
   if (issued !== null && typeof issued !== 'number')
     return invalidToken('the token has no valid time of issue');
-  const nowMs = secrets().wallMs();
   if (nowMs - rules.clockSkewMs >= expires * 1000) return invalidToken('the token has expired');
   if (issued !== null && issued * 1000 > nowMs + rules.clockSkewMs)
     return invalidToken('the token is issued in the future');

@@ -1,8 +1,8 @@
+import type { WallClock } from '../../../io/clock.ts';
 /**
  * Tokens without a signature as a client writes them, from the options `unsecuredLogin…` of its login module
  * that Apache Kafka has for them.
  */
-import { secrets } from '../../../io/compute.ts';
 
 const STRING = 'unsecuredLoginStringClaim_';
 const NUMBER = 'unsecuredLoginNumberClaim_';
@@ -13,7 +13,7 @@ const DEFAULT_LIFETIME_SECONDS = 3600;
  * Writes a new token at each call. @param options of the login module @throws Error that names an option
  * which is missing or has a bad value
  */
-export function unsecuredTokens(options: ReadonlyMap<string, string>): () => string {
+export function unsecuredTokens(clock: WallClock, options: ReadonlyMap<string, string>): () => string {
   const claims = Object.fromEntries([...options].flatMap(([name, value]) => claimOf(name, value) ?? []));
   const subjectClaim = options.get('unsecuredLoginPrincipalClaimName')?.trim() || 'sub';
   const subject = claims[subjectClaim];
@@ -24,7 +24,7 @@ export function unsecuredTokens(options: ReadonlyMap<string, string>): () => str
     throw new Error('unsecuredLoginLifetimeSeconds is no number of seconds');
   const header = encoded({ alg: 'none' });
   return () => {
-    const now = secrets().wallMs() / 1000;
+    const now = clock.wallMs() / 1000;
     return `${header}.${encoded({ ...claims, iat: now, exp: now + lifetime })}.`;
   };
 }

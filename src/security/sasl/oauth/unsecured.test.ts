@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseJaasLogin } from '../../../config/jaas.ts';
-import { provideSecrets } from '../../../io/compute.ts';
-import { nodeSecrets } from '../../../io/node/node-secrets.ts';
+import { nodeSecurityPorts } from '../../../io/node/security-ports.ts';
 import { loginFactory } from '../jaas-login.ts';
 import type { ServerStep } from '../server-mechanism.ts';
 import { ClientSettings } from './settings-reader.ts';
@@ -10,15 +9,15 @@ import { OAuthServer } from './oauth-server.ts';
 import { unsecuredCheck } from './unsecured-check.ts';
 
 const NOW_S = 1_700_000_000;
-provideSecrets({ ...nodeSecrets, wallMs: () => NOW_S * 1000 });
+const ports = { ...nodeSecurityPorts, clock: { wallMs: () => NOW_S * 1000 } };
 
 const MODULE = 'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required';
 
 const loginOf = (options: string) =>
-  loginFactory('OAUTHBEARER', `${MODULE} ${options};`, new ClientSettings(new Map()));
+  loginFactory(ports, 'OAUTHBEARER', `${MODULE} ${options};`, new ClientSettings(new Map()));
 
 function serverOf(options = ''): OAuthServer {
-  return new OAuthServer(unsecuredCheck(parseJaasLogin(`${MODULE} ${options};`).options));
+  return new OAuthServer(unsecuredCheck(ports.clock, parseJaasLogin(`${MODULE} ${options};`).options));
 }
 
 function stepOf(server: OAuthServer, bytes: Buffer | string): ServerStep {
