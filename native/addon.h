@@ -1,8 +1,8 @@
-// Shared by all files of the addon: includes, Node-API helpers and the intrusive list.
+// Common includes, Node-API helpers and an intrusive list.
 //
-// A function that JS calls returns a result >= 0 or a negative errno. It throws only if its arguments have
-// the wrong types, which is a bug of the caller. All state belongs to one object per instance, so that
-// several instances and several threads of Node can exist in one process.
+// Functions exported to JS return a result >= 0 or a negative errno. They throw only on invalid arguments,
+// which indicate a bug in the caller. All state is per instance, so a process can run several instances and
+// several Node threads.
 #ifndef ODRADEK_ADDON_H
 #define ODRADEK_ADDON_H
 
@@ -26,7 +26,7 @@
     if ((call) != napi_ok) return addon_throw(env, #call), (napi_value)NULL; \
   } while (0)
 
-// A list element; an element that is in no list points to itself.
+// Node or head of a circular doubly linked list. An unlinked node and an empty list point to themselves.
 struct link {
   struct link *next, *previous;
 };
@@ -57,27 +57,27 @@ struct bytes {
 
 // Throws an error unless one is already pending.
 void addon_throw(napi_env env, const char *message);
-// Reads exactly `count` arguments. False with an exception pending if there are fewer.
+// Reads `count` arguments. Throws and returns false if there are fewer.
 bool addon_arguments(napi_env env, napi_callback_info info, napi_value *values, size_t count);
-// The conversions throw and return 0, an empty range or NULL if the value has another type.
+// On a type mismatch these conversions throw and return 0, an empty range or NULL.
 double addon_number(napi_env env, napi_value value);
 int64_t addon_integer(napi_env env, napi_value value);
 struct bytes addon_bytes(napi_env env, napi_value value);
 void *addon_external(napi_env env, napi_value value);
-// Copies a string. False with an exception pending if the value is not a string or is longer than `capacity -
-// 1`.
+// Copies a JS string into `text`. Throws and returns false if the value is not a string or is longer than
+// `capacity - 1` bytes.
 bool addon_string(napi_env env, napi_value value, char *text, size_t capacity);
 bool addon_pending(napi_env env);
 napi_value addon_make_number(napi_env env, double number);
 
-// A function of the module and its name in JS.
+// A native function and the name it is exported under.
 struct addon_function {
   const char *name;
   napi_callback callback;
 };
 bool addon_define(napi_env env, napi_value exports, const struct addon_function *functions, size_t count);
 
-// Each part of the addon adds its functions to the module.
+// Each subsystem registers its exports.
 bool crc32c_define(napi_env env, napi_value exports);
 bool memory_define(napi_env env, napi_value exports);
 bool scheduling_define(napi_env env, napi_value exports);

@@ -1,5 +1,5 @@
-// CRC-32C (Castagnoli, reflected polynomial 0x82f63b78). Uses the instruction of x86-64 or ARMv8 if the
-// processor has it, otherwise tables.
+// CRC-32C (Castagnoli, reflected polynomial 0x82f63b78). Uses the x86-64 or ARMv8 CRC instruction if
+// available and falls back to lookup tables.
 #include "checksum.h"
 
 #include <pthread.h>
@@ -16,8 +16,7 @@
 #endif
 
 enum {
-  // Three stretches of this many bytes are computed in parallel, which hides the instruction's latency, and
-  // then combined.
+  // Three blocks of this size are checksummed in parallel to hide instruction latency, then combined.
   STRETCH_BYTES = 4096,
   SHORT_STRETCH_BYTES = 256,
 };
@@ -25,9 +24,9 @@ enum {
 
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 static crc_function chosen;
-// tables[k][b]: the crc of byte b followed by k zero bytes.
+// tables[k][b] is the CRC of byte b followed by k zero bytes.
 static uint32_t tables[8][256];
-// shifts[i][b]: the effect of a stretch of zeros on byte i of a crc with value b.
+// shifts[i][b] advances a CRC whose byte i is b over one block of zeros.
 static uint32_t shifts[4][256], short_shifts[4][256];
 
 static uint64_t read_u64(const uint8_t *data) {
@@ -95,8 +94,7 @@ HARDWARE_TARGET static uint32_t crc_by_hardware(uint32_t crc, const uint8_t *dat
   return crc;
 }
 
-// A crc is linear over its input, so the effect of a stretch of zeros is the combination of its effects on
-// each of the 32 bits.
+// CRCs are linear, so advancing over a block of zeros is the XOR of the results for each of the 32 bits.
 static void make_shifts(uint32_t table[4][256], size_t stretch) {
   static const uint8_t zeros[STRETCH_BYTES];
   uint32_t bits[32];

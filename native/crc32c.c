@@ -1,4 +1,4 @@
-// CRC-32C functions for JS.
+// JS bindings for CRC-32C.
 #include "addon.h"
 #include "checksum.h"
 
@@ -16,7 +16,7 @@ static napi_value crc_with(napi_env env, napi_callback_info info, crc_function f
 // crc32c(buffer, start, end, seed) -> unsigned number
 static napi_value crc32c(napi_env env, napi_callback_info info) { return crc_with(env, info, crc32c_by_processor()); }
 
-// crc32cByTables: the same without the processor's instruction, for tests
+// crc32cByTables(buffer, start, end, seed) -> unsigned number. Forces the software fallback, for tests.
 static napi_value crc32c_with_tables(napi_env env, napi_callback_info info) { return crc_with(env, info, crc32c_by_tables()); }
 
 bool crc32c_define(napi_env env, napi_value exports) {

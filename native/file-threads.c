@@ -1,6 +1,6 @@
-// File operations that may wait for the device: syncs, reads into the page cache and, on slow disks, writes.
-// Each lane has one thread per kind of work, started on first use. JS keeps the buffers of a write
-// alive and unmodified until it is complete. Results are passed to JS in one call per wake-up.
+// Runs file operations that may block on the device: syncs, reads into the page cache and, on slow disks,
+// writes. Each lane has one lazily started thread per kind of work. JS must keep the buffers of a write alive
+// and unmodified until it completes. Results are delivered to JS in one call per wakeup.
 #include "files.h"
 #include "hub.h"
 #include "threads.h"
@@ -11,9 +11,9 @@ enum work_kind { WORK_SYNC, WORK_WRITE, WORK_WARM, WORK_KINDS };
 struct file_threads {
   struct hub hub;
   struct completions done;
-  struct worker *(*workers)[WORK_KINDS];  // by lane
+  struct worker *(*workers)[WORK_KINDS];  // indexed by lane
   size_t lane_count;
-  double *results;  // rows of id, result and duration in ms, shared with JS
+  double *results;  // shared with JS; each row is id, result, duration in ms
   napi_ref shared;
   bool shut, freed_by_js, freed_by_loop;
 };
@@ -29,7 +29,7 @@ struct file_job {
 
 static void run_sync(struct job *job) {
   struct file_job *work = CONTAINER_OF(job, struct file_job, job);
-  work->result = fdatasync(work->fd) < 0 ? -errno : 0;  // never retried: after a failed sync the kernel drops the dirty pages
+  work->result = fdatasync(work->fd) < 0 ? -errno : 0;  // never retried: the kernel drops dirty pages after a failure
 }
 
 static void run_write(struct job *job) {
@@ -44,8 +44,8 @@ static void run_warm(struct job *job) {
   work->result = file_warm(work->fd, work->position, work->length);
 }
 
-// Moves completed jobs into the shared table and frees them. Returns the number of rows; `*jobs` is the
-// remainder that did not fit.
+// Writes the results of completed jobs to the shared table and frees the jobs. Returns the number of rows and
+// leaves the jobs that did not fit in `*jobs`.
 static uint32_t fill_results(struct file_threads *threads, struct job **jobs) {
   uint32_t rows = 0;
   for (; *jobs && rows < RESULT_ROWS; rows++) {
@@ -133,7 +133,7 @@ static struct file_threads *threads_of(napi_env env, napi_value handle) {
   return NULL;
 }
 
-// Grows the table of workers to `count` lanes. False if out of memory.
+// Grows the worker table to `count` lanes. Returns false if out of memory.
 static bool reserve_lanes(struct file_threads *threads, size_t count) {
   if (count <= threads->lane_count) return true;
   struct worker *(*workers)[WORK_KINDS] = realloc(threads->workers, count * sizeof *workers);
@@ -144,8 +144,8 @@ static bool reserve_lanes(struct file_threads *threads, size_t count) {
   return true;
 }
 
-// Submits a job to the thread of its lane and kind. Returns 0 or a negative errno; after an error the caller
-// still owns the job.
+// Submits a job to the thread for its lane and kind. Returns 0 or a negative errno; on error the caller still
+// owns the job.
 static int submit(struct file_threads *threads, int64_t lane, enum work_kind kind, struct file_job *work) {
   if (lane < 0 || lane > INT32_MAX) return -EINVAL;
   if (!reserve_lanes(threads, (size_t)lane + 1)) return -ENOMEM;
@@ -191,8 +191,7 @@ static napi_value warm_later(napi_env env, napi_callback_info info) {
   return submitted(env, work, submit(threads, addon_integer(env, arguments[1]), WORK_WARM, work));
 }
 
-// Fills the parts of a write from an array of buffers. False with an exception pending if an element is not a
-// buffer.
+// Fills `parts` from a JS array of buffers. Throws and returns false if an element is not a buffer.
 static bool read_parts(napi_env env, napi_value array, struct iovec *parts, uint32_t count) {
   for (uint32_t i = 0; i < count; i++) {
     napi_value element;
@@ -228,7 +227,7 @@ static napi_value write_later(napi_env env, napi_callback_info info) {
   return submitted(env, work, submit(threads, addon_integer(env, arguments[1]), WORK_WRITE, work));
 }
 
-// fileWriteParts(descriptor, parts, position) -> bytes written, inline
+// fileWriteParts(descriptor, parts, position) -> bytes written. Runs on the calling thread.
 static napi_value write_parts(napi_env env, napi_callback_info info) {
   napi_value arguments[3];
   uint32_t count = 0;

@@ -1,6 +1,5 @@
-// Positional I/O that JS calls synchronously: on cached data a call takes one or two microseconds. Operations
-// that may wait for the device are in file-threads.c. Only src/io/node/addon/file-operations.ts calls these
-// functions.
+// Synchronous positional I/O, which takes 1-2 microseconds per call on cached data. Operations that may block
+// on the device are in file-threads.c. Only src/io/node/addon/file-operations.ts calls these functions.
 #include "files.h"
 
 #include <fcntl.h>
@@ -8,7 +7,7 @@
 #include <signal.h>
 #include <sys/uio.h>
 
-// Platform-independent open modes, as in FileMode of file-operations.ts.
+// Platform-independent open modes. Must match FileMode in file-operations.ts.
 enum file_mode { MODE_CREATE, MODE_OPEN_OR_CREATE, MODE_READ_WRITE, MODE_READ };
 static const int mode_flags[] = {O_RDWR | O_CREAT | O_EXCL, O_RDWR | O_CREAT, O_RDWR, O_RDONLY};
 enum { PATH_BYTES = 4096, PERMISSIONS = 0666 };
@@ -48,8 +47,8 @@ static napi_value file_close(napi_env env, napi_callback_info info) {
   return NULL;
 }
 
-// fileWrite(descriptor, buffer, start, position) -> bytes written, from `start` to the end of the buffer at
-// most
+// fileWrite(descriptor, buffer, start, position) -> bytes written. Writes from `start` to the end of the
+// buffer; the write may be short.
 static napi_value file_write_one(napi_env env, napi_callback_info info) {
   napi_value arguments[4];
   if (!addon_arguments(env, info, arguments, 4)) return NULL;
@@ -61,7 +60,7 @@ static napi_value file_write_one(napi_env env, napi_callback_info info) {
   return addon_make_number(env, (double)file_write((int)addon_integer(env, arguments[0]), &part, 1, position));
 }
 
-// fileRead(descriptor, target, start, length, position) -> bytes read, 0 at the end
+// fileRead(descriptor, target, start, length, position) -> bytes read, 0 at EOF
 static napi_value file_read(napi_env env, napi_callback_info info) {
   napi_value arguments[5];
   if (!addon_arguments(env, info, arguments, 5)) return NULL;
@@ -77,8 +76,8 @@ static napi_value file_read(napi_env env, napi_callback_info info) {
   return addon_make_number(env, got < 0 ? -errno : (double)got);
 }
 
-// Reads from the page cache. Returns the bytes read, fewer only at the end of the file; -EAGAIN if some are
-// not cached.
+// Reads from the page cache. Returns the number of bytes read, which is short only at EOF, or -EAGAIN if part
+// of the range is not cached.
 static int64_t read_cached(int fd, struct iovec wanted, int64_t position) {
   size_t have = 0;
   while (have < wanted.iov_len) {
@@ -92,8 +91,8 @@ static int64_t read_cached(int fd, struct iovec wanted, int64_t position) {
   return (int64_t)have;
 }
 
-// fileReadCached(descriptor, target, start, length, position) -> bytes read, 0 at the end; -EAGAIN if it
-// would wait for the device
+// fileReadCached(descriptor, target, start, length, position) -> bytes read, 0 at EOF, or -EAGAIN if the read
+// would block
 static napi_value file_read_cached(napi_env env, napi_callback_info info) {
   napi_value arguments[5];
   if (!addon_arguments(env, info, arguments, 5)) return NULL;
@@ -123,9 +122,8 @@ static napi_value file_no_read_ahead(napi_env env, napi_callback_info info) {
   return NULL;
 }
 
-// The kernel doubles the descriptor table when it is full. In a process with several threads, each resize
-// waits for an RCU grace period, about 7 ms. This thread causes one resize in advance, so that no other
-// thread waits.
+// The kernel doubles the descriptor table when it is full. In a multithreaded process each resize waits for
+// an RCU grace period, about 7 ms. This thread grows the table up front so that other threads do not stall.
 static void *reserve_descriptors(void *data) {
   int fd = open("/dev/null", O_RDONLY | O_CLOEXEC), high = fd < 0 ? -1 : fcntl(fd, F_DUPFD_CLOEXEC, (int)(intptr_t)data);
   if (high >= 0) close(high);
@@ -133,13 +131,13 @@ static void *reserve_descriptors(void *data) {
   return NULL;
 }
 
-// fileReserve(count): reserves space for this many descriptors in the background; has no effect if that fails
+// fileReserve(count). Grows the descriptor table to `count` entries in the background, ignoring failures.
 static napi_value file_reserve(napi_env env, napi_callback_info info) {
   napi_value arguments[1];
   pthread_t thread;
   if (!addon_arguments(env, info, arguments, 1)) return NULL;
   intptr_t count = (intptr_t)addon_integer(env, arguments[0]);
-  // Signals are handled by Node's own threads.
+  // Block signals in the new thread; Node's threads handle them.
   sigset_t all, before;
   sigfillset(&all);
   pthread_sigmask(SIG_SETMASK, &all, &before);
@@ -148,9 +146,9 @@ static napi_value file_reserve(napi_env env, napi_callback_info info) {
   return NULL;
 }
 
-// Locks the whole file for writing. The lock belongs to the open file description, so closing another
-// descriptor does not release it. It conflicts with the process-owned record locks of Apache Kafka. Kernels
-// before 3.15 have only those.
+// Takes a write lock on the entire file. An open file description (OFD) lock is not released by closing
+// another descriptor, and it conflicts with the POSIX record locks that Apache Kafka uses. Kernels before
+// 3.15 lack OFD locks, so fall back to a POSIX lock there.
 static int lock_descriptor(int fd) {
   struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
   int result = fcntl(fd, F_OFD_SETLK, &lock);
@@ -158,7 +156,7 @@ static int lock_descriptor(int fd) {
   return result < 0 ? -errno : 0;
 }
 
-// fileLock(path) -> descriptor that holds the lock until it is closed; -EAGAIN if another process holds it
+// fileLock(path) -> a descriptor that holds the lock until closed, or -EAGAIN if another process holds it
 static napi_value file_lock(napi_env env, napi_callback_info info) {
   napi_value arguments[1];
   char path[PATH_BYTES];
@@ -169,7 +167,7 @@ static napi_value file_lock(napi_env env, napi_callback_info info) {
   return addon_make_number(env, error == -EACCES && fd >= 0 ? -EAGAIN : error < 0 ? error : fd);
 }
 
-// fileWarmth(descriptor, position, length, probe) -> enum warmth; for tests and diagnosis
+// fileWarmth(descriptor, position, length, probe) -> enum cache_state. For tests and diagnostics.
 static napi_value file_warmth_of(napi_env env, napi_callback_info info) {
   napi_value arguments[4];
   bool probe = false;

@@ -1,16 +1,14 @@
-// Receiving: from socket to frames.
+// Receive path: reads from sockets and splits the input into frames.
 //
-// Bytes are received into the shared buffer, and complete frames are passed to JS in place. The rest is kept
-// per connection: the start of a frame in `assembly`, and bytes without credits in `backlog`. A large frame
-// has its own buffer, into which its remaining bytes are received directly.
+// Data is read into the shared buffer, and complete frames are passed to JS in place. Leftover bytes are kept
+// per connection: a partial frame in `assembly`, and input that is waiting for credits in `backlog`. A large
+// frame gets a dedicated buffer, and the rest of it is read directly into that buffer.
 //
-// The budget limits the memory of incomplete large frames. Small frames never wait for it, and a large frame
-// does not wait while its buffer has free space. The size of a frame's buffer depends on how much of the
-// budget is in use:
-// - below a quarter: a megabyte more than has arrived, so that most frames are received without a copy;
-// - below a half: twice what has arrived;
-// - above: a megabyte more than has arrived, so that the admitted frames become complete and release their
-//   memory.
+// The budget limits the memory used by incomplete large frames. Small frames never wait for it, and a large
+// frame waits only when its buffer is full. The buffer size depends on how much of the budget is in use:
+// - under 25%: the bytes received plus 1 MiB, so that most frames need no copy;
+// - under 50%: twice the bytes received;
+// - otherwise: the bytes received plus 1 MiB, so that admitted frames complete and release their memory.
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
@@ -19,23 +17,23 @@
 
 #include "reactor.h"
 
-// With less free space in the shared buffer than this, a receive is not worth the system call.
+// A read is not worth the system call if the shared buffer has less than RECEIVE_MIN_BYTES free.
 enum { RECEIVE_MIN_BYTES = 4 << 10, ASSEMBLY_MIN_BYTES = 512 };
 
 static uint32_t read_size(const uint8_t *prefix) {
   return (uint32_t)prefix[0] << 24 | (uint32_t)prefix[1] << 16 | (uint32_t)prefix[2] << 8 | prefix[3];
 }
 
-// --- the budget ---
+// --- memory budget ---
 
-// Restarts the timeout within which the frame must make progress.
+// Restarts the stall timeout of the current frame.
 static void progress_restart(const struct reactor *reactor, struct connection *connection) {
   connection->progress_ms = reactor->now_ms;
   connection->progress_bytes = 0;
 }
 
-// Resumes waiting connections: as many as fit into the free memory, or the first if no connection may exceed
-// the limit.
+// Resumes as many waiting connections as the free memory allows. If there is none and no connection is exempt
+// from the limit, resumes the first waiter.
 static void budget_resume(struct reactor *reactor, struct budget *budget) {
   double room = budget->cell[0] - budget->cell[1];
   while (!link_alone(&budget->waiting) && (room > 0 || !budget->progressing)) {
@@ -54,23 +52,22 @@ static void budget_hold(struct reactor *reactor, struct connection *connection, 
   connection->limits.budget->cell[1] += (double)bytes;
 }
 
-// The caller must call `budget_settle` when it has finished with the connection.
+// The caller must call `budget_update` when it is done with the connection.
 static void budget_return(struct reactor *reactor, struct connection *connection, uint64_t bytes) {
   reactor->budgets_changed |= bytes > 0;
   connection->held -= bytes;
   connection->limits.budget->cell[1] -= (double)bytes;
 }
 
-// True if the next bytes need more memory. Only large frames do.
+// Whether receiving more data requires more memory. Only true for large frames.
 static bool needs_memory(const struct connection *connection) {
   const struct assembly *assembly = &connection->assembly;
   if (assembly->prefix_bytes < 4 || assembly->size <= SMALL_FRAME_BYTES) return false;
   return assembly->large < 0 || (assembly->have == assembly->capacity && assembly->have < assembly->size);
 }
 
-// True if the connection may continue to read. One connection at a time may exceed the limit, so that there
-// is always progress; the others wait. A waiting connection may get here before it is resumed, because its
-// socket wakes it.
+// Whether the connection may keep reading. To guarantee progress, one connection at a time is exempt from the
+// limit while the others wait. A socket event can bring a waiting connection here before it is resumed.
 static bool budget_admits(struct reactor *reactor, struct connection *connection) {
   struct budget *budget = connection->limits.budget;
   bool room = budget->cell[1] < budget->cell[0] || !needs_memory(connection);
@@ -84,7 +81,8 @@ static bool budget_admits(struct reactor *reactor, struct connection *connection
   return false;
 }
 
-// Receives what lies in the socket unreported, because it is less than the low-water mark, if it is progress.
+// Checks for data that the kernel has not reported because it is below the low-water mark. If there is enough
+// to qualify as progress, schedules a read and returns true.
 static bool has_hidden_progress(struct reactor *reactor, struct connection *connection) {
   int unread = 0;
   if (connection->low_water <= 1 || ioctl(connection->fd, FIONREAD, &unread) < 0) return false;
@@ -94,7 +92,7 @@ static bool has_hidden_progress(struct reactor *reactor, struct connection *conn
   return true;
 }
 
-// True if the connection holds much of a frame that the client has not continued in time.
+// Whether the connection holds a sizable partial frame that has made no progress within the stall timeout.
 static bool is_stalled(const struct reactor *reactor, const struct connection *connection) {
   const struct assembly *assembly = &connection->assembly;
   if (connection->state != CONNECTION_OPEN || connection->credits <= 0 || !link_alone(&connection->waiting)) return false;
@@ -118,9 +116,9 @@ bool budgets_reclaim(struct reactor *reactor) {
   return waiting;
 }
 
-// Ends the exemption of the connection that may exceed the limit, if it holds no memory or has no credits.
-// Called after every change of these, also when an exempt connection had no use for the memory: otherwise the
-// next connection would wait forever.
+// Ends the connection's exemption from the limit if it holds no memory or has no credits, then resumes
+// waiters. Must be called whenever either changes, even if the exemption went unused; otherwise the next
+// waiter would block forever.
 static void budget_settle(struct reactor *reactor, struct connection *connection) {
   struct budget *budget = connection->limits.budget;
   bool uses = connection->state == CONNECTION_OPEN && connection->credits > 0 && connection->held > 0;
@@ -128,7 +126,7 @@ static void budget_settle(struct reactor *reactor, struct connection *connection
   budget_resume(reactor, budget);
 }
 
-// --- buffers of large frames ---
+// --- large frame buffers ---
 
 static bool pool_set(struct reactor *reactor, uint32_t index, napi_value value) {
   napi_env env = reactor->hub.env;
@@ -144,7 +142,7 @@ static void large_drop(struct reactor *reactor, uint32_t index) {
   if (!reactor->shut && napi_get_undefined(reactor->hub.env, &undefined) == napi_ok) pool_set(reactor, index, undefined);
 }
 
-// Gives whole pages back to the system. They are zero at their next use.
+// Returns the pages fully inside the range to the OS. They read as zeros afterward.
 static void release_pages(uint8_t *data, size_t length) {
   uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE);
   uintptr_t start = ((uintptr_t)data + page - 1) / page * page, end = ((uintptr_t)data + length) / page * page;
@@ -162,7 +160,7 @@ bool pool_rest(struct reactor *reactor) {
   return false;
 }
 
-// A buffer has become idle.
+// Records that a buffer became idle and schedules `pool_trim`.
 static void pool_warmed(struct reactor *reactor) {
   reactor->pool_used_ms = reactor->now_ms;
   if (reactor->pool_warm || reactor->shut) return;
@@ -186,7 +184,7 @@ static uint32_t large_capacity(uint32_t wanted) {
   return (wanted + FRAME_AHEAD_BYTES - 1) / FRAME_AHEAD_BYTES * FRAME_AHEAD_BYTES;
 }
 
-// Index of a free entry of the pool; -1 if out of memory.
+// Returns the index of a free pool slot, or -1 if out of memory.
 static int32_t large_place(struct reactor *reactor) {
   for (uint32_t i = 0; i < reactor->pool_count; i++)
     if (!reactor->pool[i].data) return (int32_t)i;
@@ -209,8 +207,8 @@ int32_t large_adopt(struct reactor *reactor, uint8_t *data, size_t capacity) {
   return place;
 }
 
-// Returns a buffer of at least `wanted` bytes, an idle one of the same capacity if there is one; -1 if out of
-// memory.
+// Acquires a buffer of at least `min_bytes`, reusing an idle buffer of the same size class if possible.
+// Returns its pool index, or -1 if out of memory.
 static int32_t large_take(struct reactor *reactor, uint32_t wanted) {
   uint32_t capacity = large_capacity(wanted);
   for (uint32_t i = 0; i < reactor->pool_count; i++) {
@@ -244,8 +242,8 @@ static void assembly_release(struct reactor *reactor, struct connection *connect
   budget_return(reactor, connection, held);
 }
 
-// The buffer size for a frame that has received `wanted` bytes or is about to: see the head of this file.
-// `admitted`: the frame has started, so the budget was checked before more of it was received.
+// Picks the buffer size for a frame that needs room for `min_bytes`; see the file header for the policy.
+// `admitted` means that the frame already has data, so the budget was checked before this read.
 static uint32_t assembly_capacity(const struct budget *budget, uint32_t size, uint32_t wanted, bool admitted) {
   uint64_t capacity = (uint64_t)wanted * 2;
   bool ahead = budget->cell[1] < budget->cell[0] / 4 || (admitted && budget->cell[1] >= budget->cell[0] / 2);
@@ -254,7 +252,8 @@ static uint32_t assembly_capacity(const struct budget *budget, uint32_t size, ui
   return capacity < size ? (uint32_t)capacity : size;
 }
 
-// Provides space for at least one more byte and at most `incoming`. False if out of memory.
+// Makes room for `incoming` more bytes, or for the rest of the frame if that is less. Returns false if out of
+// memory.
 static bool assembly_reserve(struct reactor *reactor, struct connection *connection, uint32_t incoming) {
   struct assembly *assembly = &connection->assembly;
   uint32_t missing = assembly->size - assembly->have;
@@ -280,8 +279,8 @@ static bool assembly_reserve(struct reactor *reactor, struct connection *connect
   return true;
 }
 
-// Adds bytes to the current frame, up to its end. Returns how many it used. Closes the connection if the
-// frame size is invalid.
+// Appends bytes to the current frame, stopping at its end, and returns the number consumed. Closes the
+// connection if the frame size is invalid.
 static uint32_t assemble(struct reactor *reactor, struct connection *connection, const uint8_t *data, uint32_t length) {
   struct assembly *assembly = &connection->assembly;
   uint32_t used = 0;
@@ -307,9 +306,9 @@ static uint32_t assemble(struct reactor *reactor, struct connection *connection,
   return used + take;
 }
 
-// --- passing frames to JS ---
+// --- delivering frames to JS ---
 
-// True if no more frames may be passed to JS in this round.
+// Whether the frame limit for this round has been reached.
 static bool frames_full(const struct reactor *reactor, const struct connection *connection) {
   const struct budget *budget = connection->limits.budget;
   return reactor->frame_count == reactor->frame_capacity || (budget->round == reactor->round && budget->frames >= budget->cell[4]);
@@ -327,8 +326,8 @@ static void add_frame(struct reactor *reactor, struct connection *connection, in
   budget->round = reactor->round;
 }
 
-// Passes a small frame to JS: in place if it lies in the shared buffer, otherwise as a copy there. False if
-// there is no space.
+// Delivers a small frame to JS, first copying it into the shared buffer unless it is already there. Returns
+// false if there is no space.
 static bool hand_over(struct reactor *reactor, struct connection *connection, const uint8_t *data, uint32_t size, bool shared) {
   if (frames_full(reactor, connection)) return false;
   uint32_t start = reactor->receive_used;
@@ -360,8 +359,8 @@ static bool hand_over_assembly(struct reactor *reactor, struct connection *conne
   return true;
 }
 
-// Splits received bytes into frames, as far as credits and buffer space allow. Returns how many bytes were
-// used. `shared`: they lie in the shared buffer.
+// Splits input into frames as far as credits and buffer space allow, and returns the number of bytes
+// consumed. `shared` means that `data` points into the shared buffer.
 static uint32_t take_apart(struct reactor *reactor, struct connection *connection, const uint8_t *data, uint32_t length, bool shared) {
   uint32_t at = 0;
   while (at < length && connection->credits > 0 && connection->state == CONNECTION_OPEN) {
@@ -403,7 +402,7 @@ static void backlog_keep(struct reactor *reactor, struct connection *connection,
   budget_hold(reactor, connection, length);
 }
 
-// Passes frames to JS that were received earlier. False if some of them must wait longer.
+// Delivers previously buffered frames to JS. Returns false if some could not be delivered yet.
 static bool hand_over_received(struct reactor *reactor, struct connection *connection) {
   if (assembly_whole(&connection->assembly) && !hand_over_assembly(reactor, connection)) return false;
   if (!connection->backlog) return true;
@@ -423,15 +422,15 @@ static void end_of_input(struct reactor *reactor, struct connection *connection)
     connection_close(reactor, connection, CLOSE_PEER, 0);
     return;
   }
-  // Half-closed: the client may still wait for responses.
+  // Half-closed: the client may still be waiting for responses.
   connection->state = CONNECTION_DRAINING;
   connection->reason = CLOSE_PEER;
   connection_drop_received(reactor, connection);
   connection_deadline(reactor, connection, DRAIN_MS);
 }
 
-// Receives into one or two buffers. Returns the number of bytes, 0 if none are available or the connection
-// has ended.
+// Reads into one or two buffers. Returns the number of bytes read, or 0 if none are available or the
+// connection has ended.
 static uint32_t receive_bytes(struct reactor *reactor, struct connection *connection, struct iovec *places, int count) {
   size_t capacity = places[0].iov_len + (count > 1 ? places[1].iov_len : 0);
   ssize_t got;
@@ -441,8 +440,8 @@ static uint32_t receive_bytes(struct reactor *reactor, struct connection *connec
     connection->active_ms = reactor->now_ms;
     connection->progress_bytes += (uint32_t)got;
     if (connection->progress_bytes >= PROGRESS_BYTES) progress_restart(reactor, connection);
-    // A short read means that the socket is empty and new data causes a new edge. The end of input does not
-    // cause one.
+    // A short read means that the socket is drained and new data will trigger a new edge. An EOF that was
+    // already signaled will not.
     if ((size_t)got < capacity && !connection->hung_up) connection->readable = false;
     return (uint32_t)got;
   }
@@ -452,22 +451,21 @@ static uint32_t receive_bytes(struct reactor *reactor, struct connection *connec
   return 0;
 }
 
-// Free space in the shared buffer for one receive; 0 if it is too small.
+// Returns the space available in the shared buffer for one read, or 0 if there is too little.
 static size_t shared_room(const struct reactor *reactor, const struct connection *connection) {
   size_t room = reactor->receive.length - reactor->receive_used;
   if (room < RECEIVE_MIN_BYTES || frames_full(reactor, connection)) return 0;
   return room < SMALL_FRAME_BYTES ? room : SMALL_FRAME_BYTES;
 }
 
-// Passes the frames that were received into the free part of the shared buffer to JS, and keeps the remaining
-// bytes.
+// Delivers the frames just read into the shared buffer and saves any leftover bytes.
 static void take_shared(struct reactor *reactor, struct connection *connection, uint32_t got) {
   uint32_t start = reactor->receive_used, frames = reactor->frame_count;
   const uint8_t *data = reactor->receive.data + start;
   reactor->receive_used = start + got;
   uint32_t used = take_apart(reactor, connection, data, got, true);
   if (connection->state == CONNECTION_OPEN && used < got) backlog_keep(reactor, connection, data + used, got - used);
-  // Space of bytes that were copied elsewhere is reused.
+  // Reclaim the space of bytes that were copied out.
   if (reactor->receive_used != start + got) return;
   const int32_t *last = reactor->frames + (size_t)(reactor->frame_count - 1) * FRAME_FIELDS;
   reactor->receive_used = reactor->frame_count > frames && last[1] == FRAME_SHARED ? (uint32_t)last[3] : start;
@@ -481,8 +479,8 @@ static uint32_t receive_shared(struct reactor *reactor, struct connection *conne
   return got;
 }
 
-// Receives the rest of a large frame into its buffer, and the bytes after it into the shared buffer. The call
-// that completes the frame thus also shows whether more data is available.
+// Reads the rest of a large frame into its buffer and any following bytes into the shared buffer. The read
+// that completes the frame therefore also reveals whether more data is available.
 static uint32_t receive_large(struct reactor *reactor, struct connection *connection, int64_t share) {
   struct assembly *assembly = &connection->assembly;
   if (!assembly_reserve(reactor, connection, 1)) {
@@ -497,20 +495,20 @@ static uint32_t receive_large(struct reactor *reactor, struct connection *connec
   uint32_t got = receive_bytes(reactor, connection, places, places[1].iov_len > 0 ? 2 : 1);
   if (got == 0) return 0;
   assembly->have += got < room ? got : room;
-  // Credits and space were checked before, so the frame can be passed on.
+  // Credits and space were checked earlier, so the frame can be delivered.
   if (got > room && hand_over_assembly(reactor, connection)) take_shared(reactor, connection, got - room);
   return got;
 }
 
-// Makes the kernel report more data of a large frame only when much of it, or all the rest, has arrived: each
-// wake-up costs as much as copying tens of kilobytes. The kernel reports earlier if its receive window is
-// full.
+// Raises SO_RCVLOWAT during a large frame so that the kernel signals only when a large chunk, or the rest of
+// the frame, has arrived. Each wakeup costs as much as copying tens of kilobytes. The kernel still signals
+// early if the receive window fills up.
 static void set_low_water(struct connection *connection) {
   if (connection->state != CONNECTION_OPEN) return;
   const struct assembly *assembly = &connection->assembly;
   uint32_t missing = assembly->large >= 0 ? assembly->size - assembly->have : 0;
   int wanted = missing > LOW_WATER_BYTES ? LOW_WATER_BYTES : missing > SMALL_FRAME_BYTES ? (int)missing : 1;
-  // A frame that continues immediately keeps the current value.
+  // Keep the current value if more data is ready to be read.
   if (wanted == connection->low_water || connection->readable) return;
   if (setsockopt(connection->fd, SOL_SOCKET, SO_RCVLOWAT, &wanted, sizeof wanted) == 0) connection->low_water = wanted;
 }
@@ -520,7 +518,7 @@ void connection_receive(struct reactor *reactor, struct connection *connection) 
   uint32_t frames = reactor->frame_count;
   while (connection->state == CONNECTION_OPEN && hand_over_received(reactor, connection)) {
     if (connection->credits <= 0 || !connection->readable || share <= 0) break;
-    // The end of input is handled in a later iteration, so that responses to these frames are sent first.
+    // Defer EOF to a later iteration so that the responses to these frames are sent first.
     if (connection->hung_up && reactor->frame_count > frames) break;
     if (!budget_admits(reactor, connection)) break;
     bool large = connection->assembly.large >= 0;

@@ -1,4 +1,4 @@
-// The hub: an epoll set inside Node's loop. See hub.h.
+// Integrates an epoll set with Node's event loop. See hub.h.
 #include "hub.h"
 
 #include <sys/epoll.h>
@@ -6,9 +6,8 @@
 #include <sys/timerfd.h>
 #include <time.h>
 
-// The functions of libuv that are needed to poll a descriptor in its loop. They and the number of the handle
-// kind are part of libuv's stable ABI. They are declared here because its headers are not installed on every
-// machine that compiles the addon.
+// The libuv functions needed to poll a descriptor. They and the handle type constant are part of libuv's
+// stable ABI, and are declared here because not every build machine has the libuv headers.
 #define ODRADEK_UV_POLL 8
 #define ODRADEK_UV_READABLE 1
 struct uv_handle_s;
@@ -55,8 +54,8 @@ static void close_descriptors(struct hub *hub) {
   hub->epoll_fd = hub->event_fd = hub->timer_fd = -1;
 }
 
-// Opens the three descriptors and adds the other two to the epoll set, edge-triggered, so that neither has to
-// be read.
+// Creates the epoll set, eventfd and timerfd. The latter two are registered edge-triggered, so they never
+// need to be read.
 static int open_descriptors(struct hub *hub) {
   hub->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
   hub->event_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -66,7 +65,7 @@ static int open_descriptors(struct hub *hub) {
   return error < 0 ? error : hub_watch(hub, EPOLL_CTL_ADD, hub->timer_fd, EPOLLIN | EPOLLET, HUB_TIMER);
 }
 
-// Prepares the calls of the JS callback.
+// Creates the async context and the reference needed to invoke the JS callback.
 static bool open_callback(struct hub *hub, napi_value callback) {
   napi_value name;
   return napi_create_string_utf8(hub->env, "odradek", NAPI_AUTO_LENGTH, &name) == napi_ok &&
@@ -120,7 +119,7 @@ void hub_close(struct hub *hub) {
 void hub_wake(struct hub *hub) {
   const uint64_t one = 1;
   ssize_t written = write(hub->event_fd, &one, sizeof one);
-  (void)written;  // fails only after 2^64 wakes without a read
+  (void)written;  // fails only after 2^64 wakeups without a read
 }
 
 void hub_clear(struct hub *hub) {

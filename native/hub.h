@@ -1,11 +1,12 @@
-// A hub: one epoll set that Node's event loop polls through a single handle, an event descriptor by which any
-// thread can wake it, a timer, and calls into JS. The reactor has one, and the file threads have another.
+// A hub connects native code to Node's event loop. It combines an epoll set that the loop polls through a
+// single handle, an eventfd for wakeups from any thread, a timer and a JS callback. The reactor and the file
+// threads each have their own hub.
 #ifndef ODRADEK_HUB_H
 #define ODRADEK_HUB_H
 
 #include "addon.h"
 
-// Epoll data of the hub's own descriptors; other descriptors use values below 2^63.
+// Epoll data for the hub's internal descriptors. Other descriptors must use values below 2^63.
 #define HUB_WAKE UINT64_MAX
 #define HUB_TIMER (UINT64_MAX - 1)
 
@@ -13,13 +14,12 @@ struct uv_poll_s;
 struct hub;
 
 struct hub_events {
-  // A descriptor in the epoll set is ready, `hub_wake` was called, or the timer fired. Called on the JS
-  // thread in a handle scope.
+  // Called on the JS thread, inside a handle scope, when a watched descriptor is ready, `hub_wake` was called
+  // or the timer fired.
   void (*ready)(struct hub *hub);
-  // The environment is shutting down: release everything and call `hub_close`.
+  // Called when the Node environment shuts down. Must release all resources and call `hub_close`.
   void (*teardown)(struct hub *hub);
-  // Called after `hub_close`, when the loop has closed its handle: the memory that contains the hub may be
-  // freed.
+  // Called after `hub_close`, once the loop has closed the handle. The hub's memory may now be freed.
   void (*closed)(struct hub *hub);
 };
 
@@ -28,33 +28,32 @@ struct hub {
   const struct hub_events *events;
   int epoll_fd, event_fd, timer_fd;
   struct uv_poll_s *poll;
-  uint32_t holds;  // reasons to keep the loop alive
-  bool background;  // never keeps it alive; set after `hub_open`, before the first hold
+  uint32_t holds;  // keeps the event loop alive while nonzero
+  bool background;  // never keeps the loop alive; set between `hub_open` and the first `hub_ref`
   bool closing;
   napi_ref callback;
   napi_async_context context;
   napi_async_cleanup_hook_handle cleanup;
 };
 
-// Opens a hub that calls `callback`. Returns 0 or a negative errno; after a failure there is nothing to
-// close.
+// Opens a hub that invokes `callback`. Returns 0 or a negative errno. A failed open needs no cleanup.
 int hub_open(struct hub *hub, napi_env env, napi_value callback, const struct hub_events *events);
-// Closes the hub; `events->closed` follows. Further calls have no effect.
+// Closes the hub; `events->closed` is called later. Idempotent.
 void hub_close(struct hub *hub);
-// Causes a call of `ready`. May be called from any thread while the hub is open.
+// Schedules a call to `ready`. Safe to call from any thread while the hub is open.
 void hub_wake(struct hub *hub);
-// Consumes the pending wake-up, so that it does not occur again. For users that watch no descriptors.
+// Consumes the pending wakeup so that it does not fire again. Only for hubs that watch no other descriptors.
 void hub_clear(struct hub *hub);
-// Causes a call of `ready` after this delay; a later call replaces it.
+// Schedules a call to `ready` after the delay, replacing any earlier timer.
 void hub_timer(struct hub *hub, uint64_t delay_ms);
-// Watches a descriptor. Returns 0 or a negative errno.
+// Calls epoll_ctl(2) on the hub's epoll set. Returns 0 or a negative errno.
 int hub_watch(struct hub *hub, int operation, int fd, uint32_t events, uint64_t data);
-// While held, the loop stays alive, unless the hub is in the background.
+// A referenced hub keeps the event loop alive, unless `background` is set.
 void hub_hold(struct hub *hub);
 void hub_unhold(struct hub *hub);
-// Calls the JS callback from `ready`; an exception becomes an uncaught exception.
+// Invokes the JS callback; call only from `ready`. Exceptions are reported as uncaught.
 void hub_call(struct hub *hub, size_t count, const napi_value *arguments);
-// Milliseconds of the monotonic clock.
+// Returns the monotonic time in milliseconds.
 double hub_now_ms(void);
 
 #endif

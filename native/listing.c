@@ -1,6 +1,6 @@
-// Directory listings: of one directory synchronously, or of a directory and its subdirectories in a thread.
-// JS gets a single string and parses what it needs: creating a JS value for each name and number costs more
-// than the system calls. src/io/node/addon/directory-text.ts parses it.
+// Lists a directory synchronously, or a directory and its immediate subdirectories on a worker thread. The
+// result is a single string, because creating a JS value per name and number costs more than the system
+// calls. It is parsed by src/io/node/addon/directory-text.ts.
 #include <dirent.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -10,11 +10,11 @@
 
 enum {
   PATH_BYTES = 4096,
-  // Length of the other fields of an entry: kind, size and time, separators and the final zero.
+  // Maximum size of an entry without its name: kind, size, mtime, separators and the terminating NUL.
   FACTS_BYTES = 64,
 };
 
-// Kinds of directory entries, as in KINDS of directory-text.ts.
+// Directory entry kinds. Must match KINDS in directory-text.ts.
 enum { KIND_FILE, KIND_DIRECTORY, KIND_OTHER };
 
 struct text {
@@ -22,7 +22,7 @@ struct text {
   size_t length, capacity;
 };
 
-// The text of many directories; no further one is added once it is longer than `most`.
+// Combined listing of several directories. No more are added once it exceeds `max_bytes`.
 struct inside {
   struct text text;
   size_t most;
@@ -38,8 +38,8 @@ static int text_reserve(struct text *text, size_t more) {
   return 0;
 }
 
-// Appends `/name/kind/size/milliseconds` of one entry; nothing if it has been deleted. Returns its kind or a
-// negative errno.
+// Appends `/name/kind/size/milliseconds` for one entry, skipping entries that no longer exist. Returns the
+// entry's kind or a negative errno.
 static int text_entry(struct text *text, int directory, const char *name) {
   struct stat status;
   if (fstatat(directory, name, &status, AT_SYMLINK_NOFOLLOW) < 0) return errno == ENOENT ? KIND_OTHER : -errno;
@@ -54,8 +54,8 @@ static int text_entry(struct text *text, int directory, const char *name) {
 
 static void list_inside(struct inside *inside, int parent, const char *name);
 
-// Appends the entries of an open directory, and closes it. Unless `inside` is NULL, also appends the entries
-// of its subdirectories to that.
+// Appends the entries of an open directory and closes it. If `tree` is not NULL, also lists each subdirectory
+// into `tree`.
 static int list_entries(struct text *text, int fd, struct inside *inside) {
   DIR *directory = fdopendir(fd);
   int error = directory ? 0 : -errno;
@@ -82,7 +82,7 @@ static int open_directory(int parent, const char *name, int flags) {
   return fd < 0 ? -errno : fd;
 }
 
-// Appends the name of a directory, its entries and a zero byte; nothing if it cannot be read.
+// Appends a subdirectory's name, its entries and a NUL byte. Skips unreadable directories.
 static void list_inside(struct inside *inside, int parent, const char *name) {
   struct text *text = &inside->text;
   size_t before = text->length, name_bytes = strlen(name);
@@ -95,7 +95,7 @@ static void list_inside(struct inside *inside, int parent, const char *name) {
   else text->bytes[text->length++] = 0;
 }
 
-// fileList(path) -> the entries of a directory as a text, in no particular order; or a negative errno
+// fileList(path) -> the encoded directory entries in no particular order, or a negative errno
 static napi_value file_list(napi_env env, napi_callback_info info) {
   napi_value arguments[1], value = NULL;
   char path[PATH_BYTES];
@@ -115,13 +115,13 @@ struct ahead {
   char path[PATH_BYTES];
 };
 
-// Runs in a thread of libuv.
+// Runs on the libuv thread pool.
 static void ahead_run(napi_env env, void *data) {
   (void)env;
   struct ahead *ahead = data;
   struct text own = {NULL, 0, 0}, *text = &ahead->inside.text;
   int fd = open_directory(AT_FDCWD, ahead->path, 0);
-  // The directory itself comes last, with an empty name.
+  // The root directory comes last, with an empty name.
   if (fd >= 0 && list_entries(&own, fd, &ahead->inside) == 0 && text_reserve(text, own.length + 1) == 0) {
     if (own.length > 0) memcpy(text->bytes + text->length, own.bytes, own.length);
     text->length += own.length;
@@ -149,8 +149,8 @@ static void ahead_complete(napi_env env, napi_status status, void *data) {
   if (napi_get_and_clear_last_exception(env, &exception) == napi_ok) napi_fatal_exception(env, exception);
 }
 
-// fileListInside(path, maxBytes, done) -> 0; calls `done` with the text of the subdirectories and of the
-// directory itself
+// fileListInside(path, maxBytes, done) -> 0. Calls `done` with the listing of the directory and its
+// subdirectories.
 static napi_value file_list_inside(napi_env env, napi_callback_info info) {
   napi_value arguments[3], name;
   if (!addon_arguments(env, info, arguments, 3)) return NULL;

@@ -1,13 +1,13 @@
-// Memory of the whole process.
+// Process-wide memory management.
 #include <stdlib.h>
 
 #include "addon.h"
 
-// Only glibc has it, and one binary serves every C library.
+// Weak because only glibc provides it and the same binary must load with any libc.
 extern int malloc_trim(size_t pad) __attribute__((weak));
 
-// memoryTrim(): returns free memory to the system. glibc keeps memory freed by threads in one arena per
-// thread; other C libraries do not.
+// memoryTrim(). Returns free memory to the OS. Unlike other C libraries, glibc retains freed memory in
+// per-thread arenas.
 static napi_value memory_trim(napi_env env, napi_callback_info info) {
   (void)env, (void)info;
   if (malloc_trim) malloc_trim(0);
