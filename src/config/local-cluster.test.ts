@@ -13,7 +13,7 @@ import { overlay, settingsFrom } from './settings.ts';
 
 const HOST = { hostName: 'laptop', workingDirectory: '/w' };
 
-/** Configurations of nodes; free ports are 1001, 1002 and so on. */
+/** Builds the configuration of each node. Free ports are numbered from 1001. */
 function nodesOf(
   nodeCount: number,
   given: Readonly<Record<string, string>> = {},

@@ -6,7 +6,7 @@ import { developmentSettings } from './development.ts';
 import { overlay } from './settings.ts';
 import { fileSettings } from './sources.ts';
 
-/** A file as it was saved, over the development profile. */
+/** Builds a configuration from the file content on top of the development profile. */
 function read(file: string): BrokerConfig {
   const given = fileSettings('f', Buffer.from(file));
   const settings = overlay(developmentSettings(given), given);

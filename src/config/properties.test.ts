@@ -6,7 +6,7 @@ import { codePoint } from '../../test/harness/code-points.ts';
 import { BrokerError } from '../base/broker-error.ts';
 import { decodePropertiesFile, formatProperties, parseProperties } from './properties.ts';
 
-/** What java.util.Properties makes of each text; null where it throws. */
+/** The result of java.util.Properties for each input; `entries` is null if it throws. */
 interface Golden {
   readonly text: string;
   readonly entries: Record<string, string> | null;

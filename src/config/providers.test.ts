@@ -7,7 +7,7 @@ import { settingsFrom } from './settings.ts';
 
 const CLASSES = 'org.apache.kafka.common.config.provider';
 
-/** Secrets as Kubernetes mounts them, and a properties file. */
+/** Secrets mounted in the Kubernetes layout, and a properties file. */
 const FILES: Readonly<Record<string, string>> = {
   '/etc/secrets/password': 'hunter2\n',
   '/etc/secrets/host': 'broker-1.example.com',
@@ -31,7 +31,7 @@ const PROVIDERS: Readonly<Record<string, string>> = {
   'config.providers.dir.class': `${CLASSES}.DirectoryConfigProvider`,
 };
 
-/** What a text becomes. */
+/** Resolves the variables in `text`. */
 function value(text: string, more: Readonly<Record<string, string>> = {}): string | undefined {
   const settings = settingsFrom({ ...PROVIDERS, ...more, 'broker.rack': text }, 'f');
   return resolveVariables(settings, SOURCES).get('broker.rack')?.text;

@@ -12,10 +12,12 @@ listeners=PLAINTEXT://:9092,CONTROLLER://:9093
 controller.listener.names=CONTROLLER
 `;
 
-/** What is on the disk: nothing, formatted directories, or also a quorum of this node alone. */
+/** The state on disk: unformatted, formatted, or formatted with a single-node quorum. */
 type Directories = 'blank' | 'formatted' | 'alone';
 
-/** Reads a file on the machine `kafka-1`, to which the name `alias` leads too; `gone` cannot be resolved. */
+/**
+ * Runs `checkMembership` on the host `kafka-1`. The name `alias` resolves to it, and `gone` does not resolve.
+ */
 async function check(file: string, directories: Directories = 'blank'): Promise<string[]> {
   const config = new BrokerConfig(fileSettings('f', Buffer.from(file)), {
     hostName: 'kafka-1',
@@ -112,7 +114,7 @@ test('a node with a cluster of its own goes on when its settings name others, an
     assert.match(warning, /^controller\.quorum\.bootstrap\.servers: kafka-2:9093 .* does not join others$/);
     assert.deepEqual(await check(servers('gone:9093') + formats, 'alone'), []);
   }
-  // Now a broker of another cluster's controllers, or one of several fixed voters.
+  // No warning once the node is reconfigured as a broker only or as one of several static voters.
   assert.deepEqual(await check(`${OBSERVER}controller.quorum.bootstrap.servers=a:9093\n`, 'alone'), []);
   assert.deepEqual(await check(`${COMBINED}controller.quorum.voters=1@a:9093,2@b:9093\n`, 'alone'), []);
 });
