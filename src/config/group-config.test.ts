@@ -12,7 +12,7 @@ function problem(
   return validateGroupConfigs(developmentConfig(settings, SURROUNDINGS), new Map(Object.entries(configs)));
 }
 
-test('configs of a group are held to the bounds of the broker, and to one another', () => {
+test("group configs are validated against the broker's bounds and against each other", () => {
   assert.equal(problem({}), null);
   assert.equal(problem({ 'consumer.session.timeout.ms': '50000' }), null);
   assert.equal(problem({ 'no.such': '1' }), 'Unknown group config name: no.such');

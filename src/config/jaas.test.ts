@@ -4,7 +4,7 @@ import { JaasError, parseJaasLogin } from './jaas.ts';
 
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule';
 
-test('a login over several lines is read with its options', () => {
+test('a multi-line entry is parsed with its options', () => {
   const { module, options } = parseJaasLogin(`${PLAIN} required
     username="admin" // who this node is
     password="a;b=\\"c\\" \\\\ \\u"
@@ -21,11 +21,11 @@ test('a login over several lines is read with its options', () => {
   );
 });
 
-test('the control flag may be in capitals, and comments are passed over', () => {
+test('the control flag is case-insensitive and comments are skipped', () => {
   assert.equal(parseJaasLogin('/* a */ M REQUIRED; // b').module, 'M');
 });
 
-test('a mistake is told without any value', () => {
+test('syntax errors do not reveal option values', () => {
   const wrong: readonly (readonly [string, RegExp])[] = [
     ['', /names no login module/],
     [`${PLAIN} username="u";`, /not followed by one of required/],

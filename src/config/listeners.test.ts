@@ -9,7 +9,7 @@ import {
   parseProtocolMap,
 } from './listeners.ts';
 
-test('endpoints are read with names in capitals, IPv6 in brackets and empty hosts', () => {
+test('endpoint parsing upper-cases names and accepts IPv6 addresses and empty hosts', () => {
   const cases: [string, string, string, number][] = [
     ['PLAINTEXT://127.0.0.1:9092', 'PLAINTEXT', '127.0.0.1', 9092],
     ['client_1://broker-1.example.com:0', 'CLIENT_1', 'broker-1.example.com', 0],
@@ -24,7 +24,7 @@ test('endpoints are read with names in capitals, IPv6 in brackets and empty host
   }
 });
 
-test('what is no endpoint is refused', () => {
+test('malformed endpoints are rejected', () => {
   for (const bad of [
     '',
     'localhost:9092',
@@ -45,7 +45,7 @@ test('what is no endpoint is refused', () => {
   }
 });
 
-test('an endpoint is written as it is read', () => {
+test('formatting a parsed endpoint returns the original string', () => {
   for (const text of ['PLAINTEXT://[::1]:9092', 'PLAINTEXT://:9092', 'SSL://h:1']) {
     const endpoint = parseEndpoint(text);
     assert.ok(endpoint !== null);
@@ -54,12 +54,12 @@ test('an endpoint is written as it is read', () => {
   assert.equal(formatAddress({ host: '::1', port: 1 }), '[::1]:1');
 });
 
-test('addresses that mean every interface are known', () => {
+test('wildcard addresses are recognized', () => {
   for (const host of ['', '0.0.0.0', '::', '0:0:0:0:0:0:0:0']) assert.ok(isWildcard(host), host);
   for (const host of ['127.0.0.1', '::1', 'localhost', '10.0.0.0']) assert.ok(!isWildcard(host), host);
 });
 
-test('a name or a port used twice is found, one port on two addresses is fine', () => {
+test('duplicate names and ports conflict, but one port on two addresses does not', () => {
   const endpoints = (...texts: string[]) => texts.map((text) => parseEndpoint(text) ?? assert.fail(text));
   assert.equal(clash(endpoints('A://h:1', 'B://h:2', 'C://h:0', 'D://h:0')), null);
   assert.equal(clash(endpoints('A://127.0.0.1:1', 'B://[::1]:1')), null);
@@ -68,7 +68,7 @@ test('a name or a port used twice is found, one port on two addresses is fine', 
   assert.match(clash(endpoints('A://127.0.0.1:1', 'B://:1')) ?? '', /both have port 1/);
 });
 
-test('the protocol map takes known protocols and each name once', () => {
+test('the protocol map rejects unknown protocols and conflicting entries', () => {
   assert.deepEqual(
     parseProtocolMap('a:plaintext , B:SASL_SSL,'),
     new Map([

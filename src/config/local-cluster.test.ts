@@ -28,7 +28,7 @@ function nodesOf(
   );
 }
 
-test('ports count up from those that are given, and directories are in those that are given', () => {
+test('nodes use consecutive ports and subdirectories of the configured directories', () => {
   const nodes = nodesOf(3, {
     listeners: 'PLAINTEXT://:9092,INSIDE://127.0.0.1:19092,CONTROLLER://127.0.0.1:29092',
     'advertised.listeners': 'PLAINTEXT://laptop.example.com:9092,INSIDE://broker:19092',
@@ -53,7 +53,7 @@ test('ports count up from those that are given, and directories are in those tha
   );
 });
 
-test('partitions are replicated as far as there are nodes, unless something else is given', () => {
+test('the default replication factor depends on the node count and can be overridden', () => {
   const factors = [1, 2, 3, 5].map((nodeCount) => {
     const [first] = nodesOf(nodeCount);
     return [
@@ -71,7 +71,7 @@ test('partitions are replicated as far as there are nodes, unless something else
   assert.equal(nodesOf(3, { 'min.insync.replicas': '3' })[0]?.get('min.insync.replicas'), 3);
 });
 
-test('ports that are left open are free ones, each for one listener', () => {
+test('each listener with port 0 gets a different free port', () => {
   const nodes = nodesOf(4, { listeners: 'PLAINTEXT://127.0.0.1:0' });
   const ports = nodes.flatMap(({ listeners }) => [...listeners.broker, ...listeners.controller]);
   assert.equal(ports.length, 7);
@@ -79,7 +79,7 @@ test('ports that are left open are free ones, each for one listener', () => {
   assert.deepEqual(new Set(ports.map(({ port }) => port)), new Set(expected));
 });
 
-test('an odd number of nodes, at most five, vote, and all nodes know them', () => {
+test('the voter count is odd and at most five, and all nodes have the same voter list', () => {
   for (const [nodeCount, voters] of [
     [1, 1],
     [2, 1],
@@ -97,7 +97,7 @@ test('an odd number of nodes, at most five, vote, and all nodes know them', () =
   }
 });
 
-test('nodes take racks in turn, and consumers read in theirs', () => {
+test('racks are assigned round-robin and enable rack-aware fetching', () => {
   const racksOf = (nodes: readonly BrokerConfig[]) => nodes.map(({ rack }) => rack);
   const nodes = nodesOf(5, {}, ['a', ' b']);
   assert.deepEqual(racksOf(nodes), ['a', 'b', 'a', 'b', 'a']);
@@ -110,7 +110,7 @@ test('nodes take racks in turn, and consumers read in theirs', () => {
   assert.throws(() => nodesOf(2, {}, ['a', 'b', 'c']), /3 racks for 2 nodes/);
 });
 
-test('variables that would make all nodes the same are kept from them', () => {
+test("variables for per-node settings are removed from the nodes' environment", () => {
   const variables = {
     PATH: '/bin',
     KAFKA_NUM_PARTITIONS: '3',

@@ -20,10 +20,10 @@ function problem(line: string): string {
     assert.ok(error instanceof BrokerError, String(error));
     return error.message;
   }
-  return assert.fail(`${line} is taken`);
+  return assert.fail(`expected ${line} to be rejected`);
 }
 
-test('a number with a unit, a separator, quotes or a comment is refused with the number to write', () => {
+test('a value with a unit, separators, quotes or a comment is rejected with a suggested fix', () => {
   for (const [line, hint] of [
     ['log.segment.bytes=1GB', 'write 1073741824'],
     ['log.segment.bytes=512 MiB', 'write 536870912'],
@@ -34,7 +34,7 @@ test('a number with a unit, a separator, quotes or a comment is refused with the
     ['log.segment.bytes=1,073,741,824', 'write 1073741824'],
     ['log.segment.bytes=1_073_741_824', 'write 1073741824'],
     ['num.partitions="3"', 'write 3'],
-    ['num.partitions=3 # a few', 'a line of its own'],
+    ['num.partitions=3 # a few', 'a separate line'],
     ['auto.create.topics.enable=yes', 'write true'],
     ['auto.create.topics.enable=off', 'write false'],
   ] as const)
@@ -43,16 +43,16 @@ test('a number with a unit, a separator, quotes or a comment is refused with the
     assert.doesNotMatch(problem(line), /write/, line);
 });
 
-test('texts that are taken as they stand are told when they look like a mistake', () => {
+test('quotes and trailing comments in string values are kept, with a warning', () => {
   const { warnings, logDirs } = read('log.dirs="/data/kafka"\nbroker.rack=a # the first\n');
   assert.deepEqual(warnings, [
     'log.dirs = ""/data/kafka"" (f, line 1): the quotation marks are part of the value, as in Kafka',
-    'broker.rack = "a # the first" (f, line 2): what follows # is part of the value, as in Kafka',
+    'broker.rack = "a # the first" (f, line 2): the text after # is part of the value, as in Kafka',
   ]);
   assert.deepEqual(logDirs, ['/"/data/kafka"']);
 });
 
-test('settings that contradict each other are told with the one that counts', () => {
+test('conflicting settings produce a warning that says which value is used', () => {
   const file = [
     'log.dir=/a',
     'log.dirs=/b',
@@ -65,29 +65,31 @@ test('settings that contradict each other are told with the one that counts', ()
   ].join('\n');
   const config = read(file);
   assert.deepEqual(config.warnings, [
-    'log.dir (f, line 1) has no effect: log.dirs (f, line 2) goes first',
-    'log.retention.hours (f, line 3) has no effect: log.retention.ms (f, line 4) goes first',
-    'num.partitions is set twice (f, line 5; f, line 6); the later one counts',
+    'log.dir (f, line 1) has no effect: log.dirs (f, line 2) takes precedence',
+    'log.retention.hours (f, line 3) has no effect: log.retention.ms (f, line 4) takes precedence',
+    'num.partitions is set twice (f, line 5; f, line 6); the last value is used',
   ]);
   assert.deepEqual([config.logDirs, config.logRetentionMs, config.get('num.partitions')], [['/b'], 1000, 2]);
   assert.deepEqual(read('log.retention.hours=168\nlog.retention.ms=1000\nlog.dirs=/b').warnings, []);
 });
 
-test('settings of Kafka 3 that are gone are told as such', () => {
+test('settings removed in Kafka 4 produce a warning with an explanation', () => {
   assert.deepEqual(read('zookeeper.connect=localhost:2181\ninter.broker.protocol.version=3.5\n').warnings, [
-    'zookeeper.connect (f, line 1) is ignored: Kafka 4 has no such setting, there is no ZooKeeper; this node is a cluster of its own',
-    'inter.broker.protocol.version (f, line 2) is ignored: Kafka 4 has no such setting, the feature metadata.version took its place',
+    'zookeeper.connect (f, line 1) is ignored: it does not exist in Kafka 4 (ZooKeeper is not used; ' +
+      'this node runs a separate KRaft cluster)',
+    'inter.broker.protocol.version (f, line 2) is ignored: it does not exist in Kafka 4 (use the ' +
+      'metadata.version feature instead)',
   ]);
 });
 
-test('a file for ZooKeeper is named as such when it lacks what a node needs', () => {
+test('the error for missing configs points out a ZooKeeper configuration', () => {
   const settings = fileSettings('f', Buffer.from('broker.id=0\nzookeeper.connect=localhost:2181\n'));
   assert.throws(() => new BrokerConfig(settings, { hostName: 'h', workingDirectory: '/' }), {
     message: /process\.roles must be set[^]*with ZooKeeper/,
   });
 });
 
-test('a name that is nearly right is told with the right one, above all when that must be set', () => {
+test('a misspelled name gets a suggestion, which is repeated in the error if the config is required', () => {
   const { warnings } = read('NUM_PARTITIONS=3\nKAFKA_LOG_DIRS=/x\nadvertised.listner=PLAINTEXT://h:1\n');
   assert.deepEqual(
     warnings.map((warning) => warning.replace(/.*did you mean /, '')),
@@ -100,7 +102,7 @@ test('a name that is nearly right is told with the right one, above all when tha
   });
 });
 
-test('a listener prefix that names no listener is reported', () => {
+test('a listener prefix that matches no listener produces a warning', () => {
   assert.deepEqual(read('listener.name.plaintext.max.connections=5').warnings, []);
   for (const listener of ['PLAINTEXT', 'plain'])
     assert.match(

@@ -12,7 +12,7 @@ function open(settings: Record<string, string>): [string, string][] {
 const MAP = 'listener.security.protocol.map';
 const AUTH = 'ssl.client.auth';
 
-test('listeners are open without TLS or SASL, also those for controllers', () => {
+test('PLAINTEXT broker and controller listeners are reported as unauthenticated', () => {
   const listeners = 'CLIENTS://:9092,USERS://:9093,CONTROLLER://:9094';
   const settings = {
     listeners,
@@ -21,12 +21,12 @@ test('listeners are open without TLS or SASL, also those for controllers', () =>
     'controller.quorum.voters': '1@here:9094',
   };
   assert.deepEqual(open(settings), [
-    ['CLIENTS://:9092', `give CLIENTS the protocol SASL_SSL or SSL in ${MAP}`],
-    ['CONTROLLER://:9094', `give CONTROLLER the protocol SASL_SSL or SSL in ${MAP}`],
+    ['CLIENTS://:9092', `map CLIENTS to SASL_SSL or SSL in ${MAP}`],
+    ['CONTROLLER://:9094', `map CONTROLLER to SASL_SSL or SSL in ${MAP}`],
   ]);
 });
 
-test('TLS alone keeps nobody out: clients have to show a certificate, or to have rights', () => {
+test('an SSL listener is reported unless it requires client certificates, or requests them and enforces ACLs', () => {
   const listeners = 'SSL://here:9092';
   const remedy = 'set listener.name.ssl.ssl.client.auth=required';
   assert.deepEqual(open({ listeners }), [['SSL://here:9092', remedy]]);
@@ -39,7 +39,7 @@ test('TLS alone keeps nobody out: clients have to show a certificate, or to have
   assert.equal(open({ listeners, ...generous, [AUTH]: 'requested' }).length, 1);
 });
 
-test('addresses of the loopback interface are told from others and from names', () => {
+test('loopback addresses, other addresses and host names are distinguished', () => {
   for (const host of ['127.0.0.1', '127.1.2.3', '::1', '0:0:0:0:0:0:0:1', '::ffff:127.0.0.1', 'localhost'])
     assert.ok(isLoopback(host), host);
   for (const host of ['', '0.0.0.0', '::', '10.0.0.1', '::11', 'fe80::1', '1', 'here', '127.example.com'])

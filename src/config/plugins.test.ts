@@ -19,7 +19,7 @@ test('a custom principal builder prevents startup with an authorizer, unless the
   }
 });
 
-test("policies are reported without preventing startup, and Kafka's default builder is no plugin", () => {
+test("policies are reported without preventing startup, and Kafka's default principal builder is not reported", () => {
   const { pluginProblems } = developmentConfig(
     {
       ...ACLS,

@@ -20,7 +20,7 @@ function asObject(text: string): Record<string, string> {
   return Object.fromEntries(parseProperties(text, 'test').map(({ key, value }) => [key, value]));
 }
 
-test('every text reads as Java reads it', () => {
+test('parsing matches java.util.Properties', () => {
   assert.ok(golden.length > 30);
   for (const { text, entries } of golden) {
     if (entries === null) assert.throws(() => asObject(text), BrokerError, text);
@@ -28,7 +28,7 @@ test('every text reads as Java reads it', () => {
   }
 });
 
-test('entries keep the number of the line they begin on, and repeated keys all come', () => {
+test('entries record their starting line, and repeated keys are all returned', () => {
   assert.deepEqual(parseProperties('# c\na=1\n\nb=2,\\\n  3\na=4', 'f'), [
     { key: 'a', value: '1', line: 2 },
     { key: 'b', value: '2,3', line: 4 },
@@ -36,19 +36,19 @@ test('entries keep the number of the line they begin on, and repeated keys all c
   ]);
 });
 
-test('a malformed escape names the file and the line', () => {
+test('the error for a malformed escape names the file and the line', () => {
   assert.throws(() => parseProperties('a=b\nc=\\u12', 'server.properties'), {
     code: 'CONFIG_INVALID',
     message: 'server.properties, line 2: \\u must be followed by four hexadecimal digits',
   });
 });
 
-test('a text that ends in a lone backslash ends there', () => {
+test('a lone backslash at the end of the input is ignored', () => {
   assert.deepEqual(asObject('a=b\n\\'), { a: 'b' });
   assert.deepEqual(asObject('\\\n'), {});
 });
 
-test('what is written reads back the same, whatever the keys and values hold', () => {
+test('arbitrary keys and values survive a round trip', () => {
   const text = fc.string({ unit: codePoint, maxLength: 20 });
   const blanks = fc.stringMatching(/^[ \t\f\n\r=:#!\\a]{0,8}$/);
   const entry = fc.tuple(fc.oneof(text, blanks), fc.oneof(text, blanks));
@@ -63,12 +63,12 @@ test('what is written reads back the same, whatever the keys and values hold', (
   );
 });
 
-test('a file is UTF-8, or Latin-1 when it cannot be', () => {
+test('files are decoded as UTF-8, falling back to Latin-1', () => {
   assert.equal(decodePropertiesFile(Buffer.from('a=é😀')), 'a=é😀');
   assert.equal(decodePropertiesFile(Buffer.from('a=é', 'latin1')), 'a=é');
 });
 
-test('byte-order marks are no part of the first key, whatever the encoding', () => {
+test('a byte order mark is not part of the first key in any encoding', () => {
   const text = '\uFEFFa=é';
   const little = Buffer.from(text, 'utf16le');
   const big = Buffer.from(little).swap16();

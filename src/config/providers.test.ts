@@ -37,7 +37,7 @@ function value(text: string, more: Readonly<Record<string, string>> = {}): strin
   return resolveVariables(settings, SOURCES).get('broker.rack')?.text;
 }
 
-test('variables are resolved as Kafka does', () => {
+test('variables are resolved as in Kafka', () => {
   for (const [text, expected] of [
     ['/x/data-${env:HOSTNAME}', '/x/data-vm'],
     ['${env:HOSTNAME}-${env:HOSTNAME}${env:EMPTY}', 'vm-vm'],
@@ -54,7 +54,7 @@ test('variables are resolved as Kafka does', () => {
   assert.equal(resolveVariables(unused, SOURCES).get('broker.rack')?.text, '${env:HOSTNAME}');
 });
 
-test('allowlists hold', () => {
+test('allowlist.pattern and allowed.paths are enforced', () => {
   const pattern = { 'config.providers.env.param.allowlist.pattern': 'KAFKA_.*' };
   assert.equal(value('${env:KAFKA_SECRET}', pattern), 's3cret');
   assert.equal(value('${env:HOSTNAME}', pattern), '${env:HOSTNAME}');
@@ -64,7 +64,7 @@ test('allowlists hold', () => {
     assert.equal(value(`\${file:${path}:x}`, paths), `\${file:${path}:x}`);
 });
 
-test('providers that cannot work stop the start', () => {
+test('a misconfigured provider fails startup', () => {
   const cases: [string, Record<string, string>, RegExp][] = [
     ['x', { 'config.providers.env.class': 'com.example.VaultProvider' }, /VaultProvider.*does not load Java/],
     ['${env:/path:KEY}', {}, /provider env .*no path/],
@@ -77,7 +77,7 @@ test('providers that cannot work stop the start', () => {
     assert.throws(() => value(text, more), { code: 'CONFIG_INVALID', message }, text);
 });
 
-test('what a provider gave is never told', () => {
+test('resolved values never appear in errors or warnings', () => {
   const config = (overrides: Record<string, string>) =>
     developmentConfig({ ...PROVIDERS, ...overrides }, { hostName: 'h', workingDirectory: '/' }, SOURCES);
   const secret = '${dir:/etc/secrets:password}';
@@ -100,7 +100,7 @@ test('what a provider gave is never told', () => {
   assert.ok(!given.warnings.join().includes('s3cret'), given.warnings.join());
 });
 
-test('a password that is written beside a variable is not told either', () => {
+test('a password that mixes a literal secret with a variable is hidden', () => {
   const name = 'listener.name.plaintext.plain.sasl.jaas.config';
   const text = 'Login required user_anna="hunter1" user_ben="${dir:/etc/secrets:password}";';
   const { given } = developmentConfig(
@@ -111,7 +111,7 @@ test('a password that is written beside a variable is not told either', () => {
   assert.equal(given.find((setting) => setting.name === name)?.text, '[hidden]');
 });
 
-test('--port finds the listener behind a variable, and a variable without a value is told', () => {
+test('--port applies to a listener that contains a variable, and an unresolved variable produces a warning', () => {
   const providers = Object.entries(PROVIDERS)
     .map(([name, text]) => `${name}=${text}\n`)
     .join('');
@@ -128,5 +128,5 @@ test('--port finds the listener behind a variable, and a variable without a valu
     { hostName: 'h', workingDirectory: '/' },
     SOURCES,
   );
-  assert.deepEqual(warnings, ['log.dirs (given): ${env:NONE} has no value and stays as it is written']);
+  assert.deepEqual(warnings, ['log.dirs (given): ${env:NONE} has no value and is left unresolved']);
 });

@@ -33,7 +33,7 @@ async function check(file: string, directories: Directories = 'blank'): Promise<
 const FORMATS = 'odradek.auto.format=true\n';
 const servers = (list: string) => `${COMBINED}controller.quorum.bootstrap.servers=${list}\n`;
 
-test('a node whose settings name only itself starts', async () => {
+test('a node whose quorum settings refer only to itself starts', async () => {
   for (const own of [
     '',
     'localhost:9093',
@@ -56,7 +56,7 @@ listeners=PLAINTEXT://:9092
 controller.listener.names=CONTROLLER
 `;
 
-test('without a cluster id startup does not format a member of a cluster, and names the command that does', async () => {
+test('without a cluster id, startup does not format a cluster member and suggests the format command', async () => {
   const [id, both] = [
     /--cluster-id ID", where ID is the same/,
     /--initial-controllers VOTERS", where both values/,
@@ -85,14 +85,14 @@ test('without a cluster id startup does not format a member of a cluster, and na
   }
 });
 
-test('with a cluster id startup formats static voters and brokers, but no controller of a dynamic quorum', async () => {
+test('with a cluster id, startup formats static voters and brokers but not a controller of a dynamic quorum', async () => {
   const formats = `${FORMATS}odradek.cluster.id=c\n`;
   assert.deepEqual(await check(`${COMBINED}controller.quorum.voters=1@a:9093,2@b:9093\n${formats}`), []);
   assert.deepEqual(await check(`${OBSERVER}controller.quorum.bootstrap.servers=a:9093\n${formats}`), []);
   await assert.rejects(check(servers('kafka-1:9093,kafka-2:9093') + formats), /--initial-controllers/);
 });
 
-test('voters and roles that do not fit together are refused', async () => {
+test('inconsistent voters and roles are rejected', async () => {
   for (const [file, expected] of [
     [
       `${COMBINED}controller.quorum.voters=2@b:9093`,
@@ -108,7 +108,7 @@ test('voters and roles that do not fit together are refused', async () => {
     await assert.rejects(check(file), { code: 'CONFIG_INVALID', message: expected }, file);
 });
 
-test('a node with a cluster of its own goes on when its settings name others, and says so', async () => {
+test('a node with a single-node cluster starts with a warning when its settings name other controllers', async () => {
   for (const formats of ['', FORMATS]) {
     const [warning = ''] = await check(servers('localhost:9093,kafka-2:9093') + formats, 'alone');
     assert.match(warning, /^controller\.quorum\.bootstrap\.servers: kafka-2:9093 .* does not join others$/);
@@ -119,12 +119,12 @@ test('a node with a cluster of its own goes on when its settings name others, an
   assert.deepEqual(await check(`${COMBINED}controller.quorum.voters=1@a:9093,2@b:9093\n`, 'alone'), []);
 });
 
-test('a server that is no address is refused', async () => {
+test('a malformed bootstrap server is rejected', async () => {
   for (const bad of ['localhost', 'localhost:', 'h:70000', 'a b:1'])
     await assert.rejects(check(servers(bad)), /is not host:port/, bad);
 });
 
-test('variables of container images describe the same node', () => {
+test('Bitnami variables configure the node id, the voters and the cluster id', () => {
   const bitnami = environmentSettings({
     KAFKA_CFG_NODE_ID: '0',
     KAFKA_CFG_CONTROLLER_QUORUM_VOTERS: '0@kafka:9093',

@@ -12,7 +12,7 @@ controller.listener.names=CONTROLLER\n${line}\n`;
   return new BrokerConfig(fileSettings('f', Buffer.from(file)), { hostName: 'h', workingDirectory: '/' });
 }
 
-test('the rack-aware selector is known by the name of its class, and otherwise the leader is read', () => {
+test('the rack-aware selector is enabled by its class name, and consumers otherwise fetch from the leader', () => {
   const config = read(`replica.selector.class=${PACKAGE}.RackAwareReplicaSelector`);
   assert.equal(readsNearby(config), true);
   assert.deepEqual(config.warnings, []);
@@ -20,7 +20,7 @@ test('the rack-aware selector is known by the name of its class, and otherwise t
     assert.equal(readsNearby(read(line)), false, line);
 });
 
-test('another selector stops the start with one line that says what is allowed', () => {
+test('an unknown selector fails startup with a single line that lists the allowed values', () => {
   for (const [name, problem] of [
     [
       'com.example.Nearest',

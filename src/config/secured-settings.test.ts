@@ -14,7 +14,7 @@ function endpoints({ listeners }: BrokerConfig): string[] {
   return listeners.broker.map(({ securityProtocol, host, port }) => `${securityProtocol} ${host}:${port}`);
 }
 
-test('the listener of the development profile becomes one for certificates and one for passwords', () => {
+test('the development listener is replaced by an SSL and a SASL_SSL listener', () => {
   const config = secured({}, { 'ssl.keystore.location': '/node.pem' });
   assert.deepEqual(endpoints(config), ['SSL 127.0.0.1:9092', 'SASL_SSL 127.0.0.1:9192']);
   assert.equal(config.listeners.interBrokerName, 'SSL');
@@ -27,7 +27,7 @@ test('the listener of the development profile becomes one for certificates and o
   ]);
 });
 
-test('what the user sets counts', () => {
+test('user settings override the secure profile', () => {
   const set = ['listeners=SSL://:9093', 'sasl.enabled.mechanisms=PLAIN', 'ssl.keystore.location=/own.pem'];
   const config = secured({ set, port: '19093' }, { 'ssl.keystore.location': '/node.pem' });
   assert.deepEqual(endpoints(config), ['SSL :19093']);

@@ -17,7 +17,7 @@ function gather(options: { file?: string; environment?: Record<string, string>; 
   };
 }
 
-test('file, environment and flags lie over each other in this order', () => {
+test('flags override the environment, which overrides the file', () => {
   const file = 'a=1\nb=1\nc=1\nlog.dirs=/f\na=2';
   const get = gather({
     file,
@@ -32,14 +32,14 @@ test('file, environment and flags lie over each other in this order', () => {
   assert.equal(get('process.roles'), null);
 });
 
-test('without a file the development profile lies below', () => {
+test('without a file, the development profile is the lowest layer', () => {
   const get = gather({ environment: { KAFKA_NUM_PARTITIONS: '3' } });
   assert.equal(get('process.roles'), 'broker,controller (development profile)');
   assert.equal(get('num.partitions'), '3 (KAFKA_NUM_PARTITIONS)');
   assert.equal(gather({ environment: { KAFKA_BROKER_ID: '5' } })('node.id'), null);
 });
 
-test('flags name their settings', () => {
+test('each flag maps to its setting', () => {
   const get = gather({
     flags: { adminPort: '1', clusterId: 'c', format: true, logFormat: 'json', logLevel: 'warn' },
   });
@@ -50,7 +50,7 @@ test('flags name their settings', () => {
   assert.equal(get('odradek.log.level'), 'warn (--log-level)');
 });
 
-test('--port changes the first listener of clients, and what it advertises where that had the same port', () => {
+test('--port changes the first broker listener, and its advertised endpoint if that had the same port', () => {
   assert.equal(gather({ flags: { port: '1' } })('listeners'), 'PLAINTEXT://127.0.0.1:1 (--port)');
   const listeners =
     'listeners=CONTROLLER://:9093,A://[::1]:9092,B://h:9094\ncontroller.listener.names=controller\n';
@@ -65,7 +65,7 @@ test('--port changes the first listener of clients, and what it advertises where
   assert.equal(gather({ file: '', flags: { port: '1' } })('listeners'), 'PLAINTEXT://:1 (--port)');
 });
 
-test('flags that say nothing are refused', () => {
+test('malformed --port and --set values are rejected', () => {
   for (const port of ['', 'x', '65536', '-1', '1.5']) {
     assert.throws(() => gather({ flags: { port } }), {
       code: 'CONFIG_INVALID',
@@ -80,7 +80,7 @@ test('flags that say nothing are refused', () => {
   }
 });
 
-test('variables are named as in the container images, and those of scripts, JVM and Kubernetes are passed over', () => {
+test('variables follow the container image naming scheme, and script, JVM and Kubernetes variables are ignored', () => {
   const settings = environmentSettings({
     KAFKA_LOG_DIRS: '/x',
     KAFKA_LISTENER_NAME_SASL__SSL_SCRAM___SHA___256_SASL_JAAS_CONFIG: 'j',
@@ -107,7 +107,7 @@ test('variables are named as in the container images, and those of scripts, JVM 
   );
 });
 
-test('the settings of the file that comes with Kafka 4 start a node without a warning', () => {
+test("Kafka 4's sample server.properties loads without warnings", () => {
   const file = `
     process.roles=broker,controller
     node.id=1

@@ -15,7 +15,7 @@ function broker(overrides: Record<string, string> = {}) {
   return developmentConfig(overrides, { hostName: 'h', workingDirectory: '/w' });
 }
 
-test("a topic without configs of its own has Kafka's defaults", () => {
+test("a topic without overrides has Kafka's defaults", () => {
   assert.deepEqual(resolveTopicConfig(broker(), new Map()), {
     segmentBytes: 1_073_741_824,
     segmentMs: 604_800_000,
@@ -43,7 +43,7 @@ test("a topic without configs of its own has Kafka's defaults", () => {
   });
 });
 
-test('the default of every topic config on an untouched broker is the one of the table', () => {
+test('with default broker settings, every topic config has the default from its definition', () => {
   const untouched = broker();
   for (const [name, definition] of Object.entries(topicConfigs)) {
     const typed = topicConfigValue(untouched, new Map(), name as keyof typeof topicConfigs);
@@ -52,7 +52,7 @@ test('the default of every topic config on an untouched broker is the one of the
   }
 });
 
-test("broker settings reach topics in the order of their precedence, and a topic's own win", () => {
+test('topics inherit broker settings by precedence, and topic overrides win', () => {
   const given = broker({
     'log.retention.minutes': '2',
     'log.roll.ms': '7000',
@@ -74,7 +74,7 @@ test("broker settings reach topics in the order of their precedence, and a topic
   assert.equal(resolveTopicConfig(broker({ 'log.flush.interval.ms': '9' }), new Map()).flushMs, 9);
 });
 
-test("compression levels: gzip's -1 is the codec's own default, codecs without levels have none", () => {
+test("the compression level is null for gzip's -1 and for codecs without levels", () => {
   const level = (type: string, more: [string, string][] = []) =>
     resolveTopicConfig(broker(), new Map([['compression.type', type], ...more])).compressionLevel;
   assert.equal(level('gzip'), null);
@@ -83,18 +83,18 @@ test("compression levels: gzip's -1 is the codec's own default, codecs without l
   assert.equal(level('snappy'), null);
 });
 
-test('a small segment for tests goes before segment.bytes', () => {
+test('internal.segment.bytes takes precedence over segment.bytes', () => {
   assert.equal(resolveTopicConfig(broker(), new Map([['internal.segment.bytes', '500']])).segmentBytes, 500);
 });
 
-test('a topic config is checked by name, type and range', () => {
+test('a topic config is validated by name, type and range', () => {
   assert.equal(validateTopicConfig('retention.ms', '-1'), null);
   assert.equal(validateTopicConfig('follower.replication.throttled.replicas', '0:1,1:2'), null);
   assert.equal(validateTopicConfig('follower.replication.throttled.replicas', '*'), null);
   assert.equal(validateTopicConfig('cleanup.policy', 'compact'), null);
   assert.equal(validateTopicConfig('retention.ms', '-2'), 'retention.ms cannot be "-2"; allowed: -1 or more');
-  assert.equal(validateTopicConfig('no.such\n', '1'), 'There is no topic config no.such\\n');
-  assert.equal(validateTopicConfig('constructor', '1'), 'There is no topic config constructor');
+  assert.equal(validateTopicConfig('no.such\n', '1'), 'Unknown topic config no.such\\n');
+  assert.equal(validateTopicConfig('constructor', '1'), 'Unknown topic config constructor');
   assert.equal(validateTopicConfig('retention.ms', null), 'retention.ms needs a value');
   for (const [name, bad] of [
     ['segment.bytes', '1'],
@@ -107,7 +107,7 @@ test('a topic config is checked by name, type and range', () => {
   }
 });
 
-test('configs of a topic are checked together', () => {
+test("a topic's configs are validated against each other", () => {
   assert.equal(validateTopicConfigs(broker(), new Map([['retention.ms', '1']])), null);
   assert.match(validateTopicConfigs(broker(), new Map([['retention.ms', 'x']])) ?? '', /retention.ms/);
   const lags = new Map([
@@ -118,7 +118,7 @@ test('configs of a topic are checked together', () => {
   assert.match(validateTopicConfigs(broker(), new Map([['remote.storage.enable', 'true']])) ?? '', /tiered/);
 });
 
-test('every broker config that a table refers to is there, and every default keeps its own rule', () => {
+test('every referenced broker config exists, and every default satisfies its rule', () => {
   for (const { serverDefaults } of Object.values(topicConfigs)) {
     for (const name of serverDefaults) assert.ok(Object.hasOwn(brokerConfigs, name), name);
   }

@@ -7,7 +7,7 @@ function text(type: ConfigType, input: string): string | null | undefined {
   return parseValue(type, input)?.text;
 }
 
-test('whole numbers keep to the range of their type and lose signs, zeros and blanks', () => {
+test('integers are range-checked and stripped of plus signs, leading zeros and whitespace', () => {
   assert.deepEqual(parseValue('INT', ' +007 '), { value: 7, text: '7' });
   assert.equal(text('INT', '2147483647'), '2147483647');
   assert.equal(text('INT', '2147483648'), undefined);
@@ -18,7 +18,7 @@ test('whole numbers keep to the range of their type and lose signs, zeros and bl
   }
 });
 
-test('a LONG past 2^53 keeps its digits in the text', () => {
+test('a LONG above 2^53 keeps its exact digits in the string form', () => {
   assert.deepEqual(parseValue('LONG', '9223372036854775807'), {
     value: 2 ** 63,
     text: '9223372036854775807',
@@ -28,7 +28,7 @@ test('a LONG past 2^53 keeps its digits in the text', () => {
   assert.equal(text('LONG', '9223372036854775808'), undefined);
 });
 
-test('every LONG comes back as the text it was given as', () => {
+test('every LONG survives a round trip through its string form', () => {
   fc.assert(
     fc.property(
       fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }),
@@ -37,13 +37,13 @@ test('every LONG comes back as the text it was given as', () => {
   );
 });
 
-test('booleans take any case and nothing else', () => {
+test('booleans accept only true and false, in any case', () => {
   assert.deepEqual(parseValue('BOOLEAN', ' TRUE '), { value: true, text: 'true' });
   assert.deepEqual(parseValue('BOOLEAN', 'False'), { value: false, text: 'false' });
   for (const bad of ['yes', '1', '']) assert.equal(parseValue('BOOLEAN', bad), null);
 });
 
-test('doubles are written as Java writes them', () => {
+test('doubles are formatted as in Java', () => {
   const cases: [number, string][] = [
     [0.5, '0.5'],
     [1, '1.0'],
@@ -65,13 +65,13 @@ test('doubles are written as Java writes them', () => {
   for (const bad of ['', 'NaN', 'Infinity', '1,5', '0x1p3']) assert.equal(parseValue('DOUBLE', bad), null);
 });
 
-test('lists are split at commas, without blanks, and never have an empty or a repeated element', () => {
+test('lists are split on commas and trimmed, and empty or duplicate elements are rejected', () => {
   assert.deepEqual(parseValue('LIST', ' a , b,A '), { value: ['a', 'b', 'A'], text: 'a,b,A' });
   assert.deepEqual(parseValue('LIST', '  '), { value: [], text: '' });
   for (const bad of ['a,', ',', 'a,,b', 'a,b, a']) assert.equal(parseValue('LIST', bad), null);
 });
 
-test('a password shows nowhere but where it is asked for', () => {
+test('a password is exposed only by reveal()', () => {
   const typed = parseValue('PASSWORD', 'secret');
   assert.ok(typed?.value instanceof Password);
   assert.equal(typed.value.reveal(), 'secret');
