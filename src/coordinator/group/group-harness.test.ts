@@ -10,7 +10,6 @@ import type { GroupConfig } from './group-config.ts';
 import { GROUP_RECORD_TYPES } from './group-records.ts';
 import { GroupShard } from './group-shard.ts';
 
-/** Settings with round numbers. */
 export const TEST_CONFIG: GroupConfig = {
   offsetMetadataMaxLength: 100,
   offsetsRetentionMs: 7 * 86_400_000,
@@ -30,7 +29,7 @@ export const TEST_CONFIG: GroupConfig = {
   },
 };
 
-/** A batch in the log of a test. */
+/** A batch in the in-memory log. */
 interface LoggedBatch {
   readonly baseOffset: number;
   readonly endOffset: number;
@@ -39,23 +38,25 @@ interface LoggedBatch {
   readonly end: ShardBatch['end'];
 }
 
-/** What becomes of a batch: it is written and committed, written only, refused, or left under way. */
+/**
+ * What the harness does with each batch: append and commit it, append it without committing, fail it, or keep
+ * it in flight.
+ */
 export type Fate = 'commit' | 'write' | 'fail' | 'hold';
 
-/** A shard of groups over a log in memory, in a time that a test moves. */
+/** Runs a group coordinator shard on an in-memory log with a manual clock. */
 export class GroupBench {
   readonly config: GroupConfig;
   readonly log: LoggedBatch[] = [];
-  /** What the shard knows of topics. */
   metadata: MetadataImage = MetadataImage.EMPTY;
-  /** Called with each record as it reaches the log. */
+  /** Called for each record that is appended to the log. */
   onRecord: (record: CoordinatorRecord, offset: number) => void = () => {};
   nowMs = 1_000;
   wallOffsetMs = 1_700_000_000_000;
   fate: Fate = 'commit';
   failure: ErrorCode = ErrorCode.NOT_ENOUGH_REPLICAS;
   shard: Shard<GroupShard>;
-  /** A batch that is under way for as long as the fate is `hold`. */
+  /** The batch kept in flight while `appendMode` is `hold`. */
   #held: ShardBatch | null = null;
   readonly #random: Random;
   readonly #lingerMs: number;
@@ -76,7 +77,7 @@ export class GroupBench {
     return last?.endOffset ?? 0;
   }
 
-  /** Runs an operation and what follows from it. `done` is told the outcome. */
+  /** Runs an operation and processes the resulting batches. */
   write<R>(
     operation: (shard: GroupShard) => CoordinatorResult<R>,
     done: (errorCode: ErrorCode, response: R | null) => void,
@@ -85,7 +86,7 @@ export class GroupBench {
     this.settle();
   }
 
-  /** Lets batches meet their fate until there is nothing to do. */
+  /** Processes pending batches according to `appendMode` until none are left or one is held. */
   settle(): void {
     for (;;) {
       const batch = this.#held ?? this.shard.takeBatch(this.nowMs);
@@ -117,12 +118,12 @@ export class GroupBench {
     if (this.fate === 'commit') this.commit();
   }
 
-  /** Everything written is committed. */
+  /** Commits everything that has been appended. */
   commit(): void {
     this.shard.committed(this.endOffset, this.now);
   }
 
-  /** Lets time pass, with all that is due in it. */
+  /** Advances the clock, firing timers as they become due. */
   advance(durationMs: number): void {
     const endMs = this.nowMs + durationMs;
     for (;;) {
@@ -136,7 +137,7 @@ export class GroupBench {
     this.shard.checkInvariants();
   }
 
-  /** The broker ends, cleanly or not, and another shard is loaded from the log. */
+  /** Simulates a graceful restart or a crash, then loads a new shard from the log. */
   restart(options: { readonly answer: boolean } = { answer: true }): void {
     if (options.answer) this.shard.close(ErrorCode.NOT_COORDINATOR);
     this.#held = null;
@@ -144,7 +145,7 @@ export class GroupBench {
     this.settle();
   }
 
-  /** A shard that knows nothing yet. */
+  /** Creates an empty shard in the loading state. */
   newLoadingShard(): Shard<GroupShard> {
     return new Shard<GroupShard>(
       {

@@ -5,7 +5,7 @@ import { FixedPartitionCount, partitionFor } from './partition-for.ts';
 test('a key has the partition that Kafka gives it', () => {
   assert.equal(partitionFor('', 50), 0);
   assert.equal(partitionFor('readers', 50), 28);
-  // Its hash is the one number without a positive counterpart.
+  // This key hashes to `Integer.MIN_VALUE`.
   assert.equal(partitionFor('polygenelubricants', 50), 0);
 });
 

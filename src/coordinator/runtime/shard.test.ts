@@ -13,7 +13,7 @@ import type { Coordinator, ShardContext } from './coordinator.ts';
 import { partitionFor } from './partition-for.ts';
 import { Shard, type ShardOptions } from './shard.ts';
 
-/** Remembers one number by name. */
+/** A minimal coordinator that stores numbers by name. */
 class Numbers implements Coordinator {
   readonly context: ShardContext;
   readonly values: TimelineMap<string, number>;
@@ -86,7 +86,7 @@ function bench(options: Partial<ShardOptions<Numbers>> = {}) {
   return { shard, outcomes, put, values: () => Object.fromEntries(shard.coordinator.values.view()) };
 }
 
-/** A shard that is loaded from an empty log. */
+/** Creates a shard that has been loaded from an empty log. */
 function activeBench(options: Partial<ShardOptions<Numbers>> = {}) {
   const made = bench(options);
   made.shard.loaded(0, 0, NOW);
@@ -184,7 +184,7 @@ test('a record that cannot be replayed never reaches the log', () => {
   const errors: unknown[] = [];
   const { shard, outcomes, put, values } = activeBench({ onError: (error) => errors.push(error) });
   put('a', 1);
-  // `Numbers` cannot replay a tombstone.
+  // `NumberCoordinator` cannot replay a tombstone.
   const records = [set('b', 2), { ...set('c', 3), value: null }];
   shard.write(
     () => written(records, null),
@@ -357,7 +357,7 @@ test('keys find their partitions as in Java', () => {
   assert.ok(vectors.length > 5);
   for (const { s, absMod50 } of vectors)
     if (absMod50 !== undefined) assert.equal(partitionFor(s, 50), absMod50);
-  // The hash of this text is -2147483648, which has no positive counterpart.
+  // This key hashes to -2147483648, which has no positive int32 counterpart.
   assert.equal(partitionFor('polygenelubricants', 50), 0);
 });
 
@@ -375,7 +375,7 @@ test('nothing is read before all that was loaded is committed, and who sees it b
   const refused = `${ErrorCode.COORDINATOR_LOAD_IN_PROGRESS}:null`;
   for (let offset = 0; offset < 4; offset++) shard.replay(set('a', offset + 1), offset, -1);
   shard.loaded(4, 0, NOW);
-  // Its commit may have been answered before the restart, by a high watermark that was lost.
+  // These records may have been acknowledged before the restart, under a high watermark that was lost.
   assert.equal(read(), refused);
   shard.write(
     ({ values }) => answered(values.get('a') ?? 0),

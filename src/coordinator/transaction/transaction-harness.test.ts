@@ -17,11 +17,11 @@ import { STATE_NAMES } from './transaction.ts';
 const DAY_MS = 86_400_000;
 export const TIMEOUT_MS = 60_000;
 
-/** A shard of transactions over a log in memory, in a time that a test moves. */
+/** Runs a transaction coordinator shard on an in-memory log with a manual clock. */
 export class TransactionBench {
   version = 2;
   nowMs = 1_000;
-  /** False while batches are written and not committed. */
+  /** If false, batches are appended but not committed. */
   commits = true;
   readonly markers: EndedTransaction[] = [];
   readonly #log: { readonly baseOffset: number; readonly records: ShardBatch['records'] }[] = [];
@@ -29,11 +29,11 @@ export class TransactionBench {
   #nextProducerId = 100;
   #shard = this.#load();
 
-  /** Runs an operation; the error code is in its place if it is refused as a whole. */
+  /** Runs an operation and returns its response, or null if it has not completed yet. */
   run<R>(operation: (shard: TransactionShard) => CoordinatorResult<R>): R | null {
     let answer: R | null = null;
     this.#shard.write(operation, this.#now, (errorCode, response) => {
-      // What is not committed in time is answered all the same.
+      // While commits are disabled, an operation can complete only by timing out.
       assert.equal(errorName(errorCode), this.commits ? 'NONE' : 'REQUEST_TIMED_OUT');
       answer = response;
     });
@@ -41,7 +41,7 @@ export class TransactionBench {
     return answer;
   }
 
-  /** `id/epoch`, or the name of the error. */
+  /** Runs InitProducerId and returns `id/epoch` or the error name. */
   init(id: string, expected: ProducerIdentity | null = null, timeoutMs = TIMEOUT_MS): string {
     const ask = (newProducerId: number | null): ProducerAnswer | null =>
       this.run((shard) => shard.initProducerId({ transactionalId: id, timeoutMs, expected, newProducerId }));
@@ -63,12 +63,12 @@ export class TransactionBench {
     return textOf(first?.errorCode === ErrorCode.UNKNOWN_PRODUCER_ID ? ask(this.#nextProducerId++) : first);
   }
 
-  /** All markers that are due are written. */
+  /** Completes all pending marker writes. */
   writeMarkers(): void {
     for (const ended of this.markers.splice(0)) this.run((shard) => shard.markersWritten(ended));
   }
 
-  /** `State id/epoch`. */
+  /** Returns the committed state formatted as `State id/epoch`. */
   stateOf(id: string): string {
     let text = 'unknown';
     this.#shard.read(
@@ -81,7 +81,7 @@ export class TransactionBench {
     return text;
   }
 
-  /** Everything written is committed. */
+  /** Commits everything that has been appended. */
   commit(): void {
     this.#shard.committed(this.#endOffset, this.#now);
   }
@@ -98,7 +98,7 @@ export class TransactionBench {
     this.nowMs = endMs;
   }
 
-  /** Another broker takes over, with what is in the log. */
+  /** Closes the shard and loads a new one from the log. */
   move(): void {
     this.#shard.close(ErrorCode.NOT_COORDINATOR);
     this.markers.length = 0;

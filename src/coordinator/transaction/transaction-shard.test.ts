@@ -95,7 +95,7 @@ test('with a new epoch for each transaction an end without one is answered by st
     for (const [request, answer] of Object.entries(expected)) {
       const bench = new TransactionBench();
       bench.init('t');
-      // The second epoch, in the state that is asked about.
+      // Reach epoch 1 in the state under test.
       if (state === 'Empty') bench.init('t');
       prepare(bench);
       bench.writeMarkers();
@@ -222,7 +222,7 @@ test('the markers are written once the decision is committed, also if nobody wai
 
 const LAST = { producerId: 100, producerEpoch: 32_766 };
 
-/** A coordinator that has loaded an open transaction of producer 100 in this epoch. */
+/** Creates a coordinator that has loaded an open transaction for producer 100 with the given epoch. */
 function benchWithOpenTransaction(producerEpoch: number): TransactionBench {
   const bench = new TransactionBench();
   bench.init('t');

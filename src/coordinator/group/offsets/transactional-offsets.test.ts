@@ -4,7 +4,7 @@ import { ErrorCode, errorName } from '../../../base/errors.ts';
 import { ZERO_UUID } from '../../../base/uuid.ts';
 import { GroupBench } from '../group-harness.test.ts';
 
-/** Commits an offset for partition 0, in the transaction of a producer or in none. */
+/** Commits an offset for partition 0, transactionally if `producerId` is set. */
 function commit(bench: GroupBench, committedOffset: number, producerId: number | null): void {
   const partition = { partitionIndex: 0, committedOffset, committedLeaderEpoch: -1, committedMetadata: '' };
   const member = { generationIdOrMemberEpoch: -1, memberId: '', groupInstanceId: null, retentionTimeMs: -1 };
