@@ -170,7 +170,11 @@ export class GroupBench {
       records.forEach(({ key, value }, i) => {
         const record = GROUP_RECORD_TYPES.decode(key, value);
         assert.ok(record !== null);
-        assert.deepEqual(encodeCoordinatorRecord(record), { key, value }, 'a record reads as it was written');
+        assert.deepEqual(
+          encodeCoordinatorRecord(record),
+          { key, value },
+          'a record must round-trip through its encoding',
+        );
         shard.replay(record, baseOffset + i, producer?.producerId ?? -1);
       });
     }

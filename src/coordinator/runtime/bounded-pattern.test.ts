@@ -5,7 +5,7 @@ import { boundedPattern } from './bounded-pattern.ts';
 
 const BOUNDS = { maxLength: 100, maxProgramSize: 1000 };
 
-test('patterns within the bounds are compiled, whatever signs they have', () => {
+test('patterns within the limits compile, including those with unusual syntax', () => {
   for (const text of [
     '',
     'a.*b|c+',
@@ -22,11 +22,11 @@ test('patterns within the bounds are compiled, whatever signs they have', () => 
   }
 });
 
-test('a pattern that would compile to too much is refused before it is compiled', (t) => {
+test('an oversized pattern is rejected without being compiled', (t) => {
   const compile = t.mock.method(RE2JS, 'compile');
   for (const text of ['(a{1000}){1000}', '((a{0,100}b){100}){100}', '(?:[a-z]{999}|b){999,}'])
-    assert.equal(boundedPattern(text, BOUNDS), 'it compiles to too large a program', text);
+    assert.equal(boundedPattern(text, BOUNDS), 'its compiled program is too large', text);
   assert.equal(compile.mock.callCount(), 0);
-  assert.equal(boundedPattern('a{1000}', BOUNDS), 'it compiles to too large a program');
+  assert.equal(boundedPattern('a{1000}', BOUNDS), 'its compiled program is too large');
   assert.equal(boundedPattern('a'.repeat(101), BOUNDS), 'it has more than 100 characters');
 });

@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FixedPartitionCount, partitionFor } from './partition-for.ts';
 
-test('a key has the partition that Kafka gives it', () => {
+test('keys map to the same partitions as in Kafka', () => {
   assert.equal(partitionFor('', 50), 0);
   assert.equal(partitionFor('readers', 50), 28);
   // This key hashes to `Integer.MIN_VALUE`.
   assert.equal(partitionFor('polygenelubricants', 50), 0);
 });
 
-test('partitions that are added do not move keys; a topic that is created again has a count of its own', () => {
+test('the partition count ignores added partitions but resets when the topic is recreated', () => {
   const count = new FixedPartitionCount();
   assert.equal(count.of(undefined), 0);
   assert.equal(count.of({ id: 'a', partitionCount: 50 }), 50);

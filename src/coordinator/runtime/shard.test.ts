@@ -93,26 +93,26 @@ function activeBench(options: Partial<ShardOptions<Numbers>> = {}) {
   return made;
 }
 
-test('operations of one turn share a batch, see each other at once, and are answered at commit', () => {
+test('operations in one event loop iteration share a batch, apply immediately, and complete on commit', () => {
   const { shard, outcomes, put, values } = activeBench();
   put('a', 1);
   put('b', 2);
   assert.deepEqual(values(), { a: 1, b: 2 });
   const batch = shard.takeBatch(0);
   assert.equal(batch?.records.length, 2);
-  assert.equal(shard.takeBatch(0), null, 'one batch at a time');
+  assert.equal(shard.takeBatch(0), null, 'only one batch may be in flight');
   put('c', 3);
   assert.ok(shard.appended(0));
   assert.deepEqual(outcomes, []);
   shard.committed(1, NOW);
-  assert.deepEqual(outcomes, [], 'a batch is committed as a whole');
+  assert.deepEqual(outcomes, [], 'a partially committed batch must not complete');
   shard.committed(2, NOW);
   assert.deepEqual(outcomes, ['a:0:1', 'b:0:2']);
   assert.equal(shard.takeBatch(0)?.baseOffset, 2);
   shard.checkInvariants();
 });
 
-test('reads see what is committed, also after newer batches were written', () => {
+test('reads see only committed state, even after newer batches are written', () => {
   const { shard, put } = activeBench();
   const read = (): Record<string, number> => {
     let seen = {};
@@ -139,7 +139,7 @@ test('reads see what is committed, also after newer batches were written', () =>
   assert.deepEqual(read(), { a: 2 });
 });
 
-test('a failed append takes back its batch and all behind it, and nothing before', () => {
+test('a failed append rolls back its batch and all later ones, but no earlier ones', () => {
   const { shard, outcomes, put, values } = activeBench();
   put('a', 1);
   shard.takeBatch(0);
@@ -162,7 +162,7 @@ test('a failed append takes back its batch and all behind it, and nothing before
   shard.checkInvariants();
 });
 
-test('only the writers of a rejected batch get its error; the others are told to retry', () => {
+test('only the writers of a rejected batch get its error; other operations get a retriable one', () => {
   const { shard, outcomes, put } = activeBench();
   put('fenced', 1);
   shard.write(
@@ -216,7 +216,7 @@ test('an operation or callback that throws is reported and does not affect the o
   assert.equal(errors.length, 2);
 });
 
-test('an operation without records waits for what it has seen, and for nothing else', () => {
+test('an operation without records waits only until the state it read is committed', () => {
   const { shard, outcomes, put } = activeBench();
   const look = (): void =>
     shard.write(
@@ -235,7 +235,7 @@ test('an operation without records waits for what it has seen, and for nothing e
   assert.deepEqual(outcomes, ['0:seen', 'a:0:1', '0:seen']);
 });
 
-test('a refused operation changes nothing and is answered at once', () => {
+test('a rejected operation writes nothing and completes immediately', () => {
   const { shard, outcomes } = activeBench();
   shard.write(
     () => refused(ErrorCode.UNKNOWN_MEMBER_ID),
@@ -246,7 +246,7 @@ test('a refused operation changes nothing and is answered at once', () => {
   assert.equal(shard.takeBatch(0), null);
 });
 
-test('a batch that is full is followed by another; records that fit none are refused', () => {
+test('a full batch rolls over to a new one, and records too large for any batch are rejected', () => {
   const { shard, outcomes, put } = activeBench();
   for (let i = 0; i < 20; i++) put(`n${i}`, i);
   const sizes: number[] = [];
@@ -269,7 +269,7 @@ test('a batch that is full is followed by another; records that fit none are ref
   assert.equal(shard.coordinator.values.has('x'), false);
 });
 
-test('with a linger a batch waits for company that long; with none each operation has its own', () => {
+test('a batch waits for the linger time, and with zero linger each operation gets its own batch', () => {
   const lingering = activeBench({ lingerMs: 10 });
   lingering.put('a', 1);
   assert.equal(lingering.shard.takeBatch(9), null);
@@ -281,7 +281,7 @@ test('with a linger a batch waits for company that long; with none each operatio
   assert.equal(immediate.shard.takeBatch(0)?.records.length, 1);
 });
 
-test('who waits too long for a commit is told, once, and the record may be committed all the same', () => {
+test('a timed-out operation fails exactly once, and its record may still be committed', () => {
   const { shard, outcomes, put, values } = activeBench();
   put('a', 1, 100);
   shard.takeBatch(100);
@@ -296,7 +296,7 @@ test('who waits too long for a commit is told, once, and the record may be commi
   assert.deepEqual(values(), { a: 1 });
 });
 
-test('a shard that loads, and one that is closed, send clients away', () => {
+test('a loading or closed shard rejects operations', () => {
   const { shard, outcomes, put } = bench();
   put('a', 1);
   shard.replay(set('old', 9), 0, -1);
@@ -314,14 +314,14 @@ test('a shard that loads, and one that is closed, send clients away', () => {
   assert.equal(shard.coordinator.values.get('old'), 9);
 });
 
-test('a batch that lies elsewhere than it was replayed for says that somebody else writes', () => {
+test('an append at an unexpected offset is reported as a concurrent writer', () => {
   const { shard, put } = activeBench();
   put('a', 1);
   shard.takeBatch(0);
   assert.equal(shard.appended(5), false);
 });
 
-test('a deadline does its work within the shard, and none passes once it is closed', () => {
+test('a timer runs its operation in the shard, and no timer fires after the shard is closed', () => {
   const { shard, outcomes } = activeBench();
   const { context } = shard.coordinator;
   const timer = new CallbackTimer(() =>
@@ -350,7 +350,7 @@ test('a deadline does its work within the shard, and none passes once it is clos
   assert.deepEqual(outcomes, ['due']);
 });
 
-test('keys find their partitions as in Java', () => {
+test('partitionFor matches the Java test vectors', () => {
   const vectors = readVectors<{ s: string; absMod50: number }>('hashes.jsonl').filter(
     ({ s }) => s !== undefined,
   );
@@ -361,7 +361,7 @@ test('keys find their partitions as in Java', () => {
   assert.equal(partitionFor('polygenelubricants', 50), 0);
 });
 
-test('nothing is read before all that was loaded is committed, and who sees it by an operation waits for that', () => {
+test('until the loaded records are committed, reads are rejected and operations wait', () => {
   const { shard, outcomes, put } = bench();
   const read = (): string => {
     let found = '';
@@ -397,7 +397,7 @@ test('nothing is read before all that was loaded is committed, and who sees it b
   shard.checkInvariants();
 });
 
-test('within a coordinator what was loaded counts as committed: it is not rolled back', () => {
+test('the coordinator sees loaded records as committed, and they are never rolled back', () => {
   const { shard, put } = bench();
   const { context, values } = shard.coordinator;
   shard.replay(set('a', 1), 0, -1);
@@ -414,7 +414,7 @@ test('within a coordinator what was loaded counts as committed: it is not rolled
   shard.checkInvariants();
 });
 
-test('records that need not be together go into as many batches as they take', () => {
+test('non-atomic records are split across as many batches as needed', () => {
   const { shard, outcomes, values } = activeBench();
   const records = Array.from({ length: 20 }, (_, i) => set('a', i, 'x'.repeat(300)));
   const put = (what: readonly CoordinatorRecord[], make: typeof written): void =>
@@ -437,7 +437,7 @@ test('records that need not be together go into as many batches as they take', (
     assert.equal(
       outcomes.length,
       endOffset === 20 ? 2 : 1,
-      'it is answered when the last of them is committed',
+      'the operation must complete when its last batch is committed',
     );
   }
   assert.deepEqual(outcomes.slice(1), ['20:0']);

@@ -150,7 +150,11 @@ export class TransactionBench {
       records.forEach(({ key, value }, i) => {
         const record = TRANSACTION_RECORD_TYPES.decode(key, value);
         assert.ok(record !== null);
-        assert.deepEqual(encodeCoordinatorRecord(record), { key, value }, 'a record reads as it was written');
+        assert.deepEqual(
+          encodeCoordinatorRecord(record),
+          { key, value },
+          'a record must round-trip through its encoding',
+        );
         shard.replay(record, baseOffset + i, -1);
       });
     }
@@ -160,7 +164,7 @@ export class TransactionBench {
 }
 
 function textOf(answer: ProducerAnswer | null): string {
-  if (answer === null) return 'nothing yet';
+  if (answer === null) return 'pending';
   const { errorCode, producerId, producerEpoch } = answer;
   return errorCode === ErrorCode.NONE ? `${producerId}/${producerEpoch}` : errorName(errorCode);
 }

@@ -8,14 +8,14 @@ const P0 = { producerId: 100, producerEpoch: 0 };
 const P1 = { producerId: 100, producerEpoch: 1 };
 const P2 = { producerId: 100, producerEpoch: 2 };
 
-test('a transaction is decided, marked and complete, in that order', () => {
+test('a transaction is prepared, then its markers are written, then it completes', () => {
   const bench = new TransactionBench();
   assert.equal(bench.init('t'), '100/0');
   assert.equal(bench.add('t', P0, { a: [0, 1] }), 'NONE');
   assert.equal(bench.add('t', P0, { a: [1], b: [7] }), 'NONE');
   bench.commits = false;
-  assert.equal(bench.end('t', P0, true), 'nothing yet');
-  assert.equal(bench.markers.length, 0, 'no marker before the decision is durable');
+  assert.equal(bench.end('t', P0, true), 'pending');
+  assert.equal(bench.markers.length, 0, 'markers must not be written before the decision is durable');
   bench.commits = true;
   bench.commit();
   assert.deepEqual(bench.markers, [
@@ -38,7 +38,7 @@ test('a transaction is decided, marked and complete, in that order', () => {
   assert.equal(bench.add('t', P1, { a: [0] }), 'NONE');
 });
 
-test('clients of the first protocol keep their epoch from transaction to transaction', () => {
+test('with transaction version 0 a producer keeps its epoch across transactions', () => {
   const bench = new TransactionBench();
   bench.version = 0;
   bench.init('t');
@@ -55,7 +55,7 @@ test('clients of the first protocol keep their epoch from transaction to transac
   assert.equal(bench.end('u', P0, true), 'INVALID_PRODUCER_ID_MAPPING');
 });
 
-test('with a new epoch for each transaction an end without one is answered by state and epoch', () => {
+test('with transaction version 2, the result of EndTxn without an open transaction depends on the state and epoch', () => {
   const table: [string, (bench: TransactionBench) => void, Record<string, string>][] = [
     [
       'Empty',
@@ -106,7 +106,7 @@ test('with a new epoch for each transaction an end without one is answered by st
   }
 });
 
-test('a new producer fences the old one, whose open transaction is aborted first', () => {
+test('a new producer fences the old one after aborting its open transaction', () => {
   const bench = new TransactionBench();
   bench.init('t');
   bench.add('t', P0, { a: [0] });
@@ -120,7 +120,7 @@ test('a new producer fences the old one, whose open transaction is aborted first
   assert.equal(bench.add('t', P2, { a: [0] }), 'NONE');
 });
 
-test('a fenced producer does not become the double of one that keeps its epoch', () => {
+test('a fenced producer cannot obtain the epoch of a successor that uses the old protocol', () => {
   const bench = new TransactionBench();
   bench.init('t');
   bench.add('t', P0, { a: [0] });
@@ -135,17 +135,17 @@ test('a fenced producer does not become the double of one that keeps its epoch',
   }
 });
 
-test('a producer that names itself goes on, a retry gets the same answer, and a fenced one is told', () => {
+test('InitProducerId with the current epoch bumps it, a retry gets the same response, and a stale producer is fenced', () => {
   const bench = new TransactionBench();
   bench.init('t');
   assert.equal(bench.init('t', P0), '100/1');
-  assert.equal(bench.init('t', P0), '100/1', 'the first answer was lost');
+  assert.equal(bench.init('t', P0), '100/1', 'a retry after a lost response');
   assert.equal(bench.init('t'), '100/2');
   assert.equal(bench.init('t', P1), 'PRODUCER_FENCED');
   assert.equal(bench.init('t', { producerId: 7, producerEpoch: 0 }), 'PRODUCER_FENCED');
 });
 
-test('a producer whose epochs are used up gets another id', () => {
+test('a producer that exhausts its epochs gets a new producer id', () => {
   const bench = new TransactionBench();
   for (let epoch = 0; epoch < 0x7ffe; epoch++) bench.init('t');
   assert.equal(bench.init('t'), '100/32766');
@@ -159,7 +159,7 @@ test('a producer whose epochs are used up gets another id', () => {
   assert.equal(bench.add('t', { producerId: 101, producerEpoch: 0 }, { a: [0] }), 'NONE');
 });
 
-test('a transaction that is open for too long is aborted and its producer fenced', () => {
+test('a timed-out transaction is aborted and its producer is fenced', () => {
   const bench = new TransactionBench();
   bench.init('t');
   bench.add('t', P0, { a: [0] });
@@ -175,7 +175,7 @@ test('a transaction that is open for too long is aborted and its producer fenced
   assert.equal(bench.add('t', P0, { a: [0] }), 'PRODUCER_FENCED');
 });
 
-test('another coordinator writes the markers of what was decided, and aborts what stays open', () => {
+test('a new coordinator writes the markers of prepared transactions and times out open ones', () => {
   const bench = new TransactionBench();
   for (const id of ['decided', 'open']) bench.init(id);
   bench.add('decided', P0, { a: [0] });
@@ -192,7 +192,7 @@ test('another coordinator writes the markers of what was decided, and aborts wha
   assert.equal(bench.markers[0]?.transactionalId, 'open');
 });
 
-test('a transactional id is forgotten when it was not used for a week', () => {
+test('a transactional id expires after a week of inactivity', () => {
   const bench = new TransactionBench();
   bench.init('t');
   bench.advance(6 * 86_400_000);
@@ -202,12 +202,12 @@ test('a transactional id is forgotten when it was not used for a week', () => {
   assert.equal(bench.init('t'), '101/0');
 });
 
-test('the markers are written once the decision is committed, also if nobody waits for that any more', () => {
+test('markers are written once the decision is committed, even if the request has timed out', () => {
   const bench = new TransactionBench();
   bench.init('t');
   bench.add('t', P0, { a: [0] });
   bench.commits = false;
-  assert.equal(bench.end('t', P0, true), 'nothing yet');
+  assert.equal(bench.end('t', P0, true), 'pending');
   bench.advance(12_000);
   assert.equal(bench.markers.length, 0);
   bench.commits = true;
@@ -260,7 +260,7 @@ test('a producer that reinitializes after a timeout in its last epoch gets a new
   assert.equal(bench.init('t', LAST), '101/0', 'a retry');
 });
 
-test('a log with a transaction open in the highest epoch loads, and the transaction can end', () => {
+test('a transaction that is open at the maximum epoch can be loaded and ended', () => {
   const timedOut = benchWithOpenTransaction(32_767);
   timedOut.advance(2 * TIMEOUT_MS);
   const [marker] = timedOut.markers;
@@ -274,7 +274,7 @@ test('a log with a transaction open in the highest epoch loads, and the transact
   assert.equal(committed.stateOf('t'), 'CompleteCommit 101/0');
 });
 
-test('a repeated completion does not complete the next transaction of the same epoch', () => {
+test('a duplicate marker completion does not complete the next transaction with the same epoch', () => {
   const bench = new TransactionBench();
   bench.version = 1;
   bench.init('t');

@@ -43,7 +43,7 @@ function withOffsets(): GroupBench {
   return bench;
 }
 
-test('a topic takes its offsets with it, though their tombstones fill more than a batch, in short steps', () => {
+test('the offsets of a deleted topic are removed in steps when their tombstones exceed one batch', () => {
   const bench = withOffsets();
   const { offsets } = bench.shard.coordinator.state;
   assert.equal(offsets.size, GROUPS * (PARTITIONS + 1));
@@ -51,14 +51,14 @@ test('a topic takes its offsets with it, though their tombstones fill more than 
     (shard) => shard.topicsDeleted(['gone']),
     (errorCode) => assert.equal(errorCode, ErrorCode.NONE),
   );
-  assert.ok(offsets.size > GROUPS, 'one step does not do everything');
+  assert.ok(offsets.size > GROUPS, 'the cleanup must take more than one step');
   bench.advance(10);
   assert.equal(offsets.size, GROUPS);
   bench.restart();
   assert.equal(bench.shard.coordinator.state.offsets.size, GROUPS);
 });
 
-test('what is committed of a new topic of the name, while those of the old one go, stays', () => {
+test('offsets committed for a recreated topic survive the cleanup of the deleted topic', () => {
   const bench = withOffsets();
   bench.write(
     (shard) => shard.topicsDeleted(['gone']),
@@ -69,7 +69,7 @@ test('what is committed of a new topic of the name, while those of the old one g
   assert.equal(bench.shard.coordinator.state.offsets.size, 2 * GROUPS);
 });
 
-test('offsets expire, however many, in steps and batches of bounded size', () => {
+test('a large number of offsets expire in bounded steps and batches', () => {
   const bench = withOffsets();
   bench.advance(8 * 86_400_000);
   const { groups, offsets } = bench.shard.coordinator.state;

@@ -26,7 +26,7 @@ function store(): OffsetStore {
   return new OffsetStore(new Timeline());
 }
 
-test('an offset of a transaction counts once that is committed, and never when it is aborted', () => {
+test('a transactional offset takes effect on commit and is discarded on abort', () => {
   const offsets = store();
   offsets.putPending(7, KEY, offset(5, 1));
   offsets.putPending(8, OTHER, offset(6, 2));
@@ -41,7 +41,7 @@ test('an offset of a transaction counts once that is committed, and never when i
   offsets.checkInvariants();
 });
 
-test('a commit whose record lies behind that of a transaction stays when the transaction ends', () => {
+test('a later offset commit is not overwritten when an earlier transaction commits', () => {
   const offsets = store();
   offsets.putPending(7, KEY, offset(5, 10));
   offsets.put(KEY, offset(9, 11));
@@ -49,7 +49,7 @@ test('a commit whose record lies behind that of a transaction stays when the tra
   assert.equal(offsets.get(KEY)?.committedOffset, 9);
 });
 
-test('two transactions may have an offset pending at one place; it is stable when both have ended', () => {
+test('an offset with two pending transactions is unstable until both have ended', () => {
   const offsets = store();
   offsets.putPending(7, KEY, offset(5, 1));
   offsets.putPending(8, KEY, offset(6, 2));
@@ -60,7 +60,7 @@ test('two transactions may have an offset pending at one place; it is stable whe
   assert.equal(offsets.get(KEY)?.committedOffset, 6, 'the later record wins');
 });
 
-test('a tombstone takes what is pending along', () => {
+test('a tombstone also removes pending offsets', () => {
   const offsets = store();
   offsets.put(KEY, offset(1));
   offsets.putPending(7, KEY, offset(5, 1));
@@ -71,7 +71,7 @@ test('a tombstone takes what is pending along', () => {
   offsets.checkInvariants();
 });
 
-test('a snapshot brings back what was there, pending offsets too', () => {
+test('a rollback restores committed and pending offsets', () => {
   const timeline = new Timeline();
   const offsets = new OffsetStore(timeline);
   offsets.put(KEY, offset(1));
@@ -87,7 +87,7 @@ test('a snapshot brings back what was there, pending offsets too', () => {
   offsets.checkInvariants();
 });
 
-test('a log with transactional commits, as Apache Kafka writes them, is loaded with what their markers say', () => {
+test("loading a log with transactional commits in Apache Kafka's format applies their markers", () => {
   const bench = new GroupBench();
   const { shard } = bench;
   const loading = bench.newLoadingShard();
@@ -114,11 +114,11 @@ test('a log with transactional commits, as Apache Kafka writes them, is loaded w
         told.push(`${committedOffset}/${errorCode}`);
     },
   );
-  assert.deepEqual(told, ['5/0', '-1/0', '-1/88'], 'an open transaction is unstable');
+  assert.deepEqual(told, ['5/0', '-1/0', '-1/88'], 'an offset in an open transaction is unstable');
   shard.close(16);
 });
 
-test('stable offsets are told in slices, and are all as they were when somebody asked', () => {
+test('stable offsets are returned in slices from a snapshot taken at request time', () => {
   const count = 5_000;
   const bench = new GroupBench();
   const { coordinator } = bench.shard;
@@ -128,8 +128,8 @@ test('stable offsets are told in slices, and are all as they were when somebody 
   const named = [{ name: 't', topicId: offset(0).topicId, partitionIndexes }];
   for (const topics of [null, named]) {
     const request = { groupId: 'g', memberId: null, memberEpoch: -1, topics };
-    const slices = coordinator.fetchStableOffsets(request).response ?? assert.fail('it is answered');
-    assert.equal(slices.next().done, false, 'there is more than one slice');
+    const slices = coordinator.fetchStableOffsets(request).response ?? assert.fail('expected a response');
+    assert.equal(slices.next().done, false, 'expected more than one slice');
     for (let partition = 0; partition < count; partition++) {
       const key = { ...KEY, partition };
       coordinator.replay(offsetCommitRecord(key, offset(6)), count, 7);

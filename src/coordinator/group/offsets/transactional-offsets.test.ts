@@ -35,7 +35,7 @@ function offsetOf(bench: GroupBench): number | undefined {
   return bench.shard.coordinator.state.offsets.get(key)?.committedOffset;
 }
 
-test('an offset counts once its transaction is committed, also for the coordinator after this one', () => {
+test('a transactional offset takes effect when its transaction commits, even across a restart', () => {
   const bench = new GroupBench();
   commit(bench, 1, null);
   commit(bench, 2, 7);
@@ -48,7 +48,7 @@ test('an offset counts once its transaction is committed, also for the coordinat
   assert.equal(offsetOf(bench), 2);
 });
 
-test('transactions of several producers end each for itself, and an abort leaves what was', () => {
+test('transactions of different producers end independently, and an abort keeps the previous offset', () => {
   const bench = new GroupBench();
   commit(bench, 1, null);
   commit(bench, 2, 7);
@@ -58,7 +58,7 @@ test('transactions of several producers end each for itself, and an abort leaves
   end(bench, 7, false);
   assert.equal(offsetOf(bench), 4);
   end(bench, 8, true);
-  assert.equal(offsetOf(bench), 4, 'what was committed later stays');
+  assert.equal(offsetOf(bench), 4, 'the later commit wins');
   commit(bench, 5, 8);
   end(bench, 8, true);
   bench.restart();
