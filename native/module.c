@@ -1,4 +1,4 @@
-// The module's entry point and helpers for Node-API.
+// Module entry point and Node-API helpers.
 #include "addon.h"
 
 bool addon_pending(napi_env env) {

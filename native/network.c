@@ -1,4 +1,4 @@
-// Functions that src/io/node/addon/network.ts calls; binding.ts describes them.
+// JS bindings for the reactor. Called by src/io/node/addon/network.ts and documented in binding.ts.
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <stdio.h>
@@ -21,7 +21,7 @@ static struct bytes shared_bytes(napi_env env, napi_value shared, uint32_t index
   return (struct bytes){NULL, 0};
 }
 
-// Uses the memory that JS has allocated. False with an exception pending.
+// Points the reactor at the shared memory allocated by JS. Throws and returns false on failure.
 static bool attach(struct reactor *reactor, napi_env env, napi_value shared) {
   reactor->receive = shared_bytes(env, shared, SHARED_RECEIVE);
   reactor->arena = shared_bytes(env, shared, SHARED_ARENA);
@@ -79,7 +79,7 @@ static napi_value network_open(napi_env env, napi_callback_info info) {
   return handle;
 }
 
-// The reactor of an open handle; NULL with an exception pending.
+// Returns the reactor for a handle. Throws and returns NULL if it has been shut down.
 static struct reactor *reactor_of(napi_env env, napi_value handle) {
   struct reactor *reactor = addon_external(env, handle);
   if (reactor && !reactor->shut) return reactor;
@@ -109,7 +109,7 @@ static napi_value network_add_budget(napi_env env, napi_callback_info info) {
   return addon_make_number(env, reactor->budget_count++);
 }
 
-// Reads maxFrameBytes, sendBufferBytes, receiveBufferBytes, budget.
+// Parses the arguments maxFrameBytes, sendBufferBytes, receiveBufferBytes and budget.
 static bool read_limits(napi_env env, struct reactor *reactor, const napi_value *values, struct limits *limits) {
   limits->max_frame_bytes = (uint32_t)addon_integer(env, values[0]);
   limits->send_buffer_bytes = (int)addon_integer(env, values[1]);
@@ -238,8 +238,7 @@ static napi_value network_flush(napi_env env, napi_callback_info info) {
   return addon_make_number(env, reactor->result_count);
 }
 
-// networkAdopt(handle, buffer) -> index in the pool, where JS puts the buffer; -1 if the pool does not need
-// it
+// networkAdopt(handle, buffer) -> the pool index at which JS must store the buffer, or -1 if not adopted
 static napi_value network_adopt(napi_env env, napi_callback_info info) {
   napi_value arguments[2];
   if (!addon_arguments(env, info, arguments, 2)) return NULL;

@@ -1,4 +1,4 @@
-// The reactor's iteration, and the states of connections. See reactor.h.
+// The reactor loop and connection state transitions. See reactor.h.
 #include "reactor.h"
 
 #include <sys/epoll.h>
@@ -14,7 +14,7 @@ struct connection *connection_at(struct reactor *reactor, double slot, double ge
   return connection;
 }
 
-// Allocates a slot for a connection; false if out of memory.
+// Allocates a connection slot. Returns false if out of memory.
 static bool slot_take(struct reactor *reactor, uint32_t *slot) {
   if (reactor->free_count > 0) {
     *slot = reactor->free_slots[--reactor->free_count];
@@ -48,7 +48,7 @@ struct connection *connection_new(struct reactor *reactor, int fd, const struct 
   for (size_t i = 0; i < COUNT_OF(links); i++) link_init(links[i]);
   connection->fd = fd;
   connection->slot = slot;
-  // Fits into a small integer of V8, and into the epoll data beside the slot.
+  // Masked to fit in a V8 small integer and, together with the slot, in the epoll data.
   connection->generation = reactor->generations[slot] = (reactor->generations[slot] + 1) & GENERATION_BITS;
   connection->listener = listener;
   connection->limits = *limits;
@@ -75,7 +75,7 @@ void connection_close(struct reactor *reactor, struct connection *connection, en
   connection->reason = (uint8_t)reason;
   connection->error = error;
   hub_watch(&reactor->hub, EPOLL_CTL_DEL, connection->fd, 0, 0);
-  // A reset discards the data that the kernel still holds, which may be page cache pages of a revoked range.
+  // A reset discards data still queued in the kernel, which may reference pages of a revoked range.
   socket_close(connection->fd, reason);
   connection_drop_received(reactor, connection);
   connection_drop_unsent(reactor, connection);
@@ -150,7 +150,7 @@ void connection_progress(struct reactor *reactor, struct connection *connection)
   connection->ranges_done = 0;
 }
 
-// Closes connections whose deadline has passed. The list is short: it contains only draining connections.
+// Timer handler. The deadline list holds only draining connections, so a linear scan is cheap.
 static void tick(struct reactor *reactor) {
   reactor->ticking = false;
   if (reactor->accept_paused) listeners_resume(reactor);
@@ -179,7 +179,7 @@ static void on_connection_event(struct reactor *reactor, struct connection *conn
   if (events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) connection->readable = connection->hung_up = true;
   if (events & (EPOLLERR | EPOLLHUP)) connection->writable = true;
   if (events & EPOLLERR && connection->credits <= 0) {
-    // Without credits nothing is read from the socket, so the error would not be noticed.
+    // A connection without credits is never read, so the error would otherwise go unnoticed.
     connection_close(reactor, connection, CLOSE_RESET, ECONNRESET);
     return;
   }
@@ -213,7 +213,7 @@ bool connection_has_work(const struct connection *connection) {
   return connection->readable || connection->backlog || assembly_whole(&connection->assembly);
 }
 
-// Serves one connection within its share. A connection with more work goes to the end of the list.
+// Services a connection up to its quantum and requeues it if it has more work.
 static void run_connection(struct reactor *reactor, struct connection *connection) {
   link_remove(&connection->ready);
   if (connection->first && !connection_send(reactor, connection)) return;
@@ -222,7 +222,7 @@ static void run_connection(struct reactor *reactor, struct connection *connectio
   if (connection_has_work(connection)) connection_ready(reactor, connection);
 }
 
-// Serves each connection of a list once.
+// Services each connection in the list once.
 static void run_list(struct reactor *reactor, const struct link *list) {
   uint32_t count = 0;
   for (struct link *link = list->next; link != list; link = link->next) count++;
@@ -239,16 +239,16 @@ static void take_warmed(struct reactor *reactor) {
   }
 }
 
-// Takes new events and completed reads. The events come first: they include the one by which a thread reports
-// completed work.
+// Polls for socket events, then for completed prefetches. The order matters because polling consumes the
+// wakeup that signals a completion.
 static void look_around(struct reactor *reactor) {
   take_events(reactor);
   take_warmed(reactor);
 }
 
-// Serves bulk connections: each one once if no interactive connection is active; otherwise piece by piece
-// until an interactive connection has work. Bulk connections get at least as much time as the interactive
-// ones took in this iteration, so that many small requests do not starve them.
+// Services bulk connections. If no interactive connection is active, each is serviced once; otherwise they
+// send chunk by chunk until an interactive connection has work. To avoid starvation, bulk connections get as
+// much time as the interactive ones took in this iteration, up to SEND_QUANTUM_MS.
 static void run_bulk(struct reactor *reactor, double others_took_ms) {
   if (!reactor_has_others(reactor)) {
     run_list(reactor, &reactor->bulk);
@@ -270,7 +270,8 @@ static void connection_free(struct reactor *reactor, struct connection *connecti
   hub_unhold(&reactor->hub);
 }
 
-// Adds closed connections to the event table; they are freed after JS has seen it. Returns how many fitted.
+// Adds closed connections to the event table and returns how many fit. They are freed after JS has processed
+// the table.
 static uint32_t report_closed(struct reactor *reactor) {
   uint32_t count = 0;
   for (struct link *link = reactor->closed.next; link != &reactor->closed; link = link->next, count++) {
@@ -302,7 +303,7 @@ void reactor_rearm(struct reactor *reactor) {
   if (ready || !link_alone(&reactor->closed)) hub_wake(&reactor->hub);
 }
 
-// Starts an empty table for JS, and new shares.
+// Clears the frame and event tables and resets the I/O allowances.
 static void begin_round(struct reactor *reactor) {
   reactor->round++;
   reactor->frame_count = reactor->event_count = reactor->receive_used = reactor->large_frames = 0;
@@ -310,13 +311,13 @@ static void begin_round(struct reactor *reactor) {
   reactor->send_left = SEND_TURN_BYTES;
 }
 
-// Passes frames and events to JS. False if JS has shut down the reactor.
+// Delivers frames and events to JS. Returns false if JS shut down the reactor.
 static bool end_round(struct reactor *reactor) {
   uint32_t closed = report_closed(reactor);
   if (reactor->frame_count + reactor->event_count > 0 || reactor->budgets_changed) call_js(reactor);
   reactor->budgets_changed = false;
   if (reactor->shut) return false;
-  reactor->send_left = SEND_TURN_BYTES;  // for all flushes until the next iteration
+  reactor->send_left = SEND_TURN_BYTES;  // shared by all flushes until the next iteration
   frames_recycle(reactor);
   free_reported(reactor, closed);
   return true;
@@ -329,8 +330,8 @@ static void turn(struct hub *hub) {
   begin_round(reactor);
   look_around(reactor);
   run_list(reactor, &reactor->ready);
-  // Hundreds of large requests take many iterations, and small requests do not wait for them. At least one
-  // large request makes progress in each.
+  // Large requests can take many iterations, so small requests are serviced first. Top up the allowance so
+  // that at least one large request makes progress in every iteration.
   if (reactor->receive_left < RECEIVE_SHARE_BYTES) reactor->receive_left = RECEIVE_SHARE_BYTES;
   run_list(reactor, &reactor->large_requests);
   bool open = end_round(reactor);

@@ -7,7 +7,7 @@
 #include "addon.h"
 
 enum walk_status { WALK_OK, WALK_CORRUPT, WALK_OVERFLOW };
-// Fields of the shared result; walk-result of compute.ts has the same order.
+// Fields of the result array. Must match the order in compute.ts.
 enum { RESULT_STATUS, RESULT_COUNT, RESULT_MAX, RESULT_MAX_OFFSET, RESULT_MIN, RESULT_SEQUENTIAL, RESULT_NULL_KEY, RESULT_FIELDS };
 #define MAX_SAFE_INTEGER INT64_C(0x1fffffffffffff)
 
@@ -21,7 +21,7 @@ struct record {
   bool null_key;
 };
 
-// Reads an unsigned varint of at most `max_bytes` bytes. Like Kafka, ignores bits that exceed the type.
+// Reads an unsigned varint of at most `max_bytes` bytes. As in Kafka, overflowing bits are ignored.
 static bool read_unsigned(struct cursor *cursor, int max_bytes, uint64_t *value) {
   uint64_t result = 0;
   for (int i = 0; i < max_bytes && cursor->at < cursor->end; i++) {
@@ -69,11 +69,11 @@ static bool walk_headers(struct cursor *cursor) {
   return true;
 }
 
-// Reads one record and moves past it. False if it is malformed.
+// Reads one record and advances the cursor. Returns false if the record is malformed.
 static bool walk_record(struct cursor *cursor, struct record *record) {
   int32_t length;
   if (!read_varint(cursor, &length) || length < 1 || length > cursor->end - cursor->at) return false;
-  struct cursor body = {cursor->at + 1, cursor->at + length};  // skips the attributes, which are unused
+  struct cursor body = {cursor->at + 1, cursor->at + length};  // skip the unused attributes byte
   if (!read_varlong(&body, &record->timestamp_delta) || !read_varint(&body, &record->offset_delta)) return false;
   if (!read_varint(&body, &length)) return false;
   record->null_key = length < 0;

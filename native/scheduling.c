@@ -9,10 +9,10 @@
 
 int thread_yields(int thread, int niceness) {
   const struct sched_param none = {0};
-  // On Linux both calls affect only the given thread. The system call is used directly because not every C
-  // library passes it on.
+  // On Linux both calls affect only the specified thread. The scheduler is set with a raw system call because
+  // not every libc implements the wrapper.
   if (setpriority(PRIO_PROCESS, (id_t)thread, niceness) < 0) return -errno;
-  // Without SCHED_BATCH, a woken thread may preempt the thread that woke it while another processor is idle.
+  // Without SCHED_BATCH, a waking thread may preempt its waker even though another CPU is idle.
   return syscall(SYS_sched_setscheduler, thread, SCHED_BATCH, &none) < 0 ? -errno : 0;
 }
 
