@@ -22,14 +22,17 @@ test('an unknown assignor fails startup with a suggestion', () => {
   for (const [line, problem] of [
     [
       'group.consumer.assignors=uniform,rang',
-      /no assignor rang \(did you mean range\?\).*allowed: uniform, range/,
+      /unknown assignor rang \(did you mean range\?\).*allowed: uniform, range/,
     ],
-    ['group.consumer.assignors=com.example.RackAssignor', /no assignor com\.example\.RackAssignor, and/],
+    [
+      'group.consumer.assignors=com.example.RackAssignor',
+      /unknown assignor com\.example\.RackAssignor; Odradek/,
+    ],
     [
       'group.consumer.assignors=org.apache.kafka.coordinator.group.assignor.UniformAssigner',
       /did you mean org\.apache\.kafka\.coordinator\.group\.assignor\.UniformAssignor\?/,
     ],
-    ['group.share.assignors=uniform', /no assignor uniform, and.*allowed: simple/],
+    ['group.share.assignors=uniform', /unknown assignor uniform; Odradek.*allowed: simple/],
   ] as const)
     assert.throws(() => read(line), problem);
 });

@@ -151,9 +151,9 @@ test('data directories are resolved to absolute paths and must be distinct', () 
   assert.deepEqual(config({ 'log.dir': '/one' }).logDirs, ['/one']);
   assert.deepEqual(config({ 'log.dir': '/one', 'log.dirs': '/two' }).logDirs, ['/two']);
   assert.equal(config({ 'metadata.log.dir': 'm' }).metadataLogDir, '/work/m');
-  assert.match(problems(() => config({ 'log.dirs': 'a,./a' })).join(), /is there twice/);
+  assert.match(problems(() => config({ 'log.dirs': 'a,./a' })).join(), /is listed more than once/);
   assert.deepEqual(config({ 'log.dirs': '/a,/b, /a' }).logDirs, ['/a', '/b']);
-  assert.match(problems(() => config({ 'log.dirs': '' })).join(), /a list that is not empty/);
+  assert.match(problems(() => config({ 'log.dirs': '' })).join(), /a non-empty list/);
 });
 
 test('listeners are advertised unchanged, with the host name replacing an empty host', () => {
@@ -197,31 +197,31 @@ test('a controller listener defaults to PLAINTEXT but must appear in an explicit
   const lines = problems(() =>
     config({ listeners, 'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT' }),
   );
-  assert.match(lines.join(), /no protocol for the listener CONTROLLER/);
+  assert.match(lines.join(), /no security protocol is defined for listener CONTROLLER/);
 });
 
 test('invalid listener configurations are rejected', () => {
   const cases: [Record<string, string>, RegExp][] = [
-    [{ listeners: 'PLAINTEXT://h:1,PLAINTEXT://h:2' }, /PLAINTEXT is there twice/],
-    [{ listeners: 'PLAINTEXT://h:1,SSL://h:1' }, /cannot both have port 1/],
+    [{ listeners: 'PLAINTEXT://h:1,PLAINTEXT://h:2' }, /duplicate listener name PLAINTEXT/],
+    [{ listeners: 'PLAINTEXT://h:1,SSL://h:1' }, /cannot both use port 1/],
     [{ listeners: 'h:1' }, /"h:1" is not an endpoint; allowed: NAME:\/\/host:port/],
-    [{ listeners: '' }, /a list that is not empty/],
-    [{ listeners: 'CONTROLLER://h:1' }, /needs a listener/],
+    [{ listeners: '' }, /a non-empty list/],
+    [{ listeners: 'CONTROLLER://h:1' }, /needs at least one listener/],
     [
       { listeners: 'PLAINTEXT://0.0.0.0:1' },
-      /advertised.listeners is not set; nobody can connect to PLAINTEXT:\/\/0.0.0.0:1/,
+      /advertised.listeners is not set; clients cannot connect to PLAINTEXT:\/\/0.0.0.0:1/,
     ],
-    [{ 'advertised.listeners': 'PLAINTEXT://0.0.0.0:9092' }, /nobody can connect/],
-    [{ 'advertised.listeners': 'PLAINTEXT://[::]:9092' }, /nobody can connect/],
+    [{ 'advertised.listeners': 'PLAINTEXT://0.0.0.0:9092' }, /clients cannot connect/],
+    [{ 'advertised.listeners': 'PLAINTEXT://[::]:9092' }, /clients cannot connect/],
     [{ 'advertised.listeners': 'OTHER://h:9092' }, /not in listeners/],
-    [{ 'advertised.listeners': 'PLAINTEXT://h:1,PLAINTEXT://h:2' }, /is there twice/],
-    [{ listeners: 'OTHER://h:1' }, /no protocol for the listener OTHER/],
+    [{ 'advertised.listeners': 'PLAINTEXT://h:1,PLAINTEXT://h:2' }, /duplicate listener name/],
+    [{ listeners: 'OTHER://h:1' }, /no security protocol is defined for listener OTHER/],
     [
       { listeners: 'PLAINTEXT://h:1,CONTROLLER://h:2', 'advertised.listeners': 'CONTROLLER://h:2' },
-      /none of the listeners/,
+      /at least one broker listener must be advertised/,
     ],
     [{ listeners: 'PLAINTEXT://h:1,A://h:2', 'controller.listener.names': 'A,B' }, /B is not in listeners/],
-    [{ 'inter.broker.listener.name': 'OTHER' }, /OTHER, which is not advertised; allowed: PLAINTEXT/],
+    [{ 'inter.broker.listener.name': 'OTHER' }, /OTHER is not advertised; allowed: PLAINTEXT/],
     [
       { 'inter.broker.listener.name': 'PLAINTEXT', 'security.inter.broker.protocol': 'PLAINTEXT' },
       /not both/,
@@ -234,9 +234,9 @@ test('invalid listener configurations are rejected', () => {
 test('unsupported settings that affect safety fail startup, and Java classes produce a warning', () => {
   const cases: [Record<string, string>, RegExp][] = [
     [{ 'authorizer.class.name': 'X' }, /does not load Java classes; allowed: .*StandardAuthorizer/],
-    [{ 'process.roles': 'broker' }, /must be told where controllers are/],
-    [{ 'controller.quorum.voters': '1@a:1,2@b:1' }, /could not reach this node/],
-    [{ 'remote.log.storage.system.enable': 'true' }, /no tiered storage/],
+    [{ 'process.roles': 'broker' }, /needs the addresses of the controllers/],
+    [{ 'controller.quorum.voters': '1@a:1,2@b:1' }, /cannot reach this node/],
+    [{ 'remote.log.storage.system.enable': 'true' }, /tiered storage is not supported/],
   ];
   for (const [overrides, expected] of cases)
     assert.match(problems(() => config(overrides)).join('\n'), expected);
@@ -288,10 +288,10 @@ test('inconsistent values are rejected', () => {
     [{ 'queued.max.request.bytes': '1' }, /socket.request.max.bytes, which is 104857600/],
     [{ 'log.roll.ms': '0' }, /1 or more/],
     [{ 'log.roll.jitter.ms': '-1' }, /0 or more/],
-    [{ 'max.connections.per.ip': '0' }, /nobody could connect/],
+    [{ 'max.connections.per.ip': '0' }, /no client could connect/],
     [{ 'max.connections.per.ip.overrides': 'a' }, /host:count/],
     [{ 'log.cleaner.threads': '1000' }, /log.cleaner.dedupe.buffer.size/],
-    [{ 'process.roles': '' }, /a list that is not empty/],
+    [{ 'process.roles': '' }, /a non-empty list/],
   ];
   for (const [overrides, expected] of cases)
     assert.match(problems(() => config(overrides)).join('\n'), expected);

@@ -110,7 +110,7 @@ test('existing data in the volume is kept in use if older images ignored the con
     inImage({ KAFKA_CFG_LOG_DIRS: '/data' }, undefined, [volume]),
   ]) {
     assert.deepEqual(config.logDirs, [volume]);
-    assert.match(config.warnings.join(), /is ignored: \/var\/lib\/odradek has data/);
+    assert.match(config.warnings.join(), /is ignored: \/var\/lib\/odradek contains data/);
   }
   assert.deepEqual(inImage({ KAFKA_LOG_DIRS: '/data' }, file, [volume]).logDirs, ['/data']);
   assert.deepEqual(inImage({}, file, [volume, '/data']).logDirs, ['/data']);

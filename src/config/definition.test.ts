@@ -26,13 +26,13 @@ const tables: Record<Golden['table'], ConfigTable> = {
 
 test('values of every type and rule are accepted, formatted and rejected as in Kafka', () => {
   assert.ok(golden.length > 40);
-  for (const { table, name, accepted, refused } of golden) {
+  for (const { table, name, accepted, refused: rejected } of golden) {
     const definition = tables[table][name];
     assert.ok(definition !== undefined, name);
     for (const [text, spelled] of Object.entries(accepted)) {
       assert.equal(checkText(definition, text).typed?.text, spelled, `${name} = "${text}"`);
     }
-    for (const text of refused)
+    for (const text of rejected)
       assert.notEqual(checkText(definition, text).problem, null, `${name} = "${text}"`);
   }
 });

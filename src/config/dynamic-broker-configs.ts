@@ -16,6 +16,12 @@ export interface ConfigTexts extends Iterable<readonly [string, string]> {
   get(name: string): string | undefined;
 }
 
+/** The dynamic configs in the cluster metadata that apply to one broker. */
+interface StoredConfigs {
+  readonly common: ConfigTexts;
+  readonly own: ConfigTexts;
+}
+
 export type ConfigScope = 'all-brokers' | 'one-broker';
 
 /** Returns why a running node cannot switch to a configuration, or null if it can. */
@@ -109,7 +115,7 @@ export class DynamicBrokerConfigs {
   problem(
     scope: ConfigScope,
     proposed: ConfigTexts,
-    stored: Readonly<Record<'common' | 'own', ConfigTexts>>,
+    stored: StoredConfigs,
     validate: ConfigValidator = () => null,
   ): string | null {
     const { common, own } = stored;
@@ -125,7 +131,7 @@ export class DynamicBrokerConfigs {
       const current = this.inForce(common, own);
       return (
         changeProblem(current, next) ??
-        storeProblem({ atStart: this.atStart, current, next }) ??
+        storeProblem({ staticConfig: this.atStart, current, next }) ??
         withoutResolvedPaths(validate(next), settings)
       );
     } catch (error) {
@@ -230,7 +236,7 @@ function changeProblem(current: BrokerConfig, next: BrokerConfig): string | null
 
 /** Returns why a listener cannot use the keystore or truststore named in `next`, or null if all can. */
 function storeProblem(
-  configs: Readonly<Record<'atStart' | 'current' | 'next', BrokerConfig>>,
+  configs: Readonly<Record<'staticConfig' | 'current' | 'next', BrokerConfig>>,
 ): string | null {
   for (const { listenerName } of configs.next.listeners.broker) {
     const problem = storeFileProblem(listenerName, configs);

@@ -63,9 +63,9 @@ test('duplicate names and ports conflict, but one port on two addresses does not
   const endpoints = (...texts: string[]) => texts.map((text) => parseEndpoint(text) ?? assert.fail(text));
   assert.equal(clash(endpoints('A://h:1', 'B://h:2', 'C://h:0', 'D://h:0')), null);
   assert.equal(clash(endpoints('A://127.0.0.1:1', 'B://[::1]:1')), null);
-  assert.match(clash(endpoints('A://h:1', 'a://h:2')) ?? '', /A is there twice/);
-  assert.match(clash(endpoints('A://h:1', 'B://h:1')) ?? '', /both have port 1/);
-  assert.match(clash(endpoints('A://127.0.0.1:1', 'B://:1')) ?? '', /both have port 1/);
+  assert.match(clash(endpoints('A://h:1', 'a://h:2')) ?? '', /duplicate listener name A/);
+  assert.match(clash(endpoints('A://h:1', 'B://h:1')) ?? '', /both use port 1/);
+  assert.match(clash(endpoints('A://127.0.0.1:1', 'B://:1')) ?? '', /both use port 1/);
 });
 
 test('the protocol map rejects unknown protocols and conflicting entries', () => {

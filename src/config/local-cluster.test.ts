@@ -105,8 +105,8 @@ test('racks are assigned round-robin and enable rack-aware fetching', () => {
   assert.deepEqual(racksOf(nodesOf(2)), [null, null]);
   assert.deepEqual(racksOf(nodesOf(2, { 'broker.rack': 'r' })), ['r', 'r']);
   assert.equal(nodesOf(1, { 'replica.selector.class': '' }, ['a']).some(readsNearby), false);
-  assert.throws(() => nodesOf(2, { 'broker.rack': 'r' }, ['a']), /broker\.rack = "?r"?.*values of their own/);
-  assert.throws(() => nodesOf(2, {}, ['a', '']), /a rack of the nodes has no name/);
+  assert.throws(() => nodesOf(2, { 'broker.rack': 'r' }, ['a']), /broker\.rack = "?r"?.*assigned per node/);
+  assert.throws(() => nodesOf(2, {}, ['a', '']), /rack names must not be empty/);
   assert.throws(() => nodesOf(2, {}, ['a', 'b', 'c']), /3 racks for 2 nodes/);
 });
 

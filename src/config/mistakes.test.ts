@@ -85,7 +85,7 @@ test('settings removed in Kafka 4 produce a warning with an explanation', () => 
 test('the error for missing configs points out a ZooKeeper configuration', () => {
   const settings = fileSettings('f', Buffer.from('broker.id=0\nzookeeper.connect=localhost:2181\n'));
   assert.throws(() => new BrokerConfig(settings, { hostName: 'h', workingDirectory: '/' }), {
-    message: /process\.roles must be set[^]*with ZooKeeper/,
+    message: /process\.roles must be set[^]*for a ZooKeeper cluster/,
   });
 });
 

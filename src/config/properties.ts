@@ -43,8 +43,8 @@ export function formatProperties(entries: Iterable<readonly [string, string]>): 
 }
 
 /**
- * Decodes a properties file. A byte order mark or a leading zero byte selects UTF-16. Anything else is
- * decoded as UTF-8, falling back to Latin-1 (Java's default) if it is not valid UTF-8.
+ * Decodes a properties file. UTF-16 is detected by its byte order mark or by a zero in the first two bytes.
+ * Anything else is decoded as UTF-8, falling back to Latin-1 (Java's default) if it is not valid UTF-8.
  */
 export function decodePropertiesFile(content: Buffer): string {
   const [first, second] = content;

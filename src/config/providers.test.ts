@@ -68,10 +68,10 @@ test('a misconfigured provider fails startup', () => {
   const cases: [string, Record<string, string>, RegExp][] = [
     ['x', { 'config.providers.env.class': 'com.example.VaultProvider' }, /VaultProvider.*does not load Java/],
     ['${env:/path:KEY}', {}, /provider env .*no path/],
-    ['${file:/missing:x}', {}, /provider file .*\/missing cannot be read/],
+    ['${file:/missing:x}', {}, /provider file .*cannot read \/missing/],
     ['x', { 'config.providers.file.param.allowed.paths': 'etc' }, /not absolute/],
     ['x', { 'config.providers.dir.param.allowed.paths': '/none' }, /does not exist/],
-    ['x', { 'config.providers.env.param.allowlist.pattern': '(' }, /no regular expression/],
+    ['x', { 'config.providers.env.param.allowlist.pattern': '(' }, /not a valid regular expression/],
   ];
   for (const [text, more, message] of cases)
     assert.throws(() => value(text, more), { code: 'CONFIG_INVALID', message }, text);
@@ -94,21 +94,21 @@ test('resolved values never appear in errors or warnings', () => {
       ({ message }: Error) => !/hunter2/i.test(message),
       JSON.stringify(overrides),
     );
-  const given = config({ 'ssl.key.password': secret, 'broker.rack': '"${env:KAFKA_SECRET}"' });
-  assert.equal(given.text('ssl.key.password'), '[hidden]');
-  assert.equal(given.get('ssl.key.password')?.reveal(), 'hunter2');
-  assert.ok(!given.warnings.join().includes('s3cret'), given.warnings.join());
+  const resolved = config({ 'ssl.key.password': secret, 'broker.rack': '"${env:KAFKA_SECRET}"' });
+  assert.equal(resolved.text('ssl.key.password'), '[hidden]');
+  assert.equal(resolved.get('ssl.key.password')?.reveal(), 'hunter2');
+  assert.ok(!resolved.warnings.join().includes('s3cret'), resolved.warnings.join());
 });
 
 test('a password that mixes a literal secret with a variable is hidden', () => {
   const name = 'listener.name.plaintext.plain.sasl.jaas.config';
   const text = 'Login required user_anna="hunter1" user_ben="${dir:/etc/secrets:password}";';
-  const { given } = developmentConfig(
+  const config = developmentConfig(
     { ...PROVIDERS, [name]: text },
     { hostName: 'h', workingDirectory: '/' },
     SOURCES,
   );
-  assert.equal(given.find((setting) => setting.name === name)?.text, '[hidden]');
+  assert.equal(config.given.find((setting) => setting.name === name)?.text, '[hidden]');
 });
 
 test('--port applies to a listener that contains a variable, and an unresolved variable produces a warning', () => {

@@ -96,13 +96,13 @@ test('inconsistent voters and roles are rejected', async () => {
   for (const [file, expected] of [
     [
       `${COMBINED}controller.quorum.voters=2@b:9093`,
-      /node 1 has the role controller and must be one of them/,
+      /node 1 has the controller role and must be one of the voters/,
     ],
-    [`${OBSERVER}controller.quorum.voters=1@b:9093`, /^process.roles .* must have the role controller/],
+    [`${OBSERVER}controller.quorum.voters=1@b:9093`, /^process.roles .* must have the controller role/],
     [OBSERVER, /^process.roles .*set controller.quorum.bootstrap.servers/],
     [
       `${COMBINED.replace(',CONTROLLER://:9093', '')}controller.quorum.voters=1@a:9093,2@b:9093`,
-      /^controller.listener.names .*could not reach this node/,
+      /^controller.listener.names .*cannot reach this node/,
     ],
   ] as const)
     await assert.rejects(check(file), { code: 'CONFIG_INVALID', message: expected }, file);
@@ -111,7 +111,7 @@ test('inconsistent voters and roles are rejected', async () => {
 test('a node with a single-node cluster starts with a warning when its settings name other controllers', async () => {
   for (const formats of ['', FORMATS]) {
     const [warning = ''] = await check(servers('localhost:9093,kafka-2:9093') + formats, 'alone');
-    assert.match(warning, /^controller\.quorum\.bootstrap\.servers: kafka-2:9093 .* does not join others$/);
+    assert.match(warning, /^controller\.quorum\.bootstrap\.servers: kafka-2:9093 .* will not join another$/);
     assert.deepEqual(await check(servers('gone:9093') + formats, 'alone'), []);
   }
   // No warning once the node is reconfigured as a broker only or as one of several static voters.

@@ -24,7 +24,7 @@ test('an unknown selector fails startup with a single line that lists the allowe
   for (const [name, problem] of [
     [
       'com.example.Nearest',
-      /^replica\.selector\.class = "com\.example\.Nearest" \(f, line 5\).*no such selector, and/,
+      /^replica\.selector\.class = "com\.example\.Nearest" \(f, line 5\).*unknown selector; Odradek/,
     ],
     [
       `${PACKAGE}.RackAwareSelector`,

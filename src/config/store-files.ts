@@ -18,10 +18,10 @@ export function namesStoreFile(name: string): name is StoreFileName {
  * Whether a client may point a listener at `path`. The file must be in the same directory as the listener's
  * statically configured keystore or truststore, so that clients cannot make the node read arbitrary files.
  */
-export function mayTakeStoreFile(atStart: ListenerReader, listenerName: string, path: string): boolean {
+export function mayTakeStoreFile(staticConfig: ListenerReader, listenerName: string, path: string): boolean {
   const directory = directoryOf(path);
   return STORE_FILES.some((name) => {
-    const own = atStart.getForListener(listenerName, name);
+    const own = staticConfig.getForListener(listenerName, name);
     return own !== null && directoryOf(own) === directory;
   });
 }
@@ -32,12 +32,12 @@ export function mayTakeStoreFile(atStart: ListenerReader, listenerName: string, 
  */
 export function storeFileProblem(
   listenerName: string,
-  { atStart, current, next }: Readonly<Record<'atStart' | 'current' | 'next', ListenerReader>>,
+  { staticConfig, current, next }: Readonly<Record<'staticConfig' | 'current' | 'next', ListenerReader>>,
 ): string | null {
   for (const name of STORE_FILES) {
     const path = next.getForListener(listenerName, name);
     if (path === null || path === current.getForListener(listenerName, name)) continue;
-    if (mayTakeStoreFile(atStart, listenerName, path)) continue;
+    if (mayTakeStoreFile(staticConfig, listenerName, path)) continue;
     return (
       `listener.name.${listenerName.toLowerCase()}.${name} must be in the same directory as the ` +
       'statically configured keystore or truststore'
