@@ -86,7 +86,7 @@ async function withCluster<T>(
   use: (cluster: NodeCluster) => Promise<T>,
 ): Promise<T> {
   const ends: (() => unknown)[] = [];
-  const context = { after: (end: () => unknown) => void ends.push(end) } as unknown as TestContext;
+  const context = { after: (end: () => unknown) => void ends.push(end) } as TestContext;
   try {
     const nodes = roles.map((role, i) => ({ id: i + 1, roles: role, program }));
     return await use(await NodeCluster.start(context, { voters: 'configured', nodes }));

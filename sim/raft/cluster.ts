@@ -336,7 +336,7 @@ export class Cluster implements Facts, SimWorld {
       requestId,
       apiKey,
       apiVersion: versionOf(apiKey),
-      body: overTheWire(apiKey, true, body),
+      body: overTheWire(apiKey, 'request', body),
     };
     server.on((machine, nowMs) => machine.request(request, nowMs));
   }
@@ -365,7 +365,7 @@ export class Cluster implements Facts, SimWorld {
       }));
       body = { ...effect.body, topics };
     }
-    const answer: RaftApis[keyof RaftApis]['response'] = overTheWire(apiKey, false, body);
+    const answer: RaftApis[keyof RaftApis]['response'] = overTheWire(apiKey, 'response', body);
     this.#respond(server, from, correlationId, answer, { correlationId, batches, snapshot });
   }
 

@@ -57,10 +57,14 @@ const APIS: Readonly<Record<ServedApiKey, readonly [MessageSpec, MessageSpec, nu
 };
 
 /** Encodes a body and decodes it again, as the wire does. */
-export function overTheWire(apiKey: ServedApiKey, isRequest: boolean, body: object): never {
+export function overTheWire<K extends ServedApiKey, Kind extends 'request' | 'response'>(
+  apiKey: K,
+  kind: Kind,
+  body: object,
+): RaftApis[K][Kind] {
   const [request, response, version] = APIS[apiKey];
-  const codec = codecOf(isRequest ? request : response, version);
-  return codec.decode(codec.encode(body as never)) as never;
+  const codec = codecOf(kind === 'request' ? request : response, version);
+  return codec.decode(codec.encode(body)) as RaftApis[K][Kind];
 }
 
 export function versionOf(apiKey: ServedApiKey): number {
@@ -114,7 +118,7 @@ export function optionsOf(
 }
 
 /** The ApiVersions response of every simulated node. */
-export const VERSIONS_ANSWER = {
+export const VERSIONS_ANSWER: RaftApis[typeof ApiKey.API_VERSIONS]['response'] = {
   errorCode: ErrorCode.NONE,
   apiKeys: [],
   throttleTimeMs: 0,
@@ -122,4 +126,4 @@ export const VERSIONS_ANSWER = {
   finalizedFeaturesEpoch: -1,
   finalizedFeatures: [],
   zkMigrationReady: false,
-} as unknown as RaftApis[typeof ApiKey.API_VERSIONS]['response'];
+};

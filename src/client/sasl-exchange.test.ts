@@ -33,9 +33,9 @@ function outcomeOf(answers: readonly object[], versions = VERSIONS) {
   const ways = {
     address: 'h:1',
     versions: new ApiVersionTable(versions),
-    send(_call: unknown, request: unknown, _version: number, done: (answer: never) => void) {
+    send<Response>(_call: unknown, request: unknown, _version: number, done: (answer: Response) => void) {
       sent.push(request);
-      done((answers[sent.length - 1] ?? answers.at(-1)) as never);
+      done((answers[sent.length - 1] ?? answers.at(-1)) as Response);
     },
   };
   logIn(login(), ways, (outcome) => outcomes.push(outcome));

@@ -23,5 +23,5 @@ test('what is wrong with the settings of the authorizer is one line with what wo
   assert.throws(() => configured({ 'super.users': 'anna' }), /"anna".*User:NAME/);
   assert.throws(() => configured({ 'allow.everyone.if.no.acl.found': 'yes' }), /allowed: true, false/);
   const other = { get: () => 'com.example.Authorizer', isSet: () => true };
-  assert.match(authorizerProblem(other as never) ?? '', new RegExp(`allowed: ${STANDARD_AUTHORIZER}`));
+  assert.match(authorizerProblem(other) ?? '', new RegExp(`allowed: ${STANDARD_AUTHORIZER}`));
 });

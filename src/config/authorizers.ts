@@ -18,7 +18,7 @@ export interface AuthorizerConfig {
 }
 
 /** Returns why the configured authorizer is unsupported, or null if it is supported. */
-export function authorizerProblem(config: ConfigReader): string | null {
+export function authorizerProblem(config: { get(name: 'authorizer.class.name'): string }): string | null {
   const name = config.get('authorizer.class.name').trim();
   if (name === '' || name === STANDARD_AUTHORIZER) return null;
   return (

@@ -112,7 +112,7 @@ test('a snapshot with voters is read as it was written', () => {
         maxSupportedVersion: 1,
       },
     ],
-  } as unknown as SnapshotPreamble;
+  } satisfies SnapshotPreamble;
   const content = Buffer.concat([...snapshotBatches(preamble, [], { epoch: 2, nowMs: 5 }, compute)]);
   assert.deepEqual(read(content), { preamble, records: [] });
 });
@@ -307,7 +307,7 @@ test('a snapshot that was fetched and is not taken yet stands for the log at a s
   machine.stop();
   const { clock, disk, config } = machine;
   const environment = { clock, disk, compute, logger: nullLogger, random: new Random(3) };
-  let log: PartitionLog | null = null;
+  let log = null as PartitionLog | null;
   openMetadataLog(
     environment,
     machine.directory as LogDirectory,
@@ -317,7 +317,8 @@ test('a snapshot that was fetched and is not taken yet stands for the log at a s
     },
   );
   assert.ok(clock.runUntilTrue(() => log !== null));
-  const opened = log as unknown as PartitionLog;
+  const opened = log;
+  assert.ok(opened !== null);
   const own = MetadataSnapshotStore.open(disk, opened.path, new Random(4)).latest as SnapshotId;
   const fetched = { endOffset: opened.logEndOffset + 100, epoch: own.epoch };
   let isWritten = false;
@@ -380,7 +381,7 @@ test('through crashes at any moment a start finds a state that the log went thro
       for (let i = 0; i < 60; i++) {
         note(driver.image);
         const request = requests.next(driver.image);
-        machine.ask(request.apiKey, request.body as never, request.apiVersion);
+        machine.ask(request.apiKey, request.body, request.apiVersion);
         note(driver.image);
         machine.clock.runFor(random.below(8));
         driver.checkInvariants();

@@ -58,7 +58,7 @@ export function nodeApis(services: NodeApisServices): ApiHandler[] {
       request,
       response,
       handle(context, body) {
-        const refuse = (errorCode: ErrorCode) => context.respond({ throttleTimeMs: 0, errorCode } as never);
+        const refuse = (errorCode: ErrorCode) => context.respond({ throttleTimeMs: 0, errorCode });
         if (services.authorizer.isLoading) return refuse(ErrorCode.NOT_CONTROLLER);
         const isAllowed = services.authorizer.authorize(
           context,
@@ -82,7 +82,7 @@ export function nodeApis(services: NodeApisServices): ApiHandler[] {
         return forward(services, apiKey, context, asked, (errorCode, answer) => {
           if (context.cancelled) return;
           if (answer === null) refuse(errorCode);
-          else context.respond(answer as never);
+          else context.respond(answer);
         });
       },
     });

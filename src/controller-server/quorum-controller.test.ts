@@ -344,7 +344,7 @@ test('what was answered survives every crash, and a restart finds a state that t
         for (const id of doomedBy(request, driver.image)) doomed.add(id);
         asked.push({
           request,
-          answer: machine.ask(request.apiKey, request.body as never, request.apiVersion),
+          answer: machine.ask(request.apiKey, request.body, request.apiVersion),
         });
         states.set(driver.image.provenance.offset, [...driver.image.toRecords()]);
         machine.clock.runFor(random.below(8));
@@ -389,7 +389,7 @@ test('through failing writes what was answered stays, and state, publications an
       if (random.chance(0.05)) machine.disk.faults.add({ operation: 'append', code: 'ENOSPC', times: 1 });
       const request = requests.next(driver.image);
       for (const id of doomedBy(request, driver.image)) doomed.add(id);
-      asked.push({ request, answer: machine.ask(request.apiKey, request.body as never, request.apiVersion) });
+      asked.push({ request, answer: machine.ask(request.apiKey, request.body, request.apiVersion) });
       machine.clock.runFor(random.below(8));
       if (driver.state === 'resigned' && random.chance(0.5)) machine.clock.runFor(RECLAIM_DELAY_MS);
       driver.checkInvariants();
@@ -422,7 +422,7 @@ test('replaying the bytes of the log gives the state that replaying at the appen
     const driver = machine.start();
     for (let i = 0; i < 120; i++) {
       const request = requests.next(driver.image);
-      machine.call(request.apiKey, request.body as never, request.apiVersion);
+      machine.call(request.apiKey, request.body, request.apiVersion);
     }
     const before = [...machine.follower.image.toRecords()];
     assert.deepEqual([...driver.image.toRecords()], before);

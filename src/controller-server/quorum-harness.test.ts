@@ -21,7 +21,7 @@ import { contentOf } from './controller-machine.test.ts';
 
 const compute = new PortableCompute();
 /** On whose behalf requests are made. */
-export const ANYONE = { clientId: '', principal: 'User:ANONYMOUS', clientHost: '' } as never;
+export const ANYONE = { clientId: '', principal: 'User:ANONYMOUS', clientHost: '' };
 const UNREACHED: RaftReply = { body: null, errorCode: ErrorCode.NETWORK_EXCEPTION };
 
 /** One node of a quorum of drivers. */
@@ -251,10 +251,14 @@ export class QuorumOfDrivers {
       }
       if (request.apiKey === ApiKey.API_VERSIONS) return reply({ body: VERSIONS_ANSWER });
       const apiKey: ServedApiKey = request.apiKey;
-      const peer = { apiKey, apiVersion: versionOf(apiKey), body: overTheWire(apiKey, true, request.body) };
+      const peer = {
+        apiKey,
+        apiVersion: versionOf(apiKey),
+        body: overTheWire(apiKey, 'request', request.body),
+      };
       return target.handle(peer, (body) => {
         if (body === null || this.cut.has(from) || this.cut.has(to)) return reply(UNREACHED);
-        return reply({ body: overTheWire(apiKey, false, body) });
+        return reply({ body: overTheWire(apiKey, 'response', body) });
       });
     });
   }

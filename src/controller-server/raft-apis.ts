@@ -61,14 +61,14 @@ export function raftApis(authorizer: Authorizer, receiver: RaftReceiver): ApiHan
           ResourceType.CLUSTER,
           CLUSTER_RESOURCE,
         );
-        if (!isAllowed) return context.respond(REFUSAL as never);
+        if (!isAllowed) return context.respond(REFUSAL);
         const { apiVersion } = context;
-        const asked = { apiKey, apiVersion, body: body as never };
+        const asked = { apiKey, apiVersion, body: body as PeerRequest['body'] };
         const isServed = receiver.receive(asked, (answer) => {
           if (context.cancelled) return;
           if (answer === null) context.closeConnection();
-          else if (apiVersion >= firstWithEndpoints) context.guard(() => context.respond(answer as never));
-          else context.guard(() => context.respond({ ...answer, nodeEndpoints: [] } as never));
+          else if (apiVersion >= firstWithEndpoints) context.guard(() => context.respond(answer));
+          else context.guard(() => context.respond({ ...answer, nodeEndpoints: [] }));
         });
         return isServed ? undefined : context.closeConnection();
       },

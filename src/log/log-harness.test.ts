@@ -164,14 +164,14 @@ export class LogHarness {
 
   /** Appends and waits for the outcome. */
   append(log: PartitionLog, bytes: Buffer, rest: Partial<AppendRequest> = {}): AppendOutcome {
-    let outcome: AppendOutcome | null = null;
+    let outcome = null as AppendOutcome | null;
     log.append(this.request(Buffer.from(bytes), rest), (result) => {
       assert.equal(outcome, null);
       outcome = result;
     });
     assert.ok(this.clock.runUntilTrue(() => outcome !== null));
     log.checkInvariants();
-    return outcome as unknown as AppendOutcome;
+    return outcome as AppendOutcome;
   }
 
   /** Appends what must be accepted. */

@@ -6,7 +6,7 @@ import {
   encodeMetadataRecord,
 } from '../protocol/metadata-record.ts';
 import { ProtocolError } from '../protocol/protocol-error.ts';
-import type { InputOf, MessageOf, MessageSpec } from '../protocol/schema.ts';
+import type { MessageOf, MessageSpec } from '../protocol/schema.ts';
 
 /** Name of a type of metadata record. */
 export type MetadataRecordType = keyof typeof METADATA_RECORDS;
@@ -39,8 +39,7 @@ export function metadataRecord<T extends MetadataRecordType>(
 /** The bytes of a record as the metadata log and its snapshots have them. */
 export function encodeRecord(record: MetadataRecord): Buffer {
   const schema: MessageSpec = METADATA_RECORDS[record.type];
-  // A record pairs a type with its value; the compiler cannot follow that over a union of 26.
-  return encodeMetadataRecord(schema, record.version, record.value as InputOf<typeof schema>);
+  return encodeMetadataRecord(schema, record.version, record.value);
 }
 
 /**
@@ -62,5 +61,5 @@ export function decodeRecord(bytes: Buffer, offset: number): MetadataRecord {
     );
   }
   const { schema, version, value } = decoded;
-  return { type: schema.name, version, value } as unknown as MetadataRecord;
+  return { type: schema.name, version, value } as MetadataRecord;
 }

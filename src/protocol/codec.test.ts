@@ -35,6 +35,7 @@ import {
   single,
   string,
   structs,
+  type MessageSpec,
 } from './schema.ts';
 
 function fails(reason: ProtocolErrorReason, message: RegExp, action: () => unknown): void {
@@ -138,8 +139,8 @@ suite('nulls', () => {
     fails('null', /MetadataRequest v0 topics/, () =>
       codecOf(MetadataRequest, 0).decode(Buffer.from('ffffffff', 'hex')),
     );
-    const missing = { groupId: null, generationId: 1, memberId: 'm' } as never;
-    fails('null', /groupId/, () => codecOf(HeartbeatRequest, 0).encode(missing));
+    const missing = { groupId: null, generationId: 1, memberId: 'm' };
+    fails('null', /groupId/, () => codecOf<MessageSpec>(HeartbeatRequest, 0).encode(missing));
     fails('null', /groupId/, () =>
       codecOf(HeartbeatRequest, 0).decode(Buffer.from('ffff000000010000', 'hex')),
     );

@@ -135,12 +135,12 @@ export function codecOf<S extends MessageSpec>(schema: S, version: number): Code
   let versions = codecs.get(schema);
   if (versions === undefined) codecs.set(schema, (versions = []));
   const known = versions[version];
-  if (known !== undefined) return known as unknown as Codec<S>;
+  if (known !== undefined) return known as Codec<S>;
   const { low, high } = parseVersions(schema.versions);
   if (!Number.isInteger(version) || version < low || version > high) {
     throw new ProtocolError('version', `${schema.name} has no version ${version}`);
   }
   const codec = new Codec(schema, version);
-  versions[version] = codec as unknown as Codec<MessageSpec>;
+  versions[version] = codec;
   return codec;
 }

@@ -189,9 +189,9 @@ export type MessageOf<S extends MessageSpec> =
 /**
  * The type of a message to be encoded. A field may be left out, and then has its default, when the schema
  * states a default, when it is tagged or ignorable, and when it is not in every version from 0 on.
+ * If the schema is only known at run time, any object is accepted and the encoder checks it.
  */
-export type InputOf<S extends MessageSpec> =
-  S extends MessageSchema<infer F> ? InputStruct<F> : Readonly<UntypedMessage>;
+export type InputOf<S extends MessageSpec> = S extends MessageSchema<infer F> ? InputStruct<F> : object;
 
 type OrNull<T, O> = O extends { readonly nullable: string } ? T | null : T;
 
@@ -219,7 +219,7 @@ const NO_OPTIONS: FieldOptions<unknown> = {};
 
 /** The phantom types of a field are the caller's word; the value is only the spec. */
 function field<F>(spec: FieldSpec): F {
-  return spec as unknown as F;
+  return spec as F;
 }
 
 function primitive<N extends PrimitiveName>(type: N): PrimitiveBuilder<N> {

@@ -33,7 +33,7 @@ export class SplitEncoding {
    */
   head(version: number, value: object, count: number): Buffer {
     const codec = codecOf(this.#before, version);
-    const fields = withoutTags(codec, codec.encode(value as never));
+    const fields = withoutTags(codec, codec.encode(value));
     const length = Buffer.allocUnsafe(lengthBytes(codec, count));
     if (codec.flexible) writeUnsignedVarint(length, 0, count + 1);
     else length.writeInt32BE(count);
@@ -43,13 +43,13 @@ export class SplitEncoding {
   /** Some of the elements. @throws ProtocolError when this version cannot carry them. */
   elements(version: number, elements: readonly object[]): Buffer {
     const codec = codecOf(this.#middle, version);
-    const bytes = withoutTags(codec, codec.encode({ [this.#array]: elements } as never));
+    const bytes = withoutTags(codec, codec.encode({ [this.#array]: elements }));
     return bytes.subarray(lengthBytes(codec, elements.length));
   }
 
   /** Everything after the elements. @throws ProtocolError when this version cannot carry the value. */
   tail(version: number, value: object): Buffer {
-    return codecOf(this.#after, version).encode(value as never);
+    return codecOf(this.#after, version).encode(value);
   }
 }
 

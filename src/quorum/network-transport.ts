@@ -19,7 +19,7 @@ import type { PeerWatch } from './peer-watch.ts';
 import type { PeerAnswer, PeerRequest, RaftReply, RaftTransport } from './raft-transport.ts';
 
 /** What members of a quorum ask each other. */
-const CALLS: Readonly<Record<RequestToSend['apiKey'], Call<never, unknown>>> = {
+const CALLS: Readonly<Record<RequestToSend['apiKey'], Call<object, object>>> = {
   [ApiKey.FETCH]: FETCH,
   [ApiKey.API_VERSIONS]: API_VERSIONS,
   [ApiKey.VOTE]: callOf(VoteRequest, VoteResponse),
@@ -62,7 +62,7 @@ export class NetworkTransport implements RaftTransport {
   send({ apiKey, body, destination, minVersion }: RequestToSend, done: (reply: RaftReply) => void): void {
     const known = CALLS[apiKey];
     const call = { ...known, minVersion: Math.max(known.minVersion, minVersion) };
-    this.#links.send(destination, call, body as never, { timeoutMs: this.#timeoutMs }, (outcome) => {
+    this.#links.send(destination, call, body, { timeoutMs: this.#timeoutMs }, (outcome) => {
       const address = `${destination.host}:${destination.port}`;
       if (!(outcome instanceof ClientError)) {
         const response = outcome as RaftApis[keyof RaftApis]['response'];

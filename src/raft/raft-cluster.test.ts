@@ -167,7 +167,7 @@ class Cluster {
   #request(node: HarnessNode, apiKey: ServedApiKey, body: object): void {
     const requestId = ++this.#requestId;
     node.machine.request(
-      { requestId, apiKey, apiVersion: versionOf(apiKey), body: overTheWire(apiKey, true, body) },
+      { requestId, apiKey, apiVersion: versionOf(apiKey), body: overTheWire(apiKey, 'request', body) },
       this.nowMs,
     );
     this.#after(node);
@@ -270,7 +270,7 @@ class Cluster {
       from.nowMs = this.nowMs;
       from.incoming.set(correlationId, batches);
       if (snapshot !== null) from.incomingSnapshot = snapshot;
-      from.machine.response(correlationId, overTheWire(effect.apiKey, false, body), batches, this.nowMs);
+      from.machine.response(correlationId, overTheWire(effect.apiKey, 'response', body), batches, this.nowMs);
       this.#after(from);
       from.incoming.delete(correlationId);
     });

@@ -186,14 +186,14 @@ class Run {
     const options = this.#options as RaftOptions;
     const [apiKey, body] = requestOf(command, first, words, options.nodeId);
     const requestId = ++this.#requestId;
-    const decoded = overTheWire(apiKey, true, body);
+    const decoded = overTheWire(apiKey, 'request', body);
     machine.request({ requestId, apiKey, apiVersion: versionOf(apiKey), body: decoded }, this.#nowMs);
   }
 
   #respond(command: string, correlationId: number, words: Words): void {
     const machine = this.#machine as RaftMachine;
     const [apiKey, body, batches] = responseOf(command, words);
-    machine.response(correlationId, overTheWire(apiKey, false, body), batches, this.#nowMs);
+    machine.response(correlationId, overTheWire(apiKey, 'response', body), batches, this.#nowMs);
   }
 
   #show(effect: RaftEffect): string {

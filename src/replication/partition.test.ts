@@ -96,6 +96,7 @@ function lead(options: { isr?: number[]; replicas?: number[]; minInsyncReplicas?
     minInsyncReplicas: options.minInsyncReplicas ?? 1,
     host: new TestRules(),
   });
+  // PartitionLog has private fields, which a fake cannot declare.
   partition.attach(log as unknown as PartitionLog);
   const isr = options.isr ?? [1];
   const assign = (fields: Record<string, unknown> = {}) =>

@@ -37,7 +37,7 @@ export interface ApiHandler {
    * to last until it is settled.
    */
   readonly keepsFrame: boolean;
-  handle(context: RequestContext, request: never): void;
+  handle(context: RequestContext, request: object): void;
   /**
    * Answers a version that is not served (only ApiVersions does); the context is of version 0, the body was
    * not read.
@@ -75,7 +75,7 @@ export function api<Q extends MessageSpec, R extends MessageSpec>(
     advertisedMinVersion: definition.minVersion,
     handleUnsupported: null,
     ...definition,
-  } as unknown as ApiHandler;
+  };
 }
 
 /** The dispatch table of a broker. */
@@ -198,10 +198,10 @@ export class DispatchTable implements Dispatcher {
     if (body === null) return handler.handleUnsupported?.(context);
     try {
       const throttleMs = this.quotas.requestThrottleMs(context);
-      if (throttleMs === null) return handler.handle(context, body as never);
+      if (throttleMs === null) return handler.handle(context, body);
       context.throttleMs = throttleMs;
       const startedMs = this.#monotonicMs();
-      handler.handle(context, body as never);
+      handler.handle(context, body);
       return this.quotas.requestHandled(context, this.#monotonicMs() - startedMs);
     } catch (error) {
       return context.fail(error);
@@ -223,7 +223,7 @@ export class DispatchTable implements Dispatcher {
     const handler = this.#entries[context.apiKey] as ApiHandler;
     const { throttleMs, apiVersion, correlationId } = context;
     const answer = throttleMs > 0 ? { ...body, throttleTimeMs: throttleMs } : body;
-    return encodeResponse(handler, apiVersion, correlationId, answer as never) as SendPart[];
+    return encodeResponse(handler, apiVersion, correlationId, answer) as SendPart[];
   }
 }
 

@@ -127,7 +127,7 @@ testInWorlds(
     const client = await world.connect(broker);
     for (let version = 0; version <= 6; version++) {
       const request = version >= 4 ? { keyType: 0, coordinatorKeys: ['a', 'b'] } : { key: 'a', keyType: 0 };
-      const answer = await world.wait(client.call(FIND, version, request as never));
+      const answer = await world.wait(client.call(FIND, version, request));
       const found = version >= 4 ? answer.coordinators : [answer];
       assert.deepEqual(
         found.map(({ errorCode, nodeId, port }) => [errorCode, nodeId, port]),
@@ -160,7 +160,7 @@ testInWorlds('what is committed is fetched, by every version and after a restart
   await world.wait(commit(client, 'g', 3, 7));
   for (let version = 1; version <= 7; version++) {
     const topics = [{ name: 't', partitionIndexes: [0, 1] }];
-    const answer = await world.wait(client.call(FETCH, version, { groupId: 'g', topics } as never));
+    const answer = await world.wait(client.call(FETCH, version, { groupId: 'g', topics }));
     const partitions = answer.topics[0]?.partitions;
     assert.deepEqual(
       partitions?.map(({ committedOffset, metadata, errorCode }) => [committedOffset, metadata, errorCode]),

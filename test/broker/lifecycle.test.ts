@@ -58,7 +58,7 @@ function set() {
     sessionTimeoutMs: 9000,
     isQuorumDown: () => false,
     registrationTimeoutMs: 60_000,
-    channel: controller as unknown as ControllerChannel,
+    channel: controller,
     wheel,
     monotonicMs: () => clock.monotonicMs(),
     metadataOffset: () => 42,
@@ -183,19 +183,24 @@ test('a controller that does not answer does not keep a broker from leaving', ()
 });
 
 test('producer ids come from blocks, the next of which is asked for before the last is used up', () => {
-  const asked: ((errorCode: number, response: object | null) => void)[] = [];
-  const channel = {
-    allocateProducerIds: (_request: unknown, done: (errorCode: number, response: object | null) => void) => {
+  const asked: Parameters<ControllerChannel['allocateProducerIds']>[1][] = [];
+  const channel: Pick<ControllerChannel, 'allocateProducerIds'> = {
+    allocateProducerIds: (_request, done) => {
       asked.push(done);
     },
   };
-  const ids = new ProducerIds(1, () => 7, channel as unknown as ControllerChannel);
+  const ids = new ProducerIds(1, () => 7, channel);
   const given: number[] = [];
   const errors: number[] = [];
   const take = () =>
     ids.allocate((errorCode, id) => (errorCode === ErrorCode.NONE ? given.push(id) : errors.push(errorCode)));
   const block = (producerIdStart: number) =>
-    asked.shift()?.(ErrorCode.NONE, { errorCode: ErrorCode.NONE, producerIdStart, producerIdLen: 10 });
+    asked.shift()?.(ErrorCode.NONE, {
+      throttleTimeMs: 0,
+      errorCode: ErrorCode.NONE,
+      producerIdStart,
+      producerIdLen: 10,
+    });
   take();
   take();
   assert.equal(asked.length, 1);

@@ -60,7 +60,7 @@ async function ask(
   version: number,
   body: Fields,
 ): Promise<unknown> {
-  connection.write(Buffer.concat(call.encode(version, 1, 'table', body as never) as Buffer[]));
+  connection.write(Buffer.concat(call.encode(version, 1, 'table', body) as Buffer[]));
   const frame = await connection.readFrame(ANSWER_TIMEOUT_MS);
   return call.decode(version, frame, 0, frame.length);
 }

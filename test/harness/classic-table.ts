@@ -193,7 +193,7 @@ function protocols(...names: readonly string[]): { readonly name: string; readon
       generationId: -1,
       rackId: null,
     };
-    const metadata = codecOf(ConsumerProtocolSubscription, 0).encode(subscription as never, 2);
+    const metadata = codecOf(ConsumerProtocolSubscription, 0).encode(subscription, 2);
     metadata.writeInt16BE(0, 0);
     return { name, metadata };
   });

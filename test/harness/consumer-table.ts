@@ -183,7 +183,7 @@ class ConsumerTableGroup extends TableGroup<ConsumerMember> {
   classicBody(fields: Fields = {}, owned: readonly number[] = []): Fields {
     const ownedPartitions = owned.length === 0 ? [] : [{ topic: 'subscribed', partitions: owned }];
     const subscription = { topics: ['subscribed'], userData: null, ownedPartitions };
-    const metadata = codecOf(ConsumerProtocolSubscription, 1).encode(subscription as never, 2);
+    const metadata = codecOf(ConsumerProtocolSubscription, 1).encode(subscription, 2);
     metadata.writeInt16BE(1, 0);
     return {
       groupId: this.groupId,
@@ -241,10 +241,7 @@ class ConsumerTableGroup extends TableGroup<ConsumerMember> {
 /** A classic member's assignment of the whole topic. */
 function everything(): Buffer {
   const assignedPartitions = [{ topic: 'subscribed', partitions: ALL }];
-  const assignment = codecOf(ConsumerProtocolAssignment, 1).encode(
-    { assignedPartitions, userData: null } as never,
-    2,
-  );
+  const assignment = codecOf(ConsumerProtocolAssignment, 1).encode({ assignedPartitions, userData: null }, 2);
   assignment.writeInt16BE(1, 0);
   return assignment;
 }

@@ -155,7 +155,7 @@ export class ModelBroker {
     const answer = this.#answer(apiKey, body, errorCode);
     if (meddling === 'lose-answer') return 'hang-up';
     if (meddling === 'silence' || answer === null) return 'silence';
-    return frameOf(encodeResponse(api, apiVersion, correlationId, answer as never));
+    return frameOf(encodeResponse(api, apiVersion, correlationId, answer as object));
   };
 
   #maxVersion(apiKey: number): number {

@@ -18,7 +18,7 @@ const MADE_ID = /"([\w ]*)-[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"/g;
 /** A request's or an answer's, whichever it is. */
 export type Fields = Readonly<Record<string, unknown>>;
 /** Any API. */
-export type AnyCall = Call<never, object>;
+export type AnyCall = Call<object, object>;
 
 type Asked = readonly [call: AnyCall, version: number, body: Fields];
 /** Who sends what. */
@@ -62,7 +62,7 @@ export class TableMember {
   }
 
   #send(call: AnyCall, version: number, body: Fields): void {
-    this.#connection.write(Buffer.concat(call.encode(version, 1, this.name, body as never) as Buffer[]));
+    this.#connection.write(Buffer.concat(call.encode(version, 1, this.name, body) as Buffer[]));
   }
 
   async #answer(call: AnyCall, version: number, timeoutMs: number): Promise<Fields> {

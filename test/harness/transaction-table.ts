@@ -353,7 +353,7 @@ export async function transactionsAreCoordinated(port: number): Promise<void> {
         const connection = new TableMember('finder', null, await RawConnection.open(port));
         const answer = await connection.ask(FIND_COORDINATOR, 4, { keyType, coordinatorKeys: ['first'] });
         connection.close();
-        return answer as unknown as FindCoordinatorResponse;
+        return answer as FindCoordinatorResponse;
       }),
     );
     return answers.every(({ coordinators }) => coordinators[0]?.errorCode === 0);

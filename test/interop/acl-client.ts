@@ -16,7 +16,7 @@ export async function answerTo(
   const [apiKey, version, body] = request;
   const api = apiByKey(apiKey);
   assert.ok(api !== null);
-  const parts = encodeRequest(api, version, 1, 'table', body as never) as Buffer[];
+  const parts = encodeRequest(api, version, 1, 'table', body) as Buffer[];
   const frame = await new Promise<Buffer | null>((resolve, reject) => {
     const socket = connect({ port, host: '127.0.0.1', localAddress });
     let received = Buffer.alloc(0);

@@ -73,7 +73,7 @@ async function answersOf(broker: BrokerProcess, wanted: string[] | null): Promis
     const worlds = await worldsOf(names.length, async (request) => await ask('allowed', request));
     const rights = accessRights(CLIENTS.allowed, CLIENTS.describing);
     await ask('allowed', rights);
-    const [, , { creations }] = rights as unknown as [number, number, { creations: unknown[] }];
+    const [, , { creations }] = rights as [number, number, { creations: unknown[] }];
     await eventually(
       'the broker has all access rights',
       async () => {

@@ -50,7 +50,7 @@ export function readSources(): Source[] {
 export function readSource(path: string, text: string = readFileSync(join(ROOT, path), 'utf8')): Source {
   const parsed = parseSync(path, text, { lang: 'ts', sourceType: 'module' });
   if (parsed.errors.length > 0) throw new Error(`${path} does not parse: ${parsed.errors[0]?.message}`);
-  const program = parsed.program as unknown as Node;
+  const program: Node = { ...parsed.program };
   const lineStarts = [0];
   for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) === 10) lineStarts.push(i + 1);
   return {

@@ -59,7 +59,7 @@ async function open() {
   const ask = async (client: TestClient, [apiKey, version, body]: AclRequest): Promise<object> => {
     const api = apiByKey(apiKey);
     assert.ok(api !== null);
-    return await world.wait(client.call(api, version, body as never));
+    return await world.wait(client.call(api, version, body));
   };
   const [allowed, viewer, stranger] = [
     await clientOf('office'),
@@ -156,7 +156,7 @@ test('the audit log tells who makes and deletes topics, also by a right for the 
   const ask = async ([apiKey, version, body]: AclRequest): Promise<object> => {
     const api = apiByKey(apiKey);
     assert.ok(api !== null);
-    return await world.wait(client.call(api, version, body as never));
+    return await world.wait(client.call(api, version, body));
   };
   await ask([ApiKey.CREATE_TOPICS, 7, { topics: [{ name: 'a', ...shape }], timeoutMs: 1_000 }]);
   await ask([

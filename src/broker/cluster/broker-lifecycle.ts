@@ -52,7 +52,7 @@ export interface LifecycleOptions {
   readonly isQuorumDown: () => boolean;
   /** Gives up registering after this long (`initial.broker.registration.timeout.ms`). */
   readonly registrationTimeoutMs: number;
-  readonly channel: ControllerChannel;
+  readonly channel: Pick<ControllerChannel, 'register' | 'heartbeat'>;
   readonly wheel: TimerWheel;
   readonly monotonicMs: () => number;
   /** Offset of the last metadata record in force here. */

@@ -80,7 +80,7 @@ import type { LeaderPlace, LeaderRequests } from './leader-requests.ts';
 import { forwardLocally, type LocalHandlers } from './local-envelope.ts';
 
 /** The requests to a controller, as they go over the network. */
-const CALLS: Readonly<Record<ControllerApiKey, Call<never, unknown>>> = {
+const CALLS: Readonly<Record<ControllerApiKey, Call<object, object>>> = {
   [ApiKey.CREATE_TOPICS]: callOf(CreateTopicsRequest, CreateTopicsResponse),
   [ApiKey.DELETE_TOPICS]: callOf(DeleteTopicsRequest, DeleteTopicsResponse),
   [ApiKey.CREATE_ACLS]: callOf(CreateAclsRequest, CreateAclsResponse),
@@ -175,7 +175,7 @@ export class ControllerLink extends RequestChannel {
     const isSession = SESSION_APIS.has(apiKey);
     const requests = isSession ? lanes.heartbeats : context === null ? lanes.own : lanes.forwarding;
     type Response = ControllerApis[K]['response'];
-    const call = CALLS[apiKey] as unknown as Call<ControllerApis[K]['request'], Response>;
+    const call = CALLS[apiKey] as Call<ControllerApis[K]['request'], Response>;
     requests.send<ControllerApis[K]['request'], Response>(
       {
         call: context === null ? call : (enveloped(call, apiVersion, context) as typeof call),

@@ -16,7 +16,7 @@ export type ProducerIdCallback = (errorCode: ErrorCode, producerId: number) => v
 export class ProducerIds {
   readonly #brokerId: number;
   readonly #brokerEpoch: () => number;
-  readonly #channel: ControllerChannel;
+  readonly #channel: Pick<ControllerChannel, 'allocateProducerIds'>;
   readonly #waiting: ProducerIdCallback[] = [];
   #next = 0;
   #end = 0;
@@ -24,7 +24,11 @@ export class ProducerIds {
   #following: { readonly start: number; readonly length: number } | null = null;
   #asking = false;
 
-  constructor(brokerId: number, brokerEpoch: () => number, channel: ControllerChannel) {
+  constructor(
+    brokerId: number,
+    brokerEpoch: () => number,
+    channel: Pick<ControllerChannel, 'allocateProducerIds'>,
+  ) {
     this.#brokerId = brokerId;
     this.#brokerEpoch = brokerEpoch;
     this.#channel = channel;

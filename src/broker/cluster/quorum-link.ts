@@ -17,7 +17,7 @@ import {
 import { enveloped } from './enveloped.ts';
 import type { LeaderRequests } from './leader-requests.ts';
 
-const CALLS: Readonly<Record<ClientQuorumApiKey, Call<never, unknown>>> = {
+const CALLS: Readonly<Record<ClientQuorumApiKey, Call<object, object>>> = {
   [ApiKey.DESCRIBE_QUORUM]: callOf(DescribeQuorumRequest, DescribeQuorumResponse),
   [ApiKey.ADD_RAFT_VOTER]: callOf(AddRaftVoterRequest, AddRaftVoterResponse),
   [ApiKey.REMOVE_RAFT_VOTER]: callOf(RemoveRaftVoterRequest, RemoveRaftVoterResponse),
@@ -52,9 +52,10 @@ export class QuorumLink implements QuorumChannel {
     done: QuorumAnswer<K>,
     client: ForwardContext,
   ): void {
-    this.#requests.send<ClientQuorumApis[K]['request'], ClientQuorumApis[K]['response']>(
+    const call = CALLS[apiKey] as Call<ClientQuorumApis[K]['request'], ClientQuorumApis[K]['response']>;
+    this.#requests.send(
       {
-        call: enveloped(CALLS[apiKey], apiVersion, client) as never,
+        call: enveloped(call, apiVersion, client) as typeof call,
         apiVersion,
         body,
         locally: (answer) => this.#local.ask(apiKey, apiVersion, body, answer, client),

@@ -52,6 +52,7 @@ export class InternalPartition {
       clock,
       wakes,
       view: this.#view,
+      // Partitions has private fields, which a stub cannot declare.
       partitions: { find: () => this.partition } as unknown as Partitions,
       wheel: new TimerWheel(clock),
       logger: nullLogger,

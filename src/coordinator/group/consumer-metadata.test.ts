@@ -31,17 +31,20 @@ export function metadataOf(topics: Readonly<Record<string, TopicSpec>>, offset =
   const racks = [
     ...new Set(Object.values(topics).flatMap((spec) => (typeof spec === 'number' ? [] : (spec.racks ?? [])))),
   ];
-  const brokers = racks.map((rack, id) => [id, { id, rack } as unknown as BrokerRegistration] as const);
+  const brokers = racks.map((rack, id) => [id, { id, rack } as BrokerRegistration] as const);
   const images = Object.entries(topics).map(([name, spec]) => {
     const {
       id = topicIdOf(name),
       partitions,
       racks: own = [],
     } = typeof spec === 'number' ? { partitions: spec } : spec;
-    const partition = {
+    const partition: Partial<PartitionRegistration> = {
       replicas: own.map((rack) => racks.indexOf(rack)),
-    } as unknown as PartitionRegistration;
-    const all = Array.from({ length: partitions }, (_, i) => [i, partition] as const);
+    };
+    const all = Array.from(
+      { length: partitions },
+      (_, i) => [i, partition as PartitionRegistration] as const,
+    );
     return new TopicImage(name, id, PersistentMap.of(all));
   });
   return new MetadataImage(

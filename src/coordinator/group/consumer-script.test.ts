@@ -422,7 +422,7 @@ export class ConsumerScript {
 }
 
 /** Fields of keys and values, of whichever record. */
-interface Fields {
+type Fields = {
   readonly groupId: string;
   readonly group: string;
   readonly memberId: string;
@@ -446,12 +446,12 @@ interface Fields {
   readonly partitionsPendingRevocation: Held;
   readonly generation: number;
   readonly members: readonly { readonly memberId: string; readonly assignment: Buffer }[];
-}
+};
 
 /** One line for a record. */
 export function describeRecord({ type, key, value }: CoordinatorRecord): string {
-  const names = key as unknown as Fields;
-  const fields = value as unknown as Fields | null;
+  const names = key as Fields;
+  const fields = value as Fields | null;
   const told = (text: (value: Fields) => string): string => (fields === null ? 'tombstone' : text(fields));
   switch (type.keySchema.name) {
     case 'ConsumerGroupMetadataKey':

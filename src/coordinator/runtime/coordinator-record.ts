@@ -54,16 +54,16 @@ export function coordinatorRecord<K extends MessageSpec, V extends MessageSpec>(
   value: MessageOf<V> | null,
   version: number = type.writtenVersion,
 ): CoordinatorRecord {
-  return { type, key, value, version } as unknown as CoordinatorRecord;
+  return { type, key, value, version } as CoordinatorRecord;
 }
 
 /** The caller owns the returned buffers. */
 export function encodeCoordinatorRecord(record: CoordinatorRecord): EncodedRecord {
   const { keySchema, valueSchema } = record.type;
-  const key = codecOf(keySchema, 0).encode(record.key as never, TYPE_BYTES);
+  const key = codecOf(keySchema, 0).encode(record.key, TYPE_BYTES);
   key.writeInt16BE(keySchema.apiKey as number, 0);
   if (record.value === null) return { key, value: null };
-  const value = codecOf(valueSchema, record.version).encode(record.value as never, VERSION_BYTES);
+  const value = codecOf(valueSchema, record.version).encode(record.value, VERSION_BYTES);
   value.writeInt16BE(record.version, 0);
   return { key, value };
 }

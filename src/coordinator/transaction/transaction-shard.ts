@@ -8,6 +8,7 @@ import { assert } from '../../base/assert.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import { CallbackTimer } from '../../base/timer-wheel.ts';
 import type { TimelineMap } from '../../base/timeline.ts';
+import type { TransactionLogValue } from '../../protocol/records/transaction-log.ts';
 import type { CoordinatorRecord } from '../runtime/coordinator-record.ts';
 import { answered, type CoordinatorResult, NOTHING, written } from '../runtime/coordinator-result.ts';
 import type { Coordinator, ShardContext } from '../runtime/coordinator.ts';
@@ -443,7 +444,7 @@ export class TransactionShard implements Coordinator {
       return;
     }
     const lastProducerEpoch = this.#lastEpochs.get(value) ?? NONE;
-    const transaction = { ...fromValue(value as never), lastProducerEpoch };
+    const transaction = { ...fromValue(value as TransactionLogValue), lastProducerEpoch };
     this.#transactions.set(transactionalId, transaction);
     if (transaction.state === TransactionState.ONGOING) this.#ongoing.set(transactionalId, true);
     else this.#ongoing.delete(transactionalId);

@@ -222,14 +222,14 @@ function isSafe(value: bigint): boolean {
 export function* awaitBytes(
   start: (done: (error: ComputeError | null, output: Buffer | null) => void) => void,
 ): Steps<Buffer | ComputeError> {
-  let result: Buffer | ComputeError | null = null;
+  let result = null as Buffer | ComputeError | null;
   yield (resume) => {
     start((error, output) => {
       result = error ?? output;
       resume();
     });
   };
-  return result as unknown as Buffer | ComputeError;
+  return result as Buffer | ComputeError;
 }
 
 function unsound(batch: BatchView, why: string): UncleanableLog {

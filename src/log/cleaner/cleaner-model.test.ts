@@ -79,7 +79,7 @@ class Run {
 
   #write(records: RecordInput[], producer: { id: number; transactional: boolean } | null): void {
     const codec = this.random.pick([0, 0, 1, 2, 3, 4] as CompressionCodec[]);
-    let batch: Buffer | null = null;
+    let batch = null as Buffer | null;
     const sequence = producer === null ? -1 : (this.#sequences.get(producer.id) ?? 0);
     const ids =
       producer === null
@@ -98,7 +98,7 @@ class Run {
         batch = bytes;
       },
     );
-    const { baseOffset } = this.harness.produce(this.log, batch as unknown as Buffer);
+    const { baseOffset } = this.harness.produce(this.log, batch as Buffer);
     const transactional = producer?.transactional === true;
     if (producer !== null) this.#sequences.set(producer.id, sequence + records.length);
     const written = records.map(({ key, value, timestampMs }, i) => ({

@@ -49,18 +49,9 @@ export class KeyHash {
   }
 
   #put(at: number): void {
-    const [a, b, c, d, e, f, g, h] = this.#v as unknown as number[] as [
-      number,
-      number,
-      number,
-      number,
-      number,
-      number,
-      number,
-      number,
-    ];
-    this.out[at] = a ^ c ^ e ^ g;
-    this.out[at + 1] = b ^ d ^ f ^ h;
+    const v = this.#v;
+    this.out[at] = (v[0] as number) ^ (v[2] as number) ^ (v[4] as number) ^ (v[6] as number);
+    this.out[at + 1] = (v[1] as number) ^ (v[3] as number) ^ (v[5] as number) ^ (v[7] as number);
   }
 }
 

@@ -51,12 +51,12 @@ class Pair {
 
   /** Waits for one step. */
   step(begin: (done: (errorCode: ErrorCode, why: string | null) => void) => void): ErrorCode {
-    let result: ErrorCode | null = null;
+    let result = null as ErrorCode | null;
     begin((errorCode) => {
       result = errorCode;
     });
     assert.ok(this.harness.clock.runUntilTrue(() => result !== null));
-    return result as unknown as ErrorCode;
+    return result as ErrorCode;
   }
 
   /** What the leader answers to a fetch. */

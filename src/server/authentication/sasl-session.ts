@@ -194,7 +194,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
   }
 
   #step(
-    context: RequestContext<never>,
+    context: RequestContext,
     token: Buffer,
     answer: {
       readonly goOn: (token: Buffer, sessionLifetimeMs: number) => void;
@@ -261,7 +261,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
   /**
    * Answers after a while, which slows guessing down, and ends the connection. @param body null for no answer
    */
-  #refuse(context: RequestContext<never>, body: object | null, reason: string): void {
+  #refuse(context: RequestContext, body: object | null, reason: string): void {
     const { failureDelayMs, monotonicMs, peerLogger, wheel } = this.#services;
     const { listener, peerHost, peerPort } = this.#connection;
     peerLogger.warn('SASL authentication failed', {
@@ -274,7 +274,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
     const end = () => {
       context.onCancelled = null;
       if (body === null) context.closeConnection();
-      else context.respondAndClose(body as never);
+      else context.respondAndClose(body);
     };
     if (failureDelayMs <= 0) return end();
     const timer = new CallbackTimer(end);

@@ -115,7 +115,7 @@ export class Faults {
   #handle(handler: ApiHandler, context: RequestContext, request: object): void {
     const faults = this.#pending.get(handler) ?? [];
     const next = faults.find(({ fault }) => fault.isFor(context, request));
-    if (next === undefined) return handler.handle(context, request as never);
+    if (next === undefined) return handler.handle(context, request);
     next.struck++;
     if (next.struck >= next.fault.times) this.clear(next);
     const { delayMs } = next.fault;
@@ -158,7 +158,7 @@ function strike(
       releaseParts(parts);
       context.closeConnection();
     });
-  if (errorCode === ErrorCode.NONE) return handler.handle(context, request as never);
+  if (errorCode === ErrorCode.NONE) return handler.handle(context, request);
   // As Kafka tells producers that wait for no answer.
   if ('acks' in request && request.acks === 0) return context.closeConnection();
   const { apiVersion } = context;
@@ -201,5 +201,5 @@ function carryOut(
     inner.cancelled = true;
     inner.onCancelled?.();
   };
-  handler.handle(inner, request as never);
+  handler.handle(inner, request);
 }

@@ -69,7 +69,7 @@ export function fetchApi(services: Services, waiters: FetchWaiters): ApiHandler 
       const plan = services.sessions.begin(request, context.apiVersion, privileged, nowMs);
       if (plan.errorCode !== ErrorCode.NONE) {
         services.counters.api(context.apiKey).errors++;
-        context.respond({ errorCode: plan.errorCode, sessionId: 0, responses: [] } as unknown as Response);
+        context.respond({ errorCode: plan.errorCode, sessionId: 0, responses: [] });
         return;
       }
       new FetchCall(services, waiters, context, request, plan).start(nowMs);

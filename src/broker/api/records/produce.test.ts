@@ -48,6 +48,7 @@ function waiting() {
     },
     giveUp: (waiter: AcknowledgementWaiter) => state.waiters.delete(waiter),
   };
+  // A partial stub: the handler under test uses only these services.
   const services = {
     clock: { wallMs: () => 0, monotonicMs: () => 0 },
     wheel: {
@@ -58,6 +59,7 @@ function waiting() {
     authorizer: { authorize: () => true },
     partitions: { find: () => partition },
   } as unknown as Services;
+  // RequestContext has private fields, which a stub cannot declare.
   const context = Object.assign(state, {
     apiVersion: 9,
     clientId: '',
@@ -68,7 +70,7 @@ function waiting() {
   }) as unknown as RequestContext;
   let records: Buffer | null = Buffer.alloc(1000);
   const held = new WeakRef(records);
-  produceApi(services, {} as ProduceVerification).handle(context, requestOf(records) as never);
+  produceApi(services, {} as ProduceVerification).handle(context, requestOf(records));
   records = null;
   return { state, held };
 }
@@ -79,7 +81,7 @@ function requestOf(records: Buffer): ProduceRequest {
     acks: -1,
     timeoutMs: 0x7fffffff,
     topicData: [{ name: 't', topicId: '', partitionData: [{ index: 0, records }] }],
-  } as unknown as ProduceRequest;
+  };
 }
 
 test('what waits for an acknowledgement does not keep the records it was sent', async () => {

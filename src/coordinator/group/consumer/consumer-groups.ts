@@ -107,7 +107,7 @@ export class ConsumerGroups {
   replay(record: CoordinatorRecord): boolean {
     if (!TYPES.has(record.type)) return false;
     const { groups } = this.#state;
-    const { groupId } = record.key as unknown as { readonly groupId: string };
+    const { groupId } = record.key as { readonly groupId: string };
     const present = groups.get(groupId);
     if (!(present instanceof ConsumerGroup)) {
       // The group has already been deleted, or is not a consumer group.

@@ -83,7 +83,7 @@ export const CONSUMER_RECORD_TYPES: readonly RecordType[] = [
   CONSUMER_GROUP_TARGET,
   CONSUMER_GROUP_CURRENT,
   CONSUMER_GROUP_REGEX,
-] as unknown as readonly RecordType[];
+];
 
 export function groupEpochRecord(groupId: string, epoch: number, metadataHash: bigint): CoordinatorRecord {
   return coordinatorRecord(CONSUMER_GROUP_METADATA, { groupId }, { epoch, metadataHash });

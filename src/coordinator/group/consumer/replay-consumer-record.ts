@@ -30,15 +30,15 @@ import { partitionsFrom } from './partitions.ts';
 import { withSubscriptions } from './subscribed-topics.ts';
 
 /** Key fields of the consumer group records. */
-interface Key {
+type Key = {
   readonly memberId: string;
   readonly regularExpression: string;
-}
+};
 
 /** Returns the group with the record applied, or null if the record deletes the group. */
 export function applyConsumerRecord(group: ConsumerGroup, record: CoordinatorRecord): ConsumerGroup | null {
   const { type, value } = record;
-  const { memberId, regularExpression } = record.key as unknown as Key;
+  const { memberId, regularExpression } = record.key as Key;
   if (type === CONSUMER_GROUP_METADATA) {
     const metadata = value as ConsumerGroupMetadataValue | null;
     if (metadata === null) return null;

@@ -81,6 +81,7 @@ test('ranges outside the buffer are refused, not read', { skip }, () => {
     assert.throws(() => binding.walkRecords(bytes, start, end, 1, fields, 0), TypeError);
   }
   assert.throws(() => binding.walkRecords(bytes, 0, 50, 1, new Float64Array(3), 0), TypeError);
+  // The wrong type is the point: the addon must check its arguments.
   assert.throws(() => binding.crc32c('text' as unknown as Buffer, 0, 1, 0), TypeError);
 });
 

@@ -27,7 +27,7 @@ export function listenNow(server: net.Server, host: string, port: number, backlo
     );
   const module = process.getBuiltinModule('node:net');
   const { getSystemErrorName } = process.getBuiltinModule('node:util');
-  const create = (module as unknown as { _createServerHandle: CreateServerHandle })._createServerHandle;
+  const create = Reflect.get(module, '_createServerHandle') as CreateServerHandle;
   const bind = (address: string): ServerHandle | number =>
     create(address, port, module.isIPv6(address) ? 6 : 4);
   const address = resolveNow(host);

@@ -27,12 +27,11 @@ export function readDirectly(
   take: (lengthBytes: number) => void,
 ): boolean {
   if (!('encrypted' in socket) || socket.readableLength > 0) return false;
-  const handle = (socket as unknown as { readonly _handle: Handle | null })._handle;
+  const handle = Reflect.get(socket, '_handle') as Handle | null;
   if (symbols === undefined) symbols = findSymbols(socket);
   if (symbols === null || handle?.useUserBuffer === undefined) return false;
-  const fields = socket as unknown as Record<symbol, unknown>;
-  fields[symbols.buffer] = buffer;
-  fields[symbols.callback] = take;
+  Reflect.set(socket, symbols.buffer, buffer);
+  Reflect.set(socket, symbols.callback, take);
   handle.useUserBuffer(buffer);
   return true;
 }
