@@ -8,15 +8,13 @@ import {
 import { ProtocolError } from '../protocol/protocol-error.ts';
 import type { MessageOf, MessageSpec } from '../protocol/schema.ts';
 
-/** Name of a type of metadata record. */
 export type MetadataRecordType = keyof typeof METADATA_RECORDS;
 
-/** The form of a record's value. */
 type ValueOf<T extends MetadataRecordType> = MessageOf<(typeof METADATA_RECORDS)[T]>;
 
 /**
- * A metadata record of one type. `version` is the schema version it is written at or was read at. Immutable:
- * images keep parts of it.
+ * A metadata record of type `T`, with the schema version used to encode or decode it. Must not be modified,
+ * because images keep references into it.
  */
 export interface MetadataRecordOf<T extends MetadataRecordType> {
   readonly type: T;
@@ -24,10 +22,9 @@ export interface MetadataRecordOf<T extends MetadataRecordType> {
   readonly value: Readonly<ValueOf<T>>;
 }
 
-/** One record of the metadata log. `switch (record.type)` narrows `value`. */
+/** Union of all metadata records. `switch (record.type)` narrows `value`. */
 export type MetadataRecord = { [T in MetadataRecordType]: MetadataRecordOf<T> }[MetadataRecordType];
 
-/** A record; `version` is 0 unless given. */
 export function metadataRecord<T extends MetadataRecordType>(
   type: T,
   value: ValueOf<T>,
@@ -36,16 +33,16 @@ export function metadataRecord<T extends MetadataRecordType>(
   return { type, version, value };
 }
 
-/** The bytes of a record as the metadata log and its snapshots have them. */
+/** Serializes a record for the metadata log or a snapshot. */
 export function encodeRecord(record: MetadataRecord): Buffer {
   const schema: MessageSpec = METADATA_RECORDS[record.type];
   return encodeMetadataRecord(schema, record.version, record.value);
 }
 
 /**
- * The record with these bytes; `offset` is for the message only.
- * @throws BrokerError `METADATA_UNSUPPORTED` for a type or version that this version cannot apply,
- * `METADATA_CORRUPT` for malformed bytes.
+ * Deserializes a record. `offset` is used only in error messages.
+ * @throws BrokerError `METADATA_UNSUPPORTED` for an unknown type or version, or `METADATA_CORRUPT` for
+ * malformed bytes
  */
 export function decodeRecord(bytes: Buffer, offset: number): MetadataRecord {
   let decoded: DecodedMetadataRecord;
