@@ -11,7 +11,7 @@ function configured(settings: Readonly<Record<string, string>>) {
   );
 }
 
-test('super users stand behind one another with semicolons, and nothing is open unless it is said', () => {
+test('super.users is split on semicolons, and resources without ACLs are denied by default', () => {
   assert.equal(authorizerConfig(developmentConfig({}, HOST)), null);
   const config = configured({ 'super.users': 'User:anna; User:CN=bert,O=x ;' });
   assert.deepEqual([...(config?.superUsers ?? [])], ['User:anna', 'User:CN=bert,O=x']);
@@ -19,7 +19,7 @@ test('super users stand behind one another with semicolons, and nothing is open 
   assert.equal(configured({ 'allow.everyone.if.no.acl.found': 'TRUE' })?.allowsWithoutAcl, true);
 });
 
-test('what is wrong with the settings of the authorizer is one line with what would be right', () => {
+test('invalid authorizer settings are reported with the allowed values', () => {
   assert.throws(() => configured({ 'super.users': 'anna' }), /"anna".*User:NAME/);
   assert.throws(() => configured({ 'allow.everyone.if.no.acl.found': 'yes' }), /allowed: true, false/);
   const other = { get: () => 'com.example.Authorizer', isSet: () => true };
