@@ -146,7 +146,7 @@ export class GroupShard implements Coordinator {
     return fetchStableOffsets(this.state, request);
   }
 
-  /** Writes a record that has no effect on the state. */
+  /** Writes a no-op record. Committing it proves that this broker is still the coordinator. */
   writeNothing(): CoordinatorResult<null> {
     return written([offsetTombstone(NO_OFFSET)], null);
   }

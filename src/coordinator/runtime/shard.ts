@@ -47,18 +47,18 @@ export type OperationCallback<R> = (errorCode: ErrorCode, response: R | null) =>
 const MAX_QUEUED_BYTES = 64 << 20;
 
 /**
- * One partition of an internal topic with its coordinator: the runtime that all kinds of coordinators share.
- * Pure; a driver appends, reads and sets the time.
+ * Runs a coordinator on one partition of an internal topic. The shard performs no I/O: a driver reads the
+ * log, appends the batches and supplies the time.
  *
  *     loading ──loaded──▶ active ──close──▶ closed         loading ──close──▶ closed
  *
- *     write → operation → records → replayed at once, gathered in the open batch → `takeBatch` → the driver appends
- *           → `appended`: the batch waits for the high watermark → `committed`: answered
+ *     write → operation → records → replayed and added to the open batch → `takeBatch` → driver appends
+ *           → `appended`: the batch waits for the high watermark → `committed`: responses are sent
  *           → `appendFailed`: this batch and all later ones are rolled back and fail
  *
- * At most one batch is being appended; records that arrive in the meantime share the next. The timeline takes
- * a snapshot at the end of each batch and releases snapshots below the committed offset. Reads see committed
- * state, once all loaded records are committed; operations see all state.
+ * At most one append is in flight, and records that arrive in the meantime share the next batch. The timeline
+ * takes a snapshot at the end of each batch and releases snapshots below the committed offset. Operations see
+ * the latest state. Reads see only committed state, and are rejected until all loaded records are committed.
  */
 export class Shard<C extends Coordinator> {
   readonly coordinator: C;

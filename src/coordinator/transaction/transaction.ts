@@ -1,11 +1,11 @@
 import type { TransactionLogValue } from '../../protocol/records/transaction-log.ts';
 
 /**
- * Where a transaction stands (formats §28), by the number in its record:
+ * Transaction states, with their values in the transaction log (docs/formats.md §28):
  *
  *     Empty ──▶ Ongoing ──▶ PrepareCommit ──▶ CompleteCommit
- *                  │                               │
- *                  └──────▶ PrepareAbort ────▶ CompleteAbort       both Complete ──▶ Ongoing, Empty
+ *                  │
+ *                  └──────▶ PrepareAbort ────▶ CompleteAbort       either Complete ──▶ Ongoing, Empty
  */
 export const TransactionState = {
   EMPTY: 0,

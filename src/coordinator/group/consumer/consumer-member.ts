@@ -3,12 +3,12 @@ import type { ConsumerGroupMemberMetadataValue } from '../../../protocol/records
 import { NO_PARTITIONS, type Partitions, partitionsFrom, samePartitions } from './partitions.ts';
 
 /**
- * Where a member stands in its reconciliation with the target assignment (KIP-848), as stored in records.
+ * A member's reconciliation state (KIP-848), as stored in records.
  *
- *     state                 meaning                                                 left when
+ *     state                 meaning                                                 exits when
  *     STABLE                has its assignment for its epoch                        the target assignment has a newer epoch
- *     UNREVOKED_PARTITIONS  must revoke partitions and has not confirmed it         it no longer owns them
- *     UNRELEASED_PARTITIONS waits for partitions that other members still own       they are free
+ *     UNREVOKED_PARTITIONS  has not yet confirmed a revocation                      it confirms the revocation
+ *     UNRELEASED_PARTITIONS waits for partitions that other members still own       the partitions are released
  *     UNKNOWN               written by a newer version                              it rejoins
  */
 export const MemberState = {

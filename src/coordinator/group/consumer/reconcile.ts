@@ -16,20 +16,20 @@ export interface Reconciliation {
 }
 
 /**
- * One reconciliation step of a member towards its target assignment (KIP-848, "Reconciliation"). Null if this
- * version does not know the member's state, so that the member must rejoin.
+ * Moves a member one step toward its target assignment (KIP-848, "Reconciliation"). Returns null if the
+ * member is in an unknown state and must rejoin.
  *
  *     state                  condition                             next state
- *     STABLE                 in the target's epoch                 unchanged; partitions of unsubscribed topics are revoked at once
- *     STABLE                 behind the target's epoch             (next)
+ *     STABLE                 at the target epoch                   unchanged, but revokes unsubscribed topics
+ *     STABLE                 below the target epoch                (next)
  *     UNREVOKED_PARTITIONS   still owns partitions to revoke       unchanged
  *     UNREVOKED_PARTITIONS   has revoked them                      (next)
  *     UNRELEASED_PARTITIONS                                        (next)
  *     UNKNOWN                reports that it owns nothing          (next)
  *
- *     (next)  partitions to revoke            UNREVOKED_PARTITIONS in its current epoch
- *             a target partition is not free  UNRELEASED_PARTITIONS in the target's epoch, with the free partitions
- *             else                            STABLE in the target's epoch
+ *     (next)  partitions to revoke            UNREVOKED_PARTITIONS at its current epoch
+ *             a target partition is not free  UNRELEASED_PARTITIONS at the target epoch, with the free partitions
+ *             else                            STABLE at the target epoch
  */
 export function reconcile(member: ConsumerMember, input: Reconciliation): ConsumerMember | null {
   switch (member.state) {
