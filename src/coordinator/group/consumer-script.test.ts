@@ -13,7 +13,7 @@ import { metadataOf, topicIdOf, topicNameOf } from './consumer-metadata.test.ts'
 import { type Fate, GroupBench, TEST_CONFIG } from './group-harness.test.ts';
 import type { ConsumerGroupConfig } from './group-config.ts';
 
-/** `name=value` words of a command. */
+/** The `name=value` arguments of a command. */
 type Arguments = ReadonlyMap<string, string>;
 type Held = readonly { readonly topicId: string; readonly partitions: readonly number[] }[];
 
@@ -50,7 +50,7 @@ export class ConsumerScript {
     this.bench.onRecord = (record) => this.#lines.push(`  record ${describeRecord(record)}`);
   }
 
-  /** Runs one command; its outcome, a line each. */
+  /** Runs one command and returns its output lines. */
   run(command: string): string[] {
     this.#lines = [];
     const words = command.split(/\s+/);
@@ -62,7 +62,7 @@ export class ConsumerScript {
         .map((word) => [word.slice(0, word.indexOf('=')), word.slice(word.indexOf('=') + 1)] as const),
     );
     this.#do(verb, plain, named);
-    // What becomes of a group that has changed its protocol is due at the next tick.
+    // A downgrade completes on the next tick.
     if (verb.endsWith('leave') || verb === 'cjoin') this.bench.advance(1);
     this.#tellStates();
     return this.#lines.length === 0 ? ['  -'] : this.#lines.map((line) => this.#withNames(line));
@@ -173,7 +173,7 @@ export class ConsumerScript {
       (shard) => shard.consumerHeartbeat(caller, request),
       (errorCode, answer) => this.#tell(client, errorCode, answer),
     );
-    // A look-up of patterns goes on beside the heartbeats.
+    // Let regex resolution run, since it happens between heartbeats.
     this.bench.advance(1);
   }
 
@@ -191,7 +191,7 @@ export class ConsumerScript {
     this.#lines.push(`  ${client} epoch=${answer.memberEpoch}${assignment}${id}`);
   }
 
-  // Members of the classic protocol.
+  // Classic protocol.
 
   #classicJoin(client: string, isNew: boolean, named: Arguments): void {
     if (isNew) this.#ids.delete(client);
@@ -287,7 +287,7 @@ export class ConsumerScript {
     if (errorCode !== ErrorCode.NONE) this.#lines.push(`  ${client} failed ${errorName(errorCode)}`);
   }
 
-  /** Ids that the coordinator has made are told as the names of those whom it gave them to. */
+  /** Replaces generated member ids with the names of their clients. */
   #withNames(line: string): string {
     let told = line;
     for (const [client, memberId] of this.#ids) told = told.replaceAll(memberId, client);
@@ -421,7 +421,7 @@ export class ConsumerScript {
   }
 }
 
-/** Fields of keys and values, of whichever record. */
+/** The union of the key and value fields of all record types. */
 type Fields = {
   readonly groupId: string;
   readonly group: string;
@@ -448,7 +448,7 @@ type Fields = {
   readonly members: readonly { readonly memberId: string; readonly assignment: Buffer }[];
 };
 
-/** One line for a record. */
+/** Formats a record as one transcript line. */
 export function describeRecord({ type, key, value }: CoordinatorRecord): string {
   const names = key as Fields;
   const fields = value as Fields | null;
@@ -498,7 +498,6 @@ function tellPartitions(held: Held): string {
 
 const HELD_VERSION = 1;
 
-/** A classic consumer's subscription. */
 function classicSubscription(topics: readonly string[], owns: string): Buffer {
   const ownedPartitions = held(owns).map(({ topicId, partitions }) => ({
     topic: topicNameOf(topicId),
