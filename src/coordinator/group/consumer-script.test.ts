@@ -93,7 +93,7 @@ export class ConsumerScript {
     else if (verb === 'restart') {
       bench.restart();
       bench.settle();
-    } else throw new Error(`no such command: ${verb}`);
+    } else throw new Error(`Unknown command: ${verb}`);
   }
 
   #topics(named: Arguments): void {
