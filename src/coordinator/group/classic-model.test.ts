@@ -5,7 +5,7 @@ import { rounds } from '../../../test/harness/rounds.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import type { JoinAnswer, SyncAnswer } from './classic/classic-member.ts';
 import { ClassicGroup } from './classic/classic-group.ts';
-import { type Fate, GroupBench } from './group-harness.test.ts';
+import { type AppendMode, GroupBench } from './group-harness.test.ts';
 
 const GROUP = 'g';
 const PARTITIONS = [0, 1, 2, 3, 4, 5];
@@ -15,13 +15,13 @@ const REBALANCE_TIMEOUT_MS = 15_000;
 
 type Action =
   | {
-      readonly kind: 'step' | 'commit' | 'late' | 'leave' | 'crash' | 'die';
+      readonly kind: 'step' | 'commit' | 'staleCommit' | 'leave' | 'crash' | 'kill';
       readonly client: number;
     }
-  | { readonly kind: 'round' | 'lose' }
+  | { readonly kind: 'round' | 'loseWrites' }
   | { readonly kind: 'advance'; readonly ms: number }
-  | { readonly kind: 'fate'; readonly fate: Fate }
-  | { readonly kind: 'restart'; readonly answer: boolean };
+  | { readonly kind: 'appendMode'; readonly mode: AppendMode }
+  | { readonly kind: 'restart'; readonly graceful: boolean };
 
 /** A model consumer that follows the classic protocol, with one request in flight at a time. */
 class Consumer {
@@ -74,7 +74,7 @@ class Consumer {
   }
 
   /** Crashes and never restarts. */
-  die(): void {
+  kill(): void {
     this.crash();
     this.alive = false;
   }
@@ -275,25 +275,25 @@ class Model {
         for (const consumer of this.consumers) consumer.step();
         bench.advance(150);
         break;
-      case 'lose':
+      case 'loseWrites':
         // The writes of these rounds have not reached the log when the broker crashes.
         for (const next of [
-          { kind: 'fate', fate: 'hold' },
+          { kind: 'appendMode', mode: 'hold' },
           { kind: 'round' },
           { kind: 'round' },
-          { kind: 'restart', answer: false },
-          { kind: 'fate', fate: 'commit' },
+          { kind: 'restart', graceful: false },
+          { kind: 'appendMode', mode: 'commit' },
         ] as const)
           this.run(next);
         break;
-      case 'fate':
-        bench.fate = action.fate;
+      case 'appendMode':
+        bench.appendMode = action.mode;
         this.#disturb();
         bench.settle();
-        if (action.fate === 'commit') bench.commit();
+        if (action.mode === 'commit') bench.commit();
         break;
       case 'restart':
-        bench.restart({ answer: action.answer });
+        bench.restart({ graceful: action.graceful });
         for (const consumer of this.consumers) consumer.disconnected();
         // Generations that never reached the log may be reused with different members.
         this.#memberships.clear();
@@ -303,11 +303,11 @@ class Model {
       case 'commit':
         this.#commit(this.consumers[action.client] as Consumer, 0);
         break;
-      case 'late':
+      case 'staleCommit':
         this.#commit(this.consumers[action.client] as Consumer, 1);
         break;
-      case 'die':
-        if (this.#alive.length > 1) this.consumers[action.client]?.die();
+      case 'kill':
+        if (this.#alive.length > 1) this.consumers[action.client]?.kill();
         break;
       default:
         this.consumers[action.client]?.[action.kind]();
@@ -415,7 +415,7 @@ class Model {
 
   /** Once faults stop, the group must stabilize within a few session and rebalance timeouts. */
   settle(): void {
-    this.run({ kind: 'fate', fate: 'commit' });
+    this.run({ kind: 'appendMode', mode: 'commit' });
     const endMs = this.bench.nowMs + 2 * SESSION_TIMEOUT_MS + 2 * REBALANCE_TIMEOUT_MS;
     while (this.bench.nowMs < endMs && !this.#isSettled()) {
       for (const consumer of this.consumers) consumer.step();
@@ -443,18 +443,18 @@ const action: fc.Arbitrary<Action> = fc.oneof(
     arbitrary: fc.record({ kind: fc.constant('step' as const), client }),
   },
   { weight: 12, arbitrary: fc.constant({ kind: 'round' as const }) },
-  { weight: 1, arbitrary: fc.constant({ kind: 'lose' as const }) },
+  { weight: 1, arbitrary: fc.constant({ kind: 'loseWrites' as const }) },
   {
     weight: 4,
     arbitrary: fc.record({
-      kind: fc.constantFrom('commit' as const, 'late' as const),
+      kind: fc.constantFrom('commit' as const, 'staleCommit' as const),
       client,
     }),
   },
   {
     weight: 1,
     arbitrary: fc.record({
-      kind: fc.constantFrom('leave' as const, 'crash' as const, 'die' as const),
+      kind: fc.constantFrom('leave' as const, 'crash' as const, 'kill' as const),
       client,
     }),
   },
@@ -468,25 +468,29 @@ const action: fc.Arbitrary<Action> = fc.oneof(
   {
     weight: 1,
     arbitrary: fc.record({
-      kind: fc.constant('fate' as const),
-      fate: fc.constantFrom<Fate>('commit', 'write', 'fail', 'hold'),
+      kind: fc.constant('appendMode' as const),
+      mode: fc.constantFrom<AppendMode>('commit', 'write', 'fail', 'hold'),
     }),
   },
   {
     weight: 1,
     arbitrary: fc.record({
       kind: fc.constant('restart' as const),
-      answer: fc.boolean(),
+      graceful: fc.boolean(),
     }),
   },
 );
 
 test('a group whose first write failed is dropped and can be recreated', () => {
   const model = new Model(0);
-  const before: Action[] = [{ kind: 'fate', fate: 'hold' }, { kind: 'round' }, { kind: 'leave', client: 0 }];
+  const before: Action[] = [
+    { kind: 'appendMode', mode: 'hold' },
+    { kind: 'round' },
+    { kind: 'leave', client: 0 },
+  ];
   const after: Action[] = [
-    { kind: 'fate', fate: 'fail' },
-    { kind: 'fate', fate: 'commit' },
+    { kind: 'appendMode', mode: 'fail' },
+    { kind: 'appendMode', mode: 'commit' },
     { kind: 'step', client: 0 },
   ];
   for (const each of [...before, ...after]) model.run(each);
@@ -501,8 +505,8 @@ test('under random churn, write failures and restarts, partitions have one owner
       model.settle();
       // A member that crashes along with the broker must time out, even though no new member triggers a
       // rebalance.
-      model.run({ kind: 'die', client: 1 });
-      model.run({ kind: 'restart', answer: false });
+      model.run({ kind: 'kill', client: 1 });
+      model.run({ kind: 'restart', graceful: false });
       model.settle();
     }),
     { numRuns: rounds(500) },

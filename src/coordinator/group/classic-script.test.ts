@@ -6,7 +6,7 @@ import type { CoordinatorRecord } from '../runtime/coordinator-record.ts';
 import { ClassicGroup } from './classic/classic-group.ts';
 import type { JoinAnswer, MemberProtocol, SyncAnswer } from './classic/classic-member.ts';
 import type { GroupConfig } from './group-config.ts';
-import { type Fate, GroupBench } from './group-harness.test.ts';
+import { type AppendMode, GroupBench } from './group-harness.test.ts';
 import { GROUP_METADATA } from './group-records.ts';
 import type { FetchedGroupAnswer } from './offsets/offset-fetch.ts';
 
@@ -20,15 +20,15 @@ type Arguments = ReadonlyMap<string, string>;
 const NAMES = new Map<number, string>(Object.entries(ErrorCode).map(([name, code]) => [code, name]));
 
 /**
- * Plays a transcript of commands against a shard and gives what came of each: records, answers, and the state
- * of groups where it has changed. Member ids are told by the name of the client that they were given to, with
- * a number from the second on.
+ * Runs transcript commands against a shard and returns the resulting records, responses and group state
+ * changes. A member id is printed as the name of its client, with a numeric suffix from the second id on.
  *
- *     join A [new] [v=9] [group=g] [session=10000] [rebalance=20000] [type=consumer] [protocols=range:x,sticky:y] [instance=i] [as=NAME]
- *     sync A gen=1 [A=x] [B=y]         heartbeat A gen=1 [instance=i]       leave A B [instance=i] [as=NAME]
- *     commit A|- gen=1 t-0=5 [v=9]     offsets [group=g] [stable]           forget t-0 [group=g]
- *     list [states=Stable] [types=..]  describe [group=g] [v=6]             delete g
- *     advance MS                       fate commit|write|fail|hold          committed      restart
+ *     join A [new] [v=9] [group=g] [session=10000] [rebalance=20000] [type=consumer]
+ *            [protocols=range:x,sticky:y] [instance=i] [as=NAME]
+ *     sync A gen=1 [A=x] [B=y]         heartbeat A gen=1 [instance=i]    leave A B [instance=i] [as=NAME]
+ *     commit A|- gen=1 t-0=5 [v=9]     offsets [group=g] [stable]        delete-offsets t-0 [group=g]
+ *     list [states=Stable] [types=..]  describe [group=g] [v=6]          delete g
+ *     advance MS                       append commit|write|fail|hold     committed      restart
  */
 export class ClassicScript {
   readonly bench: GroupBench;
@@ -75,13 +75,13 @@ export class ClassicScript {
     else if (verb === 'leave') this.#leave(plain, named);
     else if (verb === 'commit') this.#commit(first, named);
     else if (verb === 'offsets') this.#offsets(plain.includes('stable'), named);
-    else if (verb === 'forget') this.#forget(plain, named);
+    else if (verb === 'delete-offsets') this.#forget(plain, named);
     else if (verb === 'list') this.#list(named);
     else if (verb === 'describe') this.#describe(named);
     else if (verb === 'delete') this.#delete(plain);
     else if (verb === 'advance') bench.advance(Number(first));
-    else if (verb === 'fate') {
-      bench.fate = first as Fate;
+    else if (verb === 'append') {
+      bench.appendMode = first as AppendMode;
       bench.settle();
     } else if (verb === 'committed') bench.commit();
     else if (verb === 'restart') bench.restart();
@@ -260,7 +260,7 @@ export class ClassicScript {
           partitions.map((each) => errorName(each.errorCode)),
         );
         this.#lines.push(
-          `  forgot ${errorName(response?.errorCode ?? errorCode)} ${codes.join(' ')}`.trimEnd(),
+          `  deleted offsets ${errorName(response?.errorCode ?? errorCode)} ${codes.join(' ')}`.trimEnd(),
         );
       },
     );
@@ -375,7 +375,7 @@ export class ClassicScript {
       if (this.#states.get(groupId) !== text) this.#lines.push(`  ${groupId} is ${text}`);
     }
     for (const groupId of this.#states.keys())
-      if (!states.has(groupId)) this.#lines.push(`  ${groupId} is gone`);
+      if (!states.has(groupId)) this.#lines.push(`  ${groupId} is deleted`);
     this.#states = states;
   }
 }

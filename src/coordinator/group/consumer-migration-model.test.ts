@@ -9,18 +9,18 @@ import { ConsumerProtocolSubscription } from '../../protocol/messages/consumer-p
 import type { JoinAnswer, SyncAnswer } from './classic/classic-member.ts';
 import { ConsumerGroup } from './consumer/consumer-group.ts';
 import { metadataOf, topicIdOf } from './consumer-metadata.test.ts';
-import { type Fate, GroupBench, TEST_CONFIG } from './group-harness.test.ts';
+import { type AppendMode, GroupBench, TEST_CONFIG } from './group-harness.test.ts';
 
 const GROUP = 'g';
 const PARTITIONS = [0, 1, 2, 3, 4, 5];
 const VERSION_BYTES = 2;
 
 type Action =
-  | { readonly kind: 'step' | 'leave' | 'come' | 'crash'; readonly client: number }
+  | { readonly kind: 'step' | 'leave' | 'start' | 'crash'; readonly client: number }
   | { readonly kind: 'round' }
   | { readonly kind: 'advance'; readonly ms: number }
-  | { readonly kind: 'fate'; readonly fate: Fate }
-  | { readonly kind: 'restart'; readonly answer: boolean };
+  | { readonly kind: 'appendMode'; readonly mode: AppendMode }
+  | { readonly kind: 'restart'; readonly graceful: boolean };
 
 /** A model member that uses either protocol. */
 interface Member {
@@ -328,13 +328,13 @@ class Model {
         for (const member of this.members) member.step();
         bench.advance(150);
         break;
-      case 'fate':
-        bench.fate = action.fate;
+      case 'appendMode':
+        bench.appendMode = action.mode;
         bench.settle();
-        if (action.fate === 'commit') bench.commit();
+        if (action.mode === 'commit') bench.commit();
         break;
       case 'restart':
-        bench.restart({ answer: action.answer });
+        bench.restart({ graceful: action.graceful });
         for (const member of this.members) member.disconnected();
         break;
       default:
@@ -343,8 +343,8 @@ class Model {
     this.check();
   }
 
-  #of(member: Member, kind: 'step' | 'leave' | 'come' | 'crash'): void {
-    if (kind === 'come') member.isAway = false;
+  #of(member: Member, kind: 'step' | 'leave' | 'start' | 'crash'): void {
+    if (kind === 'start') member.isAway = false;
     else if (kind === 'leave') {
       if (!member.isAway) member.leave();
       member.isAway = true;
@@ -370,7 +370,7 @@ class Model {
   }
 
   settle(): void {
-    this.run({ kind: 'fate', fate: 'commit' });
+    this.run({ kind: 'appendMode', mode: 'commit' });
     const endMs = this.bench.nowMs + 200_000;
     while (this.bench.nowMs < endMs && !this.#isSettled()) {
       for (const member of this.members) member.step();
@@ -398,7 +398,7 @@ const action: fc.Arbitrary<Action> = fc.oneof(
   {
     weight: 9,
     arbitrary: fc.record({
-      kind: fc.constantFrom('leave' as const, 'come' as const, 'come' as const),
+      kind: fc.constantFrom('leave' as const, 'start' as const, 'start' as const),
       client,
     }),
   },
@@ -410,11 +410,11 @@ const action: fc.Arbitrary<Action> = fc.oneof(
   {
     weight: 1,
     arbitrary: fc.record({
-      kind: fc.constant('fate' as const),
-      fate: fc.constantFrom<Fate>('commit', 'write', 'fail', 'hold'),
+      kind: fc.constant('appendMode' as const),
+      mode: fc.constantFrom<AppendMode>('commit', 'write', 'fail', 'hold'),
     }),
   },
-  { weight: 1, arbitrary: fc.record({ kind: fc.constant('restart' as const), answer: fc.boolean() }) },
+  { weight: 1, arbitrary: fc.record({ kind: fc.constant('restart' as const), graceful: fc.boolean() }) },
 );
 
 function checkModels(assignmentWork: number): void {
@@ -439,14 +439,14 @@ test('the migration invariants also hold when assignments are computed in many s
 test('a member still expires if its join is uncommitted and its leave is rolled back after its session timeout', () => {
   const model = new Model(0, 2_000);
   const actions: Action[] = [
-    { kind: 'fate', fate: 'write' },
-    { kind: 'come', client: 2 },
+    { kind: 'appendMode', mode: 'write' },
+    { kind: 'start', client: 2 },
     { kind: 'round' },
     { kind: 'round' },
-    { kind: 'fate', fate: 'hold' },
+    { kind: 'appendMode', mode: 'hold' },
     { kind: 'leave', client: 0 },
     { kind: 'advance', ms: 11_000 },
-    { kind: 'fate', fate: 'fail' },
+    { kind: 'appendMode', mode: 'fail' },
   ];
   for (const each of actions) model.run(each);
   assert.ok(model.group instanceof ConsumerGroup);
@@ -462,11 +462,11 @@ test('a classic member still expires if its session times out during an upgrade 
   model.run({ kind: 'advance', ms: 9_000 });
   survivor.step();
   const actions: Action[] = [
-    { kind: 'fate', fate: 'hold' },
-    { kind: 'come', client: 2 },
+    { kind: 'appendMode', mode: 'hold' },
+    { kind: 'start', client: 2 },
     { kind: 'step', client: 2 },
     { kind: 'advance', ms: 2_000 },
-    { kind: 'fate', fate: 'fail' },
+    { kind: 'appendMode', mode: 'fail' },
     { kind: 'leave', client: 2 },
   ];
   for (const each of actions) model.run(each);

@@ -8,24 +8,24 @@ import { ConsumerGroup } from './consumer/consumer-group.ts';
 import type { ConsumerHeartbeatAnswer } from './consumer/consumer-heartbeat.ts';
 import { topicPartitionsOf } from './consumer/partitions.ts';
 import { metadataOf, topicIdOf, topicNameOf } from './consumer-metadata.test.ts';
-import { type Fate, GroupBench, TEST_CONFIG } from './group-harness.test.ts';
+import { type AppendMode, GroupBench, TEST_CONFIG } from './group-harness.test.ts';
 
 const GROUP = 'g';
 const CLIENTS = 5;
 const SESSION_TIMEOUT_MS = 45_000;
 const REBALANCE_TIMEOUT_MS = 20_000;
 /** Partition counts by topic. Switching between layouts creates, grows and deletes topics. */
-const WORLDS = [{ t: 4 }, { t: 4, u: 3 }, { t: 6, u: 3 }, { t: 6 }];
+const TOPIC_LAYOUTS = [{ t: 4 }, { t: 4, u: 3 }, { t: 6, u: 3 }, { t: 6 }];
 const SUBSCRIPTIONS = [['t'], ['t', 'u'], ['u'], null];
 
 type Action =
   | { readonly kind: 'step' | 'commit' | 'leave' | 'crash' | 'pause'; readonly client: number }
-  | { readonly kind: 'subscribe'; readonly client: number; readonly which: number }
-  | { readonly kind: 'world'; readonly which: number }
+  | { readonly kind: 'subscribe'; readonly client: number; readonly choice: number }
+  | { readonly kind: 'setTopics'; readonly choice: number }
   | { readonly kind: 'round' }
   | { readonly kind: 'advance'; readonly ms: number }
-  | { readonly kind: 'fate'; readonly fate: Fate }
-  | { readonly kind: 'restart'; readonly answer: boolean };
+  | { readonly kind: 'appendMode'; readonly mode: AppendMode }
+  | { readonly kind: 'restart'; readonly graceful: boolean };
 
 /** A model consumer that follows the consumer protocol, with one heartbeat in flight at a time. */
 class Consumer {
@@ -230,7 +230,7 @@ class Model {
   constructor(seed: number, assignmentWork: number) {
     const consumer = { ...TEST_CONFIG.consumer, assignmentWork };
     this.bench = new GroupBench({ consumer }, { seed });
-    this.bench.metadata = metadataOf(WORLDS[0] ?? {}, this.#version);
+    this.bench.metadata = metadataOf(TOPIC_LAYOUTS[0] ?? {}, this.#version);
     this.consumers = Array.from({ length: CLIENTS }, (_, i) => new Consumer(this.bench, i));
   }
 
@@ -244,16 +244,16 @@ class Model {
         for (const consumer of this.consumers) consumer.step();
         bench.advance(200);
         break;
-      case 'world':
-        this.#world(action.which);
+      case 'setTopics':
+        this.#setTopics(action.choice);
         break;
-      case 'fate':
-        bench.fate = action.fate;
+      case 'appendMode':
+        bench.appendMode = action.mode;
         bench.settle();
-        if (action.fate === 'commit') bench.commit();
+        if (action.mode === 'commit') bench.commit();
         break;
       case 'restart':
-        bench.restart({ answer: action.answer });
+        bench.restart({ graceful: action.graceful });
         for (const consumer of this.consumers) consumer.disconnected();
         // Epochs that never reached the log may be reused.
         this.#epochs.clear();
@@ -263,7 +263,7 @@ class Model {
         this.#commit(this.consumers[action.client] as Consumer);
         break;
       case 'subscribe':
-        this.consumers[action.client]?.subscribe(SUBSCRIPTIONS[action.which] ?? null);
+        this.consumers[action.client]?.subscribe(SUBSCRIPTIONS[action.choice] ?? null);
         break;
       default:
         this.consumers[action.client]?.[action.kind]();
@@ -271,9 +271,9 @@ class Model {
     this.check();
   }
 
-  #world(which: number): void {
+  #setTopics(choice: number): void {
     this.#version++;
-    this.bench.metadata = metadataOf(WORLDS[which] ?? {}, this.#version);
+    this.bench.metadata = metadataOf(TOPIC_LAYOUTS[choice] ?? {}, this.#version);
     this.bench.shard.coordinator.topicsChanged(this.#version);
   }
 
@@ -356,7 +356,7 @@ class Model {
 
   /** Once faults stop, the group must converge within a few session and rebalance timeouts. */
   settle(): void {
-    this.run({ kind: 'fate', fate: 'commit' });
+    this.run({ kind: 'appendMode', mode: 'commit' });
     const endMs = this.bench.nowMs + 2 * SESSION_TIMEOUT_MS + 2 * REBALANCE_TIMEOUT_MS;
     while (this.bench.nowMs < endMs && !this.#isSettled()) {
       for (const consumer of this.consumers) consumer.step();
@@ -403,9 +403,9 @@ const action: fc.Arbitrary<Action> = fc.oneof(
   },
   {
     weight: 2,
-    arbitrary: fc.record({ kind: of('subscribe'), client, which: fc.integer({ min: 0, max: 3 }) }),
+    arbitrary: fc.record({ kind: of('subscribe'), client, choice: fc.integer({ min: 0, max: 3 }) }),
   },
-  { weight: 2, arbitrary: fc.record({ kind: of('world'), which: fc.integer({ min: 0, max: 3 }) }) },
+  { weight: 2, arbitrary: fc.record({ kind: of('setTopics'), choice: fc.integer({ min: 0, max: 3 }) }) },
   {
     weight: 4,
     arbitrary: fc.record({ kind: of('advance'), ms: fc.constantFrom(1, 1_000, 11_000, 21_000, 46_000) }),
@@ -413,11 +413,11 @@ const action: fc.Arbitrary<Action> = fc.oneof(
   {
     weight: 1,
     arbitrary: fc.record({
-      kind: of('fate'),
-      fate: fc.constantFrom<Fate>('commit', 'write', 'fail', 'hold'),
+      kind: of('appendMode'),
+      mode: fc.constantFrom<AppendMode>('commit', 'write', 'fail', 'hold'),
     }),
   },
-  { weight: 1, arbitrary: fc.record({ kind: of('restart'), answer: fc.boolean() }) },
+  { weight: 1, arbitrary: fc.record({ kind: of('restart'), graceful: fc.boolean() }) },
 );
 
 function checkModels(assignmentWork: number): void {

@@ -10,7 +10,7 @@ import type { ConsumerHeartbeatAnswer } from './consumer/consumer-heartbeat.ts';
 import { checkHeartbeat } from './consumer/heartbeat-check.ts';
 import { MemberState } from './consumer/consumer-member.ts';
 import { metadataOf, topicIdOf, topicNameOf } from './consumer-metadata.test.ts';
-import { type Fate, GroupBench, TEST_CONFIG } from './group-harness.test.ts';
+import { type AppendMode, GroupBench, TEST_CONFIG } from './group-harness.test.ts';
 import type { ConsumerGroupConfig } from './group-config.ts';
 
 /** The `name=value` arguments of a command. */
@@ -21,18 +21,21 @@ const NAMES = new Map<number, string>(Object.entries(ErrorCode).map(([name, code
 const STATES = new Map<number, string>(Object.entries(MemberState).map(([name, state]) => [state, name]));
 
 /**
- * Plays a transcript of commands against a shard with consumer groups and gives what came of each: records,
- * answers, and the state of groups where it has changed. A member's id is the name of its client.
+ * Runs transcript commands against a shard with consumer groups and returns the resulting records, responses
+ * and group state changes. A member's id is the name of its client. `topics` replaces the cluster's topics.
  *
- *     topics t=4 u=2                   what there is from now on
+ *     topics t=4 u=2
  *     join A [topics=t,u] [regex=r] [instance=i] [rack=r] [assignor=range] [rebalance=60000] [v=1] [as=ID]
- *     beat A [owns=t-0,t-1|nothing] [epoch=2] [topics=t] [regex=r] [instance=i]
+ *     heartbeat A [owns=t-0,t-1|nothing] [epoch=2] [topics=t] [regex=r] [instance=i]
  *     leave A [instance=i] [epoch=-2]
- *     commit A t-0=5 [epoch=1] [v=9]   offsets [A] [epoch=1]               forget t-0
- *     cjoin A [topics=t] [owns=t-0] [instance=i] [session=10000] [protocols=range] [v=9] [new]   of the classic protocol, again where it is given its id first
- *     csync A [gen=2] [A=t-0,t-1]      cbeat A [gen=2]                      cleave A [instance=i]
- *     describe                         list [states=..] [types=..]         delete
- *     advance MS                       fate commit|write|fail|hold         committed      restart
+ *     commit A t-0=5 [epoch=1] [v=9]   offsets [A] [epoch=1]             delete-offsets t-0
+ *     describe                         list [states=..] [types=..]       delete
+ *     advance MS                       append commit|write|fail|hold     committed      restart
+ *
+ * The following commands use the classic protocol. `cjoin` rejoins automatically after MEMBER_ID_REQUIRED.
+ *
+ *     cjoin A [topics=t] [owns=t-0] [instance=i] [session=10000] [protocols=range] [v=9] [new]
+ *     csync A [gen=2] [A=t-0,t-1]      cheartbeat A [gen=2]              cleave A [instance=i]
  */
 export class ConsumerScript {
   readonly bench: GroupBench;
@@ -73,21 +76,21 @@ export class ConsumerScript {
     const [first = ''] = plain;
     if (verb === 'topics') this.#topics(named);
     else if (verb === 'join') this.#join(first, named);
-    else if (verb === 'beat') this.#beat(first, named);
+    else if (verb === 'heartbeat') this.#beat(first, named);
     else if (verb === 'leave') this.#leave(first, named);
     else if (verb === 'cjoin') this.#classicJoin(first, plain.includes('new'), named);
     else if (verb === 'csync') this.#classicSync(first, named);
-    else if (verb === 'cbeat') this.#classicBeat(first, named);
+    else if (verb === 'cheartbeat') this.#classicBeat(first, named);
     else if (verb === 'cleave') this.#classicLeave(first, named);
     else if (verb === 'commit') this.#commit(first, named);
     else if (verb === 'offsets') this.#offsets(first, named);
-    else if (verb === 'forget') this.#forget(first);
+    else if (verb === 'delete-offsets') this.#forget(first);
     else if (verb === 'describe') this.#describe();
     else if (verb === 'list') this.#list(named);
     else if (verb === 'delete') this.#delete();
     else if (verb === 'advance') bench.advance(Number(first));
-    else if (verb === 'fate') {
-      bench.fate = first as Fate;
+    else if (verb === 'append') {
+      bench.appendMode = first as AppendMode;
       bench.settle();
     } else if (verb === 'committed') bench.commit();
     else if (verb === 'restart') {
@@ -183,7 +186,7 @@ export class ConsumerScript {
       return;
     }
     this.#epochs.set(client, answer.memberEpoch);
-    const id = answer.memberId === client || answer.memberId === null ? '' : ' under another id';
+    const id = answer.memberId === client || answer.memberId === null ? '' : ' with a generated id';
     const assignment =
       answer.assignment === null || answer.assignment === undefined
         ? ''
@@ -354,7 +357,9 @@ export class ConsumerScript {
     this.bench.write(
       (shard) => shard.deleteOffsets({ groupId: 'g', topics }),
       (errorCode, response) =>
-        this.#lines.push(`  forgot ${errorName(response?.topics[0]?.partitions[0]?.errorCode ?? errorCode)}`),
+        this.#lines.push(
+          `  deleted offsets ${errorName(response?.topics[0]?.partitions[0]?.errorCode ?? errorCode)}`,
+        ),
     );
   }
 
@@ -376,7 +381,7 @@ export class ConsumerScript {
           const target = tellPartitions(member.targetAssignment.topicPartitions);
           const type = member.memberType === 0 ? ' classic' : '';
           this.#lines.push(
-            `    ${memberId}${type} epoch=${memberEpoch} instance=${member.instanceId ?? '-'} rack=${member.rackId ?? '-'} topics=${names.join(',')} regex=${regex ?? '-'} has [${has}] is to have [${target}]`,
+            `    ${memberId}${type} epoch=${memberEpoch} instance=${member.instanceId ?? '-'} rack=${member.rackId ?? '-'} topics=${names.join(',')} regex=${regex ?? '-'} has [${has}] target [${target}]`,
           );
         }
       },
@@ -416,7 +421,7 @@ export class ConsumerScript {
       if (this.#states.get(groupId) !== state) this.#lines.push(`  ${groupId} is ${state}`);
     }
     for (const groupId of this.#states.keys())
-      if (!states.has(groupId)) this.#lines.push(`  ${groupId} is gone`);
+      if (!states.has(groupId)) this.#lines.push(`  ${groupId} is deleted`);
     this.#states = states;
   }
 }
@@ -471,7 +476,7 @@ export function describeRecord({ type, key, value }: CoordinatorRecord): string 
     case 'ConsumerGroupCurrentMemberAssignmentKey':
       return `current ${names.memberId} ${told((now) => {
         const revoking = tellPartitions(now.partitionsPendingRevocation);
-        const pending = revoking === '' ? '' : ` gives up [${revoking}]`;
+        const pending = revoking === '' ? '' : ` revoking [${revoking}]`;
         return `${STATES.get(now.state)} epoch=${now.memberEpoch} before=${now.previousMemberEpoch} has [${tellPartitions(now.assignedPartitions)}]${pending}`;
       })}`;
     case 'ConsumerGroupRegularExpressionKey':

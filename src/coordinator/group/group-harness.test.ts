@@ -42,7 +42,7 @@ interface LoggedBatch {
  * What the harness does with each batch: append and commit it, append it without committing, fail it, or keep
  * it in flight.
  */
-export type Fate = 'commit' | 'write' | 'fail' | 'hold';
+export type AppendMode = 'commit' | 'write' | 'fail' | 'hold';
 
 /** Runs a group coordinator shard on an in-memory log with a manual clock. */
 export class GroupBench {
@@ -53,7 +53,7 @@ export class GroupBench {
   onRecord: (record: CoordinatorRecord, offset: number) => void = () => {};
   nowMs = 1_000;
   wallOffsetMs = 1_700_000_000_000;
-  fate: Fate = 'commit';
+  appendMode: AppendMode = 'commit';
   failure: ErrorCode = ErrorCode.NOT_ENOUGH_REPLICAS;
   shard: Shard<GroupShard>;
   /** The batch kept in flight while `appendMode` is `hold`. */
@@ -92,7 +92,7 @@ export class GroupBench {
       const batch = this.#held ?? this.shard.takeBatch(this.nowMs);
       this.#held = null;
       if (batch === null) return;
-      if (this.fate === 'hold') {
+      if (this.appendMode === 'hold') {
         this.#held = batch;
         return;
       }
@@ -102,7 +102,7 @@ export class GroupBench {
   }
 
   #end(batch: ShardBatch): void {
-    if (this.fate === 'fail') {
+    if (this.appendMode === 'fail') {
       this.shard.appendFailed(this.failure, this.now);
       return;
     }
@@ -115,7 +115,7 @@ export class GroupBench {
       this.onRecord(record, batch.baseOffset + i);
     });
     assert.ok(this.shard.appended(batch.baseOffset));
-    if (this.fate === 'commit') this.commit();
+    if (this.appendMode === 'commit') this.commit();
   }
 
   /** Commits everything that has been appended. */
@@ -138,8 +138,8 @@ export class GroupBench {
   }
 
   /** Simulates a graceful restart or a crash, then loads a new shard from the log. */
-  restart(options: { readonly answer: boolean } = { answer: true }): void {
-    if (options.answer) this.shard.close(ErrorCode.NOT_COORDINATOR);
+  restart(options: { readonly graceful: boolean } = { graceful: true }): void {
+    if (options.graceful) this.shard.close(ErrorCode.NOT_COORDINATOR);
     this.#held = null;
     this.shard = this.#newShard();
     this.settle();

@@ -6,24 +6,32 @@ import { ConsumerScript } from '../consumer-script.test.ts';
 function revokingGroup(): (...commands: string[]) => string {
   const script = new ConsumerScript({});
   const run = (...commands: string[]): string => commands.flatMap((each) => script.run(each)).join('\n');
-  run('topics t=2', 'join A rebalance=10000', 'join B', 'beat A');
+  run('topics t=2', 'join A rebalance=10000', 'join B', 'heartbeat A');
   return run;
 }
 
 test('a member that misses its revocation timeout is fenced even if the first write fails', () => {
   const run = revokingGroup();
-  run('fate fail', 'advance 12000', 'fate commit', 'advance 1000');
-  assert.match(run('beat A'), /UNKNOWN_MEMBER_ID/);
+  run('append fail', 'advance 12000', 'append commit', 'advance 1000');
+  assert.match(run('heartbeat A'), /UNKNOWN_MEMBER_ID/);
 });
 
 test('a revocation timeout that expires during a leave that is rolled back still fences the member', () => {
   const run = revokingGroup();
-  run('fate hold', 'advance 9000', 'leave A', 'advance 2000', 'fate fail', 'fate commit', 'advance 1000');
-  assert.match(run('beat A epoch=1'), /UNKNOWN_MEMBER_ID/);
+  run(
+    'append hold',
+    'advance 9000',
+    'leave A',
+    'advance 2000',
+    'append fail',
+    'append commit',
+    'advance 1000',
+  );
+  assert.match(run('heartbeat A epoch=1'), /UNKNOWN_MEMBER_ID/);
 });
 
 test('a member stays in the group if it revokes its partitions before a failed fencing is retried', () => {
   const run = revokingGroup();
-  run('fate fail', 'advance 10100', 'fate commit', 'beat A owns=nothing', 'advance 1000');
-  assert.doesNotMatch(run('beat A'), /UNKNOWN_MEMBER_ID/);
+  run('append fail', 'advance 10100', 'append commit', 'heartbeat A owns=nothing', 'advance 1000');
+  assert.doesNotMatch(run('heartbeat A'), /UNKNOWN_MEMBER_ID/);
 });

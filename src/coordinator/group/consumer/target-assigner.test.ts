@@ -112,9 +112,9 @@ test('the group recovers from a write failure at any step of an assignment', () 
   for (let step = 0; step < STEPS; step++) {
     const members = withNewcomer();
     members.turns(step);
-    members.bench.fate = 'fail';
+    members.bench.appendMode = 'fail';
     members.turns(1);
-    members.bench.fate = 'commit';
+    members.bench.appendMode = 'commit';
     members.turns(STEPS);
     members.settle();
   }
@@ -125,12 +125,12 @@ test('no assignment is written for a group state that was rolled back', () => {
     const members = withNewcomer();
     members.settle();
     // The join of d is rolled back, and then e joins with the same group epoch.
-    members.bench.fate = 'hold';
+    members.bench.appendMode = 'hold';
     members.beat('d');
     members.turns(step);
-    members.bench.fate = 'fail';
+    members.bench.appendMode = 'fail';
     members.bench.settle();
-    members.bench.fate = 'commit';
+    members.bench.appendMode = 'commit';
     members.beat('e');
     members.turns(STEPS);
     members.beat('d', { memberEpoch: -1 });
