@@ -42,10 +42,10 @@ const HANDSHAKE = callOf(SaslHandshakeRequest, SaslHandshakeResponse);
 const AUTHENTICATE = callOf(SaslAuthenticateRequest, SaslAuthenticateResponse);
 
 /** A request with its version. */
-type Step = readonly [Call<never, unknown>, object, number];
+type Step = readonly [Call<object, object>, object, number];
 
 const step = <Q, A>(call: Call<Q, A>, request: Q, version = call.maxVersion): Step => [
-  call as Call<never, unknown>,
+  call as Call<object, object>,
   request as object,
   version,
 ];
@@ -115,7 +115,7 @@ async function outcomesOf(port: number, steps: readonly Step[]): Promise<unknown
   const connection = await RawConnection.open(port);
   const outcomes: unknown[] = [];
   for (const [i, [call, request, version]] of steps.entries()) {
-    connection.write(Buffer.concat(call.encode(version, i, 'c', request as never) as Buffer[]));
+    connection.write(Buffer.concat(call.encode(version, i, 'c', request) as Buffer[]));
     const frame = await connection.readFrame(TIMEOUT_MS).catch(() => null);
     if (frame === null) {
       outcomes.push('closed');

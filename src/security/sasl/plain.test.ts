@@ -8,9 +8,9 @@ import type { ServerStep } from './server-mechanism.ts';
 const USERS = plainUsers(new Map(Object.entries({ username: 'node', user_anna: 'geheim', user_ben: '' })));
 
 function step(token: Buffer | string): string {
-  let found: ServerStep | null = null;
+  let found = null as ServerStep | null;
   new PlainServer(nodeSecrets, USERS).step(Buffer.from(token), (answer) => (found = answer));
-  const { kind, ...rest } = found as unknown as ServerStep;
+  const { kind, ...rest } = found as ServerStep;
   if ('identity' in rest) return rest.identity.principal;
   return 'message' in rest ? (rest.message ?? '') : kind;
 }

@@ -56,7 +56,11 @@ class Client {
         this.#timers.push(timer);
         return timer;
       },
-      cancel: (timer) => void this.#timers.splice(this.#timers.indexOf(timer as never), 1),
+      cancel: (timer) =>
+        void this.#timers.splice(
+          this.#timers.findIndex((one) => one === timer),
+          1,
+        ),
     });
     const table = new DispatchTable({ counters: new Counters(), monotonicMs, deadlineMs: 30_000 });
     this.#table = table;
