@@ -1,10 +1,18 @@
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { DynamicBrokerConfigs } from '../../config/dynamic-broker-configs.ts';
 import { resolveTopicConfig, topicConfigValue } from '../../config/topic-config.ts';
+import type { LogConfig } from '../../log/log-config.ts';
 import { configInForce } from '../../metadata/config-in-force.ts';
 import { type ConfigEntries, ConfigResourceType } from '../../metadata/configurations-image.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
-import type { TopicSettings } from './partitions.ts';
+
+/** The parts of a topic's configuration that apply to its partitions. */
+export interface TopicSettings {
+  readonly log: LogConfig;
+  readonly minInsyncReplicas: number;
+  /** `remote.storage.enable`, which only Apache Kafka can have set. */
+  readonly isTiered: boolean;
+}
 
 /** Topics with configs of their own whose settings are kept at once. */
 const MAX_CACHED = 10_000;

@@ -1,0 +1,130 @@
+import type { Steps } from '../../base/steps.ts';
+import type { Clock } from '../../io/clock.ts';
+import type { Assignment, Work } from './partition-work.ts';
+
+/** Maximum number of partition directories that background threads create concurrently. */
+const MAX_PREPARED = 64;
+/** How long the queue may run before it yields to the event loop. */
+const TIME_SLICE_MS = 4;
+
+export interface WorkHandler {
+  /** Creates the partition directory in the background, if needed. May call `done` synchronously. */
+  readonly prepare: (work: Assignment, done: () => void) => void;
+  readonly execute: (work: Work) => void;
+  /** Called whenever the queue drains, yields or starts to wait for the disk. */
+  readonly onPause: () => void;
+}
+
+/**
+ * Runs metadata deltas and the disk work that results from them, in metadata order and in short time slices.
+ * Deltas take priority and append to the work. Work runs only after `start`.
+ */
+export class PartitionWorkQueue {
+  readonly #clock: Clock;
+  readonly #handler: WorkHandler;
+  readonly #deltas: Steps<void>[] = [];
+  readonly #work: Work[] = [];
+  #nextIndex = 0;
+  /** Work below this index has been prepared. */
+  #preparedEnd = 0;
+  /** True while a call of `#resume` is outstanding. */
+  #isSuspended = false;
+  #isStarted = false;
+
+  constructor(clock: Clock, handler: WorkHandler) {
+    this.#clock = clock;
+    this.#handler = handler;
+  }
+
+  get isStarted(): boolean {
+    return this.#isStarted;
+  }
+
+  get hasPendingDeltas(): boolean {
+    return this.#deltas.length > 0;
+  }
+
+  get isDrained(): boolean {
+    return !this.hasPendingDeltas && this.#nextIndex >= this.#work.length;
+  }
+
+  /** Only enqueues; see `run`. */
+  addDelta(steps: Steps<void>): void {
+    this.#deltas.push(steps);
+  }
+
+  /** Only enqueues; see `run`. */
+  add(work: Work): void {
+    this.#work.push(work);
+  }
+
+  start(): void {
+    this.#isStarted = true;
+    this.run();
+  }
+
+  /** Discards everything that is queued. */
+  stop(): void {
+    this.#isStarted = false;
+    this.#clearWork();
+    this.#deltas.length = 0;
+  }
+
+  /** Runs one time slice now, unless suspended, and the rest in later event loop iterations. */
+  run(): void {
+    if (this.#isSuspended) return;
+    const deadlineMs = this.#clock.monotonicMs() + TIME_SLICE_MS;
+    while (this.hasPendingDeltas || (this.#isStarted && this.#nextIndex < this.#work.length)) {
+      if (!this.#step()) return this.#handler.onPause();
+      if (this.#clock.monotonicMs() < deadlineMs) continue;
+      this.#isSuspended = true;
+      this.#clock.defer(() => this.#resume());
+      return this.#handler.onPause();
+    }
+    if (this.isDrained) this.#clearWork();
+    this.#handler.onPause();
+  }
+
+  #resume(): void {
+    this.#isSuspended = false;
+    this.run();
+  }
+
+  /** Returns false if the queue is suspended to wait for the disk. */
+  #step(): boolean {
+    const [delta] = this.#deltas;
+    if (delta !== undefined) {
+      if (delta.next().done === true) this.#deltas.shift();
+      return true;
+    }
+    const work = this.#work[this.#nextIndex] as Work;
+    if (this.#nextIndex >= this.#preparedEnd && !this.#prepareBatch()) return false;
+    this.#nextIndex++;
+    this.#handler.execute(work);
+    return true;
+  }
+
+  /** Prepares the next consecutive assignments. Returns false if the queue must wait for that. */
+  #prepareBatch(): boolean {
+    const batch = this.#work.slice(this.#nextIndex, this.#nextIndex + MAX_PREPARED);
+    const firstOther = batch.findIndex(({ kind }) => kind !== 'assign');
+    const assignments = (firstOther < 0 ? batch : batch.slice(0, firstOther)) as readonly Assignment[];
+    this.#preparedEnd = this.#nextIndex + Math.max(assignments.length, 1);
+    // The extra count keeps synchronous completions from resuming the queue.
+    let remaining = assignments.length + 1;
+    this.#isSuspended = true;
+    const onPrepared = (): void => {
+      if (--remaining === 0) this.#resume();
+    };
+    for (const work of assignments) this.#handler.prepare(work, onPrepared);
+    if (--remaining > 0) return false;
+    this.#isSuspended = false;
+    return true;
+  }
+
+  #clearWork(): void {
+    this.#work.length = 0;
+    this.#nextIndex = 0;
+    this.#preparedEnd = 0;
+  }
+}

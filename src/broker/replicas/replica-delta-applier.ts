@@ -1,0 +1,187 @@
+import type { Logger } from '../../base/logger.ts';
+import type { Steps } from '../../base/steps.ts';
+import type { Uuid } from '../../base/uuid.ts';
+import type { LogManager } from '../../log/log-manager.ts';
+import { ConfigResourceType, parseConfigResourceKey } from '../../metadata/configurations-image.ts';
+import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
+import type { MetadataImage } from '../../metadata/metadata-image.ts';
+import type { PartitionRegistration } from '../../metadata/partition-registration.ts';
+import type { ChangedPartitions } from '../../metadata/topics-delta.ts';
+import { Partition } from '../../replication/partition.ts';
+import type { ReplicaHost } from '../../replication/replica-host.ts';
+import type { PartitionRegistry } from './partition-registry.ts';
+import type { TopicPartitions } from './partition-work.ts';
+import type { PartitionWorker } from './partition-worker.ts';
+import { placementOrder } from './replica-logs.ts';
+import type { TopicSettings } from './topic-settings.ts';
+
+/** Partitions processed between two yields to the event loop. */
+const PARTITIONS_PER_STEP = 256;
+/** Maximum number of topics, and of config resources, in a delta that is applied synchronously. */
+const MAX_SMALL_DELTA_ENTRIES = 64;
+
+export interface ReplicaDeltaOptions {
+  readonly localId: number;
+  readonly logs: LogManager;
+  readonly logger: Logger;
+  /** The effective settings of a topic, including its dynamic configs in `image`. */
+  readonly settingsOf: (topic: string, image: MetadataImage) => TopicSettings;
+  /** Connects partitions to the controller and to other brokers. */
+  readonly host: ReplicaHost;
+}
+
+/**
+ * Applies metadata deltas to the local replicas: adds and removes partitions and updates their configs. Disk
+ * work is scheduled with `PartitionWorker`.
+ */
+export class ReplicaDeltaApplier {
+  readonly #options: ReplicaDeltaOptions;
+  readonly #registry: PartitionRegistry;
+  readonly #worker: PartitionWorker;
+  readonly #loggedTieredTopics = new WeakSet<TopicPartitions>();
+  #latestImage: MetadataImage | null = null;
+
+  constructor(options: ReplicaDeltaOptions, registry: PartitionRegistry, worker: PartitionWorker) {
+    this.#options = options;
+    this.#registry = registry;
+    this.#worker = worker;
+  }
+
+  /** Records `image` as the latest one immediately, and returns the steps that apply `delta`. */
+  accept(delta: MetadataDelta, image: MetadataImage): Steps<void> {
+    const atStart = this.#latestImage === null;
+    this.#latestImage = image;
+    return this.#apply(delta, image, atStart);
+  }
+
+  /** Uses the latest image, which may be newer than the delta being applied. */
+  latestSettings(topic: string): TopicSettings {
+    return this.#options.settingsOf(topic, this.#latestImage as MetadataImage);
+  }
+
+  *#apply(delta: MetadataDelta, image: MetadataImage, atStart: boolean): Steps<void> {
+    if (delta.topics !== null) {
+      for (const topicId of delta.topics.deletedTopics.keys()) {
+        this.#removeTopic(topicId);
+        yield;
+      }
+      for (const [topicId, topic] of delta.topics.changedTopics) {
+        yield* this.#applyTopic(topic.name, topicId, topic.changedPartitions, atStart);
+      }
+    }
+    if (delta.configs !== null) yield* this.#applyConfigs(delta.configs.changedResources, image);
+  }
+
+  *#applyTopic(name: string, id: Uuid, changed: ChangedPartitions, atStart: boolean): Steps<void> {
+    const { localId, logs } = this.#options;
+    const { minInsyncReplicas, isTiered } = this.latestSettings(name);
+    let count = 0;
+    for (const [index, registration] of placementOrder(changed, localId, logs)) {
+      if (++count % PARTITIONS_PER_STEP === 0) yield;
+      const known = this.#registry.topicById(id)?.partitions.get(index);
+      if (!registration.replicas.includes(localId)) {
+        if (known !== undefined) this.#remove(this.#registry.topicById(id) as TopicPartitions, known);
+        continue;
+      }
+      const topic = this.#registry.getOrAddTopic(name, id);
+      const partition = known ?? this.#add(topic, index, minInsyncReplicas);
+      if (isTiered) {
+        this.#rejectTiered(topic, partition, registration);
+        continue;
+      }
+      const pending = this.#worker.pendingAssignment(partition);
+      // A partition whose log could not be opened is still in its startup state.
+      const isOld = atStart || known?.log === null;
+      if (pending !== undefined) pending.registration = registration;
+      else
+        this.#worker.scheduleAssignment({ kind: 'assign', topic, partition, registration, atStart: isOld });
+    }
+    yield;
+  }
+
+  #add(topic: TopicPartitions, index: number, minInsyncReplicas: number): Partition {
+    const partition = new Partition({
+      topic: topic.name,
+      partition: index,
+      topicId: topic.id,
+      localId: this.#options.localId,
+      minInsyncReplicas,
+      host: this.#options.host,
+    });
+    topic.partitions.set(index, partition);
+    return partition;
+  }
+
+  #removeTopic(topicId: Uuid): void {
+    const topic = this.#registry.topicById(topicId);
+    if (topic === undefined) return;
+    for (const partition of topic.partitions.values()) this.#remove(topic, partition);
+  }
+
+  #remove(topic: TopicPartitions, partition: Partition): void {
+    const { log, partition: index } = partition;
+    partition.stop();
+    this.#registry.remove(topic, index);
+    if (log !== null || this.#options.logs.isSleeping(topic.name, index))
+      this.#worker.scheduleDeletion(partition);
+  }
+
+  *#applyConfigs(changedResources: ReadonlySet<string>, image: MetadataImage): Steps<void> {
+    for (const key of changedResources) {
+      const resource = parseConfigResourceKey(key);
+      if (resource.type === ConfigResourceType.TOPIC) {
+        const topic = this.#registry.topicByName(resource.name);
+        if (topic !== undefined) this.#applyTopicConfig(topic, image);
+      } else if (resource.type === ConfigResourceType.BROKER) {
+        for (const topic of this.#registry.topics()) {
+          this.#applyTopicConfig(topic, image);
+          yield;
+        }
+      }
+      yield;
+    }
+  }
+
+  #applyTopicConfig(topic: TopicPartitions, image: MetadataImage): void {
+    const settings = this.#options.settingsOf(topic.name, image);
+    for (const partition of topic.partitions.values()) {
+      partition.log?.updateConfig(settings.log);
+      partition.updateMinInsyncReplicas(settings.minInsyncReplicas);
+      const registration = settings.isTiered
+        ? image.topics.partition(topic.id, partition.partition)
+        : undefined;
+      if (registration !== undefined) this.#rejectTiered(topic, partition, registration);
+    }
+  }
+
+  /**
+   * Keeps a replica of a tiered topic offline and its files untouched. Serving it would hide its remote
+   * segments, and loading it would remove their leader epochs.
+   */
+  #rejectTiered(topic: TopicPartitions, partition: Partition, registration: PartitionRegistration): void {
+    const reason = 'this version has no tiered storage; move its replicas to Apache Kafka brokers';
+    if (!this.#loggedTieredTopics.has(topic))
+      this.#options.logger.error('Replicas of a tiered topic are offline', {
+        event: 'replica.tiered_unsupported',
+        topic: topic.name,
+        reason,
+      });
+    this.#loggedTieredTopics.add(topic);
+    this.#worker.cancelAssignment(partition);
+    partition.markOffline();
+    partition.log?.takeOffline(new Error(`remote.storage.enable was set: ${reason}`));
+    if (registration.replicas.length > 1) this.#worker.notifyAssigned(partition, registration);
+  }
+}
+
+/** True if the delta can be applied without yielding to the event loop. */
+export function isSmallDelta({ topics, configs }: MetadataDelta): boolean {
+  if ((configs?.changedResources.size ?? 0) > MAX_SMALL_DELTA_ENTRIES) return false;
+  if (topics === null) return true;
+  const { changedTopics, deletedTopics } = topics;
+  if (changedTopics.size + deletedTopics.size > MAX_SMALL_DELTA_ENTRIES) return false;
+  let partitions = 0;
+  for (const { changedPartitions } of changedTopics.values()) partitions += changedPartitions.size;
+  for (const { partitionCount } of deletedTopics.values()) partitions += partitionCount;
+  return partitions <= PARTITIONS_PER_STEP;
+}
