@@ -1,0 +1,141 @@
+import { BrokerError } from '../base/broker-error.ts';
+import { StepRunner } from '../base/step-runner.ts';
+import { runSteps } from '../base/steps.ts';
+import type { Uuid } from '../base/uuid.ts';
+import { DiskError } from '../io/disk.ts';
+import { recordBoot } from './boot-record.ts';
+import { type LoadedDirectory, loadDirectory } from './directory-loader.ts';
+import { LoadProgress } from './load-progress.ts';
+import type { LogConfig } from './log-config.ts';
+import type { LogDirectory } from './log-directory.ts';
+import type { LogRegistry } from './log-registry.ts';
+import type { LogResources } from './log-resources.ts';
+import type { PartitionLog } from './partition-log.ts';
+import { lacksDescriptors, tooManyFiles } from './shortage.ts';
+import { setAsideStaleCopies } from './stale-copies.ts';
+import type { TreeRemover } from './tree-remover.ts';
+
+export interface LogStartupOptions {
+  /** The data log directories, already opened and locked. */
+  readonly directories: readonly LogDirectory[];
+  /** Called once per log, when it is loaded or created. Later changes use `PartitionLog.updateConfig`. */
+  readonly configOf: (topic: string) => LogConfig;
+  /** The current ID of a topic, undefined if it does not exist. Decides between logs with the same name. */
+  readonly topicIdOf?: (topic: string) => Uuid | undefined;
+  /** True for a topic that uses tiered storage. Its logs are not loaded, even after a crash. */
+  readonly isTiered?: (topic: string) => boolean;
+  /** True to load cleanly closed logs only on `LogManager.wake`. Until then, `get` and `all` omit them. */
+  readonly leavesSleeping?: boolean;
+  /** `num.recovery.threads.per.data.dir`: logs loaded concurrently per directory, all on the main thread. */
+  readonly recoveryThreads?: number;
+  /** `log.segment.delete.delay.ms`, for partition directories marked for deletion before startup. */
+  readonly fileDeleteDelayMs?: number;
+}
+
+/** Loads all log directories concurrently into a registry. A directory that fails is taken offline. */
+export class LogStartup {
+  readonly #resources: LogResources;
+  readonly #registry: LogRegistry;
+  readonly #remover: TreeRemover;
+  readonly #options: LogStartupOptions;
+  #duplicateError: BrokerError | null = null;
+
+  constructor(
+    resources: LogResources,
+    registry: LogRegistry,
+    remover: TreeRemover,
+    options: LogStartupOptions,
+  ) {
+    this.#resources = resources;
+    this.#registry = registry;
+    this.#remover = remover;
+    this.#options = options;
+  }
+
+  /** Calls `done` once, with the error that prevents startup, if any; see `LogManager.open`. */
+  run(done: (error: BrokerError | null) => void): void {
+    const { environment } = this.#resources;
+    const { directories, topicIdOf } = this.#options;
+    if (topicIdOf === undefined) return this.#loadDirectories(done);
+    return runSteps(environment.clock, setAsideStaleCopies(environment, directories, topicIdOf), (error) => {
+      if (error !== null) throw error;
+      this.#loadDirectories(done);
+    });
+  }
+
+  #loadDirectories(done: (error: BrokerError | null) => void): void {
+    const { environment } = this.#resources;
+    const { directories, configOf, recoveryThreads: parallel = 2 } = this.#options;
+    const { isTiered = () => false, leavesSleeping = false } = this.#options;
+    const runner = new StepRunner(environment.clock);
+    const progress = new LoadProgress(environment);
+    const loading = { configOf, isTiered, leavesSleeping, parallel, runner, progress };
+    let remaining = directories.length;
+    const onDirectoryDone = (): void => {
+      if (--remaining > 0) return;
+      progress.finished();
+      done(this.#fatalError());
+    };
+    for (const directory of directories) {
+      if (directory.offline) {
+        // The directory already failed when it was opened.
+        environment.clock.defer(onDirectoryDone);
+        continue;
+      }
+      runner.run(loadDirectory(this.#resources, directory, loading), (error, found) => {
+        if (found !== undefined) {
+          this.#register(directory, found);
+          return this.#recordBoot(directory, found.gapped, onDirectoryDone);
+        }
+        if (!(error instanceof DiskError)) throw error;
+        directory.fail(error);
+        return onDirectoryDone();
+      });
+    }
+  }
+
+  #register(directory: LogDirectory, found: LoadedDirectory): void {
+    for (const path of found.deleted) this.#remover.later(path, this.#options.fileDeleteDelayMs ?? 60_000);
+    for (const name of found.orphans) this.#registry.checkpointsOf(directory).addOrphan(name);
+    for (const log of found.logs) this.#duplicateError ??= this.#registry.add(log);
+    for (const log of found.sleeping) this.#duplicateError ??= this.#registry.addUnloaded(log);
+  }
+
+  /**
+   * Once the boot ID is recorded, a gap between segments after a system crash means lost writes. Logs that
+   * already have gaps are therefore flushed and checkpointed first, in the background.
+   */
+  #recordBoot(directory: LogDirectory, logsWithGaps: readonly PartitionLog[], done: () => void): void {
+    const { disk, logger } = this.#resources.environment;
+    const record = (then: () => void): void =>
+      recordBoot(disk, directory.path, (error) => {
+        if (error !== null)
+          logger.warn('Failed to write the boot ID file', {
+            event: 'log_dir.boot_id_write_failed',
+            path: directory.path,
+            error,
+          });
+        then();
+      });
+    if (logsWithGaps.length === 0) return record(done);
+    let remaining = logsWithGaps.length;
+    for (const log of logsWithGaps) {
+      log.flush((error) => {
+        if (error !== null || --remaining > 0) return;
+        this.#registry.checkpointsOf(directory).save('recoveryPoints', () => record(() => {}));
+      });
+    }
+    return done();
+  }
+
+  #fatalError(): BrokerError | null {
+    if (this.#duplicateError !== null) return this.#duplicateError;
+    const { directories } = this.#options;
+    for (const { offlineCause } of directories)
+      if (offlineCause instanceof DiskError && lacksDescriptors(offlineCause))
+        return tooManyFiles(offlineCause);
+    if (directories.some((directory) => !directory.offline)) return null;
+    const message = 'No log directory can be read: see the errors before this one';
+    return new BrokerError('LOG_DIRECTORY_OFFLINE', message, { cause: directories[0]?.offlineCause });
+  }
+}
