@@ -1,9 +1,8 @@
-// Sending: gathered bytes with writev, file ranges with sendfile, as much as the socket and the connection's
-// share allow.
+// Send path: writes buffers with gathered sends and file ranges with sendfile, up to the socket's capacity
+// and the connection's quantum.
 //
-// JS collects its operations (sends, credits, closes) in a table and submits them in one call,
-// `reactor_flush`. A flush first queues all parts and then sends, so that the parts of one connection leave
-// in one system call.
+// JS collects its operations (sends, credits, closes) in a table and submits them in one `reactor_flush`
+// call. A flush queues all parts before sending, so that a connection's parts go out in one system call.
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -19,21 +18,21 @@
 enum {
   GATHER_PARTS = 64,
   GATHER_BYTES = 256 << 10,
-  // Each piece wakes the receiver, so many small pieces cost more than they save for other connections.
+  // Every chunk wakes the receiver, so smaller chunks cost more than they save for other connections.
   SEND_PIECE_LEAST_BYTES = 256 << 10,
-  // Size of a piece while interactive connections are active, which wait until it is sent.
+  // Chunk size while interactive connections are active, since they wait for each chunk to be sent.
   SEND_PIECE_SMALL_BYTES = 64 << 10,
-  // A file range is checked in the page cache, and read ahead if it is missing, in windows of this size.
+  // File ranges are checked against the page cache, and prefetched if necessary, in windows of this size.
   WINDOW_BYTES = 1 << 20,
-  // The last window may be this much longer: a fetch of one megabyte is slightly more than a megabyte.
+  // The last window may be this much longer, because a 1 MiB fetch returns slightly more than 1 MiB.
   WINDOW_CRUMB_BYTES = 4 << 10,
-  // For this time after a thread has read a window, pages in the page cache may still be incomplete.
+  // For this long after a prefetch, pages reported as cached may still have I/O in flight.
   COLD_MS = 1000,
-  // For longer ranges, corking costs a tenth more, which is more than the saved packet.
+  // Corking makes longer ranges about 10% more expensive, which outweighs the saved packet.
   CORK_MOST_BYTES = 256 << 10,
-  // Up to this size, a copy through the arena is not slower than a separate sendfile (measured: 11 % less
-  // processor time at 2 KiB, equal at 8 KiB, 14 % more at 16 KiB), and the bytes leave together with
-  // neighbouring parts.
+  // Ranges up to this size are copied through the arena and sent together with the adjacent parts. Compared
+  // with a separate sendfile, this takes 11% less CPU time at 2 KiB, the same at 8 KiB and 14% more at 16
+  // KiB.
   SMALL_RANGE_BYTES = 8 << 10,
 };
 
@@ -70,7 +69,7 @@ static void part_append(struct connection *connection, struct part *part) {
   connection->unsent += part->length;
 }
 
-// Removes the first part of a connection.
+// Removes and frees the part at the head of the send queue.
 static void part_done(struct reactor *reactor, struct connection *connection) {
   struct part *part = connection->first;
   if (part->kind == PART_RANGE) connection->ranges_done++;
@@ -86,7 +85,7 @@ void connection_drop_unsent(struct reactor *reactor, struct connection *connecti
 
 // --- sending ---
 
-// Removes sent bytes from the queue.
+// Advances the send queue past bytes that were sent.
 static void sent(struct reactor *reactor, struct connection *connection, uint64_t bytes) {
   connection->unsent -= bytes;
   connection->active_ms = reactor->now_ms;
@@ -103,7 +102,7 @@ static void sent(struct reactor *reactor, struct connection *connection, uint64_
   }
 }
 
-// Handles a failed system call on the socket. False if the connection was closed.
+// Handles a failed send. Returns false if the connection was closed.
 static bool send_failed(struct reactor *reactor, struct connection *connection, int error, enum close_reason reason) {
   if (error == EINTR) return true;
   if (error == EAGAIN) {
@@ -115,7 +114,7 @@ static bool send_failed(struct reactor *reactor, struct connection *connection, 
   return false;
 }
 
-// Sends the bytes at the head of the queue. False if the connection was closed.
+// Sends the in-memory parts at the head of the queue. Returns false if the connection was closed.
 static bool send_bytes(struct reactor *reactor, struct connection *connection, int64_t *share) {
   struct iovec vectors[GATHER_PARTS];
   struct msghdr message = {.msg_iov = vectors};
@@ -126,8 +125,8 @@ static bool send_bytes(struct reactor *reactor, struct connection *connection, i
     vectors[message.msg_iovlen++] = (struct iovec){(void *)(uintptr_t)part->data, length};
     room -= (int64_t)length;
   }
-  // More data follows immediately only if it is a range. Bytes cut off by the share may have to wait for
-  // other connections.
+  // Use MSG_MORE only if a range follows immediately. Bytes beyond the quantum may have to wait for other
+  // connections.
   int flags = MSG_NOSIGNAL | (part && part->kind == PART_RANGE && room > 0 ? MSG_MORE : 0);
   ssize_t count = message.msg_iovlen == 1 ? send(connection->fd, vectors[0].iov_base, vectors[0].iov_len, flags)
                                           : sendmsg(connection->fd, &message, flags);
@@ -137,14 +136,14 @@ static bool send_bytes(struct reactor *reactor, struct connection *connection, i
   return true;
 }
 
-// --- file windows that are not in the page cache ---
+// --- prefetching uncached file windows ---
 
 struct warm_job {
   struct job job;
   int fd, error;
   int64_t position, length;
   uint32_t slot, generation;
-  bool ahead;  // no connection waits for it yet
+  bool ahead;  // speculative read-ahead that no connection is waiting for yet
   struct streams *streams;
 };
 
@@ -156,7 +155,7 @@ static void run_warm(struct job *job) {
 
 static void close_streams(void *data) { streams_close(data); }
 
-// The thread that reads files of this device; NULL if none can be started.
+// Returns the prefetcher for the file's device, starting it if needed. Returns NULL on failure.
 static struct warmer *warmer_of(struct reactor *reactor, int fd) {
   struct stat status;
   if (fstat(fd, &status) < 0) return NULL;
@@ -173,11 +172,11 @@ static struct warmer *warmer_of(struct reactor *reactor, int fd) {
   return &reactor->warmers[reactor->warmer_count++];
 }
 
-// Lets a thread read a window. False if that is impossible.
+// Hands a window to a prefetch thread. Returns false on failure.
 static bool submit_warming(struct reactor *reactor, struct connection *connection, struct warm_job wanted) {
   const struct warmer *warmer = warmer_of(reactor, wanted.fd);
   struct warm_job *warm = warmer ? malloc(sizeof *warm) : NULL;
-  // A duplicated descriptor: the connection may end, and the file be closed, while the thread reads.
+  // Duplicate the descriptor because the file may be closed while the thread is still reading.
   int fd = warm ? fcntl(wanted.fd, F_DUPFD_CLOEXEC, 0) : -1;
   if (fd < 0) {
     free(warm);
@@ -193,7 +192,8 @@ static bool submit_warming(struct reactor *reactor, struct connection *connectio
   return true;
 }
 
-// Reads the window after `position` while the data before it is sent; one window at a time per connection.
+// Prefetches the window at `position` while the preceding data is being sent. A connection has at most one
+// read-ahead in flight.
 static void read_ahead(struct reactor *reactor, struct connection *connection, int fd, int64_t position) {
   if (connection->reading_ahead) return;
   connection->ahead_fd = fd;
@@ -228,17 +228,17 @@ void connection_warmed(struct reactor *reactor, struct job *job) {
   free(warm);
 }
 
-// True if a window is in the page cache, so that sending it does not block. The kernel also counts pages that
-// are still being read. Therefore the data is checked too if a read is in progress or has just ended, unless
-// a thread has `read` the window to its end.
+// Whether a window is in the page cache, so that sending it will not block. cachestat also counts pages that
+// are still being read, so shortly after a prefetch the data is probed as well. `prefetched` skips the probe
+// for a window that a thread has read completely.
 static bool is_warm(const struct reactor *reactor, const struct part *part, int64_t window, bool read) {
   if (file_warmth(part->fd, part->position, window, reactor->cachestat_misleads) != WARMTH_WARM) return false;
   if (read || reactor->cachestat_misleads || reactor->now_ms - reactor->cold_ms > COLD_MS) return true;
   return file_warmth(part->fd, part->position, window, true) == WARMTH_WARM;
 }
 
-// True if the next window of the range is in the page cache. If not, a thread reads it and the connection
-// waits. Without a thread, sending blocks.
+// Whether the next window of the range can be sent. If it is not cached, starts a prefetch and suspends the
+// connection. If the prefetch cannot be started, returns true and the send may block.
 static bool window_ready(struct reactor *reactor, struct connection *connection, struct part *part) {
   if (part->position < part->warm_end) return true;
   int64_t window = part->length <= WINDOW_BYTES + WINDOW_CRUMB_BYTES ? (int64_t)part->length : WINDOW_BYTES, end = part->position + window;
@@ -254,32 +254,30 @@ static bool window_ready(struct reactor *reactor, struct connection *connection,
     return false;
   }
   part->warm_end = end;
-  // The reader has reached the second half of the window that was read ahead.
+  // Read further ahead once the reader reaches the second half of the prefetched window.
   if (follows && end + WINDOW_BYTES / 2 >= connection->ahead_end)
     read_ahead(reactor, connection, part->fd, end > connection->ahead_end ? end : connection->ahead_end);
   return true;
 }
 
-// While a socket is corked, the kernel sends only full segments. The last few bytes of a response then leave
-// together with the end of the range before them, not in their own packet, which would wake the receiver
-// again. If the file contains the same bytes after the range, there is no further part and the socket is not
-// corked.
+// A corked socket sends only full segments. The last few bytes of a response then share a packet with the end
+// of the preceding range instead of waking the receiver a second time. If the file happens to contain those
+// bytes after the range, there is no trailing part and the socket is not corked.
 static void set_cork(struct connection *connection, bool on) {
   int value = on;
   if (connection->corked != on) setsockopt(connection->fd, IPPROTO_TCP, TCP_CORK, &value, sizeof value);
   connection->corked = on;
 }
 
-// All data is in the kernel: makes it send the last partial segment. A connection that was sent a range will
-// probably be sent more and stays corked: setting TCP_NODELAY again pushes the pending data.
+// Pushes the last partial segment once the send queue is empty. A connection that just sent a range will
+// probably send another, so it stays corked; setting TCP_NODELAY again pushes the pending data.
 static void push_end(struct connection *connection, bool sent_range) {
   const int on = 1;
   if (connection->corked && sent_range) setsockopt(connection->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   else set_cork(connection, false);
 }
 
-// Bytes of a range to send in one call: an amount that takes about SEND_SHARE_MS, estimated from previous
-// calls.
+// Returns how many bytes of a range can be sent in about SEND_QUANTUM_MS, estimated from previous calls.
 static int64_t piece_bytes(const struct reactor *reactor) {
   if (reactor_has_others(reactor)) return SEND_PIECE_SMALL_BYTES;
   double piece = SEND_SHARE_MS / reactor->send_ms_per_byte;
@@ -287,29 +285,29 @@ static int64_t piece_bytes(const struct reactor *reactor) {
 }
 
 static void note_piece(struct reactor *reactor, int64_t bytes, double took_ms) {
-  // A sample that was interrupted by other threads has a limited effect.
+  // Clamp the sample in case the thread was preempted.
   double sample = took_ms / (double)bytes, most = 2 * reactor->send_ms_per_byte;
   if (sample > most) sample = most;
   reactor->send_ms_per_byte += (sample - reactor->send_ms_per_byte) / 8;
 }
 
-// Sends bytes of the range at the head of the queue. False if the connection was closed.
+// Sends a chunk of the range at the head of the queue. Returns false if the connection was closed.
 static bool send_range(struct reactor *reactor, struct connection *connection, int64_t *share) {
   struct part *part = connection->first;
   if (!window_ready(reactor, connection, part)) return true;
   int64_t length = part->warm_end - part->position;
   if (length > *share) length = *share;
   int64_t piece = piece_bytes(reactor);
-  // Avoids a small remainder that needs another iteration.
+  // Avoid leaving a small remainder that would need another iteration.
   if (length > piece + piece / 2) length = piece;
   off_t position = part->position;
   set_cork(connection, part->next && part->length <= CORK_MOST_BYTES);
   double start_ms = length < SEND_LEAST_BYTES ? 0 : hub_now_ms();
-  // Node ignores SIGPIPE, so a closed socket is an error here too.
+  // Node ignores SIGPIPE, so a closed socket results in an error return.
   ssize_t count = sendfile(connection->fd, part->fd, &position, (size_t)length);
   if (count < 0) return send_failed(reactor, connection, errno, CLOSE_RANGE);
   if (count == 0) {
-    connection_close(reactor, connection, CLOSE_RANGE, 0);  // the file ends before the range
+    connection_close(reactor, connection, CLOSE_RANGE, 0);  // unexpected EOF
     return false;
   }
   if (count >= SEND_LEAST_BYTES) note_piece(reactor, count, hub_now_ms() - start_ms);
@@ -323,14 +321,14 @@ bool connection_send(struct reactor *reactor, struct connection *connection) {
   if (share < SEND_LEAST_BYTES) share = SEND_LEAST_BYTES;
   int64_t given = share;
   bool sent_range = false;
-  // One piece at a time while interactive connections are active: events are polled in between.
+  // While interactive connections are active, send one chunk at a time and poll for events in between.
   double end_ms = reactor_has_others(reactor) ? 0 : hub_now_ms() + SEND_SHARE_MS;
   while (connection->first && connection->writable && !connection->warming && share > 0) {
     bool range = connection->first->kind == PART_RANGE;
     if (!(range ? send_range(reactor, connection, &share) : send_bytes(reactor, connection, &share))) return false;
     sent_range |= range;
-    // The few bytes after a range are sent with it regardless of the time used: the receiver needs them to
-    // continue, and another iteration costs more.
+    // Send the few bytes that follow a range even if the time is up. The receiver needs them to proceed, and
+    // another iteration would cost more.
     if (range && connection->first && connection->first->kind == PART_RANGE && hub_now_ms() > end_ms) break;
   }
   reactor->send_left -= given - share;
@@ -342,7 +340,7 @@ bool connection_send(struct reactor *reactor, struct connection *connection) {
 
 // --- operations requested by JS ---
 
-// Copies a range into the arena if it is small and completely in the page cache.
+// Copies a range into the arena if it is small and fully cached.
 static bool copy_range(struct reactor *reactor, struct part *part) {
   if (part->length > SMALL_RANGE_BYTES || reactor->arena.length - reactor->arena_used < part->length) return false;
   uint8_t *target = reactor->arena.data + reactor->arena_used;
@@ -354,7 +352,7 @@ static bool copy_range(struct reactor *reactor, struct part *part) {
   return true;
 }
 
-// A buffer that JS put into the array of parts. Few responses have one.
+// Returns the JS buffer at `index` in the SHARED_PARTS array. Few responses use one.
 static napi_value part_buffer(struct reactor *reactor, uint32_t index) {
   napi_env env = reactor->hub.env;
   napi_value shared, buffers, buffer;
@@ -385,7 +383,7 @@ static bool read_part(struct reactor *reactor, const double *fields, struct part
   return part->kind == PART_RANGE;
 }
 
-// Queues the parts of one send. False if they are invalid.
+// Queues the parts of one send. Returns false if they are invalid or memory runs out.
 static bool queue_parts(struct reactor *reactor, struct connection *connection, const double *fields, uint32_t count) {
   for (; count > 0; count--, fields += PART_FIELDS) {
     struct part *part = part_new(reactor);
@@ -412,7 +410,7 @@ static void request_close(struct reactor *reactor, struct connection *connection
   }
 }
 
-// Keeps the unsent borrowed parts valid after the flush. False if out of memory.
+// Copies or pins the unsent borrowed parts so that they outlive the flush. Returns false if out of memory.
 static bool keep_borrowed(struct reactor *reactor, struct connection *connection) {
   for (struct part *part = connection->borrowed; part; part = part->next) {
     if (part->kind == PART_ARENA) {
@@ -430,8 +428,8 @@ static bool keep_borrowed(struct reactor *reactor, struct connection *connection
 
 static void send_given(struct reactor *reactor, struct connection *connection) {
   link_remove(&connection->touched);
-  // During an iteration there may be frames that JS has not processed yet, unless it was called for a single
-  // one. Large data is sent after the responses to them.
+  // During an iteration that delivered several frames, JS may not have processed all of them yet. Defer large
+  // sends until after their responses.
   bool later = reactor_has_others(reactor)
                    ? connection_is_bulk(connection) && reactor->in_turn
                    : connection->unsent > SEND_PIECE_LEAST_BYTES && reactor->in_turn && reactor->frame_count > 1;

@@ -1,4 +1,4 @@
-// Listening, accepting, connecting, closing.
+// Socket setup and teardown: listen, accept, connect and close.
 #include <fcntl.h>
 #include <netdb.h>
 #include <netinet/in.h>
@@ -9,8 +9,8 @@
 
 #include "reactor.h"
 
-// Most bytes that are read and discarded before a close. With unread input the kernel would send a reset, and
-// the client could lose our last bytes.
+// Maximum input discarded before a close. Closing with unread input makes the kernel send a reset, and the
+// client could lose the last bytes sent to it.
 enum { DISCARD_BYTES = 1 << 20 };
 
 static void set_option(int fd, int level, int name, int value) { setsockopt(fd, level, name, &value, sizeof value); }
@@ -22,7 +22,8 @@ static void set_options(int fd, const struct limits *limits) {
   if (limits->receive_buffer_bytes > 0) set_option(fd, SOL_SOCKET, SO_RCVBUF, limits->receive_buffer_bytes);
 }
 
-// Resolves a host. Blocks only for a host name, which only `listen` accepts. Returns 0 or a negative errno.
+// Resolves a host. Blocks only for host names, which only `listener_open` allows. Returns 0 or a negative
+// errno.
 static int resolve(const char *host, uint16_t port, int flags, struct addrinfo **found) {
   char service[8];
   snprintf(service, sizeof service, "%u", (unsigned)port);
@@ -38,7 +39,7 @@ static int bind_to(const struct addrinfo *address, int backlog, const struct lim
   set_option(fd, SOL_SOCKET, SO_REUSEADDR, 1);
   // The IPv6 wildcard address also accepts IPv4, regardless of the system's default.
   if (address->ai_family == AF_INET6) set_option(fd, IPPROTO_IPV6, IPV6_V6ONLY, 0);
-  // Accepted sockets inherit it. It must be set before the handshake, which determines the window scale.
+  // Accepted sockets inherit SO_RCVBUF. It must be set before the handshake, which fixes the window scale.
   if (limits->receive_buffer_bytes > 0) set_option(fd, SOL_SOCKET, SO_RCVBUF, limits->receive_buffer_bytes);
   if (bind(fd, address->ai_addr, address->ai_addrlen) == 0 && listen(fd, backlog) == 0) return fd;
   int error = -errno;
@@ -110,15 +111,16 @@ void listener_set_accepting(struct reactor *reactor, struct listener *listener, 
   else if (!listener->paused) pause_accepting(reactor, listener);
 }
 
-// True if the next descriptor would be one reserved for files. The system always allocates the lowest free
-// descriptor.
+// Whether the next descriptor would fall in the range reserved for files. Relies on the kernel always
+// allocating the lowest free descriptor.
 static bool files_are_scarce(const struct reactor *reactor) {
   int next = fcntl(reactor->hub.epoll_fd, F_DUPFD_CLOEXEC, 0);
   if (next >= 0) close(next);
   return next < 0 || next > reactor->last_socket;
 }
 
-// Out of descriptors or memory: connections wait in the kernel's backlog until resources are available.
+// Pauses accepting when descriptors or memory run out. New connections queue in the kernel's backlog
+// meanwhile.
 static void await_resources(struct reactor *reactor, struct listener *listener, int error) {
   if (reactor->told_shortage_ms == 0 || reactor->now_ms - reactor->told_shortage_ms >= SHORTAGE_TOLD_MS) {
     event_add(reactor, EVENT_SHORTAGE, (uint32_t)(listener - reactor->listeners), error, reactor->open_files);

@@ -1,9 +1,9 @@
-// Sequential reads of files. See streams.h.
+// Sequential file reads. See streams.h.
 //
-// For a sequential reader the kernel reads ahead, in increasingly large folios. This takes a tenth of the
-// processor time of 4 KB pages, which POSIX_FADV_WILLNEED loads. The kernel keeps the state of read-ahead per
-// open file. Therefore each reader has its own open file here. Read-ahead is disabled for the descriptor that
-// sendfile uses, because it would run on the event loop's thread.
+// For sequential readers the kernel reads ahead in increasingly large folios, which takes a tenth of the CPU
+// time of the 4 KB pages loaded by POSIX_FADV_WILLNEED. Read-ahead state is kept per open file, so each
+// reader reopens the file here. Read-ahead is disabled on the descriptor used for sendfile, because it would
+// run on the event loop thread.
 #include "streams.h"
 
 #include <fcntl.h>
@@ -14,19 +14,18 @@
 #include "hub.h"
 
 enum {
-  // Concurrent readers; a further one replaces the least recently used.
+  // Maximum concurrent readers. Beyond that, the least recently used stream is evicted.
   STREAMS = 16,
-  // A read that starts within this distance of the end of the last one belongs to the same reader.
+  // A read that starts within this distance of the end of the previous one is attributed to the same reader.
   NEAR_BYTES = 2 << 20,
-  // Size of the pipe that pages pass through. The kernel reads this much at once even if the device's
-  // read-ahead is smaller.
+  // Size of the splice pipe. The kernel reads this much per call even if the device's read-ahead is smaller.
   PIPE_BYTES = 1 << 20,
 };
-// An open file keeps the disk space of a deleted one in use, so unused files are closed after this time.
+// Idle streams are closed after this long, because an open descriptor pins the disk space of a deleted file.
 #define UNUSED_MS 1000
 
 struct stream {
-  int fd;  // -1: unused
+  int fd;  // -1 if unused
   dev_t device;
   ino_t inode;
   int64_t end;
@@ -34,7 +33,7 @@ struct stream {
 };
 
 struct streams {
-  // Pages go through a pipe to /dev/null, so they are read without being copied.
+  // Pages are spliced through a pipe to /dev/null, which loads them without copying.
   int pipe[2], sink;
   struct stream all[STREAMS];
 };
@@ -44,7 +43,7 @@ struct streams *streams_new(void) {
   if (!streams) return NULL;
   streams->sink = open("/dev/null", O_WRONLY | O_CLOEXEC);
   if (pipe2(streams->pipe, O_CLOEXEC) < 0) streams->pipe[0] = streams->pipe[1] = -1;
-  else fcntl(streams->pipe[1], F_SETPIPE_SZ, PIPE_BYTES);  // a smaller pipe works as well
+  else fcntl(streams->pipe[1], F_SETPIPE_SZ, PIPE_BYTES);  // failure is harmless
   for (size_t i = 0; i < STREAMS; i++) streams->all[i].fd = -1;
   return streams;
 }
@@ -66,7 +65,8 @@ void streams_free(struct streams *streams) {
   free(streams);
 }
 
-// The stream of the reader that continues at `position`; otherwise an unused or the least recently used one.
+// Returns the stream that continues at `position`, or else a free stream, evicting the least recently used if
+// necessary.
 static struct stream *stream_at(struct streams *streams, const struct stat *status, int64_t position, double now_ms) {
   struct stream *oldest = &streams->all[0];
   for (struct stream *stream = streams->all; stream < streams->all + STREAMS; stream++) {
@@ -79,7 +79,7 @@ static struct stream *stream_at(struct streams *streams, const struct stat *stat
   return oldest;
 }
 
-// Opens the file again, also if it has been renamed. False if that is impossible.
+// Reopens the file through /proc, which works even after a rename. Returns false on failure.
 static bool stream_open(struct stream *stream, int fd, const struct stat *status) {
   char path[32];
   snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
@@ -89,7 +89,7 @@ static bool stream_open(struct stream *stream, int fd, const struct stat *status
   return stream->fd >= 0;
 }
 
-// Reads a part of a range. Returns the bytes, 0 at the end of the file, or a negative errno.
+// Reads part of a range. Returns the number of bytes read, 0 at EOF, or a negative errno.
 static int64_t read_some(const struct streams *streams, int fd, int64_t position, int64_t length) {
   loff_t at = position;
   ssize_t got = splice(fd, &at, streams->pipe[1], NULL, (size_t)length, 0);
@@ -112,7 +112,7 @@ int streams_read(struct streams *streams, int fd, int64_t position, int64_t leng
   stream->end = position + length;
   for (int64_t at = position, got; at < stream->end; at += got) {
     got = read_some(streams, stream->fd, at, stream->end - at);
-    if (got == 0) return 0;  // the file was truncated, which sending detects
+    if (got == 0) return 0;  // the file was truncated; the send path detects this
     if (got == -EINTR) got = 0;
     if (got < 0) return file_warm(fd, at, stream->end - at);
   }

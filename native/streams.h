@@ -4,15 +4,15 @@
 
 #include "addon.h"
 
-// The files that one thread reads sequentially; only that thread may use them.
+// The set of files that one thread is reading sequentially. Not thread-safe.
 struct streams;
 
 // Returns NULL if out of memory.
 struct streams *streams_new(void);
-// Loads a range into the page cache and starts read-ahead after it. May wait for the device. Returns 0 or a
-// negative errno.
+// Loads a range into the page cache and starts read-ahead beyond it. May block. Returns 0 or a negative
+// errno.
 int streams_read(struct streams *streams, int fd, int64_t position, int64_t length);
-// Closes all files; later reads open them again.
+// Closes all files. Later reads reopen them.
 void streams_close(struct streams *streams);
 void streams_free(struct streams *streams);
 

@@ -1,4 +1,4 @@
-// Workers and their completions. See threads.h.
+// Worker threads and completion queues. See threads.h.
 #include "threads.h"
 
 #include <signal.h>
@@ -6,7 +6,7 @@
 
 #include "scheduling.h"
 
-// Jobs are system calls on the caller's buffers, so a small stack suffices.
+// Jobs only make system calls on the caller's buffers, so a small stack suffices.
 enum { STACK_BYTES = 256 << 10 };
 
 static void append(struct job **first, struct job **last, struct job *job) {
@@ -35,21 +35,21 @@ static void complete(struct job *job) {
   pthread_mutex_lock(&completions->mutex);
   bool wake = completions->first == NULL;
   append(&completions->first, &completions->last, job);
-  // While locked, so that a thread that finds the list empty afterwards may close the hub.
+  // Wake under the lock, so that a thread that later finds the list empty can safely close the hub.
   if (wake) hub_wake(completions->hub);
   pthread_mutex_unlock(&completions->mutex);
 }
 
-// Waits for a change. False if a second has passed without one.
+// Waits on the condition variable. Unless `forever` is set, returns false after a one-second timeout.
 static bool await_change(struct worker *worker, bool forever) {
   if (forever) return pthread_cond_wait(&worker->changed, &worker->mutex) == 0;
   struct timespec until;
-  clock_gettime(CLOCK_REALTIME, &until);  // the clock of pthread conditions; if it is set back, this only returns late
+  clock_gettime(CLOCK_REALTIME, &until);  // the condvar's clock; a backward step only delays the timeout
   until.tv_sec++;
   return pthread_cond_timedwait(&worker->changed, &worker->mutex, &until) != ETIMEDOUT;
 }
 
-// Waits for work, and calls `idle` once if there is none for a second.
+// Waits for work, calling `idle` once if none arrives within a second.
 static void await_work(struct worker *worker) {
   bool told = worker->idle == NULL;
   while (!worker->first && !worker->stopping) {
@@ -89,7 +89,7 @@ struct worker *worker_start_idling(int niceness, void (*idle)(void *data), void 
   pthread_attr_t attributes;
   pthread_attr_init(&attributes);
   pthread_attr_setstacksize(&attributes, STACK_BYTES);
-  // Signals are handled by Node's own threads.
+  // Block signals in the new thread; Node's threads handle them.
   sigset_t all, before;
   sigfillset(&all);
   pthread_sigmask(SIG_SETMASK, &all, &before);

@@ -1,5 +1,5 @@
-// Threads for work that may wait for a device. A worker runs its jobs in order. Completed jobs are collected
-// in a `completions` list in the order of completion, and a hub is woken to take them on the JS thread.
+// Worker threads for blocking I/O. Each worker runs its jobs in order. Finished jobs are appended to a
+// `completions` queue, whose hub is woken so that the JS thread can collect them.
 #ifndef ODRADEK_THREADS_H
 #define ODRADEK_THREADS_H
 
@@ -13,7 +13,7 @@ struct completions;
 
 struct job {
   struct job *next;
-  // Does the work on the worker's thread. Must not use Node-API.
+  // Runs on the worker thread. Must not use Node-API.
   void (*run)(struct job *job);
   struct completions *completions;
 };
@@ -36,15 +36,15 @@ struct worker {
 };
 
 void completions_open(struct completions *completions, struct hub *hub);
-// The jobs completed since the last call, linked by `next` in the order of completion; NULL if there are
+// Removes and returns all finished jobs, linked by `next` in completion order. Returns NULL if there are
 // none.
 struct job *completions_take(struct completions *completions);
-// Starts a thread with this niceness. Returns NULL if the system cannot create one.
+// Starts a worker thread with the given niceness. Returns NULL on failure.
 struct worker *worker_start(int niceness);
-// Like `worker_start`; the thread calls `idle` when it has had no work for a second.
+// Like `worker_start`, but the thread calls `idle` after a second without work.
 struct worker *worker_start_idling(int niceness, void (*idle)(void *data), void *data);
 void worker_submit(struct worker *worker, struct job *job);
-// Lets the worker complete its queued jobs, waits for its thread and frees it.
+// Waits for the worker to finish its queued jobs, then joins the thread and frees the worker.
 void worker_stop(struct worker *worker);
 
 #endif

@@ -1,12 +1,12 @@
-// Checks whether a range of a file is in the page cache, and loads it.
+// Checks whether file ranges are in the page cache and loads them into it.
 #include <fcntl.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 
 #include "files.h"
 
-// cachestat(2), Linux 6.5. The number is the same on every architecture; the structures are declared here for
-// older headers.
+// cachestat(2) was added in Linux 6.5 and has the same number on every architecture. Its structures are
+// declared here to support older headers.
 enum { CACHESTAT_CALL = 451, PROBE_STEP_BYTES = 64 << 10, WARM_STEP_BYTES = 128 << 10 };
 struct cache_range {
   uint64_t start, length;
@@ -15,8 +15,8 @@ struct cache_counts {
   uint64_t cached, dirty, writeback, evicted, recently_evicted;
 };
 
-// A system call, since musl has no preadv2 before 1.2.5. 64-bit systems take the position in the first of its
-// two arguments.
+// Uses a raw system call because musl lacks preadv2 before 1.2.5. The position is split across two arguments;
+// 64-bit systems use only the first.
 ssize_t file_read_now(int fd, const struct iovec *target, int64_t position) {
   long high = sizeof(long) < sizeof position ? (long)(position >> 32) : 0;
   return syscall(SYS_preadv2, fd, target, 1, (long)position, high, RWF_NOWAIT);
@@ -47,8 +47,8 @@ enum warmth file_warmth(int fd, int64_t position, int64_t length, bool probe) {
   return warmth == WARMTH_UNKNOWN ? probe_bytes(fd, position, length) : warmth;
 }
 
-// Reads and discards the range piece by piece, if the kernel ignored the advice. Returns 0 or a negative
-// errno.
+// Reads and discards the range in chunks, as a fallback for when the kernel ignores the advice. Returns 0 or
+// a negative errno.
 static int read_through(int fd, int64_t position, int64_t length) {
   char *scratch = malloc(WARM_STEP_BYTES);
   if (!scratch) return -ENOMEM;
@@ -59,7 +59,7 @@ static int read_through(int fd, int64_t position, int64_t length) {
       position += got;
       length -= got;
     } else if (got == 0) {
-      break;  // the file was truncated, which sending detects
+      break;  // the file was truncated; the send path detects this
     } else if (errno != EINTR) {
       error = -errno;
     }
@@ -69,14 +69,14 @@ static int read_through(int fd, int64_t position, int64_t length) {
 }
 
 void file_advise(int fd, int64_t position, int64_t length) {
-  // The kernel limits each advice to the device's read-ahead, which may be as small as this.
+  // The kernel caps each call at the device's read-ahead size, which may be as small as ADVISE_STEP_BYTES.
   for (int64_t at = position, end = position + length; at < end; at += WARM_STEP_BYTES)
     posix_fadvise(fd, at, end - at < WARM_STEP_BYTES ? end - at : WARM_STEP_BYTES, POSIX_FADV_WILLNEED);
 }
 
 int file_warm(int fd, int64_t position, int64_t length) {
   file_advise(fd, position, length);
-  // Reads one byte of each piece to wait for it. This takes half the processor time of copying all bytes.
+  // Wait for the I/O by reading one byte per step, which takes half the CPU time of copying all the data.
   for (int64_t at = position, end = position + length; at < end; at += PROBE_STEP_BYTES) {
     char byte;
     if (pread(fd, &byte, 1, at) < 0 && errno != EINTR) return -errno;

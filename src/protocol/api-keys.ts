@@ -179,12 +179,11 @@ import type { ListenerKind, MessageSpec } from './schema.ts';
 import { hasVersion, MAX_VERSION, parseVersions } from './versions.ts';
 
 /**
- * All APIs of Kafka 4.2.1, on whatever listener; which of them a listener serves is the dispatcher's choice.
- * What the request's schema says (key, versions, listeners) is taken from there. Keys 4 to 7 were removed in
- * Kafka 4.0.
+ * All APIs of Kafka 4.2.1. The dispatcher decides which of them a listener serves. Keys, versions and
+ * listeners are taken from the request schemas. Keys 4 to 7 were removed in Kafka 4.0.
  */
 
-/** API keys by name. As a type, one key is written `typeof ApiKey.FETCH`. */
+/** API keys by name. The type of a single key is written as `typeof ApiKey.FETCH`. */
 export const ApiKey = {
   PRODUCE: 0,
   FETCH: 1,
@@ -277,27 +276,26 @@ export const ApiKey = {
   DELETE_SHARE_GROUP_OFFSETS: 92,
 } as const;
 
-/** An API: a request and its response. */
 export interface ApiDescription<
   Request extends MessageSpec = MessageSpec,
   Response extends MessageSpec = MessageSpec,
 > {
   readonly key: number;
-  /** Kafka's name, without `Request`. */
+  /** The request's name without the `Request` suffix. */
   readonly name: string;
   /** Lowest version, inclusive. */
   readonly minVersion: number;
   /** Highest version, inclusive. */
   readonly maxVersion: number;
-  /** First flexible version; over `maxVersion` when there is none. */
+  /** First flexible version; greater than `maxVersion` if there is none. */
   readonly flexibleFrom: number;
-  /** The listeners it belongs to. */
+  /** Listener types that may expose the API. */
   readonly listeners: readonly ListenerKind[];
-  /** The highest version is hidden unless `unstable.api.versions.enable` is set. */
+  /** Whether the highest version is hidden unless `unstable.api.versions.enable` is set. */
   readonly latestVersionUnstable: boolean;
-  /** A broker passes it on to the active controller (in an Envelope). */
+  /** Whether brokers forward the request to the active controller in an Envelope. */
   readonly forwardable: boolean;
-  /** It is for nodes of the cluster: the principal needs ClusterAction. */
+  /** Whether this is an inter-node API that requires the ClusterAction permission. */
   readonly clusterAction: boolean;
   readonly request: Request;
   readonly response: Response;
@@ -337,7 +335,7 @@ function api<Request extends MessageSpec, Response extends MessageSpec>(
   };
 }
 
-/** Every API, by ascending key. */
+/** All APIs, sorted by key. */
 export const API_KEYS: readonly ApiDescription[] = [
   api(ProduceRequest, ProduceResponse),
   api(FetchRequest, FetchResponse),
@@ -438,7 +436,7 @@ function indexByKey(): (ApiDescription | undefined)[] {
   return Array.from(index);
 }
 
-/** The API with this key, or null when there is none (any more, or yet). */
+/** Returns null for an unknown or removed key. */
 export function apiByKey(key: number): ApiDescription | null {
   return BY_KEY[key] ?? null;
 }

@@ -7,26 +7,26 @@ import { ProtocolError } from './protocol-error.ts';
 import type { InputOf, MessageOf, MessageSpec, RecordsRange } from './schema.ts';
 import { hasVersion, parseVersions } from './versions.ts';
 
-/** A piece of an encoded message: bytes, or a range that is sent from where it lies. */
+/** Part of an encoded message: either bytes or a file range that is sent without copying. */
 export type Part = Buffer | RecordsRange;
 
 /**
- * Reads and writes one message at one version. Decoder and encoder are compiled when they are first used: a
- * server decodes requests and encodes responses and never needs the other halves.
+ * Decodes and encodes one version of a message. Each direction is compiled on first use, because a server
+ * usually only decodes requests and encodes responses.
  */
 export class Codec<S extends MessageSpec> {
   readonly schema: S;
   readonly version: number;
-  /** The version is flexible: compact lengths and tagged fields, and the newer of the two headers. */
+  /** Whether this version uses compact lengths, tagged fields and the newer header (KIP-482). */
   readonly flexible: boolean;
-  /** Where the message decoded last ended; what follows it is the caller's business. */
+  /** End position of the last decoded message. The caller is responsible for any trailing bytes. */
   lastEnd = 0;
-  /** Bytes of the message encoded last, without headroom, all parts together. */
+  /** Total size in bytes of the last encoded message, excluding headroom. */
   lastSize = 0;
   #decoder: Decoder | null = null;
   #encoder: Encoder | null = null;
 
-  /** Not to be called; `codecOf` keeps one codec for each message and version. */
+  /** Use `codecOf` instead, which caches one codec per message and version. */
   constructor(schema: S, version: number) {
     this.schema = schema;
     this.version = version;
@@ -34,8 +34,9 @@ export class Codec<S extends MessageSpec> {
   }
 
   /**
-   * Decodes the message that begins at `start`, looking at nothing from `end` on. `records` fields are views
-   * of `buffer`, everything else is the caller's. @throws ProtocolError
+   * Decodes a message from `[start, end)`. `records` fields are views into `buffer`; all other fields are
+   * copies.
+   * @throws ProtocolError if the input is malformed.
    */
   decode(buffer: Buffer, start = 0, end: number = buffer.length): MessageOf<S> {
     if (!(start >= 0 && start <= end && end <= buffer.length)) {
@@ -45,15 +46,18 @@ export class Codec<S extends MessageSpec> {
     return this.#decoder(buffer, start, end, this) as MessageOf<S>;
   }
 
-  /** Bytes that the message takes. @throws ProtocolError when this version cannot carry the value. */
+  /**
+   * Returns the encoded size in bytes.
+   * @throws ProtocolError if this version cannot represent the value.
+   */
   sizeOf(value: InputOf<S>): number {
     external.begin(true);
     return this.#encoding().size(value);
   }
 
   /**
-   * Encodes into one buffer, which has `headroomBytes` of unset bytes before the message.
-   * @throws ProtocolError when this version cannot carry the value, or a records field holds a range.
+   * Encodes into a single buffer, leaving `headroomBytes` uninitialized bytes before the message.
+   * @throws ProtocolError if this version cannot represent the value, or a records field holds a range.
    */
   encode(value: InputOf<S>, headroomBytes = 0): Buffer {
     external.begin(false);
@@ -67,9 +71,9 @@ export class Codec<S extends MessageSpec> {
   }
 
   /**
-   * Encodes into parts, in order; the first is a buffer that begins with `headroomBytes` of unset bytes.
-   * Ranges and longer records are parts of their own, not copied and not retained. @throws ProtocolError when
-   * this version cannot carry the value.
+   * Encodes into a sequence of parts. The first is a buffer that starts with `headroomBytes` uninitialized
+   * bytes. File ranges and large record buffers become separate parts and are neither copied nor retained.
+   * @throws ProtocolError if this version cannot represent the value.
    */
   encodeParts(value: InputOf<S>, headroomBytes = 0): Part[] {
     external.begin(true);
@@ -95,7 +99,7 @@ export class Codec<S extends MessageSpec> {
   }
 }
 
-/** The message's own bytes with the parts put in where they belong. */
+/** Splits `buffer` and inserts the external parts at their positions. */
 function interleave(buffer: Buffer, external: readonly ExternalPart[]): Part[] {
   const only = external[0] as ExternalPart;
   if (external.length === 1 && only.position > 0 && only.position < buffer.length)
@@ -112,8 +116,8 @@ function interleave(buffer: Buffer, external: readonly ExternalPart[]): Part[] {
 }
 
 /**
- * Behind the last records there are mostly a few empty sections of tagged fields: zeros, of which there are
- * views already.
+ * The bytes after the last records field are usually a few empty tagged field sections, all zeros. Sharing
+ * these buffers avoids allocating a view.
  */
 const ZERO_TAILS = Array.from({ length: 9 }, (_, length) => Buffer.alloc(length));
 
@@ -124,12 +128,12 @@ function tailFrom(buffer: Buffer, from: number): Buffer {
   return zeros;
 }
 
-/** The codecs made so far, by schema and then by version. */
+/** Codec cache, by schema and then by version. */
 const codecs = new WeakMap<MessageSpec, (Codec<MessageSpec> | undefined)[]>();
 
 /**
- * The codec of a message at a version; the same object every time.
- * @throws ProtocolError when the message does not have that version.
+ * Returns the cached codec for a message version.
+ * @throws ProtocolError if the message has no such version.
  */
 export function codecOf<S extends MessageSpec>(schema: S, version: number): Codec<S> {
   let versions = codecs.get(schema);

@@ -14,8 +14,8 @@ import { PathTable } from './path-table.ts';
 import { MAX_INT64, type PrimitiveName } from './schema.ts';
 
 /**
- * Decodes the message in `[start, end)` of `buffer` and sets `result.lastEnd` to the position after it.
- * @throws ProtocolError when the bytes are not such a message.
+ * Decodes a message from `[start, end)` of `buffer` and sets `result.lastEnd` to the position after it.
+ * @throws ProtocolError if the input is malformed.
  */
 export type Decoder = (
   buffer: Buffer,
@@ -25,13 +25,13 @@ export type Decoder = (
 ) => Record<string, unknown>;
 
 /**
- * Makes the decoder of a message at one version. The generated source has one function per struct:
+ * Compiles the decoder for one message version. The generated source has one function per struct:
  *
- *     function read0(b, p, end) { …; at = p; return { topic: f0, partitions: f1 }; }
+ * `function read0(b, p, end) { …; at = p; return { topic: f0, partitions: f1 }; }`
  *
- * where `b` is the buffer, `p` the position, `f0…` the fields, and `at` hands the position on to the caller;
- * `objects` counts down. Fields of fixed size that stand side by side share one bounds check. Nothing is
- * allocated for a count or length before it was compared with the bytes left.
+ * `b` is the buffer, `p` the position and `f0…` the fields. `at` returns the new position to the caller, and
+ * `objects` is the remaining allocation budget. Adjacent fixed-size fields share one bounds check. Counts and
+ * lengths are checked against the remaining bytes before anything is allocated.
  */
 export function compileDecoder(layout: MessageLayout): Decoder {
   const paths = new PathTable(layout);
@@ -75,7 +75,7 @@ return value;
 }`;
 }
 
-/** The fields in line, runs of fixed size under one bounds check. */
+/** Emits code for the untagged fields, with one bounds check per run of fixed-size fields. */
 function inlineFields(struct: StructLayout, paths: PathTable): string[] {
   const lines: string[] = [];
   let run: FieldLayout[] = [];
@@ -107,7 +107,7 @@ function fixedRun(run: readonly FieldLayout[], paths: PathTable): string[] {
   return [`if (end - p < ${size}) throw truncated(${paths.of(first.path)});`, ...lines, `p += ${size};`];
 }
 
-/** Reads a field of fixed size at `p + offset`, whose bytes are known to be there. */
+/** Emits a read of a fixed-size field at `p + offset`. The caller emits the bounds check. */
 function fixedField(field: FieldLayout, offset: number, target: string, paths: PathTable): string {
   if (field.type !== 'int64') {
     return `${target} = ${fixedExpression(field.type as PrimitiveName, offset)};`;
@@ -163,7 +163,7 @@ function int32At(offset: number): string {
   return `(${b0} << 24 | ${b1} << 16 | ${b2} << 8 | ${b3})`;
 }
 
-/** Reads any other field at `p` into `f{index}`; `end` names the variable that bounds it. */
+/** Emits a read of a variable-size field into `f{index}`. `end` names the variable that bounds the read. */
 function variableField(field: FieldLayout, end: string, paths: PathTable): string {
   const target = `f${field.index}`;
   if (field.type === 'struct') return structField(field, target, end, paths);
@@ -178,7 +178,7 @@ if (n < 0) { ${none} }
 else { ${content} }`;
 }
 
-/** Reads a length or count into `n`; negative means null. */
+/** Emits a read of a length or count into `n`, where a negative value means null. */
 function readPrefix(type: FieldLayout['type'], flexible: boolean, end: string, where: string): string {
   if (flexible) return `${readVarint('n', end, where)}\nn--;`;
   const size = type === 'string' ? 2 : 4;
@@ -186,13 +186,13 @@ function readPrefix(type: FieldLayout['type'], flexible: boolean, end: string, w
   return `if (${end} - p < ${size}) throw truncated(${where});\nn = ${value};\np += ${size};`;
 }
 
-/** Reads an unsigned varint, of one byte nearly always. */
+/** Emits a read of an unsigned varint, with a fast path for one byte. */
 function readVarint(target: string, end: string, where: string): string {
   return `if (p < ${end} && b[p] < 128) ${target} = b[p++];
 else { ${target} = readLength(b, p, ${end}, ${where}); p = varintEnd(); }`;
 }
 
-/** The `n` bytes of a string, bytes or records. */
+/** Emits a read of the `n` bytes of a string, bytes or records field. */
 function spanContent(type: FieldLayout['type'], target: string, end: string, where: string): string {
   const limit = type === 'string' ? ` || n > ${decoding.MAX_STRING_BYTES}` : '';
   const read = { string: 'readText(b, p, p + n)', bytes: 'copyBytes(b, p, p + n)' }[type as string];
@@ -201,7 +201,7 @@ ${target} = ${read ?? 'b.subarray(p, p + n)'};
 p += n;`;
 }
 
-/** The `n` elements of an array. The count is held against the bytes left before there is an array. */
+/** Emits a read of `n` array elements. The count is checked against the remaining bytes before allocating. */
 function arrayContent(field: FieldLayout, target: string, end: string, paths: PathTable): string {
   const element = field.element as PrimitiveName | StructLayout;
   const where = paths.of(field.path);
@@ -245,7 +245,7 @@ if (n === 0) ${target} = null; else { ${read} }`;
 if (b[p++] > 127) ${target} = null; else { ${read} }`;
 }
 
-/** The tagged section: known tags into their variables, others into `unknown`. */
+/** Emits code for the tagged fields. Known tags are read into their variables and the rest into `unknown`. */
 function taggedSection(struct: StructLayout, paths: PathTable): string[] {
   const where = paths.of('tagged fields');
   const cases = struct.tagged.map((field) => `case ${field.tag}: {\n${taggedField(field, paths)}\nbreak;\n}`);
@@ -270,7 +270,7 @@ if (p !== stop) throw badTagSize(${where}, tag);
   ];
 }
 
-/** The content of a known tag, bounded by `stop`. */
+/** Emits a read of a known tagged field, bounded by `stop`. */
 function taggedField(field: FieldLayout, paths: PathTable): string {
   const size = fixedSize(field.type);
   if (size === null) return variableField(field, 'stop', paths);

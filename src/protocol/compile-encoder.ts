@@ -9,20 +9,20 @@ import { evaluate } from './generated-code.ts';
 import type { MessageLayout, StructLayout } from './layout.ts';
 import { PathTable } from './path-table.ts';
 
-/** The two passes of an encoder. */
+/** Encodes in two passes: `size`, then `write`. */
 export interface Encoder {
   /**
-   * Bytes that `write` will fill, and those that `encoding.external` holds. @throws ProtocolError if the
-   * value cannot be written.
+   * Returns the encoded size in bytes, including the parts collected in `encoding.external`.
+   * @throws ProtocolError if the value cannot be encoded.
    */
   size(value: object): number;
-  /** Writes at `position` into a buffer that is large enough; returns the position after the message. */
+  /** Writes the message at `position` and returns the position after it. The buffer must be large enough. */
   write(buffer: Buffer, position: number, value: object): number;
 }
 
 /**
- * Makes the encoder of a message at one version. The generated source has up to three functions per struct:
- * `size0(o)`, `write0(b, p, o)` and, where it is asked whether a struct has only defaults, `plain0(o)`.
+ * Compiles the encoder for one message version. The generated source has three functions per struct:
+ * `size0(o)`, `write0(b, p, o)` and `isDefault0(o)`.
  */
 export function compileEncoder(layout: MessageLayout): Encoder {
   const paths = new PathTable(layout);
@@ -46,7 +46,7 @@ return { size: size${id}, write: write${id} };`;
   return evaluate(bindings, source) as Encoder;
 }
 
-/** `plain0(o)`: true if the struct says nothing that its defaults do not say. */
+/** Emits `isDefault0(o)`, which checks whether every field of the struct has its default value. */
 function plainSource(struct: StructLayout): string {
   const tests = struct.fields.map((field) => `!(${differs(`o.${field.name}`, field)})`);
   tests.push('(o.unknownTaggedFields === undefined || o.unknownTaggedFields.length === 0)');
