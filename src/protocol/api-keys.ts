@@ -316,7 +316,10 @@ function api<Request extends MessageSpec, Response extends MessageSpec>(
   traits: Traits = {},
 ): ApiDescription<Request, Response> {
   const { apiKey } = request;
-  assert(apiKey !== undefined && apiKey === response.apiKey, `${request.name} has no key or another`);
+  assert(
+    apiKey !== undefined && apiKey === response.apiKey,
+    `${request.name} has a missing or mismatched API key`,
+  );
   const versions = parseVersions(request.versions);
   return {
     key: apiKey,

@@ -40,7 +40,7 @@ export class Codec<S extends MessageSpec> {
    */
   decode(buffer: Buffer, start = 0, end: number = buffer.length): MessageOf<S> {
     if (!(start >= 0 && start <= end && end <= buffer.length)) {
-      throw new AssertionFailure(`there is no [${start}, ${end}) in ${buffer.length} bytes`);
+      throw new AssertionFailure(`range [${start}, ${end}) is out of bounds for ${buffer.length} bytes`);
     }
     this.#decoder ??= compileDecoder(layoutOf(this.schema, this.version));
     return this.#decoder(buffer, start, end, this) as MessageOf<S>;
@@ -90,7 +90,7 @@ export class Codec<S extends MessageSpec> {
   #wrongSize(end: number, buffer: Buffer): AssertionFailure {
     const { name } = this.schema;
     return new AssertionFailure(
-      `${name} v${this.version} took ${end} bytes, not ${buffer.length} as predicted`,
+      `${name} v${this.version} encoded to ${end} bytes, expected ${buffer.length}`,
     );
   }
 
