@@ -32,6 +32,7 @@ export type LogEvent =
   | 'config.static_overridden'
   | 'config.warning'
   | 'connection.aborted'
+  | 'connection.accept_failed'
   | 'connection.limit_exceeded'
   | 'connection.malformed_request'
   | 'connection.rate_exceeded'

@@ -146,3 +146,12 @@ test('colours stand around words only and only when asked for', () => {
   logger.error('No', { a: 1 });
   assert.equal(lines[0], '\x1b[2m2026-01-02T03:04:05.678Z\x1b[0m \x1b[31mERROR\x1b[0m No \x1b[2ma=\x1b[0m1');
 });
+
+test('the event code is written last and does not count toward the field limit', () => {
+  const { lines, logger } = capture();
+  const many = Object.fromEntries(Array.from({ length: MAX_FIELDS + 5 }, (_, i) => [`f${i}`, i]));
+  logger.info('Ready', { event: 'node.ready', connectTo: 'h:1' });
+  logger.child(many).info('Ready', { event: 'node.ready' });
+  assert.match(lines[0] ?? '', / Ready connectTo=h:1 event=node\.ready$/);
+  assert.ok(lines[1]?.endsWith(` f${MAX_FIELDS - 1}=${MAX_FIELDS - 1} event=node.ready`));
+});

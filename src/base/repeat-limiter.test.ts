@@ -63,3 +63,10 @@ test('the number of messages that are counted is bounded', () => {
     'INFO  C',
   ]);
 });
+
+test('the summary names the event code of the suppressed lines', () => {
+  const { lines, logger, limiter } = setup();
+  for (let i = 0; i < 3; i++) logger.error('Failed', { event: 'log.append_failed' });
+  limiter.flush();
+  assert.match(lines.at(-1) ?? '', / suppressedEvent=log\.append_failed event=logger\.repeats_suppressed$/);
+});

@@ -7,9 +7,6 @@ import type { Counters } from './counters.ts';
 import { IdleConnections } from './idle-connections.ts';
 import { RequestPipeline, type RequestPipelineOptions } from './request-pipeline.ts';
 
-const ACCEPT_FAILED =
-  'New connections wait for want of descriptors or memory; raise the limit of open files (ulimit -n, LimitNOFILE)';
-
 export interface ConnectionsOptions extends Omit<RequestPipelineOptions, 'connections' | 'close'> {
   /**
    * Connections on which nothing moves for this long are closed (`connections.max.idle.ms`); negative keeps
@@ -74,7 +71,11 @@ export class Connections {
       onFrames: (frames) => this.#pipeline.onFrames(frames),
       onClose: (id, reason, detail) => this.#closed(id, reason, detail),
       onDrain: (id) => this.#pipeline.onSent(id),
-      onAcceptFailed: (detail) => this.#options.peerLogger.warn(ACCEPT_FAILED, { detail, listener }),
+      onAcceptFailed: (detail) =>
+        this.#options.peerLogger.warn(
+          'Failed to accept connections: out of file descriptors or memory; raise the open file limit (ulimit -n, LimitNOFILE)',
+          { event: 'connection.accept_failed', detail, listener },
+        ),
     };
   }
 

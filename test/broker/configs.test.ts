@@ -101,6 +101,7 @@ testInWorlds(
     await world.start({ 'min.insync.replicas': '2' });
     assert.deepEqual(warnings(), [
       {
+        event: 'config.static_overridden',
         setting: 'min.insync.replicas',
         effective: '1',
         remedy: 'odradek configs alter broker default -c min.insync.replicas=VALUE',

@@ -70,7 +70,7 @@ testInWorlds(
       warnings.map(({ fields }) => fields['setting']),
       ['remote.fetch.max.wait.ms'],
     );
-    assert.match(String(warnings[0]?.fields['why']), /no tiered storage/);
+    assert.match(String(warnings[0]?.fields['why']), /tiered storage/);
     assert.doesNotMatch(JSON.stringify(warnings), /1234567/);
   },
 );

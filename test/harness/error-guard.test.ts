@@ -31,6 +31,21 @@ const GUARDED_TESTS = `
     nullLogger.debug('closed', { error: new Error('failed', { cause: new RangeError('x') }) }));
   test('bug as text', () => nullLogger.info('closed', { detail: String(new ReferenceError('x')) }));
   test('bug in a process', () => reportOutputLine('node 1', '{"level":"warn","error":"TypeError: x"}'));
+  test('declared by code', () => {
+    expectErrors('log.offline', { event: 'log_dir.failed', matching: /EIO/ });
+    nullLogger.error('x', { event: 'log.offline' });
+    nullLogger.error('x', { event: 'log_dir.failed', error: 'EIO' });
+    nullLogger.error('x', { event: 'logger.repeats_suppressed', suppressedEvent: 'log.offline' });
+    reportOutputLine('node 1', '{"level":"error","event":"log.offline"}');
+  });
+  test('another code', () => {
+    expectErrors('log.offline');
+    nullLogger.error('log.offline', { event: 'log.read_failed' });
+  });
+  test('another cause', () => {
+    expectErrors({ event: 'log_dir.failed', matching: /EIO/ });
+    nullLogger.error('x', { event: 'log_dir.failed', error: 'ENOENT' });
+  });
   after(() => nullLogger.error('shutdown failed'));
 `;
 
@@ -44,7 +59,7 @@ test('an undeclared error log, a logged bug or a swallowed assertion failure fai
     [`--import=${url('tools/test-setup.mjs')}`, '--test', '--test-reporter=tap', file],
     { timeoutMs: 30_000, expectCodes: [1], env: { NODE_TEST_CONTEXT: undefined } },
   );
-  assert.deepEqual(stdout.match(/^(not )?ok ([1-9]|10) .*/gm), [
+  assert.deepEqual(stdout.match(/^(not )?ok ([1-9]|1[0-3]) .*/gm), [
     'ok 1 - declared',
     'not ok 2 - declared by another test',
     'not ok 3 - swallowed assertion',
@@ -55,8 +70,11 @@ test('an undeclared error log, a logged bug or a swallowed assertion failure fai
     'not ok 8 - bug as a cause',
     'not ok 9 - bug as text',
     'not ok 10 - bug in a process',
+    'ok 11 - declared by code',
+    'not ok 12 - another code',
+    'not ok 13 - another cause',
   ]);
-  assert.match(stdout, /^not ok 11 [^]*Error log: shutdown failed/m);
+  assert.match(stdout, /^not ok 14 [^]*Error log: shutdown failed/m);
 });
 
 test('eventually retries an error, but not a failed assertion', async () => {

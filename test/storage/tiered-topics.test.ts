@@ -12,7 +12,7 @@ import { buildBatch } from '../../src/records/builder.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 import { LOG_DIR, VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 
-expectErrors('replica.tiered_unsupported');
+expectErrors('replica.tiered_unsupported', { event: 'log.offline', matching: /remote\.storage\.enable/ });
 
 const PARTITION_DIR = `${LOG_DIR}/t-0`;
 const CONTROLLER_ID = 9;
