@@ -21,6 +21,7 @@ expectErrors(
   { event: 'log_dir.failed', matching: /ENOENT/ },
   { event: 'log_dir.open_failed', matching: /ENOENT/ },
   { event: 'broker.log_dir_offline', matching: /ENOENT/ },
+  { event: 'node.storage_failed', matching: /ENOENT/ },
 );
 
 const IDS = [1, 2, 3];
