@@ -1,17 +1,17 @@
-/** Thrown when an invariant of the program itself does not hold: always a bug, never bad input. */
+/** Thrown when an internal invariant is violated. Always indicates a bug, never bad input. */
 export class AssertionFailure extends Error {
   override readonly name = 'AssertionFailure';
 }
 
 /**
- * Holds an invariant; stays on in production.
- * @throws AssertionFailure with `message` when `condition` is false.
+ * Checks an invariant. Assertions stay enabled in production.
+ * @throws AssertionFailure if `condition` is false
  */
 export function assert(condition: unknown, message: string): asserts condition {
   if (!condition) throw new AssertionFailure(message);
 }
 
-/** Marks a branch that cannot be reached; `value` is the case the caller forgot. */
+/** Marks an unreachable branch. The call fails to compile if a case is not handled. */
 export function unreachable(value: never): never {
   throw new AssertionFailure(`unreachable: ${String(value)}`);
 }

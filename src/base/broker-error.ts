@@ -1,13 +1,13 @@
 /**
- * An operating error: something outside the program is wrong (a disk, a port, a file, a setting). Bad input
- * from a client is a value with a Kafka error code instead, and a bug is an `AssertionFailure`.
+ * An operational error caused by the environment, such as a disk, port, file or setting. Invalid client input
+ * is reported with a Kafka error code instead, and bugs throw `AssertionFailure`.
  */
 export class BrokerError extends Error {
   override readonly name: string = 'BrokerError';
-  /** Stable, upper snake case, for programs: `CONFIG_INVALID`, `DIRECTORY_LOCKED`, … */
+  /** Stable, machine-readable error code, such as `CONFIG_INVALID` or `DIRECTORY_LOCKED`. */
   readonly code: string;
 
-  /** @param message what is wrong, where, and what the user can do. */
+  /** @param message what failed, why, and what the user can do about it */
   constructor(code: string, message: string, options?: { cause?: unknown }) {
     super(message, options);
     this.code = code;

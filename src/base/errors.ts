@@ -1,13 +1,12 @@
 /**
- * Kafka's error codes, as they stand in responses. A protocol outcome is one of these numbers; it is never
- * thrown.
+ * Kafka protocol error codes. They are returned as values and never thrown.
  * Source: Apache Kafka 4.2.1, `common/protocol/Errors.java`.
  */
 
-/** A Kafka error code: one of the values of the table `ErrorCode`, or a number a newer peer sent. int16. */
+/** A Kafka error code (int16). A newer peer may send a code that is not in the `ErrorCode` table. */
 export type ErrorCode = number;
 
-/** Every error code of Kafka 4.2.1 by its name. */
+/** All error codes defined by Kafka 4.2.1. */
 export const ErrorCode = {
   UNKNOWN_SERVER_ERROR: -1,
   NONE: 0,
@@ -146,7 +145,7 @@ export const ErrorCode = {
   SHARE_SESSION_LIMIT_REACHED: 133,
 } as const;
 
-/** Codes after which the same request may succeed when it is sent again. */
+/** Errors for which retrying the same request may succeed. */
 const RETRIABLE: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.CORRUPT_MESSAGE,
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
@@ -182,7 +181,7 @@ const RETRIABLE: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.SHARE_SESSION_LIMIT_REACHED,
 ]);
 
-/** The retriable codes that also tell a client to fetch metadata before it tries again. */
+/** Retriable errors that also require the client to refresh its metadata. */
 const INVALIDATES_METADATA: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.LEADER_NOT_AVAILABLE,
@@ -204,18 +203,18 @@ const NAMES: ReadonlyMap<ErrorCode, string> = new Map(
 );
 
 /**
- * Kafka's name of a code (`NOT_LEADER_OR_FOLLOWER`), or `UNKNOWN(n)` for a number that is not in the table.
+ * Returns the name of an error code, such as `NOT_LEADER_OR_FOLLOWER`, or `UNKNOWN(n)` if it is not defined.
  */
 export function errorName(code: ErrorCode): string {
   return NAMES.get(code) ?? `UNKNOWN(${code})`;
 }
 
-/** True if a client may send the same request again. */
+/** Whether a client may retry the request. */
 export function isRetriable(code: ErrorCode): boolean {
   return RETRIABLE.has(code);
 }
 
-/** True if a client must refresh its metadata before it tries again; such a code is retriable too. */
+/** Whether a client must refresh its metadata before retrying. Implies `isRetriable`. */
 export function invalidatesMetadata(code: ErrorCode): boolean {
   return INVALIDATES_METADATA.has(code);
 }

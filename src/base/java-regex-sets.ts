@@ -1,9 +1,9 @@
-/** Java's character classes, written as the members of a class of JavaScript or RE2. */
+/** Translates Java's character classes into JavaScript or RE2 character class syntax. */
 
-/** The engine that a pattern is translated for. */
+/** The target regex engine. */
 export type Dialect = 'javascript' | 're2';
 
-/** Pairs of first and last character. Java's POSIX classes and `\d`, `\s`, `\w` cover ASCII only. */
+/** Inclusive ranges as pairs of characters. Java's POSIX classes and `\d`, `\s`, `\w` cover ASCII only. */
 const RANGES: ReadonlyMap<string, string> = new Map([
   ['\\d', '09'],
   ['\\h', '\t\t  \xa0\xa0\u1680\u1680\u180e\u180e\u2000\u200a\u202f\u202f\u205f\u205f\u3000\u3000'],
@@ -28,13 +28,13 @@ const RANGES: ReadonlyMap<string, string> = new Map([
 const LINE_TERMINATORS = '\n\n\r\r\x85\x85\u2028\u2029';
 const MAX_CODE_POINT = 0x10ffff;
 
-/** First and last letter of each case, and the distance to the other case. */
+/** The first and last letter of each case, and the distance to the opposite case. */
 const ASCII_CASES = [
   [0x41, 0x5a, 0x20],
   [0x61, 0x7a, -0x20],
 ] as const;
 
-/** Java's names of Unicode properties, without `Is`, where JavaScript has the same set. */
+/** Maps Java's Unicode property names (without the `Is` prefix) to their JavaScript equivalents. */
 const PROPERTIES: ReadonlyMap<string, string> = new Map([
   ['Alphabetic', 'Alphabetic'],
   ['Digit', 'Nd'],
@@ -49,7 +49,6 @@ const PROPERTIES: ReadonlyMap<string, string> = new Map([
   ['javaUpperCase', 'Uppercase'],
 ]);
 
-/** Writes sets of characters for one engine. */
 export class CharacterSets {
   readonly #dialect: Dialect;
 
@@ -57,7 +56,7 @@ export class CharacterSets {
     this.#dialect = dialect;
   }
 
-  /** The class that `.` stands for. */
+  /** Returns the character class equivalent to `.`. */
   dot(matchesAll: boolean): string {
     return matchesAll
       ? `[${this.range(0, MAX_CODE_POINT, false)}]`
@@ -75,8 +74,9 @@ export class CharacterSets {
   }
 
   /**
-   * A predefined class such as `\d`, or the name in `\p{...}`. Unicode properties are for JavaScript only.
-   * @throws Error for one that is not supported
+   * Translates a predefined class such as `\d`, or the name in `\p{...}`. Unicode properties are supported
+   * only in the JavaScript dialect.
+   * @throws Error if the class is not supported
    */
   named(name: string, ignoresCase: boolean): { readonly members: string; readonly isUnicode: boolean } {
     const ranges = RANGES.get(name);

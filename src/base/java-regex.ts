@@ -1,21 +1,20 @@
 /**
- * Translates `java.util.regex` patterns. JavaScript and RE2 accept much of Java's syntax with another meaning
- * (`\p{Alpha}`, `[a-z&&[^x]]`, `\h`), so no pattern from a Kafka setting goes to either engine untranslated.
+ * Translates `java.util.regex` patterns. JavaScript and RE2 accept much of Java's syntax but interpret it
+ * differently (`\p{Alpha}`, `[a-z&&[^x]]`, `\h`), so patterns from Kafka configs must always be translated.
  */
 import { CharacterSets, type Dialect } from './java-regex-sets.ts';
 
-/** A translated pattern. */
 export interface JavaRegex {
-  /** For `RegExp` with the flag `v`. Java's group N is the named group `gN`. */
+  /** Source for a `RegExp` with the `v` flag. Java's group N becomes the named group `gN`. */
   readonly javascript: string;
   /** Null if the pattern needs lookaround, backreferences, atomic groups or set operations. */
   readonly re2: string | null;
   readonly groupCount: number;
-  /** Numbers of the named groups. */
+  /** Maps group names to group numbers. */
   readonly groupNames: ReadonlyMap<string, number>;
 }
 
-/** @throws Error that names what is invalid or unsupported */
+/** @throws Error if the pattern is invalid or uses unsupported syntax */
 export function translateJavaRegex(pattern: string): JavaRegex {
   const translator = new Translator(pattern, 'javascript');
   const javascript = translator.translate();
@@ -24,7 +23,10 @@ export function translateJavaRegex(pattern: string): JavaRegex {
   return { javascript, re2, groupCount: translator.groupCount, groupNames: translator.groupNames };
 }
 
-/** An expression that tests a whole text, like Java's `matches()`. @throws Error as `translateJavaRegex` */
+/**
+ * Compiles a pattern that must match the entire input, like Java's `matches()`.
+ * @throws Error if the pattern is invalid or uses unsupported syntax
+ */
 export function wholeMatchRegExp(pattern: string): RegExp {
   return new RegExp(`^(?:${translateJavaRegex(pattern).javascript})$`, 'v');
 }
@@ -33,7 +35,7 @@ const MAX_DEPTH = 100;
 
 const CONTROL_ESCAPES: Readonly<Record<string, number>> = { t: 9, n: 10, f: 12, r: 13, a: 7, e: 27 };
 
-/** One recursive-descent pass over a pattern, for one engine. */
+/** A single-pass recursive-descent translator for one dialect. */
 class Translator {
   readonly groupNames = new Map<string, number>();
   groupCount = 0;
@@ -152,7 +154,9 @@ class Translator {
     return this.#dialect === 'javascript' ? `?<g${group}>` : '';
   }
 
-  /** After the opening bracket. Negation applies to the whole class, as in Java 9 and later. */
+  /**
+   * Parses a class after its opening bracket. Negation applies to the entire class, as in Java 9 and later.
+   */
   #characterClass(): string {
     const negation = this.#take(/^\^/)?.[0] ?? '';
     const operands = [this.#classMembers()];

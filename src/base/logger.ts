@@ -1,53 +1,55 @@
 import type { LogEvent } from './log-events.ts';
 import { describeError, isOperatingError, printable } from './printable.ts';
 
-/** How much a line matters; a logger drops what lies below its own level. */
+/** Log severity. A logger drops messages below its configured level. */
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 
-/** All levels, the least important first. */
+/** In order of increasing severity. */
 const LOG_LEVELS: readonly LogLevel[] = ['debug', 'info', 'warn', 'error'];
 
-/** What a line says beside its message. Values may come from clients: they are escaped and bounded here. */
+/**
+ * Structured fields of a log line. Values may come from clients, so the logger escapes and truncates them.
+ */
 export type LogFields = Record<string, unknown>;
 
-/** The fields of a line that is passed on to a logger as data. */
+/** Log fields that must include an event code. */
 export type EventFields = LogFields & { readonly event: LogEvent };
 
 /**
- * Writes one line per call. The message is constant and variable data goes into fields. The broker sets the
- * field `event` of every line to a stable code (docs/log-events.md).
+ * Writes one line per call. Messages are constant strings, and variable data is passed in `fields`. The
+ * broker sets the `event` field of every line to a stable code (see docs/log-events.md).
  */
 export interface Logger {
   debug(message: string, fields?: LogFields): void;
   info(message: string, fields?: LogFields): void;
   warn(message: string, fields?: LogFields): void;
   error(message: string, fields?: LogFields): void;
-  /** A logger that adds `fields` to every line; a line's own fields win. */
+  /**
+   * Returns a logger that adds `fields` to every line. Fields passed to an individual call take precedence.
+   */
   child(fields: LogFields): Logger;
 }
 
-/** Where lines go and how they look. */
 export interface LoggerOptions {
-  /** Takes one finished line, without its line end. Must not throw. */
+  /** Receives each formatted line, without a trailing newline. Must not throw. */
   readonly sink: (line: string) => void;
-  /** Wall clock, ms since the Unix epoch. */
+  /** Returns the wall-clock time in milliseconds since the Unix epoch. */
   readonly wallMs: () => number;
-  /** `human`: time, level, message, key=value; `json`: one object a line. */
+  /** `human` prints the time, level, message and key=value pairs; `json` prints one object per line. */
   readonly format: 'human' | 'json';
-  /** Lines below it are dropped; `info` when left out. */
+  /** Minimum level to log. Defaults to `info`. */
   readonly level?: LogLevel;
-  /** ANSI colours, for the human form on a terminal only. */
+  /** Enables ANSI colors in the `human` format. Intended for terminals. */
   readonly colour?: boolean;
 }
 
-/** Longest message, in UTF-16 units; the rest is cut and counted. */
+/** In UTF-16 code units. Longer messages are truncated. */
 const MAX_MESSAGE_LENGTH = 2000;
-/** Longest value of one field; a stack trace may take `MAX_MESSAGE_LENGTH`. */
+/** Maximum length of a field value. Stack traces are limited by `MAX_MESSAGE_LENGTH` instead. */
 export const MAX_FIELD_LENGTH = 400;
 /** Maximum fields per line, not counting `event`; the rest are dropped. */
 export const MAX_FIELDS = 32;
 
-/** Makes a logger over a sink and a clock. */
 export function createLogger(options: LoggerOptions): Logger {
   const threshold = LOG_LEVELS.indexOf(options.level ?? 'info');
   const format = options.format === 'json' ? jsonLine : options.colour ? colouredLine : humanLine;
@@ -57,7 +59,7 @@ export function createLogger(options: LoggerOptions): Logger {
   });
 }
 
-/** Drops everything. */
+/** A logger that discards all messages. */
 export const nullLogger: Logger = {
   debug() {},
   info() {},
@@ -67,8 +69,8 @@ export const nullLogger: Logger = {
 };
 
 /**
- * Takes a line: the fields of the logger it was written to, and its own, which win. Merging them is left to
- * who really writes the line.
+ * Writes a log line. `fields` override the logger's `inherited` fields. They are passed separately so that
+ * dropped lines do not pay for the merge.
  */
 export type WriteLine = (
   level: LogLevel,
@@ -77,12 +79,12 @@ export type WriteLine = (
   fields: LogFields | undefined,
 ) => void;
 
-/** Turns the calls of the interface into calls of one function; `limitRepeats` stands on it too. */
+/** Adapts a `WriteLine` function to the `Logger` interface. */
 export class LineLogger implements Logger {
   readonly #inherited: LogFields;
   readonly #write: WriteLine;
 
-  /** @param inherited fields of every line. */
+  /** @param inherited fields added to every line */
   constructor(inherited: LogFields, write: WriteLine) {
     this.#inherited = inherited;
     this.#write = write;
@@ -109,10 +111,10 @@ export class LineLogger implements Logger {
   }
 }
 
-/** A value as it can stand in a line: short text, or a number or boolean that JSON keeps as such. */
+/** A field value reduced to a JSON primitive. */
 type FlatValue = string | number | boolean | null;
 
-/** Makes every field printable and bounded; a bug (an error without a system's code) also gets its stack. */
+/** Escapes and truncates every field. Unexpected errors also get a field with their stack trace. */
 function flatten({ event, ...fields }: LogFields): [string, FlatValue][] {
   const out: [string, FlatValue][] = [];
   for (const [name, value] of Object.entries(fields)) {
@@ -123,7 +125,7 @@ function flatten({ event, ...fields }: LogFields): [string, FlatValue][] {
       out.push([`${printable(name, 64)}Stack`, printable(stackFrames(value.stack), MAX_MESSAGE_LENGTH)]);
     }
   }
-  // Last, because scripts match a message together with its first field: `Ready connectTo=`.
+  // The event comes last because scripts match a message together with its first field: `Ready connectTo=`.
   if (event !== undefined) out.push(['event', flatValue(event)]);
   return out;
 }
@@ -149,7 +151,7 @@ function describe(value: unknown): string {
   }
 }
 
-/** The lines of a stack below its message, which the field itself tells already. */
+/** Returns the frames of a stack trace without the error message, which is logged in a separate field. */
 function stackFrames(stack: string): string {
   return stack
     .split('\n')
@@ -158,7 +160,7 @@ function stackFrames(stack: string): string {
     .join('\n');
 }
 
-/** ISO 8601 in UTC; a clock beyond the range of dates gives its number. */
+/** Formats a time as ISO 8601 in UTC, or as a plain number if it is outside the range of `Date`. */
 function isoTime(wallMs: number): string {
   return Math.abs(wallMs) <= 8.64e15 ? new Date(wallMs).toISOString() : String(wallMs);
 }
@@ -187,13 +189,13 @@ function colouredLine(time: string, level: LogLevel, message: string, fields: Fl
   return line;
 }
 
-/** Quotes a text that would not read as one word. */
+/** Quotes a string that is empty or contains whitespace, quotes or `=`. */
 function quoted(value: FlatValue): string {
   if (typeof value !== 'string') return String(value);
   return /^[^\s"=]+$/.test(value) ? value : `"${value.replaceAll('"', '\\"')}"`;
 }
 
-/** Names that a line has of its own; a field of such a name is written with a trailing underscore. */
+/** Built-in keys of a JSON line. A field with a conflicting name gets a trailing underscore. */
 const OWN_NAMES = new Set(['time', 'level', 'message']);
 
 function jsonLine(time: string, level: LogLevel, message: string, fields: FlatFields): string {

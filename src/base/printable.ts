@@ -1,16 +1,14 @@
 /**
- * Characters that could break a line apart, drive a terminal, or show text in another order than it is:
- * controls, format characters (bidirectional marks, zero-width ones), line and paragraph separators, lone
- * surrogates.
+ * Characters that could split a log line, control a terminal or reorder displayed text: control characters,
+ * format characters (bidirectional and zero-width marks), line and paragraph separators, and lone surrogates.
  */
 const UNPRINTABLE = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu;
 
 const SHORT_ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
 
 /**
- * Text as it can stand in one line of a log or on a terminal, whoever supplied it: unprintable characters as
- * escapes (`\n`, `\u001b`), cut to `maxLength` UTF-16 units before escaping, with the number of units that
- * were dropped.
+ * Makes untrusted text safe for a log line or terminal. Truncates it to `maxLength` UTF-16 code units,
+ * escapes unprintable characters (`\n`, `\u001b`), and appends the number of code units dropped.
  */
 export function printable(text: string, maxLength: number): string {
   const cut = text.length > maxLength ? text.slice(0, maxLength) : text;
@@ -26,21 +24,20 @@ function escapeCharacter(character: string): string {
 }
 
 /**
- * True for errors that say all there is to say in their message: those with a code of the system (`EIO`) or
- * of the broker (`CONFIG_INVALID`). False for bugs, whose stack matters; Node's own `ERR_…` codes mean wrong
- * use of its API and count as such.
+ * Whether the error has a system code (`EIO`) or a broker code (`CONFIG_INVALID`) and is therefore fully
+ * described by its message. Any other error is a bug and needs a stack trace. That includes Node's `ERR_…`
+ * codes, which indicate API misuse.
  */
 export function isOperatingError(error: Error): boolean {
   const code: unknown = (error as { code?: unknown }).code;
   return typeof code === 'string' && !code.startsWith('ERR_');
 }
 
-/** Longest chain of causes that is told. */
 const MAX_CAUSES = 4;
 
 /**
- * An error's message and those of its causes that it does not repeat already; a bug's with the name of its
- * class. May hold unprintable characters.
+ * Formats an error and its causes, skipping causes that the message already includes. Unexpected errors are
+ * prefixed with their class name. The result is not escaped.
  */
 export function describeError(error: Error): string {
   let text = '';

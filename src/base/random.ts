@@ -1,6 +1,6 @@
 /**
- * A seeded generator of 32-bit numbers (sfc32). Everything random in the broker comes from one that was given
- * at construction, so that the simulator can replay a run.
+ * A seeded 32-bit pseudorandom number generator (sfc32). All randomness in the broker comes from an injected
+ * instance, so that the simulator can replay a run.
  */
 export class Random {
   #a: number;
@@ -8,7 +8,7 @@ export class Random {
   #c: number;
   #counter = 1;
 
-  /** @param seed up to three 32-bit words; the same words give the same sequence. */
+  /** @param seed up to three 32-bit words */
   constructor(...seed: number[]) {
     this.#a = (seed[0] ?? 0) | 0;
     this.#b = (seed[1] ?? 0x9e3779b9) | 0;
@@ -37,24 +37,26 @@ export class Random {
     return low + this.below(high - low + 1);
   }
 
-  /** True with the given probability (0..1). */
+  /** Returns true with the given probability (0..1). */
   chance(probability: number): boolean {
     return this.uint32() / 0x1_0000_0000 < probability;
   }
 
-  /** One element of a non-empty list. */
+  /** Returns a random element of a non-empty list. */
   pick<T>(items: readonly T[]): T {
     return items[this.below(items.length)] as T;
   }
 
-  /** Fills a new buffer of `lengthBytes` with random bytes. */
   bytes(lengthBytes: number): Buffer {
     const out = Buffer.alloc(lengthBytes);
     for (let i = 0; i < lengthBytes; i++) out[i] = this.uint32() & 0xff;
     return out;
   }
 
-  /** An independent generator drawn from this one, for a part that must not disturb the others' sequence. */
+  /**
+   * Derives an independent generator, so that a component does not perturb the sequence seen by other
+   * components.
+   */
   fork(): Random {
     return new Random(this.uint32(), this.uint32(), this.uint32());
   }

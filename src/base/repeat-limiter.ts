@@ -1,20 +1,17 @@
 import { LineLogger, type LogFields, type Logger, type LogLevel } from './logger.ts';
 
-/** How often the same line may appear. */
 export interface RepeatLimits {
-  /** Lines with the same level and message that pass in one interval. */
+  /** Maximum lines with the same level and message that are logged per interval. */
   readonly maxPerInterval: number;
   readonly intervalMs: number;
-  /** Different messages that are counted at once; past it the one that was begun first is forgotten. */
+  /** Maximum distinct messages tracked. The oldest is evicted when the limit is reached. */
   readonly maxMessages?: number;
-  /** Never going back, ms. */
   readonly monotonicMs: () => number;
 }
 
-/** A logger that holds repeated lines back. */
 export interface RepeatLimiter {
   readonly logger: Logger;
-  /** Tells now what was held back in intervals still open; for a shutdown. */
+  /** Reports the suppressed counts of all open intervals. Called on shutdown. */
   flush(): void;
 }
 
@@ -29,13 +26,13 @@ interface Repeats {
 const DEFAULT_MAX_MESSAGES = 256;
 
 /**
- * Keeps a client that misbehaves from flooding the log: of the lines with the same level and message
- * (whatever their fields) only the first few of each interval pass. The number held back is told with the
- * message when it next passes, or when another line is written after the interval. Messages must be constant
- * sentences for this to work. Children share the counts.
+ * Wraps a logger so that a misbehaving client cannot flood the log. Lines with the same level and message are
+ * limited per interval regardless of their fields, so messages must be constant strings. The number of
+ * suppressed lines is reported when any line is logged after the interval ends. Child loggers share the
+ * counters.
  */
 export function limitRepeats(target: Logger, limits: RepeatLimits): RepeatLimiter {
-  /** In order of the intervals' starts: a repeat begins anew at the end of the map. */
+  /** Ordered by interval start time, because a new interval is always inserted at the end. */
   const open = new Map<string, Repeats>();
   const maxMessages = limits.maxMessages ?? DEFAULT_MAX_MESSAGES;
 

@@ -1,18 +1,18 @@
-/** What happened within a time. */
+/** The sum of the values recorded in one sample period. */
 interface Sample {
   readonly startMs: number;
   lastMs: number;
   sum: number;
 }
 
-/** The last seconds in samples of equal length, by which quotas are measured as in Kafka. */
+/** A sliding window of fixed-length samples, as used by Kafka to measure quotas. */
 class Samples {
   readonly sampleMs: number;
-  /** Of all samples together. */
+  /** Total length of all samples. */
   readonly windowMs: number;
-  /** Oldest first; at most one more than are looked back at, since one may overlap the beginning. */
+  /** Oldest first. May hold one extra sample, because the oldest can straddle the start of the window. */
   readonly list: Sample[] = [];
-  /** Of all in the list, kept with each change: rates are asked for with every request. */
+  /** Running total of `list`, maintained incrementally because rates are read on every request. */
   sum = 0;
 
   constructor(sampleCount: number, sampleMs: number) {
@@ -32,7 +32,7 @@ class Samples {
     this.sum += value;
   }
 
-  /** Drops what is too old. @returns the oldest that is left */
+  /** Evicts samples that have left the window, and returns the oldest remaining sample. */
   forget(nowMs: number): Sample | undefined {
     let oldest = this.list[0];
     while (oldest !== undefined && nowMs - oldest.lastMs >= this.windowMs) {
@@ -40,38 +40,41 @@ class Samples {
       this.sum -= oldest.sum;
       oldest = this.list[0];
     }
-    // What fractions leave when they are added and taken away does not stay.
+    // Discard accumulated floating-point error.
     if (oldest === undefined) this.sum = 0;
     return oldest;
   }
 }
 
 /**
- * A rate over the last seconds that counts samples without an event as empty: after a pause there may be a
- * burst.
+ * A rate over a sliding window. Missing samples are treated as empty, which allows a burst after an idle
+ * period.
  */
 export class SampledRate {
   readonly #sampleCount: number;
   readonly #samples: Samples;
 
-  /** @param sampleCount how many samples are looked back at (`quota.window.num`) */
+  /** @param sampleCount number of samples in the window (`quota.window.num`) */
   constructor(sampleCount: number, sampleMs: number) {
     this.#sampleCount = sampleCount;
     this.#samples = new Samples(sampleCount, sampleMs);
   }
 
-  /** Adds `value` at a time that is not before the last one. */
+  /** `nowMs` must not decrease between calls. */
   record(value: number, nowMs: number): void {
     this.#samples.record(value, nowMs);
   }
 
-  /** Milliseconds until the rate is down to `perSecond` if nothing more is added; 0 when it is not above. */
+  /**
+   * Returns the time until the rate drops to `perSecond` if nothing more is recorded, or 0 if within the
+   * limit.
+   */
   delayMs(perSecond: number, nowMs: number): number {
     const { sampleMs } = this.#samples;
     const oldest = this.#samples.forget(nowMs);
     if (oldest === undefined) return 0;
     const elapsedMs = nowMs - oldest.startMs;
-    // A rate of less than all samples would be high after a pause: those that are missing count as empty.
+    // Pad the window with empty samples; otherwise the rate would be overestimated after an idle period.
     const missing = Math.max(0, this.#sampleCount - 1 - Math.floor(elapsedMs / sampleMs));
     const windowMs = Math.max(1, elapsedMs + missing * sampleMs);
     const rate = (this.#samples.sum * 1000) / windowMs;
@@ -79,34 +82,38 @@ export class SampledRate {
   }
 }
 
-/** A rate since the oldest of the last samples began, by which replication is throttled: without a burst. */
+/**
+ * A rate measured from the start of the oldest sample, which allows no bursts. Used to throttle replication.
+ */
 export class SteadyRate {
   readonly #samples: Samples;
 
-  /** @param sampleCount how many samples are looked back at (`replication.quota.window.num`) */
+  /** @param sampleCount number of samples in the window (`replication.quota.window.num`) */
   constructor(sampleCount: number, sampleMs: number) {
     this.#samples = new Samples(sampleCount, sampleMs);
   }
 
-  /** Adds `value` at a time that is not before the last one. */
+  /** `nowMs` must not decrease between calls. */
   record(value: number, nowMs: number): void {
     this.#samples.record(value, nowMs);
   }
 
-  /** The rate now. */
   perSecond(nowMs: number): number {
     const oldest = this.#samples.forget(nowMs);
     if (oldest === undefined) return 0;
     return (this.#samples.sum * 1000) / Math.max(nowMs - oldest.startMs, this.#samples.sampleMs);
   }
 
-  /** Milliseconds until the rate is down to `perSecond` if nothing more is added; 0 when it is not above. */
+  /**
+   * Returns the time until the rate drops to `perSecond` if nothing more is recorded, or 0 if within the
+   * limit.
+   */
   delayMs(perSecond: number, nowMs: number): number {
     const { list, sampleMs, windowMs } = this.#samples;
     this.#samples.forget(nowMs);
     let { sum } = this.#samples;
     let fromMs = nowMs;
-    // The rate falls with time, and when the oldest sample is forgotten.
+    // The rate decays over time, and also drops each time the oldest sample expires.
     for (const sample of list) {
       const neededMs = (sum * 1000) / perSecond;
       const reachedMs = neededMs <= sampleMs ? fromMs : Math.max(fromMs, sample.startMs + neededMs);

@@ -13,8 +13,8 @@ interface Task {
 }
 
 /**
- * Runs many `Steps` side by side, one step of each in turn, and all of them together keep the loop no longer
- * than one alone would (`runSteps` gives each its own few milliseconds).
+ * Runs multiple `Steps` tasks round robin within one shared time slice, so that together they block the event
+ * loop no longer than a single task would. In contrast, `runSteps` gives each task its own slice.
  */
 export class StepRunner {
   readonly #clock: TurnClock;
@@ -27,8 +27,7 @@ export class StepRunner {
   }
 
   /**
-   * Begins now or in one of the next turns; `done` gets what was thrown, or what was returned, as with
-   * `runSteps`.
+   * Schedules `steps`, which may start before this method returns. `done` receives the error or the result.
    */
   run<T>(steps: Steps<T>, done: StepsCallback<T>): void {
     this.#ready.push({ steps, done: done as Task['done'] });

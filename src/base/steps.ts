@@ -14,25 +14,25 @@ import { assert } from './assert.ts';
  */
 export type Steps<T> = Generator<Wait | undefined, T, void>;
 
-/** What a runner needs of a clock. */
+/** The subset of `Clock` needed to schedule steps. */
 export interface TurnClock {
   monotonicMs(): number;
-  /** Runs `callback` in a later turn of the loop. */
+  /** Runs `callback` in a later event loop iteration. */
   defer(callback: () => void): void;
 }
 
 /** Runs `callback` in a later event loop iteration; see `Clock.defer`. */
 export type Defer = (callback: () => void) => void;
 
-/** Receives what the steps threw, or null and what they returned. */
+/** Receives the error thrown by the steps, or null and their result. */
 export type StepsCallback<T> = (error: unknown, value: T | undefined) => void;
 
-/** Starts something and calls `resume` once when it is finished, inline or later. */
+/** Starts an operation and calls `resume` exactly once when it completes, synchronously or later. */
 export type Wait = (resume: () => void) => void;
 
 /** Length of a time slice. */
 export const STEP_BUDGET_MS = 4;
-/** Maximum steps in a time slice, so that tasks interleave even if the clock stands still. */
+/** Maximum steps in a time slice, so that tasks interleave even if the clock does not advance. */
 export const MAX_STEPS_PER_SLICE = 256;
 
 /**
@@ -53,17 +53,16 @@ export function runStep<T>(steps: Steps<T>, done: StepsCallback<T>): Wait | 'rea
 }
 
 /**
- * Runs `steps` to their end; begins before it returns. `done` gets what was thrown, or what was returned.
- * Only operating errors are to be expected in `error`; the caller rethrows others.
- * @param patience how many times longer than others the first turn may take, for what is mostly over then and
- * is waited for
+ * Runs `steps` to completion, starting synchronously. `done` receives the error or the result, and should
+ * rethrow anything that is not an operational error.
+ * @param firstSliceFactor lengthens the first time slice, for latency-sensitive work that usually fits in it
  */
 export function runSteps<T>(clock: TurnClock, steps: Steps<T>, done: StepsCallback<T>, patience = 1): void {
   let turn = patience;
   let running = false;
   let resumed = false;
   const advance = (): void => {
-    // A wait that is answered before it returns must not recurse: the loop below goes on instead.
+    // If a wait completes synchronously, continue in the loop below instead of recursing.
     resumed = true;
     if (running) return;
     running = true;
@@ -96,10 +95,7 @@ export function runStepsDeferred<T>(defer: Defer, steps: Steps<T>, done: StepsCa
   else next(resume);
 }
 
-/**
- * Does all of it at once, for work that is known to be short and never waits. @returns what `steps` returns
- * @throws what `steps` throws
- */
+/** Runs `steps` to completion synchronously. Only for short work that never yields a `Wait`. */
 export function finishSteps<T>(steps: Steps<T>): T {
   for (;;) {
     const step = steps.next();

@@ -1,9 +1,9 @@
-/** What a persistent map can be keyed by: a string, or a number other than NaN (-0 counts as 0). */
+/** A persistent map key: a string, or a number other than NaN. -0 is treated as 0. */
 export type TimelineKey = string | number;
 
 /**
- * A 32-bit hash of a key, the same in every process and run. Small non-negative integers hash to themselves,
- * so that dense ids fill the trie evenly.
+ * Returns a 32-bit hash that is stable across processes. Small non-negative integers hash to themselves, so
+ * that dense IDs fill the trie evenly.
  */
 export function hashKey(key: TimelineKey): number {
   return typeof key === 'string' ? hashText(key) : hashNumber(key);
@@ -18,8 +18,8 @@ export function compareKeys(a: TimelineKey, b: TimelineKey): number {
 }
 
 /**
- * FNV-1a over code units, then mixed so that the low bits, which choose the first level, depend on all of
- * them.
+ * FNV-1a over the code units, with a final mix so that the low bits (the first trie level) depend on all
+ * input.
  */
 function hashText(text: string): number {
   let hash = 0x811c9dc5;

@@ -11,26 +11,20 @@ import {
   trieSet,
 } from './timeline-trie.ts';
 
-/** Hashes a key to 32 bits. Only tests choose another than `hashKey`. */
+/** A 32-bit key hash function. Only tests override the default, `hashKey`. */
 export type KeyHash = (key: TimelineKey) => number;
 
-/** What can be read from a persistent map and from a map that is still being changed. */
+/** The read-only interface shared by `PersistentMap` and `MutableMap`. */
 export interface MapView<K extends TimelineKey, V> extends Iterable<[K, V]> {
-  /** Number of keys. */
   readonly size: number;
-  /** The value under `key`, or undefined. */
   get(key: K): V | undefined;
-  /** True if `key` is there, whatever its value. */
   has(key: K): boolean;
-  /** Keys, in the map's order. */
   keys(): IterableIterator<K>;
-  /** Values, in the map's order. */
   values(): IterableIterator<V>;
-  /** Calls `visit` for each pair in the map's order; cheaper than iterating. */
+  /** Visits each entry in iteration order. Cheaper than using an iterator. */
   forEach(visit: (value: V, key: K) => void): void;
 }
 
-/** Reading, common to the immutable and the mutable map. */
 abstract class TrieMap<K extends TimelineKey, V> implements MapView<K, V> {
   protected root: TrieNode;
   protected readonly hash: KeyHash;
@@ -82,48 +76,47 @@ abstract class TrieMap<K extends TimelineKey, V> implements MapView<K, V> {
 }
 
 /**
- * An immutable map: `set` and `delete` give a new map that shares all but a few nodes with the old one, in
- * O(log32 n). The order of iteration depends on the keys alone, not on the history, and is the same in every
+ * An immutable map. `set` and `delete` take O(log32 n) and return a new map that shares most nodes with the
+ * original. Iteration order depends only on the keys, not on insertion order, and is the same in every
  * process.
  */
 export class PersistentMap<K extends TimelineKey, V> extends TrieMap<K, V> {
-  /** An empty map. */
   static empty<K extends TimelineKey, V>(hash: KeyHash = hashKey): PersistentMap<K, V> {
     return new PersistentMap<K, V>(EMPTY_TRIE, 0, hash);
   }
 
-  /** A map of the given pairs; a later pair replaces an earlier one of the same key. */
+  /** If a key occurs more than once, the last value wins. */
   static of<K extends TimelineKey, V>(pairs: Iterable<readonly [K, V]>): PersistentMap<K, V> {
     const map = PersistentMap.empty<K, V>().toMutable();
     for (const [key, value] of pairs) map.set(key, value);
     return map.freeze();
   }
 
-  /** A map with `key` bound to `value`; this map when it already is. */
+  /** Returns a map with `key` set to `value`, or this map if nothing changes. */
   set(key: K, value: V): PersistentMap<K, V> {
     const root = trieSet(this.root, this.hash(key), key, value, null, this.hash);
     return root === this.root ? this : new PersistentMap(root, this.size + trieChange.size, this.hash);
   }
 
-  /** A map without `key`; this map when it has none. */
+  /** Returns a map without `key`, or this map if the key is absent. */
   delete(key: K): PersistentMap<K, V> {
     const root = trieDelete(this.root, this.hash(key), key, null);
     return root === this.root ? this : new PersistentMap(root, this.size + trieChange.size, this.hash);
   }
 
-  /** A mutable map that starts from this one and leaves it untouched. O(1). */
+  /** Returns a mutable copy in O(1). */
   toMutable(): MutableMap<K, V> {
     return new MutableMap(this, this.root, this.hash);
   }
 }
 
 /**
- * A map changed in place, with `freeze()` in O(1): nodes made since the last freeze are changed where they
- * are, nodes that a frozen map may share are copied first. It must not be changed while it is iterated.
+ * A copy-on-write map with O(1) `freeze()`. Nodes created since the last freeze are updated in place; nodes
+ * that a frozen map may share are copied first. The map must not be modified during iteration.
  */
 export class MutableMap<K extends TimelineKey, V> extends TrieMap<K, V> {
   #owner: TrieOwner = {};
-  /** The frozen map with this content, if nothing has changed since it was made. */
+  /** Cached result of `freeze()`, or null if the map has been modified since. */
   #frozen: PersistentMap<K, V> | null;
 
   /** Use `PersistentMap.toMutable`. */
@@ -132,14 +125,13 @@ export class MutableMap<K extends TimelineKey, V> extends TrieMap<K, V> {
     this.#frozen = frozen;
   }
 
-  /** Binds `key` to `value`. */
   set(key: K, value: V): void {
     const root = trieSet(this.root, this.hash(key), key, value, this.#owner, this.hash);
     this.#frozen = null;
     this.replaceContent(root, this.size + trieChange.size);
   }
 
-  /** Removes `key`; false if it was not there. */
+  /** Returns false if the key was absent. */
   delete(key: K): boolean {
     const root = trieDelete(this.root, this.hash(key), key, this.#owner);
     if (trieChange.size === 0) return false;
@@ -148,7 +140,7 @@ export class MutableMap<K extends TimelineKey, V> extends TrieMap<K, V> {
     return true;
   }
 
-  /** The present content as an immutable map, which later changes here do not touch. O(1). */
+  /** Returns an immutable snapshot of the current contents in O(1). */
   freeze(): PersistentMap<K, V> {
     if (this.#frozen === null) {
       this.#owner = {};
@@ -157,7 +149,7 @@ export class MutableMap<K extends TimelineKey, V> extends TrieMap<K, V> {
     return this.#frozen;
   }
 
-  /** Takes over the content of `frozen`, which was made by `freeze` here or elsewhere. O(1). */
+  /** Replaces the contents with those of `frozen` in O(1). The snapshot may come from any map. */
   restore(frozen: PersistentMap<K, V>): void {
     this.#owner = {};
     this.#frozen = frozen;

@@ -2,19 +2,19 @@ import { assert } from './assert.ts';
 import { type TimelineKey, compareKeys } from './timeline-hash.ts';
 
 /**
- * The hash trie under the persistent maps: 32-way, five bits of the hash a level, lowest first. A `Branch`
- * keeps, apart, the pairs that end at it and the children below it, each dense and addressed by the
- * population count of a bit map (the CHAMP layout of Steindorfer and Vinju, OOPSLA 2015). Keys whose 32 bits
- * agree end in a `Collision` below the last level.
+ * The hash trie behind the persistent maps. It is 32-way and consumes five hash bits per level, lowest first.
+ * A `Branch` stores its key-value pairs and its children in separate dense arrays, each indexed by the
+ * population count of a bitmap (the CHAMP layout; Steindorfer and Vinju, OOPSLA 2015). Keys with identical
+ * hashes share a `Collision` node below the last level.
  *
- * The form is canonical: the same content gives the same trie and so the same order of iteration, whatever
- * was inserted and removed before, because a child that is down to one pair is taken back into its parent.
+ * The representation is canonical: a child left with a single pair is inlined into its parent, so equal
+ * contents yield the same trie and iteration order regardless of the order of updates.
  *
- * A node whose `owner` is the caller's is changed in place, any other is copied.
+ * A node is updated in place if its `owner` matches the caller's, and copied otherwise.
  */
 export type TrieNode = Branch | Collision;
 
-/** Says who may change a node in place; compared by identity. */
+/** A token, compared by identity, that grants the right to update a node in place. */
 export type TrieOwner = object;
 
 const BITS_A_LEVEL = 5;
@@ -23,7 +23,7 @@ const HASH_BITS = 32;
 class Branch {
   pairMap: number;
   childMap: number;
-  /** key, value, key, value, … */
+  /** Alternating keys and values. */
   pairs: unknown[];
   children: TrieNode[];
   owner: TrieOwner | null;
@@ -44,7 +44,7 @@ class Branch {
 }
 
 class Collision {
-  /** key, value, …, in the order of `compareKeys`; at least two pairs. */
+  /** Alternating keys and values, sorted by `compareKeys`. Holds at least two pairs. */
   pairs: unknown[];
   owner: TrieOwner | null;
 
@@ -54,25 +54,20 @@ class Collision {
   }
 }
 
-/**
- * Stands in every branch that ends no pair, or has no child: most are such. Never changed in place, as it has
- * no places.
- */
+/** Shared by all branches that have no pairs or no children, which is the common case. Never mutated. */
 const NONE: never[] = [];
 
-/** The trie without a pair. */
 export const EMPTY_TRIE: TrieNode = new Branch(0, 0, NONE, NONE, null);
 
 /**
- * What the last `trieSet` or `trieDelete` did to the number of pairs: +1, 0 or -1. One shared cell; read it
- * at once.
+ * The size change (+1, 0 or -1) made by the last `trieSet` or `trieDelete`. Shared, so read it immediately.
  */
 export const trieChange = { size: 0 };
 
-/** Stands for "no such key", since `undefined` may be a value. */
+/** Sentinel for a missing key, since `undefined` is a valid value. */
 export const ABSENT: unique symbol = Symbol('absent');
 
-/** The value under a key, or `ABSENT`. */
+/** Returns the value for `key`, or `ABSENT`. */
 export function trieGet(root: TrieNode, hash: number, key: TimelineKey): unknown {
   let node = root;
   for (let shift = 0; node instanceof Branch; shift += BITS_A_LEVEL) {
@@ -91,8 +86,8 @@ export function trieGet(root: TrieNode, hash: number, key: TimelineKey): unknown
 }
 
 /**
- * The trie with `key` bound to `value`; the very same node when it was already. `hashOf` is needed where a
- * pair moves down.
+ * Returns the trie with `key` set to `value`, or `root` itself if nothing changes. `hashOf` rehashes an
+ * existing key that has to move down a level.
  */
 export function trieSet(
   root: TrieNode,
@@ -106,7 +101,7 @@ export function trieSet(
   return setBelow(root, 0, { hash, key, value, owner, hashOf });
 }
 
-/** The trie without `key`; the very same node when it was not there. */
+/** Returns the trie without `key`, or `root` itself if the key is absent. */
 export function trieDelete(
   root: TrieNode,
   hash: number,
@@ -117,7 +112,7 @@ export function trieDelete(
   return deleteBelow(root, 0, hash, key, owner);
 }
 
-/** Walks the pairs of a trie in its order; the trie must not be changed in place meanwhile. */
+/** Iterates over the pairs of a trie. The trie must not be updated in place during iteration. */
 export class TrieCursor {
   key: TimelineKey = 0;
   value: unknown = undefined;
@@ -130,8 +125,7 @@ export class TrieCursor {
   }
 
   /**
-   * Moves to the next pair and sets `key` and `value`; false at the end. A node's pairs come before its
-   * children's.
+   * Advances `key` and `value` to the next pair, or returns false at the end. Visits pairs before children.
    */
   next(): boolean {
     for (let top = this.#nodes.length - 1; top >= 0; top = this.#nodes.length - 1) {
@@ -194,7 +188,7 @@ function setBelow(node: TrieNode, shift: number, insertion: Insertion): TrieNode
   return target;
 }
 
-/** Two keys share the slot at `bit`: both move into a new child. */
+/** Moves the existing pair and the new pair, which both map to `bit`, into a new child. */
 function splitPair(node: Branch, shift: number, bit: number, insertion: Insertion): TrieNode {
   const at = 2 * rank(node.pairMap, bit);
   const present = node.pairs[at] as TimelineKey;
@@ -266,7 +260,7 @@ function deleteBelow(
   const at = rank(node.childMap, bit);
   const child = node.children[at] as TrieNode;
   const changed = deleteBelow(child, shift + BITS_A_LEVEL, hash, key, owner);
-  // The size says whether something was removed: a child owned by us is the same object after the change.
+  // Check the size rather than identity, because a child that we own is updated in place.
   if (trieChange.size === 0) return node;
   const target = owned(node, owner);
   if (changed.pairs.length === 2 && (changed instanceof Collision || changed.children.length === 0)) {
@@ -286,7 +280,7 @@ function deleteBelow(
 
 function deleteInCollision(node: Collision, key: TimelineKey, owner: TrieOwner | null): TrieNode {
   const at = node.pairs.indexOf(key);
-  // A value may be equal to a key: only even positions are keys.
+  // `indexOf` may have matched a value. Keys are at even indexes only.
   const position = at % 2 === 0 ? at : keyPosition(node, key);
   if (position < 0) return node;
   trieChange.size = -1;
@@ -311,7 +305,7 @@ function bitAt(hash: number, shift: number): number {
   return 1 << ((hash >>> shift) & 31);
 }
 
-/** How many bits of `map` lie below `bit`. */
+/** Returns the number of set bits in `map` below `bit`. */
 function rank(map: number, bit: number): number {
   let bits = map & (bit - 1);
   bits -= (bits >>> 1) & 0x55555555;
