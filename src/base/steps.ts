@@ -100,7 +100,7 @@ export function finishSteps<T>(steps: Steps<T>): T {
   for (;;) {
     const step = steps.next();
     if (step.done) return step.value;
-    assert(step.value === undefined, 'nothing is waited for within a turn');
+    assert(step.value === undefined, 'steps run synchronously must not yield a Wait');
   }
 }
 

@@ -271,7 +271,7 @@ function deleteBelow(
   } else {
     assert(
       changed.pairs.length > 0 || (changed as Branch).children.length > 0,
-      'a trie child is never empty',
+      'a trie child must not be empty',
     );
     target.children[at] = changed;
   }
