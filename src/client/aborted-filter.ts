@@ -2,20 +2,20 @@ import type { BatchView } from '../records/batch.ts';
 import { markerOf } from '../records/transaction-marker.ts';
 
 /**
- * An aborted transaction as Fetch names it: all of the producer's transactional batches from the offset on,
- * up to its abort marker.
+ * An aborted transaction from a Fetch response. It covers the producer's transactional batches from
+ * `firstOffset` up to its abort marker.
  */
 export interface AbortedRange {
   readonly producerId: number;
   readonly firstOffset: number;
 }
 
-/** Goes along with fetched batches and tells which ones belong to aborted transactions (KIP-98). */
+/** Identifies the fetched batches that belong to aborted transactions (KIP-98). */
 export class AbortedFilter {
-  /** Ascending by first offset. */
+  /** Sorted by first offset. */
   readonly #ranges: readonly AbortedRange[];
   #next = 0;
-  /** Producers inside an aborted transaction. */
+  /** IDs of the producers that have an aborted transaction open at the current offset. */
   readonly #aborting = new Set<number>();
 
   constructor(ranges: readonly AbortedRange[]) {
@@ -23,8 +23,8 @@ export class AbortedFilter {
   }
 
   /**
-   * True if the records of the batch must be left out. To be asked of every batch, in the order of their
-   * offsets; the whole batch must be there.
+   * Whether the batch's records must be skipped. Must be called for every batch in offset order, and only
+   * with complete batches.
    */
   leavesOut(batch: BatchView): boolean {
     const { lastOffset } = batch;

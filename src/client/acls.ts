@@ -1,4 +1,4 @@
-/** Access rights: who may do what with which resource (KIP-140, KIP-290). */
+/** Admin calls for ACLs (KIP-140, KIP-290). */
 import { ErrorCode } from '../base/errors.ts';
 import { CreateAclsRequest, CreateAclsResponse } from '../protocol/messages/create-acls.ts';
 import { DeleteAclsRequest, DeleteAclsResponse } from '../protocol/messages/delete-acls.ts';
@@ -10,31 +10,33 @@ import { brokerAnswer, type ClientError } from './client-error.ts';
 const DESCRIBE_ACLS = callOf(DescribeAclsRequest, DescribeAclsResponse);
 const CREATE_ACLS = callOf(CreateAclsRequest, CreateAclsResponse);
 const DELETE_ACLS = callOf(DeleteAclsRequest, DeleteAclsResponse);
-/** Code of "any" as type, pattern, operation and permission of a filter. */
+/** The wildcard code for a filter's resource type, pattern type, operation and permission. */
 const ANY = 1;
 const PERMISSIONS = { deny: 2, allow: 3 } as const;
 
-/** How the name of a resource is to be read; `match` asks for all patterns that a name falls under. */
+/** Resource pattern types. In a filter, `MATCH` selects every pattern that applies to the resource name. */
 export const AclPattern = { ANY: 1, MATCH: 2, LITERAL: 3, PREFIXED: 4 } as const;
 
-/** One access right, or its denial. */
 export interface AccessRight {
-  /** Codes of the protocol; see `resourceTypeName` and `operationName`. */
+  /** Protocol code; see `resourceTypeName`, and `operationName` for `operation`. */
   readonly resourceType: number;
   readonly resourceName: string;
   readonly patternType: number;
-  /** Such as `User:anna`; `User:*` for everyone. */
+  /** For example `User:anna`, or `User:*` for all users. */
   readonly principal: string;
-  /** An address; `*` for every one. */
+  /** An IP address, or `*` for all hosts. */
   readonly host: string;
   readonly operation: number;
   readonly permission: keyof typeof PERMISSIONS;
 }
 
-/** Which access rights are meant; what is left out may be anything. */
+/** Selects ACLs. An omitted field matches any value. */
 export type AccessFilter = Partial<AccessRight>;
 
-/** Access rights that fit a filter. @throws ClientError */
+/**
+ * Returns the ACLs that match the filter.
+ * @throws ClientError
+ */
 export async function describeAcls(admin: Admin, filter: AccessFilter): Promise<AccessRight[]> {
   const answer = await admin.request(DESCRIBE_ACLS, () => filterOf(filter));
   if (answer.errorCode !== ErrorCode.NONE)
@@ -44,7 +46,10 @@ export async function describeAcls(admin: Admin, filter: AccessFilter): Promise<
   );
 }
 
-/** Adds access rights; the outcome of each is null, or why it was refused. @throws ClientError */
+/**
+ * Creates ACLs and returns an error for each, or null if it was created.
+ * @throws ClientError
+ */
 export async function createAcls(
   admin: Admin,
   rights: readonly AccessRight[],
@@ -62,7 +67,10 @@ export async function createAcls(
   );
 }
 
-/** Removes what fits a filter, and tells what that was. @throws ClientError */
+/**
+ * Deletes the ACLs that match the filter and returns them.
+ * @throws ClientError
+ */
 export async function deleteAcls(admin: Admin, filter: AccessFilter): Promise<AccessRight[]> {
   const { filterResults } = await admin.request(DELETE_ACLS, () => ({ filters: [filterOf(filter)] }));
   const removed: AccessRight[] = [];

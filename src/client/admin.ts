@@ -18,80 +18,69 @@ import {
 import type { BrokerAddress, TopicInfo } from './metadata.ts';
 import { retrying } from './retrying.ts';
 
-/** How an admin behaves. */
 export interface AdminOptions extends ClientOptions {
-  /** How long something is tried before its last error counts; default one minute. */
+  /** How long an operation is retried before it fails with the last error. Defaults to one minute. */
   readonly timeoutMs?: number;
 }
 
-/** A topic to be made. */
 export interface NewTopic {
   readonly name: string;
-  /** Left out: the broker's default. */
+  /** Defaults to the broker's setting. */
   readonly numPartitions?: number;
-  /** Left out: the broker's default. */
+  /** Defaults to the broker's setting. */
   readonly replicationFactor?: number;
   readonly configs?: Readonly<Record<string, string>>;
-  /** Broker ids per partition, instead of a number of partitions and replicas. */
+  /** Explicit replica assignment, used instead of `numPartitions` and `replicationFactor`. */
   readonly assignments?: readonly {
     readonly partitionIndex: number;
     readonly brokerIds: readonly number[];
   }[];
 }
 
-/** What became of one topic. */
+/** The result of creating or deleting one topic. */
 export interface TopicOutcome {
   readonly name: string;
-  /** Zero uuid when the broker did not say. */
+  /** The zero UUID if the broker did not return an ID. */
   readonly topicId: Uuid;
-  /** Null when it was done. */
+  /** Null on success. */
   readonly error: ClientError | null;
 }
 
-/** What became of new partitions of one topic. */
 export interface PartitionsOutcome {
   readonly name: string;
-  /** Null when it was done. */
+  /** Null on success. */
   readonly error: ClientError | null;
 }
 
-/** Settings of one topic. */
 export interface TopicConfigs {
   readonly name: string;
   readonly configs: readonly TopicConfigValue[];
-  /** Null when they could be read. */
+  /** Null on success. */
   readonly error: ClientError | null;
 }
 
-/** One setting of a topic as it is in force. */
+/** The effective value of a topic config. */
 export interface TopicConfigValue {
   readonly name: string;
-  /** Null for none, or for a secret. */
+  /** Null if the config is unset or sensitive. */
   readonly value: string | null;
-  /** False when it was set for this topic. */
+  /** False if the topic overrides the default. */
   readonly isDefault: boolean;
 }
 
-/**
- * Kinds of resources, and the source of a setting that was set for a topic. Source: DescribeConfigs (KIP-133,
- * KIP-226).
- */
+/** DescribeConfigs codes for the topic resource type and the topic-level config source (KIP-133, KIP-226). */
 const TOPIC_RESOURCE = 2;
 const TOPIC_CONFIG_SOURCE = 1;
 
 const NO_CONTROLLER = 'no controller is active';
 
-/** The brokers of a cluster. */
 export interface ClusterInfo {
   readonly clusterId: string | null;
   readonly controllerId: number;
   readonly brokers: readonly BrokerAddress[];
 }
 
-/**
- * Topics and offsets, asked for and changed. Every method tries again what may pass by itself, until the
- * deadline.
- */
+/** Admin client for topics and offsets. Methods retry on retriable errors until `timeoutMs` elapses. */
 export class Admin {
   readonly #cluster: Cluster;
   readonly #timeoutMs: number;
@@ -101,7 +90,10 @@ export class Admin {
     this.#timeoutMs = options.timeoutMs ?? 60_000;
   }
 
-  /** Makes topics; each has its own outcome, in order. @throws ClientError when no broker answers. */
+  /**
+   * Creates topics and returns one result per topic, in input order.
+   * @throws ClientError if no broker responds.
+   */
   async createTopics(
     topics: readonly NewTopic[],
     options: { readonly validateOnly?: boolean } = {},
@@ -127,7 +119,8 @@ export class Admin {
   }
 
   /**
-   * Deletes topics by name; each has its own outcome, in order. @throws ClientError when no broker answers.
+   * Deletes topics and returns one result per topic, in input order.
+   * @throws ClientError if no broker responds.
    */
   async deleteTopics(names: readonly string[]): Promise<TopicOutcome[]> {
     const request = (version: number) => ({
@@ -145,8 +138,8 @@ export class Admin {
   }
 
   /**
-   * Gives topics more partitions, `count` being how many each has then; each has its own outcome, in order.
-   * @throws ClientError when no broker answers.
+   * Increases each topic's partition count to `count` and returns one result per topic, in input order.
+   * @throws ClientError if no broker responds.
    */
   async createPartitions(
     names: readonly string[],
@@ -172,15 +165,15 @@ export class Admin {
     });
   }
 
-  /** Deletes records at the start of partitions; see `deleteRecords`. */
+  /** Advances the log start offsets of partitions; see `deleteRecords`. */
   deleteRecords(deletions: readonly RecordDeletion[]): Promise<DeletedRecords[]> {
     return deleteRecords(this.#cluster, this.#timeoutMs, deletions);
   }
 
   /**
-   * Sends a request of any API and gives its answer, whatever error codes are in it.
-   * @param target a broker's id, or any broker.
-   * @throws ClientError when no answer comes within the timeout.
+   * Sends an arbitrary request and returns the response without checking its error codes.
+   * @param target a broker ID, or `any`.
+   * @throws ClientError if no response arrives within the timeout.
    */
   request<Request, Response>(
     call: Call<Request, Response>,
@@ -196,9 +189,9 @@ export class Admin {
   }
 
   /**
-   * Sends a request that only the active controller answers, and tries again while there is none.
-   * @param errorOf the error in an answer, null for none.
-   * @throws ClientError also that of the answer.
+   * Sends a request to the active controller, retrying while there is none.
+   * @param errorOf extracts the error from a response, or returns null on success.
+   * @throws ClientError including the one returned by `errorOf`.
    */
   requestController<Request, Response>(
     call: Call<Request, Response>,
@@ -222,7 +215,11 @@ export class Admin {
     });
   }
 
-  /** Describes topics, null for all; a topic that is not there has its error code. @throws ClientError */
+  /**
+   * Describes the named topics, or all topics if `names` is null. An unknown topic is returned with an error
+   * code.
+   * @throws ClientError
+   */
   async describeTopics(names: readonly string[] | null): Promise<TopicInfo[]> {
     await this.#refresh(names);
     const { metadata } = this.#cluster;
@@ -231,9 +228,8 @@ export class Admin {
   }
 
   /**
-   * Settings of topics, in the order of the names; null asks for all of a topic's. A topic that is not there
-   * has its error.
-   * @throws ClientError when no broker answers.
+   * Returns all configs of each topic, in input order. An unknown topic is returned with an error.
+   * @throws ClientError if no broker responds.
    */
   async describeTopicConfigs(names: readonly string[]): Promise<TopicConfigs[]> {
     const request = {
@@ -262,12 +258,15 @@ export class Admin {
     });
   }
 
-  /** Asks once, without trying again, whether a broker can be reached. @throws ClientError */
+  /**
+   * Checks that a broker is reachable, without retrying.
+   * @throws ClientError
+   */
   async probe(): Promise<void> {
     await promised((done: Done<true>) => this.#cluster.refresh([], false, (error) => done(error ?? true)));
   }
 
-  /** Describes brokers. @throws ClientError */
+  /** @throws ClientError */
   async describeCluster(): Promise<ClusterInfo> {
     await this.#refresh([]);
     const { clusterId, controllerId, brokers } = this.#cluster.metadata;
@@ -275,10 +274,10 @@ export class Admin {
   }
 
   /**
-   * Finds offsets, in the order of the queries. @throws ClientError the first one that does not pass by
-   * itself.
-   * @param options `passesLeaderless`: a partition without a leader is waited for no longer than
-   * `leaderWaitMs` (default 0), and has the error
+   * Looks up offsets and returns them in query order.
+   * @param options with `allowLeaderless`, a partition that still has no leader after `leaderWaitMs` (default
+   * 0) is returned with its error instead of being retried.
+   * @throws ClientError on the first non-retriable error.
    */
   async listOffsets(
     queries: readonly OffsetQuery[],
@@ -311,7 +310,7 @@ export class Admin {
     });
   }
 
-  /** Closes at once; what is under way fails. */
+  /** Closes the client immediately. Requests in flight fail. */
   close(): void {
     this.#cluster.close();
   }

@@ -19,16 +19,18 @@ import type { InputOf, MessageOf, MessageSpec } from '../protocol/schema.ts';
 import { spokenVersions } from '../protocol/versions.ts';
 import type { Call } from './call.ts';
 
-/** What this client calls its version towards brokers. */
+/** The client software version reported to brokers. */
 export const CLIENT_VERSION: string = VERSION;
 
-/** What an API is to a client beyond its two schemas. */
 export interface CallOptions {
-  /** The decoded answer holds views of the frame. */
+  /** Whether the decoded response holds views into the frame. */
   readonly keepsFrame?: boolean;
 }
 
-/** Makes a call of an API's two schemas; the highest version is left out while it is unstable. */
+/**
+ * Builds a `Call` from an API's request and response schemas. The latest version is excluded if it is
+ * unstable.
+ */
 export function callOf<Q extends MessageSpec, A extends MessageSpec>(
   request: Q,
   response: A,
@@ -41,7 +43,7 @@ export function callOf<Q extends MessageSpec, A extends MessageSpec>(
     keepsFrame: options.keepsFrame ?? false,
 
     encode(version, correlationId, clientId, body) {
-      // A client sends bytes only, no ranges.
+      // Client requests contain only buffers, never file ranges.
       return encodeRequest({ request }, version, correlationId, clientId, body) as SendPart[];
     },
 
@@ -57,27 +59,16 @@ export function callOf<Q extends MessageSpec, A extends MessageSpec>(
   };
 }
 
-/** Appends record batches. */
 export const PRODUCE = callOf(ProduceRequest, ProduceResponse);
-/** Reads record batches; the answer's records are views of the frame. */
+/** The records in the response are views into the frame. */
 export const FETCH = callOf(FetchRequest, FetchResponse, { keepsFrame: true });
-/** Finds offsets by time or place. */
 export const LIST_OFFSETS = callOf(ListOffsetsRequest, ListOffsetsResponse);
-/** Brokers, topics, leaders. */
 export const METADATA = callOf(MetadataRequest, MetadataResponse);
-/** What the broker speaks. */
 export const API_VERSIONS = callOf(ApiVersionsRequest, ApiVersionsResponse);
-/** Gives topics more partitions. */
 export const CREATE_PARTITIONS = callOf(CreatePartitionsRequest, CreatePartitionsResponse);
-/** Makes topics. */
 export const CREATE_TOPICS = callOf(CreateTopicsRequest, CreateTopicsResponse);
-/** Deletes records at the start of partitions. */
 export const DELETE_RECORDS = callOf(DeleteRecordsRequest, DeleteRecordsResponse);
-/** Deletes topics. */
 export const DELETE_TOPICS = callOf(DeleteTopicsRequest, DeleteTopicsResponse);
-/** Brokers, or controllers, with the id of the cluster. */
 export const DESCRIBE_CLUSTER = callOf(DescribeClusterRequest, DescribeClusterResponse);
-/** Settings of topics and brokers, with where each comes from. */
 export const DESCRIBE_CONFIGS = callOf(DescribeConfigsRequest, DescribeConfigsResponse);
-/** Gives out producer ids. */
 export const INIT_PRODUCER_ID = callOf(InitProducerIdRequest, InitProducerIdResponse);

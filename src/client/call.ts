@@ -1,20 +1,20 @@
 import type { SendPart } from '../io/network.ts';
 
-/** One API as a client uses it: its versions, how a request is encoded and an answer decoded. */
+/** The client side of one Kafka API: supported versions, request encoding and response decoding. */
 export interface Call<Request, Response> {
   readonly key: number;
-  /** For messages: `Produce`. */
+  /** The API name used in error messages, such as `Produce`. */
   readonly name: string;
-  /** Versions this client can speak, both inclusive. */
+  /** The range of versions this client supports, inclusive. */
   readonly minVersion: number;
   readonly maxVersion: number;
-  /** True if the decoded answer holds views of the frame, which must then outlive the call back. */
+  /** Whether the decoded response holds views into the frame, which must then outlive the callback. */
   readonly keepsFrame: boolean;
-  /** The whole frame with its size prefix. */
+  /** Returns the complete frame, including its size prefix. */
   encode(version: number, correlationId: number, clientId: string, request: Request): readonly SendPart[];
   /**
-   * Decodes a frame, `[start, end)` without the size prefix, that answers a request of `version`. @throws
-   * ProtocolError
+   * Decodes the response frame in `[start, end)`, which excludes the size prefix.
+   * @throws ProtocolError
    */
   decode(version: number, buffer: Buffer, start: number, end: number): Response;
 }

@@ -1,22 +1,22 @@
 import { type ErrorCode, errorName, isRetriable } from '../base/errors.ts';
 
-/** What went wrong, for programs; stable. */
+/** Stable, machine-readable cause of a `ClientError`. */
 export type ClientErrorReason =
-  | 'CONNECT_FAILED' // no connection could be made
-  | 'CONNECTION_CLOSED' // the connection ended before the answer came
-  | 'REQUEST_TIMEOUT' // no answer within the deadline
-  | 'VERSION_UNSUPPORTED' // the broker has no version of the API in common with this client
-  | 'MALFORMED_REQUEST' // a value of the request cannot be written
-  | 'MALFORMED_RESPONSE' // the answer could not be decoded
+  | 'CONNECT_FAILED' // the connection could not be established
+  | 'CONNECTION_CLOSED' // the connection closed before the response arrived
+  | 'REQUEST_TIMEOUT' // no response before the deadline
+  | 'VERSION_UNSUPPORTED' // the broker and this client have no version of the API in common
+  | 'MALFORMED_REQUEST' // the request could not be encoded
+  | 'MALFORMED_RESPONSE' // the response could not be decoded
   | 'MALFORMED_RECORDS' // fetched records could not be decoded
-  | 'LOG_TRUNCATED' // records that were read are not in the log any more: an unclean leader was elected
+  | 'LOG_TRUNCATED' // consumed records were lost in an unclean leader election
   | 'COMPRESSION_FAILED' // a batch could not be compressed
-  | 'BROKER_ANSWER' // the broker answered with a Kafka error code: `errorCode`
+  | 'BROKER_ANSWER' // the broker returned a Kafka error code; see `errorCode`
   | 'DELIVERY_TIMEOUT' // a record was not acknowledged in time
-  | 'BUFFER_FULL' // too many bytes wait to be sent
-  | 'TRANSACTION_STATE' // the call does not fit: no transaction is open, or one is open already
-  | 'TRANSACTION_FAILED' // the open transaction can only be aborted, or was
-  | 'PRODUCER_FENCED' // the producer can make no other transaction
+  | 'BUFFER_FULL' // the producer's buffer is full
+  | 'TRANSACTION_STATE' // the call is invalid in the current transaction state
+  | 'TRANSACTION_FAILED' // the transaction must be aborted, or already was
+  | 'PRODUCER_FENCED' // the producer cannot start another transaction
   | 'CLOSED'; // the client was closed
 
 const RETRIABLE_REASONS: ReadonlySet<ClientErrorReason> = new Set([
@@ -25,11 +25,11 @@ const RETRIABLE_REASONS: ReadonlySet<ClientErrorReason> = new Set([
   'REQUEST_TIMEOUT',
 ]);
 
-/** A request, or a record, that failed. */
+/** The failure of a request or of a record's delivery. */
 export class ClientError extends Error {
   override readonly name = 'ClientError';
   readonly reason: ClientErrorReason;
-  /** Kafka's error code when `reason` is `BROKER_ANSWER` or `PRODUCER_FENCED`, else 0. */
+  /** The Kafka error code if `reason` is `BROKER_ANSWER` or `PRODUCER_FENCED`, otherwise 0. */
   readonly errorCode: ErrorCode;
 
   constructor(
@@ -42,31 +42,33 @@ export class ClientError extends Error {
     this.errorCode = options?.errorCode ?? 0;
   }
 
-  /** As `reason`: an error with a code says all there is to say in its message. */
+  /**
+   * Alias of `reason`. Having a `code` marks this as an expected error whose message needs no stack trace.
+   */
   get code(): ClientErrorReason {
     return this.reason;
   }
 
-  /** True if the same request may succeed when it is sent again. */
+  /** Whether the same request may succeed if it is retried. */
   get retriable(): boolean {
     return this.reason === 'BROKER_ANSWER' ? isRetriable(this.errorCode) : RETRIABLE_REASONS.has(this.reason);
   }
 }
 
 /**
- * The error of an answer with a Kafka error code.
- * @param what what was asked for, as the start of the message.
- * @param detail the broker's own words, when it gave some.
+ * Creates the error for a response that carries a Kafka error code.
+ * @param operation the failed operation, used as the message prefix.
+ * @param detail the broker's error message, if any.
  */
 export function brokerAnswer(what: string, errorCode: ErrorCode, detail?: string | null): ClientError {
   const words = detail ? `: ${detail}` : '';
   return new ClientError('BROKER_ANSWER', `${what}: ${errorName(errorCode)}${words}`, { errorCode });
 }
 
-/** Called exactly once, in a later turn or before the call returns, with the outcome or why there is none. */
+/** Completion callback. It is called exactly once, possibly synchronously, with the result or an error. */
 export type Done<T> = (outcome: T | ClientError) => void;
 
-/** The promise of what a callback will be called with. */
+/** Adapts a callback-style operation to a promise. */
 export function promised<T>(start: (done: Done<T>) => void): Promise<T> {
   return new Promise((resolve, reject) => {
     start((outcome) => {

@@ -14,24 +14,24 @@ import { brokerAnswer } from './client-error.ts';
 const DESCRIBE_CLIENT_QUOTAS = callOf(DescribeClientQuotasRequest, DescribeClientQuotasResponse);
 const ALTER_CLIENT_QUOTAS = callOf(AlterClientQuotasRequest, AlterClientQuotasResponse);
 
-/** What names clients: a user, a client id, both, or an IP address; null stands for all without their own. */
+/** A user, a client ID, both, or an IP address. A null name denotes the default entity of that type. */
 export interface QuotaEntity {
   readonly [entityType: string]: string | null;
 }
 
-/** Quotas of one entity. */
 export interface ClientQuotas {
   readonly entity: QuotaEntity;
   readonly quotas: Readonly<Record<string, number>>;
 }
 
-/** Matching of a component. Source: DescribeClientQuotas (KIP-546). */
+/** Match types of a DescribeClientQuotas filter component (KIP-546). */
 const MATCH_EXACT = 0;
 const MATCH_DEFAULT = 1;
 
 /**
- * Quotas of the entities that have all these components, of all for none. @throws ClientError
- * @param options `strict`: the entities have no others
+ * Returns the quotas of the entities that match every component of the filter. An empty filter matches all.
+ * @param options `strict` excludes entities that have additional components.
+ * @throws ClientError
  */
 export async function describeClientQuotas(
   admin: Admin,
@@ -55,7 +55,10 @@ export async function describeClientQuotas(
   }));
 }
 
-/** Sets quotas of one entity, and removes those whose value is null. @throws ClientError */
+/**
+ * Sets the quotas of one entity. A null value removes the quota.
+ * @throws ClientError
+ */
 export async function alterClientQuotas(
   admin: Admin,
   entity: QuotaEntity,

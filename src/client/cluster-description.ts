@@ -7,22 +7,23 @@ import type { BrokerAddress } from './metadata.ts';
 
 const DESCRIBE_LOG_DIRS = callOf(DescribeLogDirsRequest, DescribeLogDirsResponse);
 
-/** A registered broker. */
 export interface BrokerDescription extends BrokerAddress {
-  /** True for a broker that the controller does not let lead: it is starting, stopping or gone. */
+  /** A fenced broker is starting, shutting down or offline, and cannot lead partitions. */
   readonly isFenced: boolean;
 }
 
-/** A feature with its levels. */
 export interface FeatureDescription {
   readonly name: string;
-  /** The level that the cluster uses; 0 is off. */
+  /** The cluster's finalized level; 0 means disabled. */
   readonly level: number;
-  /** Levels that the broker that answered can run with, both inclusive; null for none. */
+  /** The inclusive range of levels that the responding broker supports, or null if it lacks the feature. */
   readonly supported: readonly [number, number] | null;
 }
 
-/** Registered brokers by id, with fenced ones where the broker tells of them. @throws ClientError */
+/**
+ * Returns the registered brokers sorted by ID, including fenced brokers if the API version allows.
+ * @throws ClientError
+ */
 export async function describeBrokers(admin: Admin): Promise<BrokerDescription[]> {
   const prepare = (version: number) => ({
     includeClusterAuthorizedOperations: false,
@@ -36,7 +37,10 @@ export async function describeBrokers(admin: Admin): Promise<BrokerDescription[]
     .sort((a, b) => a.nodeId - b.nodeId);
 }
 
-/** Features that the cluster or the broker that answers knows, by name. @throws ClientError */
+/**
+ * Returns the features that are finalized or that the responding broker supports, sorted by name.
+ * @throws ClientError
+ */
 export async function describeFeatures(admin: Admin): Promise<FeatureDescription[]> {
   const software = { clientSoftwareName: 'odradek', clientSoftwareVersion: '0' };
   const answer = await admin.request(API_VERSIONS, () => software);
@@ -53,34 +57,35 @@ export async function describeFeatures(admin: Admin): Promise<FeatureDescription
   });
 }
 
-/** A replica in a log directory. */
 export interface LogDirReplica {
   readonly topic: string;
   readonly partition: number;
   readonly sizeBytes: number;
-  /** Offsets behind the high watermark, or, of a future replica, behind the current one. */
+  /** Lag in offsets behind the high watermark or, for a future replica, behind the current replica. */
   readonly lag: number;
-  /** True for a copy that will replace the replica in another directory of the broker. */
+  /** Whether this copy will replace the current replica, which is in another log directory of the broker. */
   readonly isFuture: boolean;
 }
 
-/** A log directory of a broker. */
 export interface LogDirDescription {
   readonly path: string;
-  /** Of the volume; null where the broker does not tell. */
+  /** The size of the volume, or null if the broker does not report it. */
   readonly totalBytes: number | null;
   readonly usableBytes: number | null;
   readonly replicas: readonly LogDirReplica[];
-  /** Null while the directory is in use. */
+  /** Null if the directory is online. */
   readonly error: ClientError | null;
 }
 
-/** The log directories of one broker, in the order of their paths. @throws ClientError */
+/**
+ * Returns a broker's log directories sorted by path.
+ * @throws ClientError
+ */
 export async function describeLogDirs(admin: Admin, broker: number): Promise<LogDirDescription[]> {
   const what = `log directories of broker ${broker}`;
   const answer = await admin.request(DESCRIBE_LOG_DIRS, () => ({ topics: null }), broker);
   if (answer.errorCode !== ErrorCode.NONE) throw brokerAnswer(what, answer.errorCode);
-  // Brokers answer those that may not ask with nothing at all.
+  // Brokers send an empty result to unauthorized clients.
   if (answer.results.length === 0) throw brokerAnswer(what, ErrorCode.CLUSTER_AUTHORIZATION_FAILED);
   return answer.results
     .map(({ errorCode, logDir, topics, totalBytes, usableBytes }) => ({

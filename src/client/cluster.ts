@@ -1,7 +1,6 @@
 /**
- * A cluster as one client sees it: connections made when they are needed, one per broker, and what is known
- * of topics and leaders. Producer, consumer and admin each have one of their own, so that a fetch that waits
- * holds up nobody else.
+ * A client's view of the cluster: cached metadata and one lazily opened connection per broker. Each producer,
+ * consumer and admin client has a separate instance, so a long-polling fetch cannot block the others.
  */
 import { ErrorCode } from '../base/errors.ts';
 import type { Random } from '../base/random.ts';
@@ -18,7 +17,6 @@ import { FinalizedFeatures } from './finalized-features.ts';
 import { MetadataCache } from './metadata.ts';
 import type { PeerSecurity } from '../security/peer-security.ts';
 
-/** What a client needs of the world. */
 export interface ClientPorts {
   readonly network: Network;
   readonly clock: Clock;
@@ -26,35 +24,32 @@ export interface ClientPorts {
   readonly random: Random;
 }
 
-/** What every client is told. */
+/** Options common to all clients. */
 export interface ClientOptions {
-  /** Brokers to ask first, as `host:port`; at least one. */
+  /** Bootstrap addresses as `host:port`. Must not be empty. */
   readonly bootstrap: readonly string[];
-  /** Shown in the broker's logs and metrics. */
+  /** Appears in the broker's logs and metrics. */
   readonly clientId?: string;
-  /** Deadline of one request. */
   readonly requestTimeoutMs?: number;
-  /** Pause before something that failed is tried again. */
   readonly retryBackoffMs?: number;
-  /** Largest answer that is taken. */
   readonly maxResponseBytes?: number;
   /**
-   * Reaches the broker of a cluster of one at the first bootstrap address, whatever address it advertises to
-   * others.
+   * Always connect to the first bootstrap address and ignore advertised listeners. For single-broker
+   * clusters.
    */
   readonly ignoresAdvertised?: boolean;
   /**
-   * The bootstrap addresses are of controller listeners (KIP-919): controllers stand in the place of brokers,
-   * and no topic is known.
+   * The bootstrap addresses are controller listeners (KIP-919). The metadata then lists controllers instead
+   * of brokers and has no topics.
    */
   readonly ofControllers?: boolean;
-  /** Of all connections; left out, they have neither TLS nor SASL. */
+  /** Applies to all connections. Defaults to plaintext without SASL. */
   readonly security?: PeerSecurity;
-  /** Asserts that no request can change the cluster. */
+  /** Assert that no request can modify the cluster. */
   readonly dryRun?: boolean;
 }
 
-/** Where a request goes: a broker by its id, or whichever can be reached. */
+/** The destination of a request: a broker ID, or any reachable broker. */
 export type Target = number | 'any';
 
 interface Address {
@@ -62,22 +57,21 @@ interface Address {
   readonly port: number;
 }
 
-/** Endpoint type of DescribeCluster. */
+/** The DescribeCluster endpoint type for controllers. */
 const CONTROLLER_ENDPOINTS = 2;
 const DEFAULT_REQUEST_TIMEOUT_MS = 30_000;
-/** So long one address may take to be ready before the next one is tried. */
+/** How long to wait for an address to become ready before trying the next one. */
 const FIRST_PATIENCE_MS = 1_000;
 const DEFAULT_RETRY_BACKOFF_MS = 100;
 const DEFAULT_MAX_RESPONSE_BYTES = 256 * 1024 * 1024;
 
-/** See the head of the file. */
 export class Cluster {
   readonly ports: ClientPorts;
   readonly metadata = new MetadataCache();
   readonly features = new FinalizedFeatures();
   readonly requestTimeoutMs: number;
   readonly retryBackoffMs: number;
-  /** Called when a connection has ended, whether or not a request was waiting for its answer. */
+  /** Called whenever a connection closes, even if it had no requests in flight. */
   onDisconnected: () => void = () => undefined;
   readonly #clientId: string;
   readonly #maxResponseBytes: number;
@@ -87,11 +81,11 @@ export class Cluster {
   readonly #isDryRun: boolean;
   readonly #security: PeerSecurity | undefined;
   readonly #budget: ReceiveBudget;
-  /** By `host:port`. */
+  /** Keyed by `host:port`. */
   readonly #connections = new Map<string, Connection>();
   #closed = false;
 
-  /** @throws ClientError when a bootstrap address is not `host:port`. */
+  /** @throws ClientError if a bootstrap address is not `host:port`. */
   constructor(ports: ClientPorts, options: ClientOptions) {
     this.ports = ports;
     this.requestTimeoutMs = options.requestTimeoutMs ?? DEFAULT_REQUEST_TIMEOUT_MS;
@@ -108,14 +102,13 @@ export class Cluster {
       throw new ClientError('CONNECT_FAILED', 'no bootstrap address is given');
   }
 
-  /** True after `close`. */
   get closed(): boolean {
     return this.#closed;
   }
 
   /**
-   * Sends one request and hands over its answer, whatever its error codes say. A target of `any` tries the
-   * known addresses until one is ready; see `AddressSearch`.
+   * Sends a request and passes the response to `done` without checking its error codes. The target `any`
+   * tries the known addresses until a connection is ready; see `AddressSearch`.
    */
   send<Request, Response>(
     target: Target,
@@ -139,15 +132,15 @@ export class Cluster {
   }
 
   /**
-   * Where a request goes that only the active controller answers: any broker passes it on; among controllers
-   * it is the active one, null while none is known.
+   * The target for requests that the active controller must handle. Any broker will do, since brokers forward
+   * them. When bootstrapped from controllers, this is the active controller, or null if it is unknown.
    */
   get controllerTarget(): Target | null {
     if (!this.#ofControllers) return 'any';
     return this.metadata.controllerId < 0 ? null : this.metadata.controllerId;
   }
 
-  /** Requests under way to a broker. */
+  /** Returns the number of queued and in-flight requests for a broker. */
   unansweredCount(nodeId: number): number {
     const broker = this.metadata.brokers.get(nodeId);
     if (broker === undefined) return 0;
@@ -159,9 +152,9 @@ export class Cluster {
   }
 
   /**
-   * Asks for brokers and for the named topics (null: all), and keeps the answer in `metadata`. Errors of
-   * single topics are found there.
-   * @param createTopics whether the broker may create topics that are not there.
+   * Fetches metadata for the brokers and the named topics (all topics if null) and caches it in `metadata`,
+   * including topic-level errors.
+   * @param allowAutoCreate whether the broker may create missing topics.
    */
   refresh(
     topics: readonly string[] | null,
@@ -189,11 +182,11 @@ export class Cluster {
   }
 
   /**
-   * Asks one address after the other until one tells: a controller that has just started does not know the
-   * cluster yet.
+   * Tries each address in turn until one succeeds, because a controller that has just started cannot describe
+   * the cluster yet.
    */
   #refreshControllers(candidates: Address[], done: (error: ClientError | null) => void): void {
-    // Version 0 asks for brokers, and is answered with them.
+    // Version 0 has no endpoint type and always returns brokers.
     const request = (version: number) => ({
       includeClusterAuthorizedOperations: false,
       ...(version === 0 ? {} : { endpointType: CONTROLLER_ENDPOINTS }),
@@ -212,7 +205,7 @@ export class Cluster {
     });
   }
 
-  /** Closes every connection; requests without an answer fail. */
+  /** Closes all connections and fails their pending requests. */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
@@ -240,8 +233,8 @@ export class Cluster {
   }
 
   /**
-   * Addresses in the order to try them: a connection that is up, then known brokers, then where we began; at
-   * least one.
+   * Returns the addresses to try, in order: ready connections, known brokers, bootstrap addresses. Never
+   * empty.
    */
   #candidates(): Address[] {
     const known = [...this.metadata.brokers.values()].map((broker) => this.#addressOf(broker));
@@ -284,28 +277,29 @@ export class Cluster {
 }
 
 /**
- * Addresses that a request may go to, in their order. One that refuses connections is out. One that says
- * nothing, because it starts or hangs, has to wait for the others, and gets twice the time in the next round.
+ * Iterates over the candidate addresses for a request. An address that refuses the connection is dropped. An
+ * unresponsive address (the broker is starting or hung) is retried after the others, with twice the timeout.
  */
 class AddressSearch {
-  /** Of the request, monotonic. */
+  /** The request's deadline on the monotonic clock. */
   readonly deadlineMs: number;
   #round: Address[];
   #late: Address[] = [];
   #patienceMs = FIRST_PATIENCE_MS;
 
-  /** @param addresses at least one */
+  /** @param addresses must not be empty. */
   constructor(addresses: Address[], deadlineMs: number) {
     this.#round = addresses;
     this.deadlineMs = deadlineMs;
   }
 
-  /** True when no address is left. */
   get isOver(): boolean {
     return this.#round.length === 0 && this.#late.length === 0;
   }
 
-  /** How long the address that was given last may take; without others there is no bound of its own. */
+  /**
+   * The timeout for the address last returned by `next`. The only remaining address gets no separate timeout.
+   */
   get patience(): Pick<SendOptions, 'readyWithinMs'> {
     return this.isOver ? {} : { readyWithinMs: this.#patienceMs };
   }
@@ -318,13 +312,13 @@ class AddressSearch {
     return this.#round.shift() as Address;
   }
 
-  /** The address was not ready in time. */
+  /** Schedules an address that was not ready in time for the next round. */
   putBack(address: Address): void {
     this.#late.push(address);
   }
 }
 
-/** Why an answer names no controllers, null if it does. */
+/** Returns an error if the response does not list controllers, otherwise null. */
 function controllersError(answer: DescribeClusterResponse): ClientError | null {
   const { errorCode, errorMessage, endpointType } = answer;
   if (errorCode !== ErrorCode.NONE) return brokerAnswer('DescribeCluster', errorCode, errorMessage);
@@ -337,7 +331,7 @@ function keyOf(address: Address): string {
   return `${address.host}:${address.port}`;
 }
 
-/** Splits `host:port`; an IPv6 address stands in brackets. */
+/** Parses `host:port`. An IPv6 address must be enclosed in brackets. */
 function parseAddress(text: string): Address {
   const match = /^(?:\[([^\]]+)\]|([^:[\]]+)):(\d{1,5})$/.exec(text.trim());
   const port = Number(match?.[3]);

@@ -16,69 +16,65 @@ const DESCRIBE_CONFIGS = callOf(DescribeConfigsRequest, DescribeConfigsResponse)
 const ALTER_CONFIGS = callOf(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse);
 const LIST_CONFIG_RESOURCES = callOf(ListConfigResourcesRequest, ListConfigResourcesResponse);
 
-/** What has configs, by their type. Source: DescribeConfigs (KIP-133, KIP-714, KIP-1043). */
+/** Config resource types (KIP-133, KIP-714, KIP-1043). */
 export const ResourceType = { TOPIC: 2, BROKER: 4, BROKER_LOGGER: 8, CLIENT_METRICS: 16, GROUP: 32 } as const;
 
 /**
- * A topic, a broker (name '' for all brokers), the loggers of a broker, a client metrics subscription or a
- * group.
+ * A topic, a broker (the empty name means all brokers), a broker's loggers, a client metrics subscription or
+ * a group.
  */
 export interface ConfigResource {
   readonly type: number;
   readonly name: string;
 }
 
-/** A value that a config has in one place. */
+/** The value of a config in one source. */
 export interface ConfigSynonym {
   readonly name: string;
-  /** Null for a secret. */
+  /** Null if the config is sensitive. */
   readonly value: string | null;
-  /** Number of the place, as DescribeConfigs has it. */
+  /** The DescribeConfigs source code. */
   readonly source: number;
 }
 
-/** One config with the value that is in force. */
+/** A config and its effective value. */
 export interface DescribedConfig extends ConfigSynonym {
   readonly isSensitive: boolean;
   readonly isReadOnly: boolean;
-  /** Every place where it has a value, the one in force first. */
+  /** The value in every source that defines it, in order of precedence. */
   readonly synonyms: readonly ConfigSynonym[];
 }
 
-/** The configs of one resource. */
 export interface ResourceConfigs extends ConfigResource {
   readonly configs: readonly DescribedConfig[];
-  /** Null when they could be read. */
+  /** Null on success. */
   readonly error: ClientError | null;
 }
 
-/** What to do with a config. Source: KIP-339. */
+/** IncrementalAlterConfigs operations (KIP-339). */
 export const ConfigOperation = { SET: 0, DELETE: 1, APPEND: 2, SUBTRACT: 3 } as const;
 
-/** A change of one config. */
 export interface ConfigChange {
   readonly name: string;
-  /** A value of `ConfigOperation`. */
+  /** A `ConfigOperation` value. */
   readonly operation: number;
-  /** Null to delete. */
+  /** Null for `DELETE`. */
   readonly value: string | null;
 }
 
-/** A resource with what to change of its configs. */
 export interface ChangedResource extends ConfigResource {
   readonly changes: readonly ConfigChange[];
 }
 
-/** What became of the changes to one resource. */
 export interface AlteredConfigs extends ConfigResource {
-  /** Null when all were made. */
+  /** Null on success. */
   readonly error: ClientError | null;
 }
 
 /**
- * Describes configs, in the order of the resources.
- * @param names null for all of a resource's configs.
- * @throws ClientError when a broker does not answer.
+ * Returns the configs of each resource, in input order.
+ * @param names the configs to describe, or null for all.
+ * @throws ClientError if a broker does not respond.
  */
 export async function describeConfigs(
   admin: Admin,
@@ -115,9 +111,8 @@ export async function describeConfigs(
 }
 
 /**
- * Makes the same changes to several resources; each has its own outcome, in order, and gets all changes or
- * none.
- * @throws ClientError when a broker does not answer.
+ * Applies the same changes to several resources, atomically per resource. Returns the results in input order.
+ * @throws ClientError if a broker does not respond.
  */
 export async function alterConfigs(
   admin: Admin,
@@ -132,7 +127,7 @@ export async function alterConfigs(
   );
 }
 
-/** As `alterConfigs`, with changes of its own for each resource. */
+/** Like `alterConfigs`, but with separate changes for each resource. */
 export async function alterEachConfigs(
   admin: Admin,
   resources: readonly ChangedResource[],
@@ -162,8 +157,8 @@ export async function alterEachConfigs(
 }
 
 /**
- * Names of the resources of a type that have configs (KIP-1142). @throws ClientError, `VERSION_UNSUPPORTED`
- * from brokers that cannot tell
+ * Returns the names of the config resources of a type (KIP-1142).
+ * @throws ClientError with reason `VERSION_UNSUPPORTED` if the broker is too old.
  */
 export async function listConfigResources(admin: Admin, type: number): Promise<string[]> {
   const prepare = (version: number) => ({ resourceTypes: version === 0 ? [] : [type] });
@@ -173,7 +168,7 @@ export async function listConfigResources(admin: Admin, type: number): Promise<s
   return configResources.filter((one) => one.resourceType === type).map((one) => one.resourceName);
 }
 
-/** A resource in words, such as `topic spool`. */
+/** Formats a resource for messages, such as `topic orders`. */
 export function resourceText({ type, name }: ConfigResource): string {
   if (type === ResourceType.TOPIC) return `topic ${name}`;
   if (type === ResourceType.BROKER_LOGGER) return `the loggers of broker ${name}`;
@@ -182,7 +177,10 @@ export function resourceText({ type, name }: ConfigResource): string {
   return name === '' ? 'all brokers' : `broker ${name}`;
 }
 
-/** Asks for configs of one broker at that broker, which alone knows them, and for the others at any. */
+/**
+ * Groups resources by destination and calls `send` for each group. Per-broker resources must go to that
+ * broker; the rest can go to any broker. Returns the results in input order.
+ */
 async function byTarget<R extends ConfigResource, T>(
   resources: readonly R[],
   ask: (target: number | 'any', asked: readonly R[]) => Promise<T[]>,

@@ -1,18 +1,17 @@
 /**
- * One connection to a broker: finds out what it speaks, then sends requests as they come and hands each
- * answer to whoever asked.
+ * A connection to one broker. It negotiates API versions, authenticates, and then pipelines requests.
  *
- * | state       | leaves when                                  | to                   |
- * | ----------- | -------------------------------------------- | -------------------- |
- * | connecting  | the network says it is open                  | negotiating          |
- * | negotiating | ApiVersions is answered                      | logging in, or ready |
- * | logging in  | the login by SASL is complete                | ready                |
- * | ready       | the session of a login by SASL nears its end | logging in           |
- * | any         | closed, ended, or a deadline passed          | closed               |
+ * | state          | event                               | next state            |
+ * | -------------- | ----------------------------------- | --------------------- |
+ * | connecting     | the socket opens                    | negotiating           |
+ * | negotiating    | the ApiVersions response arrives    | authenticating, ready |
+ * | authenticating | SASL authentication succeeds        | ready                 |
+ * | ready          | the SASL session is about to expire | authenticating        |
+ * | any            | close, disconnect or timeout        | closed                |
  *
- * Requests given before `ready` wait. A broker answers in the order of the requests, so the oldest request
- * owns the next frame; a missed deadline ends the connection, because what would come after it cannot be told
- * apart.
+ * Requests are queued until the connection is ready. Brokers respond in request order, so each frame belongs
+ * to the oldest in-flight request. A timeout closes the connection, because later frames could no longer be
+ * matched to their requests.
  */
 import { assert } from '../base/assert.ts';
 import { ErrorCode } from '../base/errors.ts';
@@ -35,61 +34,56 @@ import { ApiVersionTable } from './negotiation.ts';
 import type { PeerSecurity } from '../security/peer-security.ts';
 import { logIn } from './sasl-exchange.ts';
 
-/** Where and how to connect. */
 export interface ConnectionOptions {
   readonly network: Network;
   readonly clock: Clock;
   readonly host: string;
   readonly port: number;
   readonly clientId: string;
-  /** Sent with ApiVersions. */
+  /** Reported in the ApiVersions request. */
   readonly software: { readonly name: string; readonly version: string };
-  /** Deadline for the connection to be ready, and of requests that name none. */
+  /** The default request timeout, which also applies to the requests of the handshake. */
   readonly requestTimeoutMs: number;
-  /** Deadline for the network to establish the connection; none if omitted. */
+  /** Timeout for establishing the socket connection. Unlimited if omitted. */
   readonly setupTimeoutMs?: number | undefined;
-  /** Largest answer that is taken. */
   readonly maxResponseBytes: number;
-  /** Bound on bytes received, shared by a client's connections. */
+  /** Limit on buffered response bytes, shared by all of a client's connections. */
   readonly budget: ReceiveBudget;
   readonly security?: PeerSecurity | undefined;
-  /** Gets what the broker said of itself, before any other answer. */
+  /** Called with the ApiVersions response, before any other response is delivered. */
   readonly onVersions?: (answer: ApiVersionsResponse) => void;
 }
 
-/** How one request is sent. */
 export interface SendOptions {
-  /** Deadline for the answer, from now. */
+  /** Timeout for the response, measured from the call to `send`. */
   readonly timeoutMs?: number;
-  /** The request is given back (`CONNECT_FAILED`) if it cannot be sent by then, from now; default: never. */
+  /** Fail with `CONNECT_FAILED` if the request cannot be sent within this time. Unlimited by default. */
   readonly readyWithinMs?: number;
-  /** Highest version to use, when the caller cannot use a later one. */
+  /** The highest API version that the caller can handle. */
   readonly maxVersion?: number;
   /**
-   * False for the one request that is not answered (Produce with acks 0): `done` is called when it was handed
-   * to the network.
+   * False for Produce with acks=0, in which case `done` is called once the request is handed to the network.
    */
   readonly answered?: boolean;
 }
 
-/** A request on its way, of any API. */
+/** A queued or in-flight request. */
 interface Exchange {
   readonly call: Call<unknown, unknown>;
   readonly prepare: (version: number) => unknown;
   readonly maxVersion: number;
   readonly answered: boolean;
   readonly deadlineMs: number;
-  /** Given back if it still waits then. */
+  /** The request fails if it is still queued at this time. */
   readonly readyByMs: number;
   readonly done: Done<unknown>;
   version: number;
   correlationId: number;
 }
 
-/** What stands for the answer of a request that has none. */
+/** The result of a request that expects no response. */
 export const NOT_ANSWERED = undefined;
 
-/** See the head of the file. */
 export class Connection {
   readonly #options: ConnectionOptions;
   readonly #onClosed: (error: ClientError) => void;
@@ -97,17 +91,16 @@ export class Connection {
   readonly #setupDeadlineMs: number;
   #state: 'connecting' | 'negotiating' | 'logging in' | 'ready' | 'closed' = 'connecting';
   #versions = new ApiVersionTable([]);
-  /** Not yet sent. */
   #waiting: Exchange[] = [];
-  /** Sent, oldest first. */
+  /** Oldest first. */
   #pending: Exchange[] = [];
   #nextCorrelationId = 1;
   #timer: TimerHandle | null = null;
   #timerDeadlineMs = Number.POSITIVE_INFINITY;
-  /** When requests wait for another login. */
+  /** From this time on, the next request triggers re-authentication. */
   #loginAgainMs = Number.POSITIVE_INFINITY;
 
-  /** Starts to connect. `onClosed` is called once, after every request has got its error. */
+  /** Starts connecting. `onClosed` is called once, after all pending requests have been failed. */
   constructor(options: ConnectionOptions, onClosed: (error: ClientError) => void) {
     this.#options = options;
     this.#onClosed = onClosed;
@@ -132,31 +125,29 @@ export class Connection {
     this.#arm(this.#setupDeadlineMs);
   }
 
-  /** `host:port`. */
+  /** The broker's `host:port`. */
   get address(): string {
     return `${this.#options.host}:${this.#options.port}`;
   }
 
-  /** True once it can serve no more requests. */
   get closed(): boolean {
     return this.#state === 'closed';
   }
 
-  /** True when requests leave at once. */
+  /** Whether requests are sent immediately rather than queued. */
   get ready(): boolean {
     return this.#state === 'ready';
   }
 
-  /** Requests that have neither an answer nor an error yet. */
+  /** The number of queued and in-flight requests. */
   get unansweredCount(): number {
     return this.#waiting.length + this.#pending.length;
   }
 
   /**
-   * Sends a request at the highest version that both sides speak.
-   * @param prepare gives the request for that version; called once, when it is sent.
-   * @param done gets the decoded answer, whatever its error codes say; `NOT_ANSWERED` when `answered` is
-   * false.
+   * Sends a request using the highest version that both sides support.
+   * @param buildRequest builds the request for that version. Called once, just before sending.
+   * @param done receives the response with its error codes unchecked, or `NO_RESPONSE` if none is expected.
    */
   send<Request, Response>(
     call: Call<Request, Response>,
@@ -190,7 +181,7 @@ export class Connection {
     this.#waiting.push(exchange);
   }
 
-  /** Ends the connection; every request without an answer gets `error`. */
+  /** Closes the connection and fails all pending requests with `error`. */
   close(error: ClientError): void {
     if (this.#state === 'closed') return;
     this.#options.network.close(this.#id, 'now');
@@ -222,7 +213,7 @@ export class Connection {
     return exchange.answered ? undefined : exchange.done(NOT_ANSWERED);
   }
 
-  /** A node passes on what its clients have sent: a value that cannot be written fails that request alone. */
+  /** Nodes forward values supplied by their clients, so an encoding error must fail only this request. */
   #encoded({ call, prepare, version, correlationId }: Exchange): readonly SendPart[] | ClientError {
     const request = prepare(version);
     try {
@@ -234,8 +225,8 @@ export class Connection {
   }
 
   /**
-   * Asks what the broker speaks; a broker that is older than `version` says so in the oldest form, and is
-   * asked again.
+   * Sends ApiVersions. A broker that does not support `version` responds with a v0 error, and the request is
+   * retried with a lower version.
    */
   #negotiate(version: number): void {
     this.#state = 'negotiating';
@@ -244,7 +235,7 @@ export class Connection {
     this.#sendFirst(API_VERSIONS, request, version, (outcome) => this.#onVersions(outcome));
   }
 
-  /** Sends a request that the connection itself needs to become ready. */
+  /** Sends a handshake request, bypassing the queue. */
   #sendFirst<Request, Response>(
     call: Call<Request, Response>,
     request: Request,
@@ -272,7 +263,7 @@ export class Connection {
   }
 
   #onVersions(outcome: ReturnType<typeof API_VERSIONS.decode> | ClientError): void {
-    // An error here came with the end of the connection, which tells everybody.
+    // An error means that the connection is closing, which fails all pending requests.
     if (outcome instanceof ClientError) return;
     this.#versions = new ApiVersionTable(outcome.apiKeys);
     if (outcome.errorCode === ErrorCode.UNSUPPORTED_VERSION) {
@@ -366,8 +357,8 @@ export class Connection {
     if (correlationId !== exchange.correlationId) {
       throw this.#malformed(`correlation id ${correlationId}, not ${exchange.correlationId}`);
     }
-    // A broker that does not know the version answers in the oldest form; the error code comes first in every
-    // version.
+    // A broker responds to an unsupported ApiVersions version in the v0 format. The error code is the first
+    // field in every version.
     const tooNew =
       exchange.call.key === API_VERSIONS.key &&
       end - start >= 6 &&
@@ -380,7 +371,7 @@ export class Connection {
     return new ClientError('MALFORMED_RESPONSE', `${this.address} sent ${what}${why}`, { cause });
   }
 
-  /** Has the timer run no later than `deadlineMs`. */
+  /** Ensures that the timer fires no later than `deadlineMs`. */
   #arm(deadlineMs: number): void {
     if (deadlineMs >= this.#timerDeadlineMs) return;
     if (this.#timer !== null) this.#options.clock.cancel(this.#timer);
@@ -438,7 +429,7 @@ export class Connection {
     for (const exchange of exchanges) exchange.done(error);
   }
 
-  /** As a call, because a callback may have closed it where the type checker still believes otherwise. */
+  /** A method defeats type narrowing, which would miss that a callback may have closed the connection. */
   #isClosed(): boolean {
     return this.#state === 'closed';
   }

@@ -1,6 +1,6 @@
 /**
- * What consumers put into JoinGroup and SyncGroup: an int16 version, then the message. Source: formats, the
- * consumer protocol of classic groups.
+ * The embedded consumer protocol of classic groups, as carried in JoinGroup and SyncGroup. Each payload is an
+ * int16 version followed by the message.
  */
 import { codecOf } from '../protocol/codec.ts';
 import { ConsumerProtocolAssignment } from '../protocol/messages/consumer-protocol-assignment.ts';
@@ -8,34 +8,34 @@ import { ConsumerProtocolSubscription } from '../protocol/messages/consumer-prot
 import { ProtocolError } from '../protocol/protocol-error.ts';
 import type { MessageSpec } from '../protocol/schema.ts';
 
-/** A partition of a topic. */
 export interface TopicPartition {
   readonly topic: string;
   readonly partition: number;
 }
 
-/** Order of partitions by topic, then by number. */
+/** Compares by topic name, then by partition index. */
 export function byPartition(a: TopicPartition, b: TopicPartition): number {
   if (a.topic !== b.topic) return a.topic < b.topic ? -1 : 1;
   return a.partition - b.partition;
 }
 
 const VERSION_BYTES = 2;
-/** Version that is written: every client reads it. */
+/** Version 0 is written because every client can read it. */
 const WRITTEN_VERSION = 0;
 const HIGHEST_VERSION = 3;
 
-/** The subscription of a member. */
 export function encodeSubscription(topics: readonly string[]): Buffer {
   return versioned(codecOf(ConsumerProtocolSubscription, WRITTEN_VERSION).encode({ topics }));
 }
 
-/** Topics that a member subscribes to. @throws ProtocolError */
+/**
+ * Returns the subscribed topics.
+ * @throws ProtocolError
+ */
 export function decodeSubscription(bytes: Buffer): readonly string[] {
   return decode(ConsumerProtocolSubscription, bytes).topics;
 }
 
-/** The assignment of a member. */
 export function encodeAssignment(partitions: readonly TopicPartition[]): Buffer {
   const assignedPartitions = [...Map.groupBy(partitions, ({ topic }) => topic)].map(([topic, ofTopic]) => ({
     topic,
@@ -45,8 +45,8 @@ export function encodeAssignment(partitions: readonly TopicPartition[]): Buffer 
 }
 
 /**
- * Partitions that a member was given; none for the empty assignment of one that has none yet. @throws
- * ProtocolError
+ * Returns the assigned partitions. An empty buffer means that the member has no assignment yet.
+ * @throws ProtocolError
  */
 export function decodeAssignment(bytes: Buffer): TopicPartition[] {
   if (bytes.length === 0) return [];
@@ -62,10 +62,7 @@ function versioned(message: Buffer): Buffer {
   return bytes;
 }
 
-/**
- * A version later than this client knows is read as the last one it knows: fields are only ever added at the
- * end.
- */
+/** An unknown newer version is decoded as the latest known one, since new fields are only ever appended. */
 function decode<S extends MessageSpec>(schema: S, bytes: Buffer) {
   const version = bytes.length < VERSION_BYTES ? -1 : bytes.readInt16BE(0);
   if (version < 0)
