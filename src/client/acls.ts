@@ -40,7 +40,7 @@ export type AccessFilter = Partial<AccessRight>;
 export async function describeAcls(admin: Admin, filter: AccessFilter): Promise<AccessRight[]> {
   const answer = await admin.request(DESCRIBE_ACLS, () => filterOf(filter));
   if (answer.errorCode !== ErrorCode.NONE)
-    throw brokerAnswer('list access rights', answer.errorCode as ErrorCode, answer.errorMessage);
+    throw brokerAnswer('list ACLs', answer.errorCode as ErrorCode, answer.errorMessage);
   return answer.resources.flatMap(({ acls, ...resource }) =>
     acls.map((acl) => rightOf({ ...resource, ...acl })),
   );
@@ -61,9 +61,7 @@ export async function createAcls(
   }));
   const { results } = await admin.request(CREATE_ACLS, () => ({ creations }));
   return results.map(({ errorCode, errorMessage }) =>
-    errorCode === ErrorCode.NONE
-      ? null
-      : brokerAnswer('add an access right', errorCode as ErrorCode, errorMessage),
+    errorCode === ErrorCode.NONE ? null : brokerAnswer('create ACL', errorCode as ErrorCode, errorMessage),
   );
 }
 
@@ -77,7 +75,7 @@ export async function deleteAcls(admin: Admin, filter: AccessFilter): Promise<Ac
   for (const result of filterResults) {
     const failed = [result, ...result.matchingAcls].find(({ errorCode }) => errorCode !== ErrorCode.NONE);
     if (failed !== undefined)
-      throw brokerAnswer('remove access rights', failed.errorCode as ErrorCode, failed.errorMessage);
+      throw brokerAnswer('delete ACLs', failed.errorCode as ErrorCode, failed.errorMessage);
     removed.push(...result.matchingAcls.map(rightOf));
   }
   return removed;

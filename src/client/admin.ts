@@ -156,7 +156,7 @@ export class Admin {
       const what = `add partitions to topic ${name}`;
       const result = results.find((topic) => topic.name === name);
       if (result === undefined)
-        throw new ClientError('MALFORMED_RESPONSE', `${what}: the answer does not name it`);
+        throw new ClientError('MALFORMED_RESPONSE', `${what}: the topic is missing from the response`);
       const { errorCode, errorMessage } = result;
       return {
         name,
@@ -246,7 +246,7 @@ export class Admin {
       const what = `describe configs of topic ${name}`;
       const result = answer.results.find(({ resourceName }) => resourceName === name);
       if (result === undefined)
-        throw new ClientError('MALFORMED_RESPONSE', `${what}: the answer does not name it`);
+        throw new ClientError('MALFORMED_RESPONSE', `${what}: the topic is missing from the response`);
       const { errorCode, errorMessage } = result;
       const error = errorCode === ErrorCode.NONE ? null : brokerAnswer(what, errorCode, errorMessage);
       const configs = result.configs.map((config) => ({
@@ -336,7 +336,7 @@ interface AnsweredTopic {
 
 function outcomeOf(what: string, name: string, answer: AnsweredTopic | undefined): TopicOutcome {
   if (answer === undefined)
-    throw new ClientError('MALFORMED_RESPONSE', `${what}: the answer does not name it`);
+    throw new ClientError('MALFORMED_RESPONSE', `${what}: the topic is missing from the response`);
   const { topicId, errorCode, errorMessage } = answer;
   const error = errorCode === ErrorCode.NONE ? null : brokerAnswer(what, errorCode, errorMessage);
   return { name, topicId, error };

@@ -52,7 +52,7 @@ export function callOf<Q extends MessageSpec, A extends MessageSpec>(
       const codec = codecOf(response, version);
       const answer = codec.decode(buffer, bodyStart, end);
       if (codec.lastEnd !== end) {
-        throw new ProtocolError('length', `${end - codec.lastEnd} bytes follow the ${response.name}`);
+        throw new ProtocolError('length', `${end - codec.lastEnd} trailing bytes after ${response.name}`);
       }
       return answer;
     },

@@ -99,7 +99,7 @@ export class Cluster {
     this.#security = options.security;
     this.#budget = { maxBytes: this.#maxResponseBytes, usedBytes: 0 };
     if (this.#bootstrap.length === 0)
-      throw new ClientError('CONNECT_FAILED', 'no bootstrap address is given');
+      throw new ClientError('CONNECT_FAILED', 'at least one bootstrap address is required');
   }
 
   get closed(): boolean {
@@ -126,7 +126,7 @@ export class Cluster {
       this.#sendToAny(new AddressSearch(this.#candidates(), deadlineMs), call, prepare, options, done);
     } else {
       const broker = this.metadata.brokers.get(target);
-      if (broker === undefined) done(new ClientError('CONNECT_FAILED', `broker ${target} is not known`));
+      if (broker === undefined) done(new ClientError('CONNECT_FAILED', `unknown broker ${target}`));
       else this.#connection(this.#addressOf(broker)).send(call, prepare, options, done);
     }
   }
@@ -336,7 +336,7 @@ function parseAddress(text: string): Address {
   const match = /^(?:\[([^\]]+)\]|([^:[\]]+)):(\d{1,5})$/.exec(text.trim());
   const port = Number(match?.[3]);
   if (match === null || port < 1 || port > 65_535) {
-    throw new ClientError('CONNECT_FAILED', `"${text}" is not an address: write host:port`);
+    throw new ClientError('CONNECT_FAILED', `invalid address "${text}": expected host:port`);
   }
   return { host: (match[1] ?? match[2]) as string, port };
 }

@@ -205,5 +205,5 @@ function answerFor<T extends { readonly resourceType: number; readonly resourceN
 ): T {
   const found = answers.find((one) => one.resourceType === type && one.resourceName === name);
   if (found !== undefined) return found;
-  throw new ClientError('MALFORMED_RESPONSE', `${what}: the answer does not name it`);
+  throw new ClientError('MALFORMED_RESPONSE', `${what}: the resource is missing from the response`);
 }

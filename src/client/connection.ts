@@ -89,7 +89,7 @@ export class Connection {
   readonly #onClosed: (error: ClientError) => void;
   readonly #id: ConnectionId;
   readonly #setupDeadlineMs: number;
-  #state: 'connecting' | 'negotiating' | 'logging in' | 'ready' | 'closed' = 'connecting';
+  #state: 'connecting' | 'negotiating' | 'authenticating' | 'ready' | 'closed' = 'connecting';
   #versions = new ApiVersionTable([]);
   #waiting: Exchange[] = [];
   /** Oldest first. */
@@ -192,7 +192,9 @@ export class Connection {
     const { call } = exchange;
     const version = this.#versions.pick(call as Call<never, unknown>, exchange.maxVersion);
     if (version < 0) {
-      const text = `${this.address} speaks ${call.name} ${this.#versions.describe(call.key)}, this client in versions`;
+      const text =
+        `${this.address} supports ${call.name} ${this.#versions.describe(call.key)}, but this client ` +
+        'supports versions';
       exchange.done(new ClientError('VERSION_UNSUPPORTED', `${text} ${call.minVersion}..${call.maxVersion}`));
       return;
     }
@@ -287,7 +289,7 @@ export class Connection {
       this.#becomeReady();
       return;
     }
-    this.#state = 'logging in';
+    this.#state = 'authenticating';
     const { clock } = this.#options;
     const ways = {
       address: this.address,
@@ -318,14 +320,15 @@ export class Connection {
       if (this.#isClosed()) this.#waiting.push(exchange);
       else this.#transmit(exchange);
     }
-    if (this.#isClosed()) this.#failAll(new ClientError('CONNECTION_CLOSED', `${this.address} was closed`));
+    if (this.#isClosed())
+      this.#failAll(new ClientError('CONNECTION_CLOSED', `the connection to ${this.address} was closed`));
   }
 
   #onFrames(frames: FrameTable): void {
     for (let i = 0; i < frames.count && !this.#isClosed(); i++) {
       const exchange = this.#pending.shift();
       if (exchange === undefined) {
-        this.close(this.#malformed('an answer that nobody asked for'));
+        this.close(this.#malformed('an unsolicited response'));
         return;
       }
       this.#answer(exchange, frames, i);
@@ -343,7 +346,10 @@ export class Connection {
         outcome = this.#decode(exchange, frames.buffer(i), frames.start(i), frames.end(i));
       }
     } catch (error) {
-      const malformed = this.#malformed(`an answer to ${exchange.call.name} v${exchange.version}`, error);
+      const malformed = this.#malformed(
+        `a malformed ${exchange.call.name} v${exchange.version} response`,
+        error,
+      );
       exchange.done(malformed);
       this.close(malformed);
       return;
@@ -355,7 +361,7 @@ export class Connection {
   #decode(exchange: Exchange, buffer: Buffer, start: number, end: number): unknown {
     const correlationId = end - start >= 4 ? buffer.readInt32BE(start) : -1;
     if (correlationId !== exchange.correlationId) {
-      throw this.#malformed(`correlation id ${correlationId}, not ${exchange.correlationId}`);
+      throw this.#malformed(`correlation ID ${correlationId} instead of ${exchange.correlationId}`);
     }
     // A broker responds to an unsupported ApiVersions version in the v0 format. The error code is the first
     // field in every version.
@@ -385,12 +391,14 @@ export class Connection {
     const nowMs = this.#options.clock.monotonicMs();
     let nextMs = this.#state === 'connecting' ? this.#setupDeadlineMs : Number.POSITIVE_INFINITY;
     if (nextMs <= nowMs) {
-      this.close(new ClientError('CONNECT_FAILED', `no connection to ${this.address}: setup timed out`));
+      this.close(
+        new ClientError('CONNECT_FAILED', `cannot connect to ${this.address}: connection setup timed out`),
+      );
       return;
     }
     for (const exchange of [...this.#pending, ...this.#waiting]) {
       if (exchange.deadlineMs <= nowMs) {
-        const text = `${this.address} did not answer ${exchange.call.name} in time`;
+        const text = `${exchange.call.name} request to ${this.address} timed out`;
         this.close(new ClientError('REQUEST_TIMEOUT', text));
         return;
       }
@@ -408,13 +416,13 @@ export class Connection {
     const why = detail === '' ? reason : `${reason}, ${detail}`;
     this.#finish(
       this.#state === 'connecting'
-        ? new ClientError('CONNECT_FAILED', `no connection to ${this.address}: ${why}`)
-        : new ClientError('CONNECTION_CLOSED', `the connection to ${this.address} ended: ${why}`),
+        ? new ClientError('CONNECT_FAILED', `cannot connect to ${this.address}: ${why}`)
+        : new ClientError('CONNECTION_CLOSED', `the connection to ${this.address} was closed: ${why}`),
     );
   }
 
   #finish(error: ClientError): void {
-    assert(this.#state !== 'closed', 'a connection ends once');
+    assert(this.#state !== 'closed', 'connection is already closed');
     this.#state = 'closed';
     if (this.#timer !== null) this.#options.clock.cancel(this.#timer);
     this.#timer = null;
