@@ -217,9 +217,9 @@ const REFUSED: readonly (readonly [words: readonly string[], message: RegExp])[]
   [['0'], /--nodes 0 is not a whole number from 1 to 20/],
   [['three'], /--nodes three is not a whole number/],
   [['3', '--config', 'server.properties'], /--nodes and --config cannot be combined/],
-  [['3', '--set', 'node.id=4'], /node\.id = "4" \(--set\) is not valid; .* values of their own/],
-  [['2', '--racks', 'a,'], /a rack of the nodes has no name/],
-  [['3', '--port', '65534'], /port 65534 of listeners cannot be counted up for 3 nodes/],
+  [['3', '--set', 'node.id=4'], /node\.id = "4" \(--set\) is not valid; .* assigned per node/],
+  [['2', '--racks', 'a,'], /rack names must not be empty/],
+  [['3', '--port', '65534'], /cannot assign ports to 3 nodes starting at listener port 65534/],
   [['3', '--set', 'num.partitions=x'], /num\.partitions = "x" \(--set\) is not valid/],
 ];
 for (const [words, message] of REFUSED)
