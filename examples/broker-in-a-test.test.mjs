@@ -1,11 +1,11 @@
-// A broker for the tests of a file, and how the code under test copes with its faults:
+// Shares one embedded broker across the tests in a file and injects a fault to exercise client retries.
 //   npm run build && node --test examples/broker-in-a-test.test.mjs
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { Kafka, logLevel } from 'kafkajs';
 import { Broker } from 'odradek';
 
-/** What is tested: code that announces orders. */
+/** The code under test: publishes an order to the `orders` topic. */
 async function announce(bootstrapServers, order) {
   const kafka = new Kafka({ brokers: [bootstrapServers], logLevel: logLevel.NOTHING });
   const producer = kafka.producer();

@@ -1,4 +1,4 @@
-/** `odradek start --check`: everything that startup verifies without binding a port or writing a file. */
+/** Implements `odradek start --check`: runs the startup validation without binding ports or writing files. */
 import { BrokerError } from '../base/broker-error.ts';
 import { printable } from '../base/printable.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
@@ -13,8 +13,8 @@ import { EXIT_USAGE } from './exit-codes.ts';
 import { openListenerWarnings } from './open-listeners.ts';
 
 /**
- * Prints the settings, or why the node cannot start, and ends the process.
- * @param options `createsCertificates` is true for `--secure`, whose stores need not exist yet
+ * Prints the configured settings, or the problems that would prevent startup, and exits.
+ * @param options `createsCertificates` is true with `--secure`, where the keystores may not exist yet
  */
 export async function check(
   config: BrokerConfig,
@@ -50,7 +50,10 @@ export async function check(
   return exit(0);
 }
 
-/** Only warnings, since a file is often checked on another machine than the one that it is for. */
+/**
+ * These are only warnings because a config file is often checked on a different machine than it is deployed
+ * to.
+ */
 async function addressWarnings({ listeners }: BrokerConfig): Promise<string[]> {
   const lines = await Promise.all(
     [...listeners.broker, ...listeners.controller].map(async (endpoint) =>

@@ -1,32 +1,31 @@
 import type { Command } from 'commander';
 import { BrokerError } from '../base/broker-error.ts';
 
-/** Options that every command towards a cluster has. */
+/** Options shared by all commands that connect to a cluster. */
 export interface ConnectionFlags {
   readonly bootstrapServer?: readonly string[];
-  /** Controllers, instead of brokers; only of commands that they answer. */
+  /** Connects to controllers instead of brokers. Available only on commands that controllers support. */
   readonly bootstrapController?: readonly string[];
-  /** Name of a profile. */
   readonly profile?: string;
-  /** File with properties of Apache Kafka's clients. */
+  /** Path of a Kafka client properties file. */
   readonly commandConfig?: string;
-  /** As typed. */
+  /** Unparsed duration, such as `30s`. */
   readonly timeout: string;
   readonly json?: boolean;
 }
 
-/** Option of commands that destroy something. */
+/** Options of destructive commands. */
 export interface ConfirmationFlags {
   readonly yes?: boolean;
 }
 
 const DEFAULT_PORT = 9092;
 const DEFAULT_CONTROLLER_PORT = 9093;
-/** Where a broker without settings is. */
+/** Address of a broker started with the default settings. */
 export const DEFAULT_ADDRESS = `127.0.0.1:${DEFAULT_PORT}`;
 const MAX_TIMEOUT_MS = 2_147_483_647;
 
-/** Adds the options of `ConnectionFlags`. */
+/** Adds the options in `ConnectionFlags`, except `--bootstrap-controller`. */
 export function withConnection(command: Command): Command {
   return command
     .option(
@@ -40,7 +39,7 @@ export function withConnection(command: Command): Command {
     .option('--json', 'print JSON, for programs');
 }
 
-/** Adds the options of `ConnectionFlags` with that for controllers. */
+/** Adds all options in `ConnectionFlags`, including `--bootstrap-controller`. */
 export function withControllers(command: Command): Command {
   return withConnection(command).option(
     '--bootstrap-controller <host:port>',
@@ -49,39 +48,38 @@ export function withControllers(command: Command): Command {
   );
 }
 
-/** Adds the option of `ConfirmationFlags`. */
 export function withConfirmation(command: Command): Command {
   return command.option('-y, --yes', 'do not ask');
 }
 
-/** For options that may be repeated. */
+/** Option parser that collects the values of a repeatable option. */
 export function collected(value: string, former: readonly string[] | undefined): readonly string[] {
   return [...(former ?? []), value];
 }
 
-/** For comma-separated options that may be repeated. */
+/** Option parser that joins the values of a repeatable option with commas. */
 export function joined(value: string, former: string | undefined): string {
   return former === undefined ? value : `${former},${value}`;
 }
 
-/** The command line was wrong, in a way that the parser of options does not know. Exits with `EXIT_USAGE`. */
+/** A command-line error that Commander cannot detect itself. The process exits with `EXIT_USAGE`. */
 export class UsageError extends BrokerError {
   override readonly name = 'UsageError';
 
-  /** @param message what is wrong and what would be right. */
+  /** @param message states what is wrong and what is expected */
   constructor(message: string) {
     super('USAGE', message);
   }
 }
 
-/** Addresses of `--bootstrap-controller`. @throws UsageError */
+/** Parses the values of `--bootstrap-controller`. @throws UsageError */
 export function parseControllers(texts: readonly string[]): string[] {
   return parseAddresses('--bootstrap-controller', texts, DEFAULT_CONTROLLER_PORT);
 }
 
 /**
- * Addresses, with commas or each in a text of its own; a missing port is Kafka's own.
- * @param origin where they stand, for messages.
+ * Parses addresses. Each value may be a comma-separated list, and the port is optional.
+ * @param origin the option or file that the values came from, for error messages
  * @throws UsageError
  */
 export function parseAddresses(
@@ -108,7 +106,7 @@ const UNITS_MS: Readonly<Record<string, number>> = {
   d: 86_400_000,
 };
 
-/** A duration such as `500ms`, `30s`, `2m`, `1h`, `7d` in ms. @throws UsageError */
+/** Parses a duration such as `500ms`, `30s`, `2m`, `1h` or `7d` into milliseconds. @throws UsageError */
 export function durationMs(option: string, text: string): number {
   const match = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(text);
   const value = Math.round(Number(match?.[1]) * (UNITS_MS[match?.[2] ?? ''] ?? Number.NaN));
@@ -116,21 +114,21 @@ export function durationMs(option: string, text: string): number {
   throw new UsageError(`${option} ${text} is not a duration: write 500ms, 30s, 2m, 1h or 7d`);
 }
 
-/** The deadline of `--timeout` in ms. @throws UsageError */
+/** Parses `--timeout` into milliseconds. @throws UsageError */
 export function timeoutMsOf(flags: ConnectionFlags): number {
   const timeoutMs = durationMs('--timeout', flags.timeout);
   if (timeoutMs >= 1 && timeoutMs <= MAX_TIMEOUT_MS) return timeoutMs;
   throw new UsageError(`--timeout ${flags.timeout} is not between 1ms and 24d`);
 }
 
-/** A whole number in `[least, most]`. @throws UsageError */
+/** Parses an integer in the inclusive range `[min, max]`. @throws UsageError */
 export function wholeNumber(option: string, text: string, least = 0, most = 2_147_483_647): number {
   const value = Number(text);
   if (/^-?\d+$/.test(text) && Number.isSafeInteger(value) && value >= least && value <= most) return value;
   throw new UsageError(`${option} ${text} is not a whole number from ${least} to ${most}`);
 }
 
-/** `name=value` of a repeated option as a record. @throws UsageError */
+/** Parses the `name=value` pairs of a repeatable option. @throws UsageError */
 export function settingsOf(option: string, texts: readonly string[]): Record<string, string> {
   const settings: Record<string, string> = {};
   for (const text of texts) {

@@ -1,6 +1,6 @@
 import type { LazyCommand } from './lazy-command.ts';
 
-/** The commands besides `start`, in the order of the help. */
+/** All commands except `start`, in the order they appear in the help. */
 export const COMMANDS: readonly LazyCommand[] = [
   {
     name: 'topics',

@@ -10,7 +10,7 @@ import { nearestName } from '../../config/nearest.ts';
 import { type ConnectionFlags, UsageError } from '../command-options.ts';
 import { type Cell, tableLines } from '../table.ts';
 
-/** What access rights are about, as the command line names it; a plural is taken too. */
+/** ACL resource types by CLI name. Plural forms are also accepted. */
 const KINDS: Readonly<Record<string, number>> = {
   topic: 2,
   group: 3,
@@ -22,7 +22,7 @@ const KINDS: Readonly<Record<string, number>> = {
 const CLUSTER_KIND = 'cluster';
 const CLUSTER_NAME = 'kafka-cluster';
 
-/** Options that say which access rights are meant. */
+/** Options that define or filter ACLs. */
 export interface AccessFlags extends ConnectionFlags {
   readonly user?: readonly string[];
   readonly operation?: readonly string[];
@@ -33,7 +33,7 @@ export interface AccessFlags extends ConnectionFlags {
   readonly dryRun?: boolean;
 }
 
-/** A type of resources and the names of some; no names stand for all. @throws UsageError */
+/** Parses a resource kind and its names. An empty list of names matches all resources. @throws UsageError */
 export function resourcesOf(
   kind: string,
   names: readonly string[],
@@ -50,12 +50,12 @@ export function resourcesOf(
   return { resourceType, names: [CLUSTER_NAME] };
 }
 
-/** `anna` and `User:anna` are the same user. */
+/** Adds the `User:` prefix unless the name already includes a principal type. */
 export function principalOf(user: string): string {
   return user.includes(':') ? user : `User:${user}`;
 }
 
-/** Operations, with commas or in an option each. @throws UsageError */
+/** Parses the values of `--operation`, which may be repeated or comma-separated. @throws UsageError */
 export function operationsOf(texts: readonly string[]): number[] {
   return texts
     .flatMap((text) => text.split(','))
@@ -69,7 +69,9 @@ export function operationsOf(texts: readonly string[]): number[] {
     });
 }
 
-/** Filters for what the words and options of a command line mean together. @throws UsageError */
+/**
+ * Builds one filter for each combination of resource name, principal, host and operation. @throws UsageError
+ */
 export function filtersOf(
   kind: string | undefined,
   names: readonly string[],
@@ -96,7 +98,7 @@ export function filtersOf(
     );
 }
 
-/** An access right as people and programs read it. */
+/** Converts an ACL to the form used in table and JSON output. */
 export function described(right: AccessRight) {
   const { resourceType, resourceName, patternType, principal, host, operation, permission } = right;
   const [kind] = Object.entries(KINDS).find(([, type]) => type === resourceType) ?? [];
@@ -111,7 +113,7 @@ export function described(right: AccessRight) {
   };
 }
 
-/** A table of access rights, ordered by who may do what with which resource. */
+/** Formats ACLs as a table sorted by principal, permission, operation and resource. */
 export function rightsTable(rights: readonly AccessRight[]): string[] {
   const rows = rights.map((right): Cell[] => {
     const { principal, permission, operation, kind, name, prefixed, host } = described(right);
@@ -121,7 +123,7 @@ export function rightsTable(rights: readonly AccessRight[]): string[] {
   return tableLines(['PRINCIPAL', 'PERMISSION', 'OPERATION', 'KIND', 'NAME', 'HOST'], rows);
 }
 
-/** Access rights that any of the filters means, each once. */
+/** Returns the distinct ACLs that match any of the filters. */
 export async function rightsFor(admin: Admin, filters: readonly AccessFilter[]): Promise<AccessRight[]> {
   const found = new Map<string, AccessRight>();
   for (const filter of filters)

@@ -12,7 +12,7 @@ import {
 } from './access.ts';
 import { unmatchableReasons } from './unmatchable.ts';
 
-/** `odradek acls add`. */
+/** Implements `odradek acls add`. */
 export async function addAcls(kind: string, names: readonly string[], flags: AccessFlags): Promise<void> {
   const about = resourcesOf(kind, names);
   if (about.names.length === 0) throw new UsageError(`say which ${kind}; "*" stands for every one`);

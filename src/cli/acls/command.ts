@@ -1,4 +1,4 @@
-/** `odradek acls`: who may do what. */
+/** Defines `odradek acls` and its subcommands. */
 import { Command, Option } from 'commander';
 import { collected, withConfirmation, withConnection } from '../command-options.ts';
 import { addAcls } from './add.ts';
@@ -17,7 +17,6 @@ Examples:
   odradek acls remove topic orders --user anna
   odradek acls list --user anna`;
 
-/** The command with its verbs. */
 export function aclsCommand(): Command {
   const acls = new Command('acls')
     .helpCommand(false)

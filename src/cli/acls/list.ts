@@ -1,7 +1,7 @@
 import { inSession } from '../session.ts';
 import { type AccessFlags, described, filtersOf, rightsFor, rightsTable } from './access.ts';
 
-/** `odradek acls list`. */
+/** Implements `odradek acls list`. */
 export async function listAcls(
   kind: string | undefined,
   names: readonly string[],

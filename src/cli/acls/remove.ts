@@ -4,7 +4,7 @@ import { confirmed, inSession } from '../session.ts';
 import { counted } from '../table.ts';
 import { type AccessFlags, described, filtersOf, rightsFor, rightsTable } from './access.ts';
 
-/** `odradek acls remove`. */
+/** Implements `odradek acls remove`. */
 export async function removeAcls(
   kind: string,
   names: readonly string[],
@@ -31,7 +31,7 @@ export async function removeAcls(
     }
     if (!(await confirmed(flags, `Remove ${counted(rights.length, 'access right')}`))) return;
     const removed: AccessRight[] = [];
-    // What was shown, and nothing that came since.
+    // Delete by exact match so that ACLs created since the prompt are not removed.
     for (const right of rights) removed.push(...(await deleteAcls(admin, right)));
     if (json) session.out(JSON.stringify(removed.map(described), null, 2));
     else session.out(`Removed ${counted(removed.length, 'access right')}.`);

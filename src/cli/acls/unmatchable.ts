@@ -1,7 +1,9 @@
 import { type AccessRight, AclPattern } from '../../client/acls.ts';
 import { isIpAddress } from '../../io/node/ip-address.ts';
 
-/** Why an ACL that the cluster accepts would not match the requests that its author has in mind. */
+/**
+ * Returns warnings for an ACL that the cluster accepts but that is unlikely to match the intended requests.
+ */
 export function unmatchableReasons({ host, principal, resourceName, patternType }: AccessRight): string[] {
   const reasons: string[] = [];
   if (host !== '*' && !isIpAddress(host))

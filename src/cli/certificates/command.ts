@@ -1,4 +1,4 @@
-/** `odradek certificates`: what a secured cluster for development needs. */
+/** Defines `odradek certificates`, which generates TLS certificates for development clusters. */
 import { Command } from 'commander';
 import { hostName, lineSink } from '../../io/node/process.ts';
 import { collected, wholeNumber } from '../command-options.ts';
@@ -12,11 +12,10 @@ interface CertificatesFlags {
   readonly force?: boolean;
 }
 
-/** For nodes, and for the one who looks after them. */
+/** One certificate shared by the nodes and one for an admin client. */
 const DEFAULT_NAMES = ['node', 'admin'];
 const MAX_DAYS = 3650;
 
-/** The command. */
 export function certificatesCommand(): Command {
   return new Command('certificates')
     .description(

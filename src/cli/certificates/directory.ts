@@ -16,29 +16,30 @@ import { UsageError } from '../command-options.ts';
 const AUTHORITY = 'ca';
 const AUTHORITY_NAME = 'Odradek development authority';
 const NAME = /^[A-Za-z0-9_][A-Za-z0-9._-]{0,62}$/;
-/** Of certificates that are made without being asked for. */
+/** Validity periods of automatically generated certificates. */
 const DAYS = { certificate: 365, authority: 3650 } as const;
-/** What ends sooner is renewed. */
+/** Certificates that expire within this period are renewed. */
 const RENEWAL_MS = 30 * 86_400_000;
 
 const SERVERS = 'bootstrap.servers';
 
 type Certificate = ReturnType<typeof readTrusted>[number];
 
-/** What certificates have to be good for. */
+/** Conditions that a certificate must meet to be reused. */
 export interface Validity {
-  /** Names and addresses of the machine. */
+  /** Host names and IP addresses that the certificate must cover. */
   readonly hosts: readonly string[];
-  /** Since the Unix epoch. */
+  /** Current time in milliseconds since the Unix epoch. */
   readonly nowMs: number;
 }
 
 /**
- * A directory with `ca.crt` and `ca.key`, and for each name `NAME.pem` with key and certificate, and
- * `NAME.properties` and `NAME.librdkafka` for clients. Only its owner can read it.
+ * A directory of development certificates, readable only by its owner. It contains `ca.crt`, `ca.key` and,
+ * for each name, `NAME.pem` (key and certificate) and the client configs `NAME.properties` and
+ * `NAME.librdkafka`.
  */
 export class CertificateDirectory {
-  /** Absolute. */
+  /** Absolute path. */
   readonly path: string;
 
   constructor(path: string) {
@@ -46,8 +47,9 @@ export class CertificateDirectory {
   }
 
   /**
-   * Makes certificates, and the authority that signs them if there is none. @throws UsageError for a name
-   * that is there already unless `replaces`, BrokerError for files that cannot be read or written
+   * Issues certificates, creating the CA first if necessary.
+   * @throws UsageError if a name is invalid, or already exists and `overwrite` is false
+   * @throws BrokerError if a file cannot be read or written
    */
   make(
     names: readonly string[],
@@ -68,9 +70,9 @@ export class CertificateDirectory {
   }
 
   /**
-   * Makes the certificates that are missing. Of those that an authority for development has signed, it renews
-   * what ends soon, is not for one of `hosts`, or is of a former authority. Others are left as they are.
-   * @throws BrokerError for files that cannot be read or written
+   * Issues any missing certificates. Also renews development certificates that expire soon, do not cover all
+   * of `hosts`, or were signed by a previous development CA. Certificates from other CAs are left untouched.
+   * @throws BrokerError if a file cannot be read or written
    */
   provide(names: readonly string[], validity: Validity): void {
     const found = this.#authority();
@@ -83,12 +85,12 @@ export class CertificateDirectory {
       this.#make(name, { hosts: validity.hosts, days: DAYS.certificate }, authority);
   }
 
-  /** Has the files for clients name the brokers. @param servers with commas between them */
+  /** Writes `servers`, a comma-separated list, to every client config file as `bootstrap.servers`. */
   tellServers(servers: string): void {
     for (const { name } of this.#own()) this.#writeProperties(name, servers);
   }
 
-  /** What a node or client sets to use the certificate of that name. */
+  /** Returns the keystore and truststore settings for the named certificate. */
   settings(name: string): Record<string, string> {
     return {
       'ssl.keystore.type': 'PEM',
@@ -98,22 +100,22 @@ export class CertificateDirectory {
     };
   }
 
-  /** The file for `--command-config`, and for Java. */
+  /** Path of the config file for `--command-config` and Java clients. */
   propertiesOf(name: string): string {
     return join(this.path, `${name}.properties`);
   }
 
-  /** The same for clients that are made of librdkafka. */
+  /** Path of the config file for librdkafka-based clients. */
   librdkafkaOf(name: string): string {
     return join(this.path, `${name}.librdkafka`);
   }
 
-  /** The file with the key and the certificate of that name. */
+  /** Path of the PEM file with the private key and certificate. */
   pemOf(name: string): string {
     return join(this.path, `${name}.pem`);
   }
 
-  /** The file with the certificate of the authority, which everyone trusts. */
+  /** Path of the CA certificate. */
   get authorityFile(): string {
     return join(this.path, `${AUTHORITY}.crt`);
   }
@@ -122,7 +124,7 @@ export class CertificateDirectory {
     return join(this.path, `${AUTHORITY}.key`);
   }
 
-  /** Null where there is none. */
+  /** Returns null if the CA has not been created yet. */
   #authority(): KeyPair | null {
     const [key, certificate] = [this.#read(this.#authorityKeyFile), this.#read(this.authorityFile)];
     return key === null || certificate === null ? null : { key, certificate };
@@ -140,7 +142,7 @@ export class CertificateDirectory {
     this.#write(this.pemOf(name), key + certificate);
   }
 
-  /** Certificates that an authority for development has signed. */
+  /** Lists the certificates issued by a development CA. */
   #own(): { readonly name: string; readonly certificate: Certificate }[] {
     return listUserFiles(this.path).flatMap((file) => {
       const name = /^(.+)\.pem$/.exec(file)?.[1];
@@ -150,7 +152,7 @@ export class CertificateDirectory {
     });
   }
 
-  /** The brokers that the files for clients name; null if they name none. */
+  /** Returns `bootstrap.servers` from the existing client config files, or null if it is not set. */
   #servers(): string | null {
     for (const { name } of this.#own()) {
       const path = this.propertiesOf(name);
@@ -171,7 +173,7 @@ export class CertificateDirectory {
       'ssl.certificate.location': this.pemOf(name),
       'ssl.key.location': this.pemOf(name),
     };
-    // Its parser knows no escapes.
+    // librdkafka's config parser does not support escape sequences.
     const lines = Object.entries(librdkafka).map(([key, value]) => `${key}=${value}\n`);
     this.#write(this.librdkafkaOf(name), lines.join(''));
   }
@@ -193,7 +195,7 @@ export class CertificateDirectory {
   }
 }
 
-/** The first certificate in a text; null for one that has none, or none that can be read. */
+/** Parses the first certificate in a PEM string. Returns null if it is missing or malformed. */
 function certificateIn(certificates: string): Certificate | null {
   try {
     return readTrusted({ type: 'PEM', path: null, password: null, certificates })[0] ?? null;

@@ -1,2 +1,2 @@
-/** Names and addresses of every machine for itself, which certificates for development are valid for. */
+/** Loopback names and addresses included in every development certificate. */
 export const LOCAL_HOSTS: readonly string[] = ['localhost', '127.0.0.1', '::1'];

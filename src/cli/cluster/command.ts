@@ -1,4 +1,4 @@
-/** `odradek cluster`: what a cluster consists of, and changes of its nodes. */
+/** Defines `odradek cluster` and its subcommands. */
 import { Command } from 'commander';
 import { nearestName } from '../../config/nearest.ts';
 import { collected, type ConnectionFlags, UsageError, withControllers } from '../command-options.ts';
@@ -7,7 +7,6 @@ import { unregisterBrokers } from './unregister.ts';
 import { upgradeFeatures } from './upgrade.ts';
 import { addControllers, removeControllers } from './voters.ts';
 
-/** The command with its verbs. */
 export function clusterCommand(): Command {
   const cluster = withControllers(new Command('cluster'))
     .helpCommand(false)
@@ -56,7 +55,7 @@ function unknownVerb(cluster: Command, verb: string): UsageError {
   return new UsageError(`odradek cluster has no "${verb}"${meant}; odradek cluster --help tells more`);
 }
 
-/** Gives a verb the options that were typed before it. */
+/** Passes options that precede the subcommand on to the subcommand. */
 function inheritOptions(cluster: Command, verb: Command): void {
   for (const option of cluster.options) {
     const name = option.attributeName();

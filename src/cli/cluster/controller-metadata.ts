@@ -8,9 +8,10 @@ import { recordsOf } from '../../records/reader.ts';
 import type { Session } from '../session.ts';
 
 /**
- * The committed metadata, replayed from the active controller's log: controllers have no API that lists
- * brokers or partitions. The image has no provenance.
- * @throws ClientError if the log cannot be fetched; BrokerError if this version cannot replay it
+ * Builds a metadata image by replaying the active controller's committed log, because controllers have no API
+ * for listing brokers or partitions. The image has no provenance.
+ * @throws ClientError if the log cannot be fetched
+ * @throws BrokerError if this version cannot replay it
  */
 export async function readControllerMetadata({ admin, ports }: Session): Promise<MetadataImage> {
   const loader = new MetadataLoader();

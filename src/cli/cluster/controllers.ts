@@ -4,19 +4,19 @@ import { describeConfigs, ResourceType } from '../../client/configs.ts';
 import { type ControllerEndpoint, parseEndpoint, type QuorumDescription } from '../../client/quorum-admin.ts';
 import { CLIENT_ID, type Session } from '../session.ts';
 
-/** Has a controller that runs make itself a voter (KIP-853). */
+/** Makes a running controller add itself as a voter (KIP-853). */
 const AUTO_JOIN = 'controller.quorum.auto.join.enable';
 
-/** For what is only good to know. */
+/** Timeout for best-effort lookups. */
 const ASIDE_TIMEOUT_MS = 2_000;
 
-/** Addresses of registered controllers by node id, each of a listener with another name. */
+/** Endpoints of the registered controllers by node ID, one per listener name. */
 export type Controllers = ReadonlyMap<number, readonly ControllerEndpoint[]>;
 
 /**
- * Asks the leader of the quorum for the controllers that it knows, voters or not. A controller tells only the
- * addresses of the listener that it is asked at, so each is asked.
- * @throws ClientError when it cannot be reached from here.
+ * Fetches all registered controllers, including observers, from the quorum leader. A response contains only
+ * the endpoints for the listener that received the request, so every listener is queried.
+ * @throws ClientError if the leader is unreachable
  */
 export async function findControllers(session: Session, quorum: QuorumDescription): Promise<Controllers> {
   const found = new Map<number, ControllerEndpoint[]>();
@@ -28,7 +28,7 @@ export async function findControllers(session: Session, quorum: QuorumDescriptio
   return found;
 }
 
-/** As `findControllers`, without those that are not to be had. */
+/** Like `findControllers`, but returns an empty map if the request fails. */
 export async function findControllersIfPossible(
   session: Session,
   quorum: QuorumDescription,
@@ -36,9 +36,7 @@ export async function findControllersIfPossible(
   return (await unlessRefused(findControllers(session, quorum))) ?? new Map();
 }
 
-/**
- * True for a controller that runs and would become a voter again by itself; false too if it does not tell.
- */
+/** Whether the controller is running with auto-join enabled. Returns false if its config cannot be read. */
 export async function joinsByItself(
   session: Session,
   quorum: QuorumDescription,
@@ -59,7 +57,10 @@ function leaderEndpoints({ replicas }: QuorumDescription): ControllerEndpoint[] 
   return (leader?.endpoints ?? []).map(parseEndpoint).filter((one) => one !== null);
 }
 
-/** Asks controllers, of which one is at the endpoint. @throws ClientError at once when it is not there */
+/**
+ * Runs `request` with an admin client bootstrapped from the given controller endpoint.
+ * @throws ClientError without retrying if the endpoint is unreachable
+ */
 async function askAt<T>(
   { ports, security, timeoutMs }: Session,
   { host, port }: ControllerEndpoint,

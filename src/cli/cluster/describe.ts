@@ -16,7 +16,7 @@ import { counted, tableLines } from '../table.ts';
 import { type Controllers, findControllersIfPossible } from './controllers.ts';
 import { type NodeDescription, nodesOf } from './nodes.ts';
 
-/** `odradek cluster`. */
+/** Implements `odradek cluster` without a subcommand. */
 export async function describeCluster(flags: ConnectionFlags): Promise<void> {
   await inSession(flags, async (session) => {
     const { admin } = session;
@@ -27,7 +27,7 @@ export async function describeCluster(flags: ConnectionFlags): Promise<void> {
       session.fail(error);
       return null;
     });
-    // Brokers name any broker as the controller; the quorum knows the real one.
+    // Brokers report an arbitrary broker as the controller, so use the quorum leader instead.
     const controllerId = quorum?.leaderId ?? null;
     const brokers = session.ofControllers ? [] : await brokersOf(session, known);
     const nodes = nodesOf({ brokers, quorum, controllers: await controllersOf(session, brokers, quorum) });
@@ -57,7 +57,7 @@ async function brokersOf({ admin }: Session, known: Pick<ClusterInfo, 'brokers'>
   return told ?? known.brokers.map((broker) => ({ ...broker, isFenced: false }));
 }
 
-/** Controllers are asked for only where there is a node that brokers do not know and that is no voter. */
+/** Queries the controllers only if the quorum has an observer that is not a registered broker. */
 async function controllersOf(
   session: Session,
   brokers: readonly BrokerDescription[],
@@ -69,7 +69,7 @@ async function controllersOf(
   return isClear ? new Map() : await findControllersIfPossible(session, quorum);
 }
 
-/** Null from a broker that is too old to tell. */
+/** Resolves to null if the broker does not support the API. */
 async function unlessUnsupported<T>(answer: Promise<T>): Promise<T | null> {
   try {
     return await answer;

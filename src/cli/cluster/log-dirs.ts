@@ -1,4 +1,4 @@
-/** `odradek log-dirs`: where brokers keep their partitions, and how much room is left. */
+/** Defines `odradek log-dirs`, which shows disk usage by log directory and partition. */
 import { Command } from 'commander';
 import type { Admin } from '../../client/admin.ts';
 import {
@@ -12,14 +12,12 @@ import { collected, type ConnectionFlags, withConnection } from '../command-opti
 import { inSession, type Session } from '../session.ts';
 import { counted, sizeText, tableLines } from '../table.ts';
 
-/** Options of `log-dirs`. */
 export interface LogDirsFlags extends ConnectionFlags {
   readonly broker?: readonly string[];
   readonly topic?: readonly string[];
   readonly summary?: boolean;
 }
 
-/** The command. */
 export function logDirsCommand(): Command {
   return withConnection(new Command('log-dirs'))
     .description(

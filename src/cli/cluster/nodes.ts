@@ -3,33 +3,37 @@ import type { BrokerAddress } from '../../client/metadata.ts';
 import { parseEndpoint, type QuorumDescription, type QuorumReplica } from '../../client/quorum-admin.ts';
 import type { Controllers } from './controllers.ts';
 
-/** A node asks the leader for more twice a second. One that has not for so long is not there. */
+/**
+ * Nodes fetch from the quorum leader every 500 ms. A node that has not fetched for this long is considered
+ * down.
+ */
 const SILENCE_MS = 5_000;
 
-/** A node of a cluster. */
 export interface NodeDescription {
   readonly nodeId: number;
-  /** Empty for a node that replicates metadata and is neither a registered broker nor a controller. */
+  /** Empty for a node that replicates metadata but is not registered as a broker or controller. */
   readonly roles: readonly ('broker' | 'controller')[];
-  /** For clients; of a pure controller that for controllers. Null where it is not known. */
+  /**
+   * The client-facing host, or the controller listener's host for a dedicated controller. Null if unknown.
+   */
   readonly host: string | null;
   readonly port: number | null;
   readonly rack: string | null;
   /**
-   * `fenced` is a broker that the controller does not let lead, `silent` a node that no longer replicates
-   * metadata; null where it is not known.
+   * `fenced`: the controller has fenced the broker. `silent`: the node has stopped fetching metadata. Null if
+   * unknown.
    */
   readonly state: 'active' | 'fenced' | 'silent' | null;
 }
 
-/** What is known of the nodes of a cluster. */
+/** The sources that node descriptions are merged from. */
 export interface KnownNodes {
   readonly brokers: readonly BrokerDescription[];
   readonly controllers: Controllers;
   readonly quorum: QuorumDescription | null;
 }
 
-/** All nodes by id, each once. */
+/** Returns one description per node, sorted by node ID. */
 export function nodesOf({ brokers, controllers, quorum }: KnownNodes): NodeDescription[] {
   const brokersById = new Map(brokers.map((broker) => [broker.nodeId, broker]));
   const replicas = new Map((quorum?.replicas ?? []).map((replica) => [replica.nodeId, replica]));
@@ -64,8 +68,8 @@ function stateOf(
 }
 
 /**
- * True for a node that has not asked the leader for metadata of late, or not since this one leads. False too
- * where times are not known.
+ * Whether the node has not fetched metadata recently, or at all from the current leader. Returns false if the
+ * leader does not report fetch times.
  */
 export function isSilent({ role, lastFetchMs }: QuorumReplica, quorum: QuorumDescription): boolean {
   const nowMs = leaderTime(quorum);
@@ -73,7 +77,10 @@ export function isSilent({ role, lastFetchMs }: QuorumReplica, quorum: QuorumDes
   return lastFetchMs === null || nowMs - lastFetchMs > SILENCE_MS;
 }
 
-/** The leader's clock when it answered: its own last fetch is always now. */
+/**
+ * The leader's clock at the time of the response. The leader reports the current time as its own last fetch
+ * time.
+ */
 function leaderTime({ replicas }: QuorumDescription): number | null {
   return replicas.find(({ role }) => role === 'leader')?.lastFetchMs ?? null;
 }

@@ -1,6 +1,9 @@
 import { BrokerError } from '../../base/broker-error.ts';
 
-/** A change that the state of the cluster forbids; the message says what to do. */
+/**
+ * The requested change is unsafe or impossible in the cluster's current state. The message says how to
+ * proceed.
+ */
 export class Refusal extends BrokerError {
   override readonly name = 'Refusal';
 

@@ -7,26 +7,25 @@ import { inSession, type Session } from '../session.ts';
 import { isSilent } from './nodes.ts';
 import { Refusal } from './refusal.ts';
 
-/** Options of `cluster unregister`. */
 export interface UnregisterFlags extends ConnectionFlags {
   readonly force?: boolean;
 }
 
-/** A partition that might be left without a complete replica. */
+/** A partition that may be left without a complete replica. */
 interface Stranded {
   readonly topic: string;
   readonly partition: number;
 }
 
-/** Brokers ask for metadata at least every 500 ms. */
+/** Brokers fetch metadata at least every 500 ms. */
 const LOOK_AGAIN_MS = 1_000;
 const LOOKS = 2;
-/** The time of one request may be told a little differently each time. */
+/** The reported timestamp of a single fetch can vary slightly between responses. */
 const CLOCK_ERROR_MS = 100;
-/** Partitions that an error message names. */
+/** Maximum number of partitions listed in an error message. */
 const MAX_LISTED = 10;
 
-/** `odradek cluster unregister`. */
+/** Implements `odradek cluster unregister`. */
 export async function unregisterBrokers(brokers: readonly string[], flags: UnregisterFlags): Promise<void> {
   const ids = [...new Set(brokers.map((text) => wholeNumber('broker', text)))];
   await inSession(flags, async (session) => {
@@ -48,7 +47,7 @@ export async function unregisterBrokers(brokers: readonly string[], flags: Unreg
   });
 }
 
-/** @throws Refusal if the brokers may hold the only complete replica of a partition. */
+/** @throws PreconditionError if the brokers may hold the only complete replica of a partition */
 async function rejectStranding(session: Session, ids: readonly number[]): Promise<void> {
   const stranded = await (session.ofControllers ? strandedPerController : strandedPerBroker)(session, ids);
   if (stranded.length === 0) return;
@@ -59,7 +58,10 @@ async function rejectStranding(session: Session, ids: readonly number[]): Promis
   );
 }
 
-/** Brokers report no eligible leader replicas in Metadata, so only another leader proves a second copy. */
+/**
+ * Metadata responses omit eligible leader replicas, so only a leader on another broker proves that a copy
+ * exists.
+ */
 async function strandedPerBroker(session: Session, ids: readonly number[]): Promise<Stranded[]> {
   return (await session.admin.describeTopics(null)).flatMap(({ name: topic, partitions }) =>
     partitions
@@ -69,7 +71,7 @@ async function strandedPerBroker(session: Session, ids: readonly number[]): Prom
   );
 }
 
-/** @throws Refusal if the metadata log cannot be read, which leaves the outcome unknown. */
+/** @throws PreconditionError if the metadata log cannot be read */
 async function strandedPerController(session: Session, ids: readonly number[]): Promise<Stranded[]> {
   const { readControllerMetadata } = await import('./controller-metadata.ts');
   const { cluster, topics } = await readControllerMetadata(session).catch((error: unknown) => {
@@ -88,7 +90,10 @@ async function strandedPerController(session: Session, ids: readonly number[]): 
   );
 }
 
-/** @throws Refusal for a broker that runs: it registers only when it starts. */
+/**
+ * Brokers register only at startup, so a running broker would not register again.
+ * @throws PreconditionError if the broker is running
+ */
 async function refuseLiving(
   session: Session,
   id: number,
@@ -104,8 +109,8 @@ async function refuseLiving(
 }
 
 /**
- * True while the node asks for metadata. The last request of a stopped one may end a moment after it, so it
- * counts only when the next one follows.
+ * Whether the node is still fetching metadata. A stopped node's last fetch can complete shortly after it
+ * exits, so the fetch time must advance on every poll.
  */
 async function isFetching(session: Session, id: number): Promise<boolean> {
   const { clock } = session.ports;
@@ -122,7 +127,7 @@ async function isFetching(session: Session, id: number): Promise<boolean> {
   return true;
 }
 
-/** When the node last asked for metadata, null if that is long ago. */
+/** Returns the time of the node's last metadata fetch, or null if it has not fetched recently. */
 async function lastFetch({ admin }: Session, id: number): Promise<number | null> {
   const quorum = await describeQuorum(admin);
   const times = quorum.replicas

@@ -4,13 +4,12 @@ import { levelOfRelease, supportedReleases } from '../../metadata/releases.ts';
 import { type ConnectionFlags, UsageError } from '../command-options.ts';
 import { inSession } from '../session.ts';
 
-/** Options of `cluster upgrade`. */
 export interface UpgradeFlags extends ConnectionFlags {
   readonly downgrade?: boolean;
   readonly dryRun?: boolean;
 }
 
-/** `odradek cluster upgrade`. */
+/** Implements `odradek cluster upgrade`. */
 export async function upgradeFeatures(texts: readonly string[], flags: UpgradeFlags): Promise<void> {
   const levels = new Map(texts.map(levelIn));
   await inSession(flags, async (session) => {
@@ -22,7 +21,7 @@ export async function upgradeFeatures(texts: readonly string[], flags: UpgradeFl
   });
 }
 
-/** A feature and its level from `name=level`; that of the metadata may be a release, such as 4.2. */
+/** Parses `name=level`. For `metadata.version`, the level may also be a release such as 4.2. */
 function levelIn(text: string): [string, number] {
   const [, name = '', level = ''] = /^([\w.]+)=([\w.-]+)$/.exec(text) ?? [];
   if (name === '') throw new UsageError(`${text} is no feature with its level: write it as kraft.version=1`);

@@ -17,20 +17,18 @@ import { findControllers, joinsByItself } from './controllers.ts';
 import { isSilent } from './nodes.ts';
 import { Refusal } from './refusal.ts';
 
-/** Options of `cluster add-controller`. */
 export interface AddFlags extends ConnectionFlags {
   readonly directoryId?: string;
   readonly endpoint?: readonly string[];
   readonly dryRun?: boolean;
 }
 
-/** Options of `cluster remove-controller`. */
 export interface RemoveFlags extends ConnectionFlags {
   readonly force?: boolean;
   readonly dryRun?: boolean;
 }
 
-/** `odradek cluster add-controller`. */
+/** Implements `odradek cluster add-controller`. */
 export async function addControllers(nodes: readonly string[], flags: AddFlags): Promise<void> {
   const ids = nodeIds(nodes);
   const { directoryId, endpoint = [] } = flags;
@@ -56,7 +54,7 @@ export async function addControllers(nodes: readonly string[], flags: AddFlags):
   });
 }
 
-/** `odradek cluster remove-controller`. */
+/** Implements `odradek cluster remove-controller`. */
 export async function removeControllers(nodes: readonly string[], flags: RemoveFlags): Promise<void> {
   const ids = nodeIds(nodes);
   await inSession(flags, async (session) => {
@@ -95,7 +93,10 @@ function votersOf(replicas: readonly QuorumReplica[]): QuorumReplica[] {
   return replicas.filter(({ role }) => role !== 'observer').sort((a, b) => a.nodeId - b.nodeId);
 }
 
-/** The observer with the id. Of a node that got a new directory the former one is known for a while. */
+/**
+ * Finds the observer with this node ID. After a node's directory is replaced the old replica remains listed
+ * for a while, so the most recent fetcher wins.
+ */
 function newVoter({ replicas }: QuorumDescription, id: number): QuorumReplica {
   if (votersOf(replicas).some(({ nodeId }) => nodeId === id))
     throw new Refusal(`controller ${id} is a voter already`);
@@ -129,7 +130,7 @@ function voterToRemove({ replicas }: QuorumDescription, id: number): QuorumRepli
   return voter;
 }
 
-/** @throws Refusal where those that run are no majority of the voters that would be left. */
+/** @throws PreconditionError unless a majority of the remaining voters is running */
 function refuseLoss(quorum: QuorumDescription, removed: QuorumReplica): void {
   const left = votersOf(quorum.replicas).filter((voter) => voter !== removed);
   const silent = left.filter((voter) => isSilent(voter, quorum)).map(({ nodeId }) => nodeId);
@@ -141,7 +142,7 @@ function refuseLoss(quorum: QuorumDescription, removed: QuorumReplica): void {
   );
 }
 
-/** @throws Refusal for a controller that would become a voter again at once. */
+/** @throws PreconditionError if the controller would immediately rejoin the quorum */
 async function refuseReturning(
   session: Session,
   quorum: QuorumDescription,

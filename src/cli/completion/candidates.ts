@@ -1,35 +1,29 @@
 import type { Command, Option } from 'commander';
 import { splitTypedLine } from './typed-line.ts';
 
-/** A word that can stand where the cursor is. */
+/** A possible completion of the word at the cursor. */
 export interface Candidate {
   readonly word: string;
   readonly description?: string;
 }
 
-/** A value that is being typed: of an option, or of an argument. */
+/** Describes the option value or positional argument being completed. */
 export interface ValuePlace {
   readonly command: Command;
-  /** Long name of the option, such as `--topic`; null for an argument. */
+  /** Long option name, such as `--topic`, or null for a positional argument. */
   readonly option: string | null;
-  /** What help has in its place, such as `topic` or `name=value`. */
+  /** The value's placeholder in the help, such as `topic` or `name=value`. */
   readonly placeholder: string;
-  /** Arguments before it. */
+  /** Positional arguments before the cursor. */
   readonly args: readonly string[];
-  /** Values of the options before it, by long name. */
+  /** Option values before the cursor, by long option name. */
   readonly options: ReadonlyMap<string, readonly string[]>;
 }
 
-/** Gives the values for a place; null where the shell should offer files. */
+/** Returns the candidates for a value, or null if the shell should complete file names. */
 export type ValueSource = (place: ValuePlace) => Promise<readonly Candidate[] | null>;
 
-/**
- * What can stand at the end of a command line.
- * @param load makes the command with a name, null for a name that is none.
- * @param commands names and descriptions of the commands.
- * @param start what runs without a command.
- * @returns null where the shell should offer files.
- */
+/** Returns the completions for the last word of `line`, or null if the shell should complete file names. */
 export async function candidatesFor(
   line: string,
   { load, commands, start }: CommandTree,
@@ -48,17 +42,20 @@ export async function candidatesFor(
   return [...first, ...found].filter(({ word }) => word.startsWith(typed));
 }
 
-/** The commands of the program. */
+/**
+ * The commands available for completion. `load` returns null for an unknown name, and `start` is the default
+ * command.
+ */
 export interface CommandTree {
   readonly load: (name: string) => Promise<Command | null>;
   readonly commands: readonly Candidate[];
   readonly start: Command;
 }
 
-/** Follows words down the tree of commands. */
+/** Tracks the current subcommand, arguments and options while consuming a command line word by word. */
 class Walk {
   #command: Command;
-  /** Whose value comes next. */
+  /** The option whose value is expected next. */
   #open: Option | null = null;
   readonly #args: string[] = [];
   readonly #options = new Map<string, string[]>();
@@ -81,7 +78,7 @@ class Walk {
     }
   }
 
-  /** Words for the end of the line; those that do not begin as `typed` are left to the caller. */
+  /** Returns the candidates for the last word. The caller filters them by prefix. */
   async complete(typed: string, values: ValueSource): Promise<readonly Candidate[] | null> {
     if (this.#open !== null) return await values(this.#valueOf(this.#open));
     const at = typed.indexOf('=');
@@ -130,7 +127,7 @@ class Walk {
     const wanted = this.#command
       .createHelp()
       .visibleOptions(this.#command)
-      // An option that collects its values may come again.
+      // Options with a custom parser are repeatable, so keep offering them.
       .filter(({ long, parseArg }) => parseArg !== undefined || !this.#options.has(long ?? ''));
     return wanted.flatMap(({ long, short, description }) => [
       ...(long ? [{ word: long, description }] : []),

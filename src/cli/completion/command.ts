@@ -1,4 +1,4 @@
-/** `odradek completion`: scripts for shells, and the answers to what these ask. */
+/** Defines `odradek completion`, which prints shell completion scripts and serves their `--line` queries. */
 import { Command, Option } from 'commander';
 import { exit, lineSink } from '../../io/node/process.ts';
 import { UsageError } from '../command-options.ts';
@@ -14,7 +14,7 @@ To use it in every new shell:
   zsh   echo 'source <(odradek completion zsh)' >> ~/.zshrc     (behind compinit)
   fish  odradek completion fish > ~/.config/fish/completions/odradek.fish`;
 
-/** The command. @param commands all of the program besides `start`. */
+/** @param commands all commands except `start` */
 export function completionCommand(commands: readonly LazyCommand[]): Command {
   return new Command('completion')
     .argument('[shell]', SHELLS.join(', '))
@@ -38,7 +38,7 @@ export function completionCommand(commands: readonly LazyCommand[]): Command {
     });
 }
 
-/** The tree with `start` and these commands. */
+/** Builds the completion tree from `start` and the given commands. */
 export function commandTree(commands: readonly LazyCommand[]): CommandTree {
   const start = startCommand();
   return {
