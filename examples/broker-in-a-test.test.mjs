@@ -20,14 +20,14 @@ before(async () => {
 });
 after(() => broker.close());
 
-test('an order is announced', async () => {
+test('publishes an order', async () => {
   await announce(broker.bootstrapServers, { id: 'a-1', items: 3 });
   const [record] = await broker.records('orders');
   assert.equal(String(record.key), 'a-1');
   assert.deepEqual(JSON.parse(String(record.value)), { id: 'a-1', items: 3 });
 });
 
-test('an order is announced once though the leader moves', async () => {
+test('publishes an order exactly once after a leader change', async () => {
   const fault = broker.failNext('Produce', { error: 'NOT_LEADER_OR_FOLLOWER' });
   await announce(broker.bootstrapServers, { id: 'a-2', items: 1 });
   assert.equal(fault.struck, 1);

@@ -30,26 +30,34 @@ export function withConnection(command: Command): Command {
   return command
     .option(
       '-b, --bootstrap-server <host:port>',
-      `brokers to ask first, with commas or repeated (default: the profile's, or ${DEFAULT_ADDRESS})`,
+      'brokers to connect to, comma-separated or repeated (default: from the profile, or ' +
+        `${DEFAULT_ADDRESS})`,
       collected,
     )
-    .option('--profile <name>', 'a profile other than the one in use; see odradek profile')
-    .option('--command-config <file>', "properties of Apache Kafka's clients, instead of a profile")
-    .option('--timeout <duration>', 'how long something is tried, such as 500ms, 30s or 2m', '30s')
-    .option('--json', 'print JSON, for programs');
+    .option(
+      '--profile <name>',
+      'connection profile to use instead of the current one (see "odradek profile")',
+    )
+    .option('--command-config <file>', 'Kafka client properties file to use instead of a profile')
+    .option(
+      '--timeout <duration>',
+      'maximum time to wait for an operation, including retries, e.g. 500ms, 30s or 2m',
+      '30s',
+    )
+    .option('--json', 'print output as JSON');
 }
 
 /** Adds all options in `ConnectionFlags`, including `--bootstrap-controller`. */
 export function withControllers(command: Command): Command {
   return withConnection(command).option(
     '--bootstrap-controller <host:port>',
-    'controllers to ask, instead of brokers; with commas or repeated',
+    'controllers to connect to instead of brokers, comma-separated or repeated',
     collected,
   );
 }
 
 export function withConfirmation(command: Command): Command {
-  return command.option('-y, --yes', 'do not ask');
+  return command.option('-y, --yes', 'skip the confirmation prompt');
 }
 
 /** Option parser that collects the values of a repeatable option. */
@@ -94,7 +102,7 @@ export function parseAddresses(
       const address = /^(\[[^\]]+\]|[^:[\]]+)$/.test(text) ? `${text}:${defaultPort}` : text;
       const port = Number(/^(?:\[[^\]]+\]|[^:[\]]+):(\d{1,5})$/.exec(address)?.[1]);
       if (port >= 1 && port <= 65_535) return address;
-      throw new UsageError(`${origin} ${text} is not an address: write host:port`);
+      throw new UsageError(`invalid address "${text}" in ${origin}: expected host:port`);
     });
 }
 
@@ -111,21 +119,21 @@ export function durationMs(option: string, text: string): number {
   const match = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(text);
   const value = Math.round(Number(match?.[1]) * (UNITS_MS[match?.[2] ?? ''] ?? Number.NaN));
   if (Number.isSafeInteger(value)) return value;
-  throw new UsageError(`${option} ${text} is not a duration: write 500ms, 30s, 2m, 1h or 7d`);
+  throw new UsageError(`invalid ${option} "${text}": expected a duration such as 500ms, 30s, 2m, 1h or 7d`);
 }
 
 /** Parses `--timeout` into milliseconds. @throws UsageError */
 export function timeoutMsOf(flags: ConnectionFlags): number {
   const timeoutMs = durationMs('--timeout', flags.timeout);
   if (timeoutMs >= 1 && timeoutMs <= MAX_TIMEOUT_MS) return timeoutMs;
-  throw new UsageError(`--timeout ${flags.timeout} is not between 1ms and 24d`);
+  throw new UsageError(`invalid --timeout "${flags.timeout}": must be between 1ms and 24d`);
 }
 
 /** Parses an integer in the inclusive range `[min, max]`. @throws UsageError */
 export function wholeNumber(option: string, text: string, least = 0, most = 2_147_483_647): number {
   const value = Number(text);
   if (/^-?\d+$/.test(text) && Number.isSafeInteger(value) && value >= least && value <= most) return value;
-  throw new UsageError(`${option} ${text} is not a whole number from ${least} to ${most}`);
+  throw new UsageError(`invalid ${option} "${text}": expected an integer from ${least} to ${most}`);
 }
 
 /** Parses the `name=value` pairs of a repeatable option. @throws UsageError */
@@ -133,7 +141,7 @@ export function settingsOf(option: string, texts: readonly string[]): Record<str
   const settings: Record<string, string> = {};
   for (const text of texts) {
     const at = text.indexOf('=');
-    if (at < 1) throw new UsageError(`${option} ${text} has no value: write ${option} name=value`);
+    if (at < 1) throw new UsageError(`invalid ${option} "${text}": expected name=value`);
     settings[text.slice(0, at).trim()] = text.slice(at + 1).trim();
   }
   return settings;

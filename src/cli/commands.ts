@@ -4,82 +4,82 @@ import type { LazyCommand } from './lazy-command.ts';
 export const COMMANDS: readonly LazyCommand[] = [
   {
     name: 'topics',
-    summary: 'list, create, describe, alter, trim and delete topics',
+    summary: 'Create, list, describe, alter, trim and delete topics',
     load: async () => (await import('./topics/command.ts')).topicsCommand(),
   },
   {
     name: 'produce',
-    summary: 'write lines as records',
+    summary: 'Produce records from standard input or a file',
     load: async () => (await import('./produce/command.ts')).produceCommand(),
   },
   {
     name: 'consume',
-    summary: 'print records',
+    summary: 'Consume records and print them',
     load: async () => (await import('./consume/command.ts')).consumeCommand(),
   },
   {
     name: 'groups',
-    summary: 'list and describe groups of consumers, move their offsets, delete them',
+    summary: 'List, describe and delete consumer groups, and reset their offsets',
     load: async () => (await import('./groups/command.ts')).groupsCommand(),
   },
   {
     name: 'transactions',
-    summary: 'list and describe transactions, and end those that hang',
+    summary: 'Inspect transactions and abort hanging ones',
     load: async () => (await import('./transactions/command.ts')).transactionsCommand(),
   },
   {
     name: 'configs',
-    summary: 'describe and alter settings of topics, brokers, groups and clients',
+    summary: 'Describe and alter topic, broker, group and client configs',
     load: async () => (await import('./configs/command.ts')).configsCommand(),
   },
   {
     name: 'acls',
-    summary: 'list, add and remove access rights',
+    summary: 'List, add and remove ACLs',
     load: async () => (await import('./acls/command.ts')).aclsCommand(),
   },
   {
     name: 'users',
-    summary: 'list, add and remove users with their passwords',
+    summary: 'Manage SCRAM users and passwords',
     load: async () => (await import('./users/command.ts')).usersCommand(),
   },
   {
     name: 'quotas',
-    summary: 'show and set limits of users, clients and addresses',
+    summary: 'Manage quotas for users, client IDs and IP addresses',
     load: async () => (await import('./quotas/command.ts')).quotasCommand(),
   },
   {
     name: 'certificates',
-    summary: 'make an authority and certificates of nodes for development',
+    summary: 'Generate a CA and TLS certificates for development',
     load: async () => (await import('./certificates/command.ts')).certificatesCommand(),
   },
   {
     name: 'cluster',
-    summary: 'show nodes, features and the quorum of controllers, and change them',
+    summary: 'Describe the cluster and manage its nodes, features and controller quorum',
     load: async () => (await import('./cluster/command.ts')).clusterCommand(),
   },
   {
     name: 'log-dirs',
-    summary: 'show the sizes of partitions and the room that is left',
+    summary: 'Show disk usage by log directory and partition',
     load: async () => (await import('./cluster/log-dirs.ts')).logDirsCommand(),
   },
   {
     name: 'format',
-    summary: 'format the directories of a node that will be part of a cluster',
+    summary: "Format a node's storage directories",
     load: async () => (await import('./format/command.ts')).formatCommand(),
   },
   {
     name: 'random-uuid',
-    summary: 'print an id for a cluster or a directory',
+    summary: 'Generate a random cluster or directory ID',
     load: async () => (await import('./random-uuid.ts')).randomUuidCommand(),
   },
   {
     name: 'profile',
-    summary: 'keep addresses of clusters under names',
+    summary: 'Manage saved connection profiles',
     load: async () => (await import('./profile/command.ts')).profileCommand(),
   },
   {
     name: 'completion',
-    summary: 'print a script that completes commands in bash, zsh or fish',
+    summary: 'Print a completion script for bash, zsh or fish',
     load: async () => (await import('./completion/command.ts')).completionCommand(COMMANDS),
   },
 ];

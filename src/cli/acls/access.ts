@@ -43,10 +43,13 @@ export function resourcesOf(
   if (resourceType === undefined) {
     const nearest = nearestName(kind, Object.keys(KINDS));
     const meant = nearest === null ? '' : ` (did you mean ${nearest}?)`;
-    throw new UsageError(`${kind} is none of ${Object.keys(KINDS).join(', ')}${meant}`);
+    throw new UsageError(
+      `unknown resource kind "${kind}"${meant}; expected one of ${Object.keys(KINDS).join(', ')}`,
+    );
   }
   if (name !== CLUSTER_KIND) return { resourceType, names };
-  if (names.length > 0) throw new UsageError('there is one cluster: give no name behind it');
+  if (names.length > 0)
+    throw new UsageError('the cluster resource does not take a name; omit the argument after "cluster"');
   return { resourceType, names: [CLUSTER_NAME] };
 }
 
@@ -65,7 +68,7 @@ export function operationsOf(texts: readonly string[]): number[] {
       const known = OPERATION_NAMES.map((name) => name.toLowerCase().replaceAll('_', '-'));
       const nearest = nearestName(text.toLowerCase(), known);
       const meant = nearest === null ? '' : ` (did you mean ${nearest}?)`;
-      throw new UsageError(`--operation ${text} is none of ${known.join(', ')}${meant}`);
+      throw new UsageError(`invalid --operation "${text}"${meant}; expected one of ${known.join(', ')}`);
     });
 }
 

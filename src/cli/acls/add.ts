@@ -15,7 +15,8 @@ import { unmatchableReasons } from './unmatchable.ts';
 /** Implements `odradek acls add`. */
 export async function addAcls(kind: string, names: readonly string[], flags: AccessFlags): Promise<void> {
   const about = resourcesOf(kind, names);
-  if (about.names.length === 0) throw new UsageError(`say which ${kind}; "*" stands for every one`);
+  if (about.names.length === 0)
+    throw new UsageError(`missing ${kind} name; specify one or more names, or "*" to match all`);
   const principals = [...new Set((flags.user ?? []).map(principalOf))];
   const hosts = [...new Set(flags.host ?? ['*'])];
   const entries = principals.flatMap((principal) =>
@@ -43,6 +44,6 @@ export async function addAcls(kind: string, names: readonly string[], flags: Acc
     else if (flags.dryRun === true)
       for (const line of [...rightsTable(added), `Would add ${counted(added.length, 'ACL')}.`])
         session.out(line);
-    else if (added.length > 0) session.out(`Added ${counted(added.length, 'access right')}.`);
+    else if (added.length > 0) session.out(`Added ${counted(added.length, 'ACL')}.`);
   });
 }

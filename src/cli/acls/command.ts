@@ -6,40 +6,59 @@ import { listAcls } from './list.ts';
 import { removeAcls } from './remove.ts';
 
 const HELP = `
-Kinds: topic, group, cluster (without a name), transaction, token, user. The name "*" stands for all of a kind.
+Resource kinds:
+  topic, group, cluster, transaction, token, user
+  The cluster resource takes no name. The name "*" matches every resource of a kind.
 
-Operations: read, write, create, delete, alter, describe, describe-configs, alter-configs, cluster-action,
-idempotent-write, create-tokens, describe-tokens, all. To read, write, delete or alter includes to describe.
+Operations:
+  read, write, create, delete, alter, describe, describe-configs, alter-configs, cluster-action,
+  idempotent-write, create-tokens, describe-tokens, all
+  Allowing read, write, delete or alter also allows describe.
 
 Examples:
+  # Allow anna to consume from and produce to a topic
   odradek acls add topic orders --user anna --operation read,write
+
+  # Allow anna to join any consumer group whose name starts with "app-"
   odradek acls add group app- --prefixed --user anna --operation read
-  odradek acls remove topic orders --user anna
-  odradek acls list --user anna`;
+
+  # List anna's ACLs
+  odradek acls list --user anna
+
+  # Remove anna's ACLs for a topic
+  odradek acls remove topic orders --user anna`;
 
 export function aclsCommand(): Command {
   const acls = new Command('acls')
     .helpCommand(false)
-    .description('List, add and remove access rights.')
+    .description('List, add and remove access control lists (ACLs).')
     .addHelpText('after', HELP);
   withFilter(withConnection(acls.command('list [kind] [name...]')))
-    .description('Access rights, of all kinds and names if none is given.')
+    .description('List ACLs, optionally filtered by resource kind and name.')
     .addHelpText('after', HELP)
     .action(listAcls);
   withConnection(acls.command('add <kind> [name...]'))
-    .description('Allow a user something, or deny it, which goes before every permission.')
-    .requiredOption('-u, --user <name>', 'the principal, "*" for all; may be repeated', collected)
-    .requiredOption('-o, --operation <operation,...>', 'what; may be repeated', collected)
-    .option('--host <address>', 'client IP address (default: all); may be repeated', collected)
-    .option('--prefixed', 'with everything whose name begins so')
-    .addOption(new Option('--allow', 'add an ALLOW rule (the default)').conflicts('deny'))
-    .option('--deny', 'add a DENY rule')
-    .option('--dry-run', 'only show what would be added')
+    .description('Add ACLs that allow or deny operations on resources. DENY overrides ALLOW.')
+    .requiredOption(
+      '-u, --user <name>',
+      'principal the ACL applies to, or "*" for all users (repeatable)',
+      collected,
+    )
+    .requiredOption('-o, --operation <operation,...>', 'operations to allow or deny (repeatable)', collected)
+    .option(
+      '--host <address>',
+      'client IP address the ACL applies to (repeatable; default: any host)',
+      collected,
+    )
+    .option('--prefixed', 'treat each resource name as a prefix')
+    .addOption(new Option('--allow', 'add ALLOW ACLs (default)').conflicts('deny'))
+    .option('--deny', 'add DENY ACLs')
+    .option('--dry-run', 'show the ACLs without adding them')
     .addHelpText('after', HELP)
     .action(addAcls);
   withFilter(withConfirmation(withConnection(acls.command('remove <kind> [name...]'))))
-    .description('Remove access rights; those of all names of the kind if none is given.')
-    .option('--dry-run', 'only show what would be removed')
+    .description('Remove matching ACLs. If no name is given, matches every resource of the given kind.')
+    .option('--dry-run', 'show the matching ACLs without removing them')
     .addHelpText('after', HELP)
     .action(removeAcls);
   return acls;
@@ -47,10 +66,10 @@ export function aclsCommand(): Command {
 
 function withFilter(command: Command): Command {
   return command
-    .option('-u, --user <name>', 'only for this principal; may be repeated', collected)
-    .option('-o, --operation <operation,...>', 'only for these operations; may be repeated', collected)
-    .option('--host <address>', 'only for this address; may be repeated', collected)
-    .option('--prefixed', 'only those for everything whose name begins so')
-    .addOption(new Option('--allow', 'only ALLOW rules').conflicts('deny'))
-    .option('--deny', 'only DENY rules');
+    .option('-u, --user <name>', 'filter by principal (repeatable)', collected)
+    .option('-o, --operation <operation,...>', 'filter by operation (repeatable)', collected)
+    .option('--host <address>', 'filter by client IP address (repeatable)', collected)
+    .option('--prefixed', 'match only prefixed ACLs')
+    .addOption(new Option('--allow', 'match only ALLOW ACLs').conflicts('deny'))
+    .option('--deny', 'match only DENY ACLs');
 }

@@ -12,7 +12,7 @@ export async function listAcls(
     const { admin, json } = session;
     const rights = await rightsFor(admin, filters);
     if (json) session.out(JSON.stringify(rights.map(described), null, 2));
-    else if (rights.length === 0) session.note('There are no such access rights.');
+    else if (rights.length === 0) session.note('No matching ACLs found.');
     else for (const line of rightsTable(rights)) session.out(line);
   });
 }

@@ -16,7 +16,7 @@ export async function removeAcls(
     const rights = await rightsFor(admin, filters);
     if (rights.length === 0) {
       if (json) session.out('[]');
-      else session.note('There are no such access rights.');
+      else session.note('No matching ACLs found.');
       return;
     }
     if (flags.yes !== true && flags.dryRun !== true)
@@ -29,17 +29,17 @@ export async function removeAcls(
           session.out(line);
       return;
     }
-    if (!(await confirmed(flags, `Remove ${counted(rights.length, 'access right')}`))) return;
+    if (!(await confirmed(flags, `Remove ${counted(rights.length, 'ACL')}`))) return;
     const removed: AccessRight[] = [];
     // Delete by exact match so that ACLs created since the prompt are not removed.
     for (const right of rights) removed.push(...(await deleteAcls(admin, right)));
     if (json) session.out(JSON.stringify(removed.map(described), null, 2));
-    else session.out(`Removed ${counted(removed.length, 'access right')}.`);
+    else session.out(`Removed ${counted(removed.length, 'ACL')}.`);
   });
 }
 
 function denyWarning(right: AccessRight): string {
   const { principal, operation, kind, name, prefixed, host } = described(right);
   const rule = `DENY ${operation} on ${kind} ${prefixed ? 'prefix ' : ''}${name} for ${principal} from ${host}`;
-  return `Warning: removing ${rule} may grant access; --allow keeps DENY rules.`;
+  return `Warning: removing ${rule} may grant access; use --allow to remove only ALLOW ACLs.`;
 }

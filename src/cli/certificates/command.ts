@@ -19,17 +19,18 @@ const MAX_DAYS = 3650;
 export function certificatesCommand(): Command {
   return new Command('certificates')
     .description(
-      'Make an authority and certificates for development, in PEM. Nodes and clients use them alike; those who run a cluster for others have an authority of their own.',
+      'Generate a CA and PEM certificates for development. Each certificate is valid for both server ' +
+        'and client authentication. In production, use your own CA.',
     )
-    .argument('[name...]', `whom they are for (default: ${DEFAULT_NAMES.join(' ')})`)
-    .option('-d, --directory <directory>', 'where they are written', './certificates')
+    .argument('[name...]', `names to issue certificates for (default: ${DEFAULT_NAMES.join(' ')})`)
+    .option('-d, --directory <directory>', 'output directory', './certificates')
     .option(
       '--host <name>',
-      'a name or address of the machine beside localhost; with commas or repeated',
+      'additional host name or IP address to include in the certificates (comma-separated or repeated)',
       collected,
     )
-    .option('--days <number>', 'how long they are valid', '365')
-    .option('-f, --force', 'replace those that are there; nodes take them up while they run')
+    .option('--days <number>', 'validity period in days', '365')
+    .option('-f, --force', 'overwrite existing certificates; running nodes reload them automatically')
     .action(makeCertificates);
 }
 
@@ -51,7 +52,7 @@ function makeCertificates(names: readonly string[], flags: CertificatesFlags): v
     ...directory.settings(node),
   });
   out('');
-  out('A secured cluster, and a look at it:');
+  out('To start a TLS cluster and connect to it:');
   out(`  odradek start --nodes 3 ${settings.map(([name, text]) => `-s ${name}=${text}`).join(' ')}`);
   out(`  odradek cluster --command-config ${directory.propertiesOf(admin)}`);
 }

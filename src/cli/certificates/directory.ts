@@ -57,9 +57,12 @@ export class CertificateDirectory {
   ): void {
     for (const name of names) {
       if (!NAME.test(name) || name === AUTHORITY)
-        throw new UsageError(`${name} is no name for a certificate: take letters, digits, ".", "_" and "-"`);
+        throw new UsageError(
+          `invalid certificate name "${name}": use up to 63 letters, digits, ".", "_" and "-", starting ` +
+            'with a letter, digit or "_" ("ca" is reserved)',
+        );
       if (!replaces && this.#read(this.pemOf(name)) !== null)
-        throw new UsageError(`${this.pemOf(name)} is there already: --force replaces it`);
+        throw new UsageError(`${this.pemOf(name)} already exists; use --force to overwrite it`);
     }
     const authority = this.#authority() ?? this.#makeAuthority(days);
     const servers = this.#servers();

@@ -12,7 +12,9 @@ export function clusterCommand(): Command {
     .helpCommand(false)
     .enablePositionalOptions()
     .allowExcessArguments(true)
-    .description('Nodes with their roles and addresses, levels of features, and the quorum of controllers.')
+    .description(
+      "Show the cluster's nodes, feature levels and controller quorum. Use the subcommands to change them.",
+    )
     .action(async (flags: ConnectionFlags, command: Command) => {
       const [verb] = command.args;
       if (verb !== undefined) throw unknownVerb(command, verb);
@@ -20,28 +22,31 @@ export function clusterCommand(): Command {
     })
     .hook('preSubcommand', inheritOptions);
   withControllers(cluster.command('add-controller <node...>'))
-    .description('Give running controllers a vote in the quorum.')
-    .option('--directory-id <id>', 'of its metadata directory (default: what the quorum knows)')
+    .description('Add running controllers to the quorum as voters.')
+    .option(
+      '--directory-id <id>',
+      "the controller's metadata directory ID (default: discovered from the quorum)",
+    )
     .option(
       '--endpoint <name://host:port>',
-      'its controller listener (default: what the controllers know); may be repeated',
+      "the controller's listener (repeatable; default: its registered listeners)",
       collected,
     )
-    .option('--dry-run', 'only show what would be added')
+    .option('--dry-run', 'show the change without applying it')
     .action(addControllers);
   withControllers(cluster.command('remove-controller <node...>'))
-    .description('Take their vote from controllers; they go on as observers until they are stopped.')
-    .option('--force', 'also if the others are no majority, or if it would join again')
-    .option('--dry-run', 'only show what would be removed')
+    .description('Remove voters from the quorum. They keep running as observers until you stop them.')
+    .option('--force', 'remove even if the quorum would lose its majority or the controller would rejoin')
+    .option('--dry-run', 'show the change without applying it')
     .action(removeControllers);
   withControllers(cluster.command('unregister <broker...>'))
-    .description('Remove the registrations of brokers that are gone for good.')
-    .option('--force', 'even if the broker is running or has the only replica of a partition')
+    .description('Unregister brokers that have been permanently shut down.')
+    .option('--force', 'unregister even if the broker is running or has the only replica of a partition')
     .action(unregisterBrokers);
   withControllers(cluster.command('upgrade <feature=level...>'))
-    .description('Set levels of features, such as kraft.version=1 or metadata.version=4.2.')
-    .option('--downgrade', 'also to lower levels, where nothing is lost')
-    .option('--dry-run', 'only find out whether it could be done')
+    .description('Set feature levels, for example kraft.version=1 or metadata.version=4.2.')
+    .option('--downgrade', 'allow downgrades that do not lose metadata')
+    .option('--dry-run', 'validate the change without applying it')
     .action(upgradeFeatures);
   return cluster;
 }
@@ -52,7 +57,9 @@ function unknownVerb(cluster: Command, verb: string): UsageError {
     cluster.commands.map((one) => one.name()),
   );
   const meant = nearest === null ? '' : ` (did you mean ${nearest}?)`;
-  return new UsageError(`odradek cluster has no "${verb}"${meant}; odradek cluster --help tells more`);
+  return new UsageError(
+    `unknown command "${verb}" for "odradek cluster"${meant}; run "odradek cluster --help" for usage`,
+  );
 }
 
 /** Passes options that precede the subcommand on to the subcommand. */

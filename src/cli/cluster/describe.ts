@@ -44,7 +44,7 @@ export async function describeCluster(flags: ConnectionFlags): Promise<void> {
       return;
     }
     const controller = controllerId === null ? '' : `, controller ${controllerId}`;
-    session.out(`cluster ${clusterId ?? 'without an id'}${controller}`);
+    session.out(`cluster ${clusterId ?? '(unknown ID)'}${controller}`);
     printNodes(session, nodes);
     printFeatures(session, features);
     if (quorum !== null) printQuorum(session, quorum);
@@ -124,8 +124,8 @@ function printLacking(session: Session, lacking: readonly LackingTopic[]): void 
   if (lacking.length === 0) return;
   session.out('');
   for (const { topic, replicas, configured, setting } of lacking)
-    session.out(`${topic} has ${counted(replicas, 'replica')}, and ${setting} is ${configured}`);
-  session.out('odradek topics reassign --internal adds what is missing');
+    session.out(`${topic} has ${counted(replicas, 'replica')}, but ${setting} is ${configured}.`);
+  session.out('Run "odradek topics reassign --internal" to add the missing replicas.');
 }
 
 function print(session: Session, head: readonly string[], rows: readonly (string | number)[][]): void {

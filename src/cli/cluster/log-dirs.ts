@@ -21,11 +21,11 @@ export interface LogDirsFlags extends ConnectionFlags {
 export function logDirsCommand(): Command {
   return withConnection(new Command('log-dirs'))
     .description(
-      'Log directories of brokers: their room, and the size and lag of each partition, largest first.',
+      'Show disk usage for each log directory, with the size and lag of its partitions (largest first).',
     )
-    .option('--broker <id,...>', 'only these brokers', collected)
-    .option('-t, --topic <topic,...>', 'only partitions of these topics', collected)
-    .option('-s, --summary', 'only the directories')
+    .option('--broker <id,...>', 'show only these brokers', collected)
+    .option('-t, --topic <topic,...>', 'show only partitions of these topics', collected)
+    .option('-s, --summary', 'show directory totals only')
     .allowExcessArguments(false)
     .action(printLogDirs);
 }

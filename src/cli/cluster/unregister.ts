@@ -34,7 +34,8 @@ export async function unregisterBrokers(brokers: readonly string[], flags: Unreg
       const broker = registered?.find(({ nodeId }) => nodeId === id);
       if (registered !== null && broker === undefined)
         throw new Refusal(
-          `broker ${id} is not registered: the cluster has ${registered.map(({ nodeId }) => nodeId).join(', ')}`,
+          `broker ${id} is not registered; registered brokers: ` +
+            `${registered.map(({ nodeId }) => nodeId).join(', ')}`,
         );
       if (flags.force !== true) await refuseLiving(session, id, broker);
     }
@@ -53,8 +54,9 @@ async function rejectStranding(session: Session, ids: readonly number[]): Promis
   if (stranded.length === 0) return;
   const more = stranded.length > MAX_LISTED ? ` and ${stranded.length - MAX_LISTED} more` : '';
   throw new Refusal(
-    `broker ${ids.join(', ')} may have the only complete replica of ${placesText(stranded.slice(0, MAX_LISTED))}${more}: ` +
-      `start it and run odradek topics reassign --all --away-from ${ids.join()}; --force leaves these partitions offline`,
+    `broker ${ids.join(', ')} may have the only complete replica of ` +
+      `${placesText(stranded.slice(0, MAX_LISTED))}${more}; start the broker and run "odradek topics ` +
+      `reassign --all --away-from ${ids.join()}", or use --force to leave these partitions offline`,
   );
 }
 
@@ -77,8 +79,9 @@ async function strandedPerController(session: Session, ids: readonly number[]): 
   const { cluster, topics } = await readControllerMetadata(session).catch((error: unknown) => {
     if (!(error instanceof Error && isOperatingError(error))) throw error;
     throw new Refusal(
-      `cannot check whether broker ${ids.join(', ')} has the only replica of a partition (${error.message}): ` +
-        'use --bootstrap-server or a principal with ClusterAction; --force skips the check',
+      `cannot check whether broker ${ids.join(', ')} has the only replica of a partition ` +
+        `(${error.message}); use --bootstrap-server or a principal with the ClusterAction permission, or ` +
+        'skip the check with --force',
     );
   });
   const leaves = (id: number): boolean => cluster.brokers.has(id) && ids.includes(id);
@@ -100,12 +103,12 @@ async function refuseLiving(
   broker: BrokerDescription | undefined,
 ): Promise<void> {
   const where = broker === undefined ? '' : ` at ${broker.host}:${broker.port}`;
-  const advice = 'stop it first; --force would keep it out of the cluster until its next start';
+  const advice = 'stop it first, or use --force to exclude it from the cluster until it restarts';
   if (broker?.isFenced === false)
-    throw new Refusal(`broker ${id}${where} is active, or was until a moment ago: ${advice}`);
+    throw new Refusal(`broker ${id}${where} is active or was active very recently; ${advice}`);
   if (!(await isFetching(session, id))) return;
-  const fenced = broker === undefined ? 'runs' : 'is fenced, but runs';
-  throw new Refusal(`broker ${id}${where} ${fenced} and follows the metadata: ${advice}`);
+  const fenced = broker === undefined ? 'runs' : 'is fenced but still running';
+  throw new Refusal(`broker ${id}${where} ${fenced} and fetching metadata; ${advice}`);
 }
 
 /**

@@ -17,17 +17,18 @@ export async function upgradeFeatures(texts: readonly string[], flags: UpgradeFl
     await updateFeatures(session.admin, levels, { downgrade, validateOnly: dryRun });
     if (session.json) return session.out(JSON.stringify(Object.fromEntries(levels), null, 2));
     for (const [name, level] of levels)
-      session.out(`${name} ${dryRun ? 'could be set' : 'is now'} ${dryRun ? 'to ' : 'at '}${level}.`);
+      session.out(`${name} ${dryRun ? 'can be set to' : 'is now at'} level ${level}.`);
   });
 }
 
 /** Parses `name=level`. For `metadata.version`, the level may also be a release such as 4.2. */
 function levelIn(text: string): [string, number] {
   const [, name = '', level = ''] = /^([\w.]+)=([\w.-]+)$/.exec(text) ?? [];
-  if (name === '') throw new UsageError(`${text} is no feature with its level: write it as kraft.version=1`);
+  if (name === '')
+    throw new UsageError(`invalid feature "${text}": expected name=level, for example kraft.version=1`);
   if (/^\d{1,5}$/.test(level)) return [name, Number(level)];
   const ofRelease = name === METADATA_VERSION_FEATURE ? levelOfRelease(level) : null;
   if (ofRelease !== null) return [name, ofRelease];
-  const releases = name === METADATA_VERSION_FEATURE ? `, or one of ${supportedReleases().join(', ')}` : '';
-  throw new UsageError(`${text}: the level must be a whole number${releases}`);
+  const releases = name === METADATA_VERSION_FEATURE ? `or one of ${supportedReleases().join(', ')}` : '';
+  throw new UsageError(`invalid feature "${text}": the level must be an integer${releases}`);
 }

@@ -33,13 +33,20 @@ export async function addControllers(nodes: readonly string[], flags: AddFlags):
   const ids = nodeIds(nodes);
   const { directoryId, endpoint = [] } = flags;
   if (ids.length > 1 && (directoryId !== undefined || endpoint.length > 0))
-    throw new UsageError('--directory-id and --endpoint are of one controller: add one at a time');
+    throw new UsageError(
+      '--directory-id and --endpoint apply to a single controller; add controllers one at a time',
+    );
   if (directoryId !== undefined && !isValidUuid(directoryId))
-    throw new UsageError(`--directory-id ${directoryId} is no id: directory.id of meta.properties has it`);
+    throw new UsageError(
+      `invalid --directory-id "${directoryId}": use the directory.id value from the controller's ` +
+        'meta.properties',
+    );
   const given = endpoint.map((text) => {
     const parsed = parseEndpoint(text);
     if (parsed !== null) return parsed;
-    throw new UsageError(`--endpoint ${text} is no endpoint: write it as CONTROLLER://host:port`);
+    throw new UsageError(
+      `invalid --endpoint "${text}": expected NAME://host:port, for example CONTROLLER://localhost:9093`,
+    );
   });
   await inSession(flags, async (session) => {
     const added = [];
@@ -99,13 +106,14 @@ function votersOf(replicas: readonly QuorumReplica[]): QuorumReplica[] {
  */
 function newVoter({ replicas }: QuorumDescription, id: number): QuorumReplica {
   if (votersOf(replicas).some(({ nodeId }) => nodeId === id))
-    throw new Refusal(`controller ${id} is a voter already`);
+    throw new Refusal(`controller ${id} is already a voter`);
   const [latest] = replicas
     .filter(({ nodeId }) => nodeId === id)
     .sort((a, b) => (b.lastFetchMs ?? 0) - (a.lastFetchMs ?? 0));
   if (latest !== undefined) return latest;
   throw new Refusal(
-    `node ${id} does not follow the quorum: start it first, with controller.quorum.bootstrap.servers`,
+    `node ${id} is not an observer of the quorum; start it with controller.quorum.bootstrap.servers ` +
+      'set, then retry',
   );
 }
 
@@ -117,7 +125,8 @@ async function endpointsOf(
   const endpoints = (await findControllers(session, quorum)).get(id);
   if (endpoints !== undefined) return endpoints;
   throw new Refusal(
-    `node ${id} is not registered as a controller: process.roles must have controller; or give --endpoint`,
+    `node ${id} is not registered as a controller; add "controller" to its process.roles, or specify ` +
+      '--endpoint',
   );
 }
 
@@ -125,8 +134,11 @@ function voterToRemove({ replicas }: QuorumDescription, id: number): QuorumRepli
   const voters = votersOf(replicas);
   const voter = voters.find(({ nodeId }) => nodeId === id);
   const ids = voters.map(({ nodeId }) => nodeId).join(', ');
-  if (voter === undefined) throw new Refusal(`controller ${id} is no voter; voters are ${ids}`);
-  if (voters.length === 1) throw new Refusal(`controller ${id} is the only voter: add another one first`);
+  if (voter === undefined) throw new Refusal(`controller ${id} is not a voter; current voters: ${ids}`);
+  if (voters.length === 1)
+    throw new Refusal(
+      `cannot remove controller ${id} because it is the only voter; add another controller first`,
+    );
   return voter;
 }
 
@@ -137,8 +149,9 @@ function refuseLoss(quorum: QuorumDescription, removed: QuorumReplica): void {
   const running = left.length - silent.length;
   if (running * 2 > left.length) return;
   throw new Refusal(
-    `without controller ${removed.nodeId} only ${running} of ${left.length} voters would run, which is no ` +
-      `majority: start or remove controller ${silent.join(' and ')} first, or give --force`,
+    `removing controller ${removed.nodeId} would leave only ${running} of ${left.length} voters ` +
+      `running, which is not a majority; start or remove controller ${silent.join(' and ')} first, or ` +
+      'use --force',
   );
 }
 
@@ -150,7 +163,7 @@ async function refuseReturning(
 ): Promise<void> {
   if (isSilent(voter, quorum) || !(await joinsByItself(session, quorum, voter.nodeId))) return;
   throw new Refusal(
-    `controller ${voter.nodeId} runs with controller.quorum.auto.join.enable=true and would join again: ` +
-      'restart it without that or stop it first, or give --force',
+    `controller ${voter.nodeId} has controller.quorum.auto.join.enable=true and would rejoin the ` +
+      'quorum; stop it or restart it with auto-join disabled, or use --force',
   );
 }

@@ -9,17 +9,17 @@ import { completionScript, FILES_MARK, SHELLS } from './scripts.ts';
 import { valuesFor } from './values.ts';
 
 const HELP = `
-To use it in every new shell:
+To enable completion in every new shell:
   bash  echo 'source <(odradek completion bash)' >> ~/.bashrc
-  zsh   echo 'source <(odradek completion zsh)' >> ~/.zshrc     (behind compinit)
+  zsh   echo 'source <(odradek completion zsh)' >> ~/.zshrc     # must come after compinit
   fish  odradek completion fish > ~/.config/fish/completions/odradek.fish`;
 
 /** @param commands all commands except `start` */
 export function completionCommand(commands: readonly LazyCommand[]): Command {
   return new Command('completion')
     .argument('[shell]', SHELLS.join(', '))
-    .description('Print a script that completes commands, options, topics, groups and settings.')
-    .addOption(new Option('--line <text>', 'tell what can stand at the end of a line').hideHelp())
+    .description('Print a shell script that completes commands, options, topics, groups and config names.')
+    .addOption(new Option('--line <text>', 'print the completions for a partial command line').hideHelp())
     .allowExcessArguments(false)
     .addHelpText('after', HELP)
     .action(async (shell: string | undefined, { line }: { readonly line?: string }) => {
@@ -33,7 +33,8 @@ export function completionCommand(commands: readonly LazyCommand[]): Command {
         exit(0);
       }
       const script = completionScript(shell ?? '');
-      if (script === undefined) throw new UsageError(`name a shell: ${SHELLS.join(', ')}`);
+      if (script === undefined)
+        throw new UsageError(`missing or unsupported shell; specify one of ${SHELLS.join(', ')}`);
       out(script.trimEnd());
     });
 }
@@ -44,7 +45,7 @@ export function commandTree(commands: readonly LazyCommand[]): CommandTree {
   return {
     start,
     commands: [
-      { word: 'start', description: 'run a broker' },
+      { word: 'start', description: 'Start a broker' },
       ...commands.map(({ name, summary }) => ({ word: name, description: summary })),
     ],
     load: async (name) =>
