@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { RE2JS } from 're2js';
 import { translateJavaRegex, wholeMatchRegExp } from './java-regex.ts';
 
-/** A pattern, a text that Java matches with it, and one that it does not. */
+/** Each case is a pattern, a string that matches it in Java, and a string that does not. */
 const CASES = [
   [String.raw`\p{Alpha}+`, 'anna', 'p{Alpha}'],
   [String.raw`\p{Lower}\P{Digit}`, 'a-', 'é-'],

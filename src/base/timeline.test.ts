@@ -8,7 +8,7 @@ import { Timeline } from './timeline.ts';
 
 type Key = string | number;
 
-/** Few hashes, so that keys meet on every level and in collisions. */
+/** Produces few distinct hashes, to exercise every trie level and the collision nodes. */
 const CROWDED: KeyHash = (key) => (hashKey(key) % 5 === 0 ? 7 : (hashKey(key) & 3) << 30);
 
 const keys = fc.oneof(

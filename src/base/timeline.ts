@@ -3,37 +3,37 @@ import type { TimelineKey } from './timeline-hash.ts';
 import { type MutableMap, PersistentMap } from './timeline-map.ts';
 
 /**
- * State with snapshots: a state machine creates all its collections and values from one `Timeline`, changes
- * them in place, takes a snapshot at each point it may have to come back to (named by a rising number, such
- * as a log offset) and rolls back.
+ * Versioned state with rollback. A state machine creates all of its collections and values from one
+ * `Timeline` and mutates them in place. It takes a snapshot at each point it may need to roll back to,
+ * identified by an increasing position such as a log offset.
  *
- * A snapshot costs O(number of collections), a change what a persistent map costs, memory what changed since.
- * Values put in must be immutable themselves: frozen objects or persistent maps and sets.
+ * A snapshot takes O(number of collections) time and retains only what has changed since. An update costs the
+ * same as in a persistent map. Stored values must be immutable: frozen objects, or persistent maps and sets.
  */
 export class Timeline {
   readonly #parts: TimelinePart[] = [];
-  /** Ascending by position; those below `#first` are released. */
+  /** Sorted by position. Entries before `#first` have been released. */
   #snapshots: Snapshot[] = [];
   #first = 0;
 
-  /** A map that takes part in the snapshots. All parts are created before the first snapshot. */
+  /** Creates a versioned map. All maps and values must be created before the first snapshot. */
   createMap<K extends TimelineKey, V>(): TimelineMap<K, V> {
     return this.#register(new TimelineMap<K, V>());
   }
 
-  /** A single value that takes part in the snapshots. */
+  /** Creates a versioned value. */
   createValue<T>(initial: T): TimelineValue<T> {
     return this.#register(new TimelineValue<T>(initial));
   }
 
-  /** Keeps the present state under `position`, which must be above that of every snapshot still held. */
+  /** Takes a snapshot at `position`, which must be greater than that of every retained snapshot. */
   snapshot(position: number): void {
     const newest = this.newestPosition;
     assert(newest === null || position > newest, `snapshot ${position} is not above ${newest}`);
     this.#snapshots.push({ position, states: this.#parts.map((part) => part.save()) });
   }
 
-  /** Makes the state that of the snapshot at `position`, which stays; those above it are dropped. */
+  /** Restores the snapshot at `position` and discards all later snapshots. */
   rollbackTo(position: number): void {
     for (let top = this.#snapshots.length - 1; top >= this.#first; top--) {
       const snapshot = this.#snapshots[top] as Snapshot;
@@ -46,7 +46,7 @@ export class Timeline {
     assert(false, `there is no snapshot ${position} to roll back to`);
   }
 
-  /** Drops every snapshot below `position`; they can no longer be rolled back to. */
+  /** Releases all snapshots below `position`. */
   releaseBelow(position: number): void {
     while (this.#first < this.#snapshots.length && this.#positionAt(this.#first) < position) this.#first++;
     if (this.#first > 32 && this.#first * 2 > this.#snapshots.length) {
@@ -55,7 +55,6 @@ export class Timeline {
     }
   }
 
-  /** True if `position` can be rolled back to. */
   hasSnapshot(position: number): boolean {
     for (let i = this.#snapshots.length - 1; i >= this.#first; i--) {
       if (this.#positionAt(i) <= position) return this.#positionAt(i) === position;
@@ -64,8 +63,8 @@ export class Timeline {
   }
 
   /**
-   * The content that `map` had at the newest snapshot at or below `position`; null when no such snapshot is
-   * held. O(log of the snapshots).
+   * Returns the contents of `map` as of the newest snapshot at or below `position`, or null if there is no
+   * such snapshot. Takes O(log(snapshots)) time.
    */
   viewAt<K extends TimelineKey, V>(map: TimelineMap<K, V>, position: number): PersistentMap<K, V> | null {
     const snapshot = this.#newestAtOrBelow(position);
@@ -73,9 +72,7 @@ export class Timeline {
     return snapshot.states[this.#parts.indexOf(map)] as PersistentMap<K, V>;
   }
 
-  /**
-   * Drops the snapshots that no reader at or above `position` needs: all below the newest one at or below it.
-   */
+  /** Releases all snapshots that are not needed to serve `viewAt` at or above `position`. */
   releaseUpTo(position: number): void {
     const snapshot = this.#newestAtOrBelow(position);
     if (snapshot !== null) this.releaseBelow(snapshot.position);
@@ -92,17 +89,15 @@ export class Timeline {
     return low === this.#first ? null : (this.#snapshots[low - 1] as Snapshot);
   }
 
-  /** Number of snapshots held. */
   get snapshotCount(): number {
     return this.#snapshots.length - this.#first;
   }
 
-  /** Position of the oldest snapshot held, which is where a rollback can go at most; or null. */
+  /** The earliest position that can be rolled back to, or null if there are no snapshots. */
   get oldestPosition(): number | null {
     return this.#first < this.#snapshots.length ? this.#positionAt(this.#first) : null;
   }
 
-  /** Position of the newest snapshot held, or null. */
   get newestPosition(): number | null {
     return this.snapshotCount === 0 ? null : this.#positionAt(this.#snapshots.length - 1);
   }
@@ -120,7 +115,7 @@ export class Timeline {
 
 interface Snapshot {
   readonly position: number;
-  /** One state for each part, in the order of creation. */
+  /** The saved state of each part, in creation order. */
   readonly states: readonly unknown[];
 }
 
@@ -129,52 +124,48 @@ interface TimelinePart {
   load(state: unknown): void;
 }
 
-/** A mutable map within a `Timeline`. */
+/** A mutable map that is versioned by a `Timeline`. */
 export class TimelineMap<K extends TimelineKey, V> implements TimelinePart {
   readonly #map: MutableMap<K, V> = PersistentMap.empty<K, V>().toMutable();
 
-  /** Number of keys. */
   get size(): number {
     return this.#map.size;
   }
 
-  /** The value under `key`, or undefined. */
   get(key: K): V | undefined {
     return this.#map.get(key);
   }
 
-  /** True if `key` is there. */
   has(key: K): boolean {
     return this.#map.has(key);
   }
 
-  /** Binds `key` to `value`. */
   set(key: K, value: V): void {
     this.#map.set(key, value);
   }
 
-  /** Removes `key`; false if it was not there. */
+  /** Returns false if the key was absent. */
   delete(key: K): boolean {
     return this.#map.delete(key);
   }
 
-  /** The present content, immutable: safe to iterate while this map is changed. O(1). */
+  /** Returns an immutable view in O(1), which is safe to iterate while this map is modified. */
   view(): PersistentMap<K, V> {
     return this.#map.freeze();
   }
 
-  /** For the timeline. */
+  /** Called only by `Timeline`. */
   save(): unknown {
     return this.#map.freeze();
   }
 
-  /** For the timeline. */
+  /** Called only by `Timeline`. */
   load(state: unknown): void {
     this.#map.restore(state as PersistentMap<K, V>);
   }
 }
 
-/** A mutable cell within a `Timeline`. */
+/** A mutable value that is versioned by a `Timeline`. */
 export class TimelineValue<T> implements TimelinePart {
   #value: T;
 
@@ -182,22 +173,20 @@ export class TimelineValue<T> implements TimelinePart {
     this.#value = initial;
   }
 
-  /** The present value. */
   get value(): T {
     return this.#value;
   }
 
-  /** Replaces the value. */
   set value(value: T) {
     this.#value = value;
   }
 
-  /** For the timeline. */
+  /** Called only by `Timeline`. */
   save(): unknown {
     return this.#value;
   }
 
-  /** For the timeline. */
+  /** Called only by `Timeline`. */
   load(state: unknown): void {
     this.#value = state as T;
   }

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { Random } from './random.ts';
 import { Timer, TimerWheel } from './timer-wheel.ts';
 
-/** A clock that stands until it is told to run to a time. */
+/** A clock that advances only in `runTo`. */
 class ManualClock {
   nowMs = 1000.25;
   #scheduled: { deadlineMs: number; callback: () => void }[] = [];

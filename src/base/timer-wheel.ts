@@ -1,12 +1,13 @@
 /**
- * Many deadlines over one clock timer: a hierarchical timing wheel (Varghese and Lauck, 1987) with intrusive
- * entries, so that setting and cancelling a deadline allocates nothing and costs a few nanoseconds.
+ * A hierarchical timing wheel (Varghese and Lauck, 1987) that multiplexes many deadlines onto one clock
+ * timer. Entries are intrusive, so scheduling and canceling do not allocate and take a few nanoseconds.
  *
- * Time is cut into ticks of 1 ms. Level `L` has 64 slots of `64^L` ticks each; five levels reach 12 days, and
- * what lies further waits in the last slot and is placed again when that comes up. Invariant: every timer
- * whose tick is at or below `#current` has fired; a timer of level L lies 1 to 64 slots of that level ahead
- * of `#current`, so each slot holds timers of one revolution only. A slot of a higher level is emptied into
- * lower ones just before its first tick.
+ * A tick is 1 ms. Level `L` has 64 slots of `64^L` ticks each, so five levels cover 12 days. A later deadline
+ * is parked in the farthest slot and reinserted when that slot expires. A higher-level slot cascades into the
+ * lower levels just before its first tick.
+ *
+ * Invariants: every timer whose tick is at or below `#current` has fired. Every timer is 1 to 64 slots of its
+ * level ahead of `#current`, so a slot never mixes timers from different revolutions.
  */
 
 const SLOT_BITS = 6;
@@ -14,7 +15,7 @@ const SLOTS = 1 << SLOT_BITS;
 const LEVELS = 5;
 const MAX_DELTA_TICKS = 2 ** (SLOT_BITS * LEVELS);
 
-/** The part of the clock port that the wheel uses. */
+/** The subset of `Clock` that the wheel uses. */
 export interface WheelClock {
   monotonicMs(): number;
   schedule(deadlineMs: number, callback: () => void): object;
@@ -22,31 +23,28 @@ export interface WheelClock {
 }
 
 /**
- * One deadline. Extend it with what has to be known when it passes; one object may be scheduled again and
- * again, but in one wheel at a time.
+ * A timer entry. Subclasses add the state they need on expiry. An instance can be rescheduled any number of
+ * times, but belongs to only one wheel at a time.
  */
 export abstract class Timer {
-  /** Neighbours in the slot's list; the wheel's. */
+  /** Links in the slot's list. Managed by the wheel. */
   nextTimer: Timer | null = null;
   previousTimer: Timer | null = null;
-  /** `level * 64 + index`, -1 while not scheduled; the wheel's. */
+  /** `level * 64 + index`, or -1 if not scheduled. Managed by the wheel. */
   slot = -1;
-  /** First tick at which it may fire; the wheel's. */
+  /** The earliest tick at which the timer may fire. Managed by the wheel. */
   tick = 0;
 
-  /** True from `schedule` until it fires or is cancelled. */
+  /** True from `schedule` until the timer fires or is canceled. */
   get scheduled(): boolean {
     return this.slot >= 0;
   }
 
-  /**
-   * Called once when the deadline has passed, never before it; it is no longer scheduled then. Must not
-   * throw.
-   */
+  /** Called once, no earlier than the deadline, after the timer has been unscheduled. Must not throw. */
   abstract onDeadline(): void;
 }
 
-/** A timer that calls a function: for the few long-lived ones. */
+/** A timer that invokes a callback. Intended for a small number of long-lived timers. */
 export class CallbackTimer extends Timer {
   readonly #callback: () => void;
 
@@ -60,12 +58,12 @@ export class CallbackTimer extends Timer {
   }
 }
 
-/** The wheel. All calls back come from the clock's callback, never from inside `schedule`. */
+/** Timers always fire from the clock's callback, never synchronously from `schedule`. */
 export class TimerWheel {
   readonly #clock: WheelClock;
   readonly #heads: (Timer | null)[] = emptySlots();
   readonly #tails: (Timer | null)[] = emptySlots();
-  /** Bit i of word `2 * level + (i >> 5)`: slot i of that level is not empty. */
+  /** Bitmap of non-empty slots. Slot `i` of a level is bit `i & 31` of word `2 * level + (i >> 5)`. */
   readonly #occupied = new Int32Array(LEVELS * 2);
   readonly #onClock = (): void => this.#fireDue();
   #current: number;
@@ -79,14 +77,14 @@ export class TimerWheel {
     this.#current = Math.floor(clock.monotonicMs());
   }
 
-  /** Timers scheduled now. */
+  /** The number of scheduled timers. */
   get size(): number {
     return this.#count;
   }
 
   /**
-   * Has `timer.onDeadline` called once the clock's `monotonicMs` has reached `deadlineMs`; a deadline in the
-   * past fires at the next occasion. A scheduled timer is moved.
+   * Schedules or reschedules `timer` for `deadlineMs` on the monotonic clock. A deadline in the past fires as
+   * soon as possible.
    */
   schedule(timer: Timer, deadlineMs: number): void {
     if (timer.slot >= 0) this.#unlink(timer);
@@ -97,20 +95,22 @@ export class TimerWheel {
     if (wakeTick < this.#armedTick && !this.#firing) this.#arm(wakeTick);
   }
 
-  /** Takes a timer out; nothing happens when it is not scheduled. */
+  /** Does nothing if the timer is not scheduled. */
   cancel(timer: Timer): void {
     if (timer.slot < 0) return;
     this.#unlink(timer);
     this.#count--;
   }
 
-  /** A wheel with nothing due has stood still: brings it to now, so that near deadlines are placed near. */
+  /**
+   * `#current` does not advance while the wheel is idle. Catch up so that near deadlines land in low levels.
+   */
   #catchUp(): void {
     const nowTick = Math.floor(this.#clock.monotonicMs());
     if (nowTick > this.#current && nowTick < this.#armedTick) this.#current = nowTick;
   }
 
-  /** Forgets all timers and lets go of the clock: nothing fires any more. Scheduling begins anew. */
+  /** Cancels all timers and the underlying clock timer. The wheel can be reused afterward. */
   close(): void {
     for (const head of this.#heads) {
       for (let timer = head; timer !== null; ) {
@@ -122,7 +122,7 @@ export class TimerWheel {
     this.#arm(Number.POSITIVE_INFINITY);
   }
 
-  /** Puts a timer into its slot and returns the tick at which the wheel has to look at that slot. */
+  /** Links a timer into its slot and returns the tick at which that slot must be processed. */
   #place(timer: Timer): number {
     const current = this.#current;
     const tick = Math.min(Math.max(timer.tick, current + 1), current + MAX_DELTA_TICKS);
@@ -184,8 +184,7 @@ export class TimerWheel {
 
   #fireSlot(slot: number, tick: number): void {
     this.#current = tick;
-    // What a callback schedules now goes to a later tick, at most one revolution ahead: bound the loop by the
-    // tick.
+    // A callback may add a timer to this slot for the next revolution, so the loop must check the tick.
     for (let timer = this.#heads[slot]; timer && timer.tick <= tick; timer = this.#heads[slot]) {
       this.cancel(timer);
       timer.onDeadline();
@@ -208,8 +207,8 @@ export class TimerWheel {
   readonly #found = { slot: -1, tick: 0 };
 
   /**
-   * The occupied slot that comes up first and its first tick (infinity when there is none); of several, the
-   * highest level.
+   * Returns the next occupied slot and its first tick (infinity if the wheel is empty). Higher levels win
+   * ties.
    */
   #nextSlot(): { slot: number; tick: number } {
     const found = this.#found;
@@ -231,7 +230,7 @@ export class TimerWheel {
     return found;
   }
 
-  /** Slots from `index` (exclusive) to the next occupied one, 1..64; 0 when the level is empty. */
+  /** Returns the distance (1..64) from `index` to the next occupied slot, or 0 if the level is empty. */
   #distance(level: number, index: number): number {
     const low = this.#occupied[level * 2] as number;
     const high = this.#occupied[level * 2 + 1] as number;
@@ -249,7 +248,7 @@ export class TimerWheel {
   }
 }
 
-/** Index of the first set bit at or above `from` in a 64-bit set; 64 when there is none. */
+/** Returns the index of the first set bit at or above `from` in a 64-bit bitmap, or 64 if there is none. */
 function nextBit(low: number, high: number, from: number): number {
   if (from < 32) {
     const bits = low & (-1 << from);

@@ -2,39 +2,38 @@ import { AssertionFailure } from './assert.ts';
 import type { Random } from './random.ts';
 
 /**
- * Kafka's uuids (topic ids, directory ids, incarnation ids): 16 bytes on the wire, and in the program their
- * text form, URL-safe base64 without padding, 22 characters. Source: `common/Uuid.java`.
+ * Kafka UUIDs, used as topic, directory and incarnation IDs. They are 16 bytes on the wire. In memory they
+ * are 22-character strings in unpadded URL-safe base64. Source: `common/Uuid.java`.
  */
 
-/** A uuid in Kafka's text form. */
+/** A UUID in Kafka's string form. */
 export type Uuid = string;
 
-/** The unset uuid: 16 zero bytes. */
+/** The all-zero UUID, which means unset. */
 export const ZERO_UUID: Uuid = 'AAAAAAAAAAAAAAAAAAAAAA';
-/** The topic id of `__cluster_metadata`. */
+/** The topic ID of `__cluster_metadata`. */
 export const METADATA_TOPIC_ID: Uuid = 'AAAAAAAAAAAAAAAAAAAAAQ';
 
-/** Ids of directories with numbers below this one have special meanings, such as "lost" (KIP-858). */
+/** Directory IDs below this value are reserved for special meanings such as "lost" (KIP-858). */
 const RESERVED_DIRECTORY_IDS = 100;
 
-/** Bytes of a uuid on the wire. */
 export const UUID_BYTES = 16;
 const TEXT_LENGTH = 22;
 
 const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
-/** Value of a character of the alphabet, 0xff for all others; index is the char code below 128. */
+/** Maps an ASCII code to its base64 digit value, or to 0xff if it is not in the alphabet. */
 const DIGITS = new Uint8Array(128).fill(0xff);
 for (let i = 0; i < 64; i++) DIGITS[ALPHABET.charCodeAt(i)] = i;
 
 /**
- * The texts of uuids seen lately, direct-mapped by their bits: the same few topic ids come with every
- * request, and a hit saves both the conversion and the string.
+ * Size of a direct-mapped cache of recently decoded UUIDs. The same few topic IDs appear in every request,
+ * and a hit avoids both the conversion and the string allocation.
  */
 const CACHE_SLOTS = 1024;
 const cacheWords = new Int32Array(CACHE_SLOTS * 4);
 const cacheTexts: Uuid[] = Array.from({ length: CACHE_SLOTS }, () => ZERO_UUID);
 
-/** The text form of the 16 bytes at `position`; the caller has checked that they are there. */
+/** Decodes the UUID at `position`. The caller must ensure that 16 bytes are available. */
 export function uuidFromBytes(buffer: Buffer, position: number): Uuid {
   const a = word(buffer, position);
   const b = word(buffer, position + 4);
@@ -75,8 +74,8 @@ function slotOf(a: number, b: number, c: number, d: number): number {
 }
 
 /**
- * Writes the 16 bytes of `text` at `position`; returns the position after them.
- * @throws AssertionFailure when `text` is not a uuid: texts from users go through `isValidUuid` first.
+ * Writes the UUID at `position` and returns the position after it.
+ * @throws AssertionFailure if `text` is not a UUID; validate user input with `isValidUuid` first
  */
 export function writeUuid(buffer: Buffer, position: number, text: Uuid): number {
   if (text.length !== TEXT_LENGTH) throw notUuid(text);
@@ -110,16 +109,13 @@ function digit(text: string, index: number): number {
   return code < 128 ? (DIGITS[code] as number) : 0xff;
 }
 
-/**
- * True if `text` is a uuid in Kafka's text form: 22 characters of the alphabet, the last with no stray bits.
- */
+/** Whether `text` is a UUID in Kafka's string form: 22 base64url characters with zero padding bits. */
 export function isValidUuid(text: string): boolean {
   if (text.length !== TEXT_LENGTH) return false;
   for (let i = 0; i < TEXT_LENGTH; i++) if (digit(text, i) > 63) return false;
   return (digit(text, TEXT_LENGTH - 1) & 0x0f) === 0;
 }
 
-/** True for a uuid that no directory can have. */
 export function isReservedDirectoryId(text: Uuid): boolean {
   const bytes = Buffer.from(text, 'base64url');
   return (
@@ -129,9 +125,8 @@ export function isReservedDirectoryId(text: Uuid): boolean {
 }
 
 /**
- * A random (version 4) uuid as Kafka makes them: its text never starts with `-`, which would read as an
- * option on a command line. The reserved values (high half zero) cannot come out, because the version bits
- * lie in that half.
+ * Generates a version 4 UUID. As in Kafka, the string never starts with `-`, which would be parsed as a
+ * command-line option. The version bits rule out the reserved values, whose high half is zero.
  */
 export function randomUuid(random: Random): Uuid {
   for (;;) {

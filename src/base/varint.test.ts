@@ -23,7 +23,7 @@ const vectors = readVectors<{ varlong?: string; hex: string; unsignedVarintHex?:
   'hashes.jsonl',
 ).filter((vector) => vector.varlong !== undefined);
 
-/** The bytes that `write` writes, which begin at 3 in a larger buffer. */
+/** Calls `write` at position 3 of a larger buffer and returns the written bytes as hex. */
 function written(write: (buffer: Buffer, position: number) => number): string {
   const buffer = Buffer.alloc(20);
   const end = write(buffer, 3);

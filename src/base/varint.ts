@@ -1,28 +1,23 @@
 /**
- * Kafka's variable-length integers: 7 bits a byte, low group first, high bit set on all but the last byte.
- * Unsigned varints carry lengths and tags of flexible messages; zigzag varints and varlongs are in record
- * batches.
+ * Kafka's variable-length integers: 7 bits per byte, least significant group first, with the high bit set on
+ * every byte but the last. Flexible messages use unsigned varints for lengths and tags; record batches use
+ * zigzag varints and varlongs.
  *
- * Readers return the value and leave the position after it in `varintEnd()`; they never allocate. A value
- * that runs past `end` or has too many bytes gives NaN, so that each caller can raise its own kind of error.
+ * To avoid allocation, readers return only the value and expose the end position through `varintEnd()`. They
+ * return NaN for a truncated or overlong encoding, so that each caller can raise its own error.
  */
 
-/** Most bytes a varint of 32 bits takes. */
 export const MAX_VARINT_BYTES = 5;
-/** Most bytes a varlong of 64 bits takes. */
 export const MAX_VARLONG_BYTES = 10;
 
 let endPosition = 0;
 
-/** The position after the last byte of the number read last; undefined in meaning after a NaN. */
+/** Returns the position just after the last value read. Not meaningful after a failed read. */
 export function varintEnd(): number {
   return endPosition;
 }
 
-/**
- * Reads an unsigned varint of up to 32 bits at `position`; 0..2^32-1, or NaN when it is cut short or longer
- * than 5 bytes.
- */
+/** Reads an unsigned 32-bit varint. Returns NaN if it is truncated or longer than 5 bytes. */
 export function readUnsignedVarint(buffer: Uint8Array, position: number, end: number): number {
   let value = 0;
   for (let shift = 0; shift < 35; shift += 7) {
@@ -37,15 +32,15 @@ export function readUnsignedVarint(buffer: Uint8Array, position: number, end: nu
   return Number.NaN;
 }
 
-/** Reads a zigzag varint: an int32, or NaN when it is cut short or too long. */
+/** Reads a zigzag-encoded int32. Returns NaN if it is truncated or too long. */
 export function readVarint(buffer: Uint8Array, position: number, end: number): number {
   const raw = readUnsignedVarint(buffer, position, end);
   return Number.isNaN(raw) ? raw : (raw >>> 1) ^ -(raw & 1);
 }
 
 /**
- * Reads a zigzag varlong as a number: NaN when it is cut short or too long, or when the value is not a safe
- * integer (`readVarlongWide` reads those).
+ * Reads a zigzag varlong as a number. Returns NaN if it is truncated, too long, or not a safe integer; use
+ * `readVarlongWide` for the full range.
  */
 export function readVarlong(buffer: Uint8Array, position: number, end: number): number {
   let low = 0;
@@ -65,7 +60,7 @@ export function readVarlong(buffer: Uint8Array, position: number, end: number): 
   return Number.NaN;
 }
 
-/** Undoes the zigzag of `high * 2^28 + low` (56 bits); NaN when the result is not a safe integer. */
+/** Zigzag-decodes the 56-bit value `high * 2^28 + low`. Returns NaN if the result is not a safe integer. */
 function unzigzag(high: number, low: number): number {
   const negative = (low & 1) === 1;
   const magnitude = high * 0x8000000 + (low - (low & 1)) / 2;
@@ -73,7 +68,7 @@ function unzigzag(high: number, low: number): number {
   return Number.isSafeInteger(value) ? value : Number.NaN;
 }
 
-/** Reads a zigzag varlong of the full 64 bits, or null when it is cut short or longer than 10 bytes. */
+/** Reads a full 64-bit zigzag varlong. Returns null if it is truncated or longer than 10 bytes. */
 export function readVarlongWide(buffer: Uint8Array, position: number, end: number): bigint | null {
   let raw = 0n;
   for (let shift = 0n; shift < 70n; shift += 7n) {
@@ -89,7 +84,7 @@ export function readVarlongWide(buffer: Uint8Array, position: number, end: numbe
   return null;
 }
 
-/** Bytes that `writeUnsignedVarint` takes for `value` (0..2^32-1). */
+/** Returns the encoded size in bytes of a uint32. */
 export function unsignedVarintSize(value: number): number {
   if (value < 0x80) return 1;
   if (value < 0x4000) return 2;
@@ -97,12 +92,12 @@ export function unsignedVarintSize(value: number): number {
   return value < 0x10000000 ? 4 : 5;
 }
 
-/** Bytes that `writeVarint` takes for an int32. */
+/** Returns the encoded size in bytes of an int32. */
 export function varintSize(value: number): number {
   return unsignedVarintSize(((value << 1) ^ (value >> 31)) >>> 0);
 }
 
-/** Bytes that `writeVarlong` takes for a safe integer. */
+/** Returns the encoded size in bytes of a safe integer. */
 export function varlongSize(value: number): number {
   let groups = value < 0 ? -(value + 1) : value;
   let size = 1;
@@ -110,7 +105,7 @@ export function varlongSize(value: number): number {
   return size;
 }
 
-/** Writes `value` (0..2^32-1); returns the position after it. The caller has made room. */
+/** Writes a uint32 and returns the position after it. The caller must ensure that the buffer has space. */
 export function writeUnsignedVarint(buffer: Uint8Array, position: number, value: number): number {
   while (value > 0x7f) {
     buffer[position++] = (value & 0x7f) | 0x80;
@@ -120,16 +115,16 @@ export function writeUnsignedVarint(buffer: Uint8Array, position: number, value:
   return position;
 }
 
-/** Writes an int32 in zigzag; returns the position after it. */
+/** Writes a zigzag-encoded int32 and returns the position after it. */
 export function writeVarint(buffer: Uint8Array, position: number, value: number): number {
   return writeUnsignedVarint(buffer, position, ((value << 1) ^ (value >> 31)) >>> 0);
 }
 
-/** Writes a safe integer in zigzag; returns the position after it. */
+/** Writes a zigzag-encoded safe integer and returns the position after it. */
 export function writeVarlong(buffer: Uint8Array, position: number, value: number): number {
   const negative = value < 0;
   const magnitude = negative ? -(value + 1) : value;
-  // The first group holds the sign and six bits, so that no intermediate value leaves the safe integers.
+  // Encode the sign and the low six bits separately, so that every intermediate value is a safe integer.
   let rest = Math.floor(magnitude / 64);
   const first = (magnitude % 64) * 2 + (negative ? 1 : 0);
   buffer[position++] = rest > 0 ? first | 0x80 : first;
@@ -141,7 +136,7 @@ export function writeVarlong(buffer: Uint8Array, position: number, value: number
   return position;
 }
 
-/** Writes any int64 in zigzag; returns the position after it. */
+/** Writes a zigzag-encoded int64 and returns the position after it. */
 export function writeVarlongWide(buffer: Uint8Array, position: number, value: bigint): number {
   let raw = BigInt.asUintN(64, (value << 1n) ^ (value >> 63n));
   while (raw > 0x7fn) {

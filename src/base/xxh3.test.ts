@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { xxh3 } from './xxh3.ts';
 
-/** Hashes of `length` bytes `(31 i + 7) mod 256`, by the hash4j that Apache Kafka uses. */
+/** Hashes of `length` bytes of `(31 i + 7) mod 256`, computed with hash4j, the library Apache Kafka uses. */
 const VECTORS: readonly (readonly [length: number, hash: bigint])[] = [
   [0, 3244421341483603138n],
   [1, 5502495245947142431n],

@@ -1,8 +1,8 @@
 import { assert } from './assert.ts';
 
 /**
- * XXH3, 64 bits, seed 0, with the default secret. Source: `doc/xxhash_spec.md` of xxHash. For keys and
- * fingerprints off the hot path: it reckons in `BigInt`, a few nanoseconds a byte where the input is long.
+ * 64-bit XXH3 with seed 0 and the default secret, following `doc/xxhash_spec.md` in xxHash. It uses `BigInt`
+ * arithmetic and takes a few nanoseconds per byte on long inputs, so keep it off the hot path.
  */
 
 const SECRET = Buffer.from(
@@ -32,7 +32,7 @@ const STRIPE_BYTES = 64;
 const STRIPES_A_BLOCK = (SECRET_BYTES - STRIPE_BYTES) / 8;
 const BLOCK_BYTES = STRIPE_BYTES * STRIPES_A_BLOCK;
 
-/** The hash of `input`, 0 to 2^64 - 1. */
+/** Returns the hash as an unsigned 64-bit integer. */
 export function xxh3(input: Buffer): bigint {
   const { length } = input;
   if (length <= 16) return upTo16(input);
@@ -115,7 +115,9 @@ function long(input: Buffer): bigint {
   return avalanche(sum & MASK_64);
 }
 
-/** The loop that long inputs spend their time in: views and `asUintN` are what V8 makes machine words of. */
+/**
+ * The inner loop for long inputs. `DataView` and `asUintN` let V8 compile it to 64-bit machine arithmetic.
+ */
 function accumulate(
   lanes: BigUint64Array<ArrayBuffer>,
   input: DataView,
@@ -150,7 +152,7 @@ function mixed(input: Buffer, position: number, secretPosition: number): bigint 
   );
 }
 
-/** Both halves of the 128-bit product, xored. */
+/** Returns the XOR of the high and low halves of the 128-bit product. */
 function folded(a: bigint, b: bigint): bigint {
   const product = a * b;
   return (product & MASK_64) ^ (product >> 64n);
