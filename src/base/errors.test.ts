@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode, errorName, invalidatesMetadata, isRetriable } from './errors.ts';
 
-test('codes run from -1 to 133 without a gap and have their names', () => {
+test('error codes are contiguous from -1 to 133 and map to their names', () => {
   const codes = Object.values(ErrorCode);
   assert.deepEqual(
     codes,
@@ -13,7 +13,7 @@ test('codes run from -1 to 133 without a gap and have their names', () => {
   assert.equal(errorName(999), 'UNKNOWN(999)');
 });
 
-test('retriable codes are told apart, and those that need new metadata are among them', () => {
+test('errors that invalidate metadata are a subset of the retriable errors', () => {
   const codes = Object.values(ErrorCode);
   assert.equal(codes.filter(isRetriable).length, 32);
   assert.equal(codes.filter(invalidatesMetadata).length, 13);

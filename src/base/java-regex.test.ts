@@ -23,7 +23,7 @@ const CASES = [
   [String.raw`\A\x41\u0042\0103\z`, 'ABC', 'AABCz'],
 ] as const;
 
-test('a translated pattern matches what Java matches, in both engines', () => {
+test('translated patterns match the same strings as in Java, in both engines', () => {
   for (const [pattern, good, bad] of CASES) {
     const { re2 } = translateJavaRegex(pattern);
     const whole = wholeMatchRegExp(pattern);
@@ -33,11 +33,11 @@ test('a translated pattern matches what Java matches, in both engines', () => {
   }
 });
 
-test('the usual mapping rules run in linear time', () => {
+test('typical principal mapping rules translate to RE2, which runs in linear time', () => {
   assert.notEqual(translateJavaRegex(String.raw`(?i)^CN=(?<n>[^,]+?),OU=\p{Alnum}*.*$`).re2, null);
 });
 
-test('what is invalid or has no exact translation is rejected', () => {
+test('invalid and untranslatable patterns are rejected', () => {
   for (const pattern of [
     '(',
     ')',

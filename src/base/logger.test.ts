@@ -18,7 +18,7 @@ function capture(options: Partial<LoggerOptions> = {}) {
   return { lines, logger };
 }
 
-test('a human line has time, level, message and key=value, quoting what is not one word', () => {
+test('the human format prints time, level, message and key=value pairs, quoting values where needed', () => {
   const { lines, logger } = capture();
   logger.info('Listening', {
     address: '127.0.0.1:9092',
@@ -35,7 +35,7 @@ test('a human line has time, level, message and key=value, quoting what is not o
   ]);
 });
 
-test('a JSON line keeps numbers and booleans and its own names', () => {
+test('the JSON format preserves numbers and booleans and protects reserved keys', () => {
   const { lines, logger } = capture({ format: 'json' });
   logger.error('Failed', {
     level: 'mine',
@@ -58,7 +58,7 @@ test('a JSON line keeps numbers and booleans and its own names', () => {
   });
 });
 
-test('lines below the level are dropped and a null logger says nothing', () => {
+test('messages below the configured level are dropped and the null logger writes nothing', () => {
   const { lines, logger } = capture({ level: 'warn' });
   logger.debug('a');
   logger.info('b');
@@ -68,13 +68,13 @@ test('lines below the level are dropped and a null logger says nothing', () => {
   assert.equal(lines.length, 1);
 });
 
-test('a child adds its fields and a field of the line wins', () => {
+test('a child logger adds its fields, and per-call fields take precedence', () => {
   const { lines, logger } = capture();
   logger.child({ topic: 't', partition: 0 }).child({ partition: 1 }).info('Rolled', { topic: 'u' });
   assert.deepEqual(lines, ['2026-01-02T03:04:05.678Z INFO  Rolled topic=u partition=1']);
 });
 
-test('what a client sends cannot break the line, drive the terminal or hide itself', () => {
+test('control and format characters in client input are escaped', () => {
   const { lines, logger } = capture();
   const hostile = 'a\nINFO fake\r\x1b[2J\u0085\u2028\u202e\u200b\ud800 é 😀 \t';
   logger.info('Client\nsaid', { hostile });
@@ -83,7 +83,7 @@ test('what a client sends cannot break the line, drive the terminal or hide itse
   ]);
 });
 
-test('every text gives one line of bounded length in both forms', () => {
+test('any input produces a single line of bounded length in both formats', () => {
   fc.assert(
     fc.property(
       fc.string({ unit: codePoint, maxLength: 3000 }),
@@ -103,7 +103,7 @@ test('every text gives one line of bounded length in both forms', () => {
   );
 });
 
-test('a long value is cut and tells how much is missing, and fields are bounded in number', () => {
+test('long values are truncated with a count of dropped characters, and the number of fields is limited', () => {
   const { lines, logger } = capture();
   const many = Object.fromEntries(Array.from({ length: 100 }, (_, i) => [`f${i}`, i]));
   logger.info('Long', { value: 'x'.repeat(MAX_FIELD_LENGTH + 7) });
@@ -112,7 +112,7 @@ test('a long value is cut and tells how much is missing, and fields are bounded 
   assert.equal(lines[1]?.split(' f').length, MAX_FIELDS + 1);
 });
 
-test('an operating error is told by its message and causes, a bug with its stack', () => {
+test('operational errors are logged with their causes, and unexpected errors with a stack trace', () => {
   const { lines, logger } = capture({ format: 'json' });
   const cause = Object.assign(new Error('open /x: EACCES'), { code: 'EACCES' });
   logger.error('Failed', { error: new BrokerError('DIRECTORY', 'Cannot write', { cause }) });
@@ -124,14 +124,14 @@ test('an operating error is told by its message and causes, a bug with its stack
   assert.match(bug?.['errorStack'] ?? '', /^at .*logger\.test\.ts/);
 });
 
-test('a cause that the message repeats is told once', () => {
+test('a cause already included in the message is not repeated', () => {
   const { lines, logger } = capture();
   const cause = Object.assign(new Error('open /x: EACCES'), { code: 'EACCES' });
   logger.warn('Failed', { error: new BrokerError('D', 'Cannot use /x: open /x: EACCES', { cause }) });
   assert.ok(lines[0]?.endsWith('error="Cannot use /x: open /x: EACCES"'));
 });
 
-test('values that cannot be written as JSON, buffers and far clocks do not throw', () => {
+test('circular values, buffers and out-of-range timestamps are logged without throwing', () => {
   const { lines, logger } = capture({ wallMs: () => 9e15 });
   const cycle: { self?: unknown } = {};
   cycle.self = cycle;
@@ -141,7 +141,7 @@ test('values that cannot be written as JSON, buffers and far clocks do not throw
   ]);
 });
 
-test('colours stand around words only and only when asked for', () => {
+test('the color option wraps the time, level and field names in ANSI codes', () => {
   const { lines, logger } = capture({ colour: true });
   logger.error('No', { a: 1 });
   assert.equal(lines[0], '\x1b[2m2026-01-02T03:04:05.678Z\x1b[0m \x1b[31mERROR\x1b[0m No \x1b[2ma=\x1b[0m1');

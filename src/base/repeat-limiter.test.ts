@@ -16,7 +16,7 @@ function setup(maxMessages?: number) {
   return { lines, limiter, logger: limiter.logger, advance: (ms: number) => (nowMs += ms) };
 }
 
-test('only the first lines of a message pass in an interval, and the rest is told as a number afterwards', () => {
+test('lines beyond the per-interval limit are suppressed and their count is reported afterward', () => {
   const { lines, logger, advance } = setup();
   for (let i = 0; i < 1000; i++) logger.warn('Bad frame', { i });
   logger.warn('Other');
@@ -31,7 +31,7 @@ test('only the first lines of a message pass in an interval, and the rest is tol
   ]);
 });
 
-test('children share the count, levels do not', () => {
+test('child loggers share a counter, but each level is counted separately', () => {
   const { lines, logger } = setup();
   logger.child({ a: 1 }).warn('Same');
   logger.child({ a: 2 }).warn('Same');
@@ -40,7 +40,7 @@ test('children share the count, levels do not', () => {
   assert.deepEqual(lines, ['WARN  Same a=1', 'WARN  Same a=2', 'ERROR Same']);
 });
 
-test('flush tells what is held back, once', () => {
+test('flush reports the suppressed count exactly once', () => {
   const { lines, limiter } = setup();
   for (let i = 0; i < 5; i++) limiter.logger.info('Same');
   limiter.flush();
@@ -50,7 +50,7 @@ test('flush tells what is held back, once', () => {
   ]);
 });
 
-test('the number of messages that are counted is bounded', () => {
+test('the number of tracked messages is bounded', () => {
   const { lines, logger } = setup(2);
   for (let i = 0; i < 3; i++) logger.info('A');
   logger.info('B');

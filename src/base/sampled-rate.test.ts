@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { Random } from './random.ts';
 import { SampledRate, SteadyRate } from './sampled-rate.ts';
 
-test('a burst may use up all samples, and what comes beyond it waits until the rate is kept', () => {
+test('a burst may use the quota of the entire window, and any excess is delayed', () => {
   const rate = new SampledRate(11, 1000);
   let nowMs = 5000;
   // Ten full samples at 10 per second.
@@ -15,7 +15,7 @@ test('a burst may use up all samples, and what comes beyond it waits until the r
   assert.equal(rate.delayMs(10, nowMs), 0);
 });
 
-test('samples are forgotten when they are older than all of them together', () => {
+test('samples expire when they leave the window', () => {
   const rate = new SampledRate(3, 1000);
   rate.record(30, 0);
   assert.ok(rate.delayMs(1, 2999) > 0);
@@ -24,18 +24,18 @@ test('samples are forgotten when they are older than all of them together', () =
   assert.equal(rate.delayMs(1, 3000), 0);
 });
 
-test('a steady rate is the sum of the samples over the time since the oldest began', () => {
+test('a steady rate is the sum of the samples divided by the age of the oldest sample', () => {
   const rate = new SteadyRate(11, 1000);
   assert.equal(rate.perSecond(0), 0);
   rate.record(3000, 500);
-  assert.equal(rate.perSecond(500), 3000, 'at least one sample long');
+  assert.equal(rate.perSecond(500), 3000, 'the elapsed time is at least one sample');
   rate.record(1000, 1400);
   assert.equal(rate.perSecond(2500), 2000);
   rate.record(4000, 4500);
   assert.equal(rate.perSecond(4500), 2000);
 });
 
-test('samples that are older than the window do not count', () => {
+test('a steady rate ignores samples older than the window', () => {
   const rate = new SteadyRate(11, 1000);
   rate.record(50_000, 0);
   rate.record(1000, 5000);
@@ -44,20 +44,20 @@ test('samples that are older than the window do not count', () => {
   assert.equal(rate.perSecond(16_000), 0);
 });
 
-test('the time until a steady rate is within a bound is known, and holds', () => {
+test('delayMs returns the time until a steady rate is within the limit', () => {
   const rate = new SteadyRate(11, 1000);
   assert.equal(rate.delayMs(1000, 0), 0);
   rate.record(1000, 0);
-  assert.equal(rate.delayMs(1000, 0), 0, 'the bound itself is allowed');
+  assert.equal(rate.delayMs(1000, 0), 0, 'a rate equal to the limit is allowed');
   rate.record(4000, 10);
   assert.equal(rate.delayMs(1000, 10), 4990);
   rate.record(1e6, 4000);
-  assert.equal(rate.delayMs(1000, 4000), 11_000, 'until it is forgotten');
+  assert.equal(rate.delayMs(1000, 4000), 11_000, 'the delay ends when the sample expires');
   assert.equal(rate.delayMs(0, 4000), 11_000);
   assert.equal(rate.delayMs(Number.POSITIVE_INFINITY, 4000), 0);
 });
 
-test('whatever has happened, the rate is above the bound until that time and not after it', () => {
+test('for random input, the rate exceeds the limit during the delay and is within it afterward', () => {
   for (let seed = 1; seed <= 300; seed++) {
     const random = new Random(seed);
     const sampleMs = 1 + random.below(2000);
@@ -70,9 +70,10 @@ test('whatever has happened, the rate is above the bound until that time and not
       const waitMs = rate.delayMs(bound, nowMs);
       assert.equal(waitMs === 0, rate.perSecond(nowMs) <= bound * (1 + 1e-9), `seed ${seed}`);
       if (waitMs === 0 || random.below(3) > 0) continue;
-      if (waitMs > 2) assert.ok(rate.perSecond(nowMs + waitMs - 1) > bound, `seed ${seed}: it was too long`);
+      if (waitMs > 2)
+        assert.ok(rate.perSecond(nowMs + waitMs - 1) > bound, `seed ${seed}: the delay was too long`);
       nowMs += Math.ceil(waitMs);
-      assert.ok(rate.perSecond(nowMs) <= bound * (1 + 1e-9), `seed ${seed}: it was too short`);
+      assert.ok(rate.perSecond(nowMs) <= bound * (1 + 1e-9), `seed ${seed}: the delay was too short`);
     }
   }
 });

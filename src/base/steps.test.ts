@@ -16,7 +16,7 @@ function* count(to: number, seen: number[]): Steps<string> {
   return 'done';
 }
 
-test('work goes on by itself and gives its value, with turns for others between', () => {
+test('runSteps runs to completion and yields to the event loop in between', () => {
   const clock = new VirtualClock();
   const seen: number[] = [];
   const others: number[] = [];
@@ -33,7 +33,7 @@ test('work goes on by itself and gives its value, with turns for others between'
   assert.ok((others[0] ?? 1000) < 1000);
 });
 
-test('work stops for the turn when its time is used up', () => {
+test('runSteps yields when its time slice is used up', () => {
   const clock = new VirtualClock();
   let nowMs = 0;
   clock.monotonicMs = () => nowMs;
@@ -50,7 +50,7 @@ test('work stops for the turn when its time is used up', () => {
   assert.equal(steps, 3);
 });
 
-test('waits that are answered at once neither recurse nor lose their place', () => {
+test('waits that complete synchronously resume correctly without recursion', () => {
   const clock = new VirtualClock();
   const disk = new VirtualDisk({ clock });
   let errors = 0;
@@ -70,7 +70,7 @@ test('waits that are answered at once neither recurse nor lose their place', () 
   assert.equal(result, 10_000);
 });
 
-test('what the work throws is handed over', () => {
+test('an error thrown by the steps is passed to the callback', () => {
   const failure = new Error('broken');
   // oxlint-disable-next-line require-yield -- it throws before it could
   function* work(): Steps<void> {
@@ -83,7 +83,7 @@ test('what the work throws is handed over', () => {
   assert.equal(thrown, failure);
 });
 
-test('a small file ends up with the last content, however often it was saved, and waiters wait for theirs', () => {
+test('SmallFileWriter persists the latest content and calls each waiter only after its content is saved', () => {
   for (let seed = 0; seed < 50; seed++) {
     const random = new Random(seed);
     const clock = new VirtualClock();

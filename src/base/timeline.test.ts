@@ -26,10 +26,10 @@ function sorted<V>(pairs: Iterable<[Key, V]>): [Key, V][] {
 }
 
 for (const [name, hash] of [
-  ['the real hash', hashKey],
-  ['a hash that collides', CROWDED],
+  ['the default hash', hashKey],
+  ['a colliding hash', CROWDED],
 ] as const) {
-  test(`a persistent map behaves as a Map and never changes an older version, with ${name}`, () => {
+  test(`a persistent map behaves like a Map and never modifies older versions, with ${name}`, () => {
     fc.assert(
       fc.property(changes, (steps) => {
         const model = new Map<Key, number>();
@@ -57,7 +57,7 @@ for (const [name, hash] of [
     );
   });
 
-  test(`the order of a map depends on its keys only, not on its history, with ${name}`, () => {
+  test(`iteration order depends only on the keys, not on the update history, with ${name}`, () => {
     fc.assert(
       fc.property(changes, (steps) => {
         let map = PersistentMap.empty<Key, number>(hash);
@@ -66,13 +66,13 @@ for (const [name, hash] of [
         for (const [key, value] of sorted(map)) fresh = fresh.set(key, value);
         assert.deepEqual([...map], [...fresh]);
         assert.deepEqual([...map.keys()], [...fresh.keys()]);
-        assert.deepEqual(map, fresh, 'the same content has the same shape');
+        assert.deepEqual(map, fresh, 'equal contents must have the same structure');
       }),
       { numRuns: 150 },
     );
   });
 
-  test(`a mutable map behaves as a Map while frozen copies of it stay as they were, with ${name}`, () => {
+  test(`a mutable map behaves like a Map and leaves its frozen copies unchanged, with ${name}`, () => {
     const step = fc.oneof(
       { weight: 6, arbitrary: fc.record({ kind: fc.constant('set' as const), key: keys, value: fc.nat(3) }) },
       { weight: 3, arbitrary: fc.record({ kind: fc.constant('delete' as const), key: keys }) },
@@ -108,7 +108,7 @@ for (const [name, hash] of [
   });
 }
 
-test('setting the value that is there, or deleting what is not, gives the same map back', () => {
+test('a no-op set or delete returns the same map', () => {
   const map = PersistentMap.of<Key, number>([
     ['a', 1],
     [2, 2],
@@ -122,17 +122,20 @@ test('setting the value that is there, or deleting what is not, gives the same m
   assert.equal(mutable.freeze(), map);
 });
 
-test('a change of a large map shares all but a few nodes with it', () => {
+test('updating a large map does not copy it', () => {
   let map = PersistentMap.empty<number, number>();
   for (let i = 0; i < 20_000; i++) map = map.set(i, i);
   const start = process.cpuUsage();
   for (let i = 0; i < 20_000; i++) map = map.set(i, i + 1);
   const usedMs = process.cpuUsage(start).user / 1000;
   assert.equal(map.get(19_999), 20_000);
-  assert.ok(usedMs < 2_000, `20,000 changes of 20,000 keys took ${usedMs} ms: they copy the map`);
+  assert.ok(
+    usedMs < 2_000,
+    `20,000 updates on 20,000 keys took ${usedMs} ms, which suggests that each one copies the map`,
+  );
 });
 
-test('a persistent set behaves as a Set', () => {
+test('a persistent set behaves like a Set', () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(keys, fc.boolean()), { maxLength: 60 }), (steps) => {
       const model = new Set<Key>();
@@ -150,7 +153,7 @@ test('a persistent set behaves as a Set', () => {
   );
 });
 
-test('a timeline rolls all its parts back to any snapshot that is still held', () => {
+test('a timeline can roll back to any retained snapshot', () => {
   const step = fc.oneof(
     { weight: 6, arbitrary: fc.record({ kind: fc.constant('set' as const), key: keys, value: fc.nat(9) }) },
     { weight: 2, arbitrary: fc.record({ kind: fc.constant('delete' as const), key: keys }) },
@@ -200,7 +203,7 @@ test('a timeline rolls all its parts back to any snapshot that is still held', (
   );
 });
 
-test('rolling back to a snapshot that was released or never taken is a bug', () => {
+test('an out-of-order snapshot and a rollback to a released snapshot both throw', () => {
   const timeline = new Timeline();
   timeline.snapshot(1);
   timeline.snapshot(5);

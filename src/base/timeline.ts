@@ -29,7 +29,10 @@ export class Timeline {
   /** Takes a snapshot at `position`, which must be greater than that of every retained snapshot. */
   snapshot(position: number): void {
     const newest = this.newestPosition;
-    assert(newest === null || position > newest, `snapshot ${position} is not above ${newest}`);
+    assert(
+      newest === null || position > newest,
+      `snapshot position ${position} must be greater than ${newest}`,
+    );
     this.#snapshots.push({ position, states: this.#parts.map((part) => part.save()) });
   }
 
@@ -43,7 +46,7 @@ export class Timeline {
       }
       this.#snapshots.pop();
     }
-    assert(false, `there is no snapshot ${position} to roll back to`);
+    assert(false, `no snapshot at position ${position} to roll back to`);
   }
 
   /** Releases all snapshots below `position`. */
@@ -107,7 +110,10 @@ export class Timeline {
   }
 
   #register<T extends TimelinePart>(part: T): T {
-    assert(this.#snapshots.length === 0, 'parts of a timeline are created before its first snapshot');
+    assert(
+      this.#snapshots.length === 0,
+      'timeline maps and values must be created before the first snapshot',
+    );
     this.#parts.push(part);
     return part;
   }

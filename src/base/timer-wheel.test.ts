@@ -61,7 +61,7 @@ class Probe extends Timer {
   }
 }
 
-test('a timer fires once, never before its deadline and at most a tick after it', () => {
+test('a timer fires once, no earlier than its deadline and at most one tick late', () => {
   const clock = new ManualClock();
   const wheel = new TimerWheel(clock);
   for (const delayMs of [0, 0.1, 1, 63, 64, 65, 4095, 4096, 4097, 262144, 262145, 20_000_000]) {
@@ -81,7 +81,7 @@ test('a timer fires once, never before its deadline and at most a tick after it'
   assert.equal(clock.pending, 0);
 });
 
-test('a deadline beyond the reach of the wheel is kept', () => {
+test('a deadline beyond the range of the wheel fires on time', () => {
   const clock = new ManualClock();
   const wheel = new TimerWheel(clock);
   const probe = new Probe(clock);
@@ -93,7 +93,7 @@ test('a deadline beyond the reach of the wheel is kept', () => {
   assert.equal(probe.fired, 1);
 });
 
-test('a cancelled timer does not fire, and its neighbours do', () => {
+test('canceling a timer does not affect other timers in the same slot', () => {
   const clock = new ManualClock();
   const wheel = new TimerWheel(clock);
   const probes = [0, 1, 2].map(() => new Probe(clock));
@@ -107,7 +107,7 @@ test('a cancelled timer does not fire, and its neighbours do', () => {
   );
 });
 
-test('a callback may cancel a timer of its own slot and schedule itself again', () => {
+test('a callback may cancel a timer in the same slot and reschedule itself', () => {
   const clock = new ManualClock();
   const wheel = new TimerWheel(clock);
   const victim = new Probe(clock);
@@ -124,7 +124,7 @@ test('a callback may cancel a timer of its own slot and schedule itself again', 
   assert.equal(wheel.size, 0);
 });
 
-test('an empty wheel leaves the clock alone', () => {
+test('an empty wheel does not keep waking up', () => {
   const clock = new ManualClock();
   const wheel = new TimerWheel(clock);
   const probe = new Probe(clock);
@@ -134,7 +134,7 @@ test('an empty wheel leaves the clock alone', () => {
   assert.ok(clock.wakes <= 1);
 });
 
-test('a wheel that is closed fires nothing and leaves no timer with the clock', () => {
+test('closing the wheel cancels all timers and the clock timer', () => {
   const clock = new ManualClock();
   const wheel = new TimerWheel(clock);
   const probes = [3, 70, 70, 5000].map((delayMs) => {
@@ -149,7 +149,7 @@ test('a wheel that is closed fires nothing and leaves no timer with the clock', 
   assert.ok(probes.every((probe) => probe.fired === 0 && !probe.scheduled));
 });
 
-test('random timers, moved and cancelled, fire in order of their ticks and on time', () => {
+test('timers fire in order and on time under random rescheduling and cancellation', () => {
   for (let seed = 1; seed <= 20; seed++) {
     const random = new Random(seed);
     const clock = new ManualClock();

@@ -9,7 +9,7 @@ const vectors = readVectors<{ uuidHex?: string; uuidText?: string }>('hashes.jso
   (vector): vector is { uuidHex: string; uuidText: string } => vector.uuidHex !== undefined,
 );
 
-test('the text of a uuid is Kafka’s', () => {
+test("the string form of a UUID matches Kafka's", () => {
   assert.equal(vectors.length, 3);
   for (const { uuidHex, uuidText } of vectors) {
     assert.equal(uuidFromBytes(Buffer.from(uuidHex, 'hex'), 0), uuidText);
@@ -21,7 +21,7 @@ test('the text of a uuid is Kafka’s', () => {
   assert.equal(uuidFromBytes(Buffer.from('01'.padStart(32, '0'), 'hex'), 0), METADATA_TOPIC_ID);
 });
 
-test('any 16 bytes survive as text, seen before or not', () => {
+test('any 16 bytes round-trip through the string form, cached or not', () => {
   const sixteen = fc.uint8Array({ minLength: 16, maxLength: 16 });
   fc.assert(
     fc.property(sixteen, fc.nat(3), (bytes, offset) => {
@@ -38,7 +38,7 @@ test('any 16 bytes survive as text, seen before or not', () => {
   );
 });
 
-test('what is no uuid is told and not written', () => {
+test('invalid UUIDs fail validation and cannot be written', () => {
   const bad = [
     '',
     'A',
@@ -54,7 +54,7 @@ test('what is no uuid is told and not written', () => {
   }
 });
 
-test('random uuids are of version 4, never begin with a dash, and come from the seed', () => {
+test('random UUIDs are version 4, never start with a dash, and are determined by the seed', () => {
   const texts = Array.from({ length: 1000 }, (_, seed) => randomUuid(new Random(seed)));
   assert.equal(new Set(texts).size, 1000);
   for (const text of texts) {

@@ -101,7 +101,7 @@ export function writeUuid(buffer: Buffer, position: number, text: Uuid): number 
 }
 
 function notUuid(text: string): AssertionFailure {
-  return new AssertionFailure(`not a uuid: ${JSON.stringify(text)}`);
+  return new AssertionFailure(`invalid UUID: ${JSON.stringify(text)}`);
 }
 
 function digit(text: string, index: number): number {

@@ -30,7 +30,7 @@ function written(write: (buffer: Buffer, position: number) => number): string {
   return buffer.subarray(3, end).toString('hex');
 }
 
-test('varints and varlongs are Kafka’s', () => {
+test("varint and varlong encodings match Kafka's", () => {
   assert.equal(vectors.length, 16);
   for (const { varlong, hex, unsignedVarintHex } of vectors) {
     const wide = BigInt(varlong as string);
@@ -69,7 +69,7 @@ test('varints and varlongs are Kafka’s', () => {
   }
 });
 
-test('what is written is read, and has the predicted size', () => {
+test('values round-trip and have the predicted size', () => {
   const buffer = Buffer.alloc(16);
   fc.assert(
     fc.property(
@@ -94,7 +94,7 @@ test('what is written is read, and has the predicted size', () => {
   );
 });
 
-test('the largest and smallest safe integers are read, one more is not a number', () => {
+test('readVarlong accepts the safe integer limits and returns NaN beyond them', () => {
   for (const value of [Number.MAX_SAFE_INTEGER, Number.MIN_SAFE_INTEGER]) {
     const hex = written((buffer, position) => writeVarlongWide(buffer, position, BigInt(value)));
     assert.equal(
@@ -109,7 +109,7 @@ test('the largest and smallest safe integers are read, one more is not a number'
   }
 });
 
-test('a number that is cut short or has too many bytes is not read', () => {
+test('truncated and overlong encodings are rejected', () => {
   const cut = Buffer.from('808080', 'hex');
   const endless = Buffer.alloc(20, 0x80);
   for (const bytes of [cut, endless]) {

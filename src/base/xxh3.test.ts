@@ -35,7 +35,7 @@ const VECTORS: readonly (readonly [length: number, hash: bigint])[] = [
   [5000, 6169931020318013678n],
 ];
 
-test('inputs of every class of length hash as they do with hash4j', () => {
+test('hashes match hash4j for every length class', () => {
   for (const [length, hash] of VECTORS) {
     const input = Buffer.from(Array.from({ length }, (_, i) => (i * 31 + 7) & 255));
     assert.equal(xxh3(input), hash, `${length} bytes`);

@@ -13,7 +13,7 @@ const SECRET = Buffer.from(
 );
 const SECRET_BYTES = 192;
 const SECRET_VIEW = viewOf(SECRET);
-assert(SECRET.length === SECRET_BYTES, 'the secret has its length');
+assert(SECRET.length === SECRET_BYTES, 'the default secret must be 192 bytes');
 
 const MASK_64 = 0xffff_ffff_ffff_ffffn;
 const MASK_32 = 0xffff_ffffn;
