@@ -1,5 +1,5 @@
 /**
- * The package's entry: a broker inside a Node process.
+ * Package entry point for embedding a broker in a Node.js process.
  *
  *     import { Broker } from 'odradek';
  *     await using broker = await Broker.start({ topics: ['orders'] });

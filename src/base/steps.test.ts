@@ -72,7 +72,7 @@ test('waits that complete synchronously resume correctly without recursion', () 
 
 test('an error thrown by the steps is passed to the callback', () => {
   const failure = new Error('broken');
-  // oxlint-disable-next-line require-yield -- it throws before it could
+  // oxlint-disable-next-line require-yield -- throws before the first yield
   function* work(): Steps<void> {
     throw failure;
   }

@@ -209,6 +209,6 @@ test('an out-of-order snapshot and a rollback to a released snapshot both throw'
   timeline.snapshot(5);
   timeline.releaseBelow(5);
   assert.equal(timeline.hasSnapshot(1), false);
-  assert.throws(() => timeline.snapshot(5), /not above/);
+  assert.throws(() => timeline.snapshot(5), /must be greater than/);
   assert.throws(() => timeline.rollbackTo(1), /no snapshot/);
 });

@@ -50,7 +50,7 @@ test('invalid UUIDs fail validation and cannot be written', () => {
   bad.push('éAAAAAAAAAAAAAAAAAAAAA', 'AAAAAAAAAAAAAAAAAAAAA=', 'AAAAAAAAAAAAAAAAAAAA A');
   for (const text of bad) {
     assert.equal(isValidUuid(text), false, text);
-    assert.throws(() => writeUuid(Buffer.alloc(16), 0, text), /not a uuid/);
+    assert.throws(() => writeUuid(Buffer.alloc(16), 0, text), /invalid UUID/);
   }
 });
 
