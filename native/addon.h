@@ -21,8 +21,8 @@
 #define CONTAINER_OF(pointer, type, member) ((type *)(void *)((char *)(pointer) - offsetof(type, member)))
 
 // Returns from the calling function with a pending JS exception if a Node-API call fails.
-#define TRY(call)                                                   \
-  do {                                                              \
+#define TRY(call)                                                            \
+  do {                                                                       \
     if ((call) != napi_ok) return addon_throw(env, #call), (napi_value)NULL; \
   } while (0)
 
@@ -32,7 +32,7 @@ struct link {
 };
 
 static inline void link_init(struct link *link) { link->next = link->previous = link; }
-static inline bool link_alone(const struct link *link) { return link->next == link; }
+static inline bool link_empty(const struct link *link) { return link->next == link; }
 
 static inline void link_append(struct link *list, struct link *link) {
   link->previous = list->previous;
@@ -67,7 +67,7 @@ void *addon_external(napi_env env, napi_value value);
 // Copies a JS string into `text`. Throws and returns false if the value is not a string or is longer than
 // `capacity - 1` bytes.
 bool addon_string(napi_env env, napi_value value, char *text, size_t capacity);
-bool addon_pending(napi_env env);
+bool addon_exception_pending(napi_env env);
 napi_value addon_make_number(napi_env env, double number);
 
 // A native function and the name it is exported under.

@@ -17,13 +17,13 @@
 
 enum {
   // Three blocks of this size are checksummed in parallel to hide instruction latency, then combined.
-  STRETCH_BYTES = 4096,
-  SHORT_STRETCH_BYTES = 256,
+  BLOCK_BYTES = 4096,
+  SHORT_BLOCK_BYTES = 256,
 };
 #define POLYNOMIAL UINT32_C(0x82f63b78)
 
 static pthread_once_t once = PTHREAD_ONCE_INIT;
-static crc_function chosen;
+static crc_function best_function;
 // tables[k][b] is the CRC of byte b followed by k zero bytes.
 static uint32_t tables[8][256];
 // shifts[i][b] advances a CRC whose byte i is b over one block of zeros.
@@ -47,7 +47,7 @@ static uint32_t crc_by_tables(uint32_t crc, const uint8_t *data, size_t length) 
   return crc;
 }
 
-static void make_tables(void) {
+static void init_tables(void) {
   for (uint32_t byte = 0; byte < 256; byte++) {
     uint32_t crc = byte;
     for (int bit = 0; bit < 8; bit++) crc = crc & 1 ? crc >> 1 ^ POLYNOMIAL : crc >> 1;
@@ -74,60 +74,61 @@ static inline uint32_t shift(uint32_t table[4][256], uint32_t crc) {
   return table[0][crc & 0xff] ^ table[1][crc >> 8 & 0xff] ^ table[2][crc >> 16 & 0xff] ^ table[3][crc >> 24];
 }
 
-HARDWARE_TARGET static inline uint32_t three_stretches(uint32_t crc, const uint8_t *data, size_t stretch, uint32_t table[4][256]) {
+HARDWARE_TARGET static inline uint32_t crc_three_blocks(uint32_t crc, const uint8_t *data, size_t block_bytes,
+                                                        uint32_t table[4][256]) {
   uint32_t second = 0, third = 0;
-  for (size_t at = 0; at < stretch; at += 8) {
-    crc = CRC_WORD(crc, data + at);
-    second = CRC_WORD(second, data + stretch + at);
-    third = CRC_WORD(third, data + 2 * stretch + at);
+  for (size_t i = 0; i < block_bytes; i += 8) {
+    crc = CRC_WORD(crc, data + i);
+    second = CRC_WORD(second, data + block_bytes + i);
+    third = CRC_WORD(third, data + 2 * block_bytes + i);
   }
   return shift(table, shift(table, crc) ^ second) ^ third;
 }
 
 HARDWARE_TARGET static uint32_t crc_by_hardware(uint32_t crc, const uint8_t *data, size_t length) {
-  for (; length >= 3 * STRETCH_BYTES; data += 3 * STRETCH_BYTES, length -= 3 * STRETCH_BYTES)
-    crc = three_stretches(crc, data, STRETCH_BYTES, shifts);
-  for (; length >= 3 * SHORT_STRETCH_BYTES; data += 3 * SHORT_STRETCH_BYTES, length -= 3 * SHORT_STRETCH_BYTES)
-    crc = three_stretches(crc, data, SHORT_STRETCH_BYTES, short_shifts);
+  for (; length >= 3 * BLOCK_BYTES; data += 3 * BLOCK_BYTES, length -= 3 * BLOCK_BYTES)
+    crc = crc_three_blocks(crc, data, BLOCK_BYTES, shifts);
+  for (; length >= 3 * SHORT_BLOCK_BYTES; data += 3 * SHORT_BLOCK_BYTES, length -= 3 * SHORT_BLOCK_BYTES)
+    crc = crc_three_blocks(crc, data, SHORT_BLOCK_BYTES, short_shifts);
   for (; length >= 8; data += 8, length -= 8) crc = CRC_WORD(crc, data);
   while (length-- > 0) crc = CRC_BYTE(crc, *data++);
   return crc;
 }
 
 // CRCs are linear, so advancing over a block of zeros is the XOR of the results for each of the 32 bits.
-static void make_shifts(uint32_t table[4][256], size_t stretch) {
-  static const uint8_t zeros[STRETCH_BYTES];
+static void init_shifts(uint32_t table[4][256], size_t block_bytes) {
+  static const uint8_t zeros[BLOCK_BYTES];
   uint32_t bits[32];
-  for (int bit = 0; bit < 32; bit++) bits[bit] = crc_by_tables(UINT32_C(1) << bit, zeros, stretch);
+  for (int bit = 0; bit < 32; bit++) bits[bit] = crc_by_tables(UINT32_C(1) << bit, zeros, block_bytes);
   for (int i = 0; i < 4; i++) {
     for (uint32_t byte = 0; byte < 256; byte++) {
-      uint32_t effect = 0;
+      uint32_t shifted = 0;
       for (int bit = 0; bit < 8; bit++)
-        if (byte >> bit & 1) effect ^= bits[8 * i + bit];
-      table[i][byte] = effect;
+        if (byte >> bit & 1) shifted ^= bits[8 * i + bit];
+      table[i][byte] = shifted;
     }
   }
 }
 
-static void choose(void) {
-  make_tables();
-  make_shifts(shifts, STRETCH_BYTES);
-  make_shifts(short_shifts, SHORT_STRETCH_BYTES);
-  chosen = has_hardware() ? crc_by_hardware : crc_by_tables;
+static void initialize(void) {
+  init_tables();
+  init_shifts(shifts, BLOCK_BYTES);
+  init_shifts(short_shifts, SHORT_BLOCK_BYTES);
+  best_function = has_hardware() ? crc_by_hardware : crc_by_tables;
 }
 #else
-static void choose(void) {
-  make_tables();
-  chosen = crc_by_tables;
+static void initialize(void) {
+  init_tables();
+  best_function = crc_by_tables;
 }
 #endif
 
 crc_function crc32c_by_processor(void) {
-  pthread_once(&once, choose);
-  return chosen;
+  pthread_once(&once, initialize);
+  return best_function;
 }
 
 crc_function crc32c_by_tables(void) {
-  pthread_once(&once, choose);
+  pthread_once(&once, initialize);
   return crc_by_tables;
 }

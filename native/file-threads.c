@@ -6,7 +6,7 @@
 #include "threads.h"
 
 enum { RESULT_ROWS = 256, RESULT_FIELDS = 3 };
-enum work_kind { WORK_SYNC, WORK_WRITE, WORK_WARM, WORK_KINDS };
+enum work_kind { WORK_SYNC, WORK_WRITE, WORK_PREFETCH, WORK_KINDS };
 
 struct file_threads {
   struct hub hub;
@@ -15,12 +15,12 @@ struct file_threads {
   size_t lane_count;
   double *results;  // shared with JS; each row is id, result, duration in ms
   napi_ref shared;
-  bool shut, freed_by_js, freed_by_loop;
+  bool shut_down, released_by_js, released_by_loop;
 };
 
 struct file_job {
   struct job job;
-  double id, took_ms;
+  double id, elapsed_ms;
   int fd;
   int64_t result, position, length;
   int part_count;
@@ -29,19 +29,20 @@ struct file_job {
 
 static void run_sync(struct job *job) {
   struct file_job *work = CONTAINER_OF(job, struct file_job, job);
-  work->result = fdatasync(work->fd) < 0 ? -errno : 0;  // never retried: the kernel drops dirty pages after a failure
+  work->result =
+      fdatasync(work->fd) < 0 ? -errno : 0;  // never retried: the kernel drops dirty pages after a failure
 }
 
 static void run_write(struct job *job) {
   struct file_job *work = CONTAINER_OF(job, struct file_job, job);
   double started_ms = hub_now_ms();
   work->result = file_write(work->fd, work->parts, work->part_count, work->position);
-  work->took_ms = hub_now_ms() - started_ms;
+  work->elapsed_ms = hub_now_ms() - started_ms;
 }
 
-static void run_warm(struct job *job) {
+static void run_prefetch(struct job *job) {
   struct file_job *work = CONTAINER_OF(job, struct file_job, job);
-  work->result = file_warm(work->fd, work->position, work->length);
+  work->result = file_prefetch(work->fd, work->position, work->length);
 }
 
 // Writes the results of completed jobs to the shared table and frees the jobs. Returns the number of rows and
@@ -54,9 +55,9 @@ static uint32_t fill_results(struct file_threads *threads, struct job **jobs) {
     double *row = threads->results + rows * RESULT_FIELDS;
     row[0] = work->id;
     row[1] = (double)work->result;
-    row[2] = work->took_ms;
+    row[2] = work->elapsed_ms;
     free(work);
-    hub_unhold(&threads->hub);
+    hub_unref(&threads->hub);
   }
   return rows;
 }
@@ -67,18 +68,18 @@ static void free_jobs(struct file_threads *threads, struct job *jobs) {
 
 static void on_ready(struct hub *hub) {
   struct file_threads *threads = CONTAINER_OF(hub, struct file_threads, hub);
-  hub_clear(hub);
+  hub_drain(hub);
   struct job *jobs = completions_take(&threads->done);
-  while (jobs && !threads->shut) {
+  while (jobs && !threads->shut_down) {
     napi_value rows = addon_make_number(hub->env, fill_results(threads, &jobs));
     hub_call(hub, 1, &rows);
   }
   free_jobs(threads, jobs);
 }
 
-static void shut_down(struct file_threads *threads) {
-  if (threads->shut) return;
-  threads->shut = true;
+static void threads_shutdown(struct file_threads *threads) {
+  if (threads->shut_down) return;
+  threads->shut_down = true;
   for (size_t lane = 0; lane < threads->lane_count; lane++)
     for (uint32_t kind = 0; kind < WORK_KINDS; kind++)
       if (threads->workers[lane][kind]) worker_stop(threads->workers[lane][kind]);
@@ -88,19 +89,19 @@ static void shut_down(struct file_threads *threads) {
   hub_close(&threads->hub);
 }
 
-static void on_teardown(struct hub *hub) { shut_down(CONTAINER_OF(hub, struct file_threads, hub)); }
+static void on_teardown(struct hub *hub) { threads_shutdown(CONTAINER_OF(hub, struct file_threads, hub)); }
 
 static void on_closed(struct hub *hub) {
   struct file_threads *threads = CONTAINER_OF(hub, struct file_threads, hub);
-  threads->freed_by_loop = true;
-  if (threads->freed_by_js) free(threads);
+  threads->released_by_loop = true;
+  if (threads->released_by_js) free(threads);
 }
 
 static void finalize(napi_env env, void *data, void *hint) {
   (void)env, (void)hint;
   struct file_threads *threads = data;
-  threads->freed_by_js = true;
-  if (threads->freed_by_loop) free(threads);
+  threads->released_by_js = true;
+  if (threads->released_by_loop) free(threads);
 }
 
 static const struct hub_events events = {.ready = on_ready, .teardown = on_teardown, .closed = on_closed};
@@ -110,8 +111,9 @@ static napi_value threads_open(napi_env env, napi_callback_info info) {
   napi_value arguments[2], handle;
   if (!addon_arguments(env, info, arguments, 2)) return NULL;
   struct bytes results = addon_bytes(env, arguments[1]);
-  if (results.length < RESULT_ROWS * RESULT_FIELDS * sizeof(double)) addon_throw(env, "the shared memory is too small");
-  struct file_threads *threads = addon_pending(env) ? NULL : calloc(1, sizeof *threads);
+  if (results.length < RESULT_ROWS * RESULT_FIELDS * sizeof(double))
+    addon_throw(env, "the shared memory is too small");
+  struct file_threads *threads = addon_exception_pending(env) ? NULL : calloc(1, sizeof *threads);
   if (!threads) return NULL;
   threads->results = (double *)(void *)results.data;
   int error = napi_create_reference(env, arguments[1], 1, &threads->shared) == napi_ok ? 0 : -ENOMEM;
@@ -128,8 +130,8 @@ static napi_value threads_open(napi_env env, napi_callback_info info) {
 
 static struct file_threads *threads_of(napi_env env, napi_value handle) {
   struct file_threads *threads = addon_external(env, handle);
-  if (threads && !threads->shut) return threads;
-  addon_throw(env, "the threads have ended");
+  if (threads && !threads->shut_down) return threads;
+  addon_throw(env, "the file threads have been shut down");
   return NULL;
 }
 
@@ -152,21 +154,21 @@ static int submit(struct file_threads *threads, int64_t lane, enum work_kind kin
   struct worker **worker = &threads->workers[lane][kind];
   if (!*worker) *worker = worker_start(0);
   if (!*worker) return -EAGAIN;
-  static void (*const runs[WORK_KINDS])(struct job *) = {run_sync, run_write, run_warm};
-  work->job.run = runs[kind];
+  static void (*const handlers[WORK_KINDS])(struct job *) = {run_sync, run_write, run_prefetch};
+  work->job.run = handlers[kind];
   work->job.completions = &threads->done;
-  hub_hold(&threads->hub);
+  hub_ref(&threads->hub);
   worker_submit(*worker, &work->job);
   return 0;
 }
 
-static napi_value submitted(napi_env env, struct file_job *work, int error) {
+static napi_value finish_submit(napi_env env, struct file_job *work, int error) {
   if (error < 0) free(work);
   return addon_make_number(env, error);
 }
 
 // fileSyncLater(handle, lane, descriptor, id) -> 0
-static napi_value sync_later(napi_env env, napi_callback_info info) {
+static napi_value sync_async(napi_env env, napi_callback_info info) {
   napi_value arguments[4];
   if (!addon_arguments(env, info, arguments, 4)) return NULL;
   struct file_threads *threads = threads_of(env, arguments[0]);
@@ -174,11 +176,11 @@ static napi_value sync_later(napi_env env, napi_callback_info info) {
   if (!work) return addon_make_number(env, -ENOMEM);
   work->fd = (int)addon_integer(env, arguments[2]);
   work->id = addon_number(env, arguments[3]);
-  return submitted(env, work, submit(threads, addon_integer(env, arguments[1]), WORK_SYNC, work));
+  return finish_submit(env, work, submit(threads, addon_integer(env, arguments[1]), WORK_SYNC, work));
 }
 
 // fileWarmLater(handle, lane, descriptor, position, length, id) -> 0
-static napi_value warm_later(napi_env env, napi_callback_info info) {
+static napi_value prefetch_async(napi_env env, napi_callback_info info) {
   napi_value arguments[6];
   if (!addon_arguments(env, info, arguments, 6)) return NULL;
   struct file_threads *threads = threads_of(env, arguments[0]);
@@ -188,7 +190,7 @@ static napi_value warm_later(napi_env env, napi_callback_info info) {
   work->position = addon_integer(env, arguments[3]);
   work->length = addon_integer(env, arguments[4]);
   work->id = addon_number(env, arguments[5]);
-  return submitted(env, work, submit(threads, addon_integer(env, arguments[1]), WORK_WARM, work));
+  return finish_submit(env, work, submit(threads, addon_integer(env, arguments[1]), WORK_PREFETCH, work));
 }
 
 // Fills `parts` from a JS array of buffers. Throws and returns false if an element is not a buffer.
@@ -199,17 +201,17 @@ static bool read_parts(napi_env env, napi_value array, struct iovec *parts, uint
     struct bytes bytes = addon_bytes(env, element);
     parts[i] = (struct iovec){bytes.data, bytes.length};
   }
-  return !addon_pending(env);
+  return !addon_exception_pending(env);
 }
 
 static bool count_parts(napi_env env, napi_value array, uint32_t *count) {
-  if (napi_get_array_length(env, array, count) != napi_ok) addon_throw(env, "an array of buffers was expected");
-  if (*count > WRITE_PARTS) *count = WRITE_PARTS;
-  return !addon_pending(env);
+  if (napi_get_array_length(env, array, count) != napi_ok) addon_throw(env, "expected an array of buffers");
+  if (*count > MAX_WRITE_PARTS) *count = MAX_WRITE_PARTS;
+  return !addon_exception_pending(env);
 }
 
 // fileWriteLater(handle, lane, descriptor, parts, position, id) -> 0
-static napi_value write_later(napi_env env, napi_callback_info info) {
+static napi_value write_async(napi_env env, napi_callback_info info) {
   napi_value arguments[6];
   uint32_t count = 0;
   if (!addon_arguments(env, info, arguments, 6) || !count_parts(env, arguments[3], &count)) return NULL;
@@ -224,14 +226,14 @@ static napi_value write_later(napi_env env, napi_callback_info info) {
     free(work);
     return NULL;
   }
-  return submitted(env, work, submit(threads, addon_integer(env, arguments[1]), WORK_WRITE, work));
+  return finish_submit(env, work, submit(threads, addon_integer(env, arguments[1]), WORK_WRITE, work));
 }
 
 // fileWriteParts(descriptor, parts, position) -> bytes written. Runs on the calling thread.
 static napi_value write_parts(napi_env env, napi_callback_info info) {
   napi_value arguments[3];
   uint32_t count = 0;
-  struct iovec parts[WRITE_PARTS];
+  struct iovec parts[MAX_WRITE_PARTS];
   if (!addon_arguments(env, info, arguments, 3) || !count_parts(env, arguments[1], &count)) return NULL;
   if (!read_parts(env, arguments[1], parts, count)) return NULL;
   int fd = (int)addon_integer(env, arguments[0]);
@@ -243,14 +245,15 @@ static napi_value threads_close(napi_env env, napi_callback_info info) {
   napi_value arguments[1];
   if (!addon_arguments(env, info, arguments, 1)) return NULL;
   struct file_threads *threads = threads_of(env, arguments[0]);
-  if (threads) shut_down(threads);
+  if (threads) threads_shutdown(threads);
   return NULL;
 }
 
 bool file_threads_define(napi_env env, napi_value exports) {
   static const struct addon_function functions[] = {
-      {"fileThreadsOpen", threads_open}, {"fileThreadsClose", threads_close}, {"fileSyncLater", sync_later},
-      {"fileWriteLater", write_later},   {"fileWriteParts", write_parts},     {"fileWarmLater", warm_later},
+      {"fileThreadsOpen", threads_open}, {"fileThreadsClose", threads_close},
+      {"fileSyncLater", sync_async},     {"fileWriteLater", write_async},
+      {"fileWriteParts", write_parts},   {"fileWarmLater", prefetch_async},
   };
   return addon_define(env, exports, functions, COUNT_OF(functions));
 }

@@ -12,7 +12,7 @@ enum file_mode { MODE_CREATE, MODE_OPEN_OR_CREATE, MODE_READ_WRITE, MODE_READ };
 static const int mode_flags[] = {O_RDWR | O_CREAT | O_EXCL, O_RDWR | O_CREAT, O_RDWR, O_RDONLY};
 enum { PATH_BYTES = 4096, PERMISSIONS = 0666 };
 
-static int open_uninterrupted(const char *path, int flags) {
+static int open_retrying(const char *path, int flags) {
   int fd;
   do fd = open(path, flags | O_CLOEXEC, PERMISSIONS);
   while (fd < 0 && errno == EINTR);
@@ -32,12 +32,12 @@ static napi_value file_open(napi_env env, napi_callback_info info) {
   char path[PATH_BYTES];
   if (!addon_arguments(env, info, arguments, 2)) return NULL;
   int64_t mode = addon_integer(env, arguments[1]);
-  if (mode < 0 || mode > MODE_READ) addon_throw(env, "not a mode");
+  if (mode < 0 || mode > MODE_READ) addon_throw(env, "invalid file mode");
   size_t length = 0;
   if (napi_get_value_string_utf8(env, arguments[0], NULL, 0, &length) == napi_ok && length >= sizeof path)
     return addon_make_number(env, -ENAMETOOLONG);
   if (!addon_string(env, arguments[0], path, sizeof path)) return NULL;
-  return addon_make_number(env, open_uninterrupted(path, mode_flags[mode]));
+  return addon_make_number(env, open_retrying(path, mode_flags[mode]));
 }
 
 // fileClose(descriptor)
@@ -54,10 +54,11 @@ static napi_value file_write_one(napi_env env, napi_callback_info info) {
   if (!addon_arguments(env, info, arguments, 4)) return NULL;
   struct bytes bytes = addon_bytes(env, arguments[1]);
   int64_t start = addon_integer(env, arguments[2]), position = addon_integer(env, arguments[3]);
-  if (start < 0 || (uint64_t)start > bytes.length) addon_throw(env, "the start is not inside the buffer");
-  if (addon_pending(env)) return NULL;
+  if (start < 0 || (uint64_t)start > bytes.length) addon_throw(env, "start is out of bounds");
+  if (addon_exception_pending(env)) return NULL;
   struct iovec part = {bytes.data + start, bytes.length - (size_t)start};
-  return addon_make_number(env, (double)file_write((int)addon_integer(env, arguments[0]), &part, 1, position));
+  return addon_make_number(env,
+                           (double)file_write((int)addon_integer(env, arguments[0]), &part, 1, position));
 }
 
 // fileRead(descriptor, target, start, length, position) -> bytes read, 0 at EOF
@@ -68,27 +69,29 @@ static napi_value file_read(napi_env env, napi_callback_info info) {
   struct bytes target = addon_bytes(env, arguments[1]);
   int64_t start = addon_integer(env, arguments[2]), length = addon_integer(env, arguments[3]);
   int64_t position = addon_integer(env, arguments[4]);
-  if (start < 0 || length < 0 || (uint64_t)(start + length) > target.length) addon_throw(env, "the target is too small");
-  if (addon_pending(env)) return NULL;
-  ssize_t got;
-  do got = pread(fd, target.data + start, (size_t)length, position);
-  while (got < 0 && errno == EINTR);
-  return addon_make_number(env, got < 0 ? -errno : (double)got);
+  if (start < 0 || length < 0 || (uint64_t)(start + length) > target.length)
+    addon_throw(env, "the target buffer is too small");
+  if (addon_exception_pending(env)) return NULL;
+  ssize_t bytes_read;
+  do bytes_read = pread(fd, target.data + start, (size_t)length, position);
+  while (bytes_read < 0 && errno == EINTR);
+  return addon_make_number(env, bytes_read < 0 ? -errno : (double)bytes_read);
 }
 
 // Reads from the page cache. Returns the number of bytes read, which is short only at EOF, or -EAGAIN if part
 // of the range is not cached.
-static int64_t read_cached(int fd, struct iovec wanted, int64_t position) {
-  size_t have = 0;
-  while (have < wanted.iov_len) {
-    struct iovec rest = {(uint8_t *)wanted.iov_base + have, wanted.iov_len - have};
-    ssize_t got = file_read_now(fd, &rest, position + (int64_t)have);
-    if (got < 0 && (errno == EOPNOTSUPP || errno == ENOSYS)) got = preadv(fd, &rest, 1, position + (int64_t)have);
-    if (got < 0 && errno != EINTR) return -errno;
-    if (got == 0) break;
-    if (got > 0) have += (size_t)got;
+static int64_t read_cached(int fd, struct iovec target, int64_t position) {
+  size_t total = 0;
+  while (total < target.iov_len) {
+    struct iovec rest = {(uint8_t *)target.iov_base + total, target.iov_len - total};
+    ssize_t bytes_read = file_read_nowait(fd, &rest, position + (int64_t)total);
+    if (bytes_read < 0 && (errno == EOPNOTSUPP || errno == ENOSYS))
+      bytes_read = preadv(fd, &rest, 1, position + (int64_t)total);
+    if (bytes_read < 0 && errno != EINTR) return -errno;
+    if (bytes_read == 0) break;
+    if (bytes_read > 0) total += (size_t)bytes_read;
   }
-  return (int64_t)have;
+  return (int64_t)total;
 }
 
 // fileReadCached(descriptor, target, start, length, position) -> bytes read, 0 at EOF, or -EAGAIN if the read
@@ -98,10 +101,12 @@ static napi_value file_read_cached(napi_env env, napi_callback_info info) {
   if (!addon_arguments(env, info, arguments, 5)) return NULL;
   struct bytes target = addon_bytes(env, arguments[1]);
   int64_t start = addon_integer(env, arguments[2]), length = addon_integer(env, arguments[3]);
-  if (start < 0 || length < 0 || (uint64_t)(start + length) > target.length) addon_throw(env, "the target is too small");
-  if (addon_pending(env)) return NULL;
-  struct iovec wanted = {target.data + start, (size_t)length};
-  return addon_make_number(env, (double)read_cached((int)addon_integer(env, arguments[0]), wanted, addon_integer(env, arguments[4])));
+  if (start < 0 || length < 0 || (uint64_t)(start + length) > target.length)
+    addon_throw(env, "the target buffer is too small");
+  if (addon_exception_pending(env)) return NULL;
+  struct iovec vector = {target.data + start, (size_t)length};
+  return addon_make_number(env, (double)read_cached((int)addon_integer(env, arguments[0]), vector,
+                                                    addon_integer(env, arguments[4])));
 }
 
 // fileTruncate(descriptor, size) -> 0
@@ -118,14 +123,16 @@ static napi_value file_truncate(napi_env env, napi_callback_info info) {
 // fileNoReadAhead(descriptor)
 static napi_value file_no_read_ahead(napi_env env, napi_callback_info info) {
   napi_value arguments[1];
-  if (addon_arguments(env, info, arguments, 1)) posix_fadvise((int)addon_integer(env, arguments[0]), 0, 0, POSIX_FADV_RANDOM);
+  if (addon_arguments(env, info, arguments, 1))
+    posix_fadvise((int)addon_integer(env, arguments[0]), 0, 0, POSIX_FADV_RANDOM);
   return NULL;
 }
 
 // The kernel doubles the descriptor table when it is full. In a multithreaded process each resize waits for
 // an RCU grace period, about 7 ms. This thread grows the table up front so that other threads do not stall.
 static void *reserve_descriptors(void *data) {
-  int fd = open("/dev/null", O_RDONLY | O_CLOEXEC), high = fd < 0 ? -1 : fcntl(fd, F_DUPFD_CLOEXEC, (int)(intptr_t)data);
+  int fd = open("/dev/null", O_RDONLY | O_CLOEXEC),
+      high = fd < 0 ? -1 : fcntl(fd, F_DUPFD_CLOEXEC, (int)(intptr_t)data);
   if (high >= 0) close(high);
   if (fd >= 0) close(fd);
   return NULL;
@@ -138,11 +145,11 @@ static napi_value file_reserve(napi_env env, napi_callback_info info) {
   if (!addon_arguments(env, info, arguments, 1)) return NULL;
   intptr_t count = (intptr_t)addon_integer(env, arguments[0]);
   // Block signals in the new thread; Node's threads handle them.
-  sigset_t all, before;
+  sigset_t all, old_mask;
   sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, &before);
+  pthread_sigmask(SIG_SETMASK, &all, &old_mask);
   if (pthread_create(&thread, NULL, reserve_descriptors, (void *)count) == 0) pthread_detach(thread);
-  pthread_sigmask(SIG_SETMASK, &before, NULL);
+  pthread_sigmask(SIG_SETMASK, &old_mask, NULL);
   return NULL;
 }
 
@@ -160,28 +167,36 @@ static int lock_descriptor(int fd) {
 static napi_value file_lock(napi_env env, napi_callback_info info) {
   napi_value arguments[1];
   char path[PATH_BYTES];
-  if (!addon_arguments(env, info, arguments, 1) || !addon_string(env, arguments[0], path, sizeof path)) return NULL;
-  int fd = open_uninterrupted(path, O_RDWR | O_CREAT);
+  if (!addon_arguments(env, info, arguments, 1) || !addon_string(env, arguments[0], path, sizeof path))
+    return NULL;
+  int fd = open_retrying(path, O_RDWR | O_CREAT);
   int error = fd < 0 ? fd : lock_descriptor(fd);
   if (error < 0 && fd >= 0) close(fd);
   return addon_make_number(env, error == -EACCES && fd >= 0 ? -EAGAIN : error < 0 ? error : fd);
 }
 
 // fileWarmth(descriptor, position, length, probe) -> enum cache_state. For tests and diagnostics.
-static napi_value file_warmth_of(napi_env env, napi_callback_info info) {
+static napi_value file_get_cache_state(napi_env env, napi_callback_info info) {
   napi_value arguments[4];
   bool probe = false;
   if (!addon_arguments(env, info, arguments, 4)) return NULL;
   napi_get_value_bool(env, arguments[3], &probe);
   int fd = (int)addon_integer(env, arguments[0]);
-  return addon_make_number(env, file_warmth(fd, addon_integer(env, arguments[1]), addon_integer(env, arguments[2]), probe));
+  return addon_make_number(
+      env, file_cache_state(fd, addon_integer(env, arguments[1]), addon_integer(env, arguments[2]), probe));
 }
 
 bool files_define(napi_env env, napi_value exports) {
   static const struct addon_function functions[] = {
-      {"fileOpen", file_open},         {"fileClose", file_close}, {"fileWrite", file_write_one}, {"fileRead", file_read},
-      {"fileTruncate", file_truncate}, {"fileLock", file_lock},   {"fileWarmth", file_warmth_of},
-      {"fileReadCached", file_read_cached}, {"fileReserve", file_reserve},
+      {"fileOpen", file_open},
+      {"fileClose", file_close},
+      {"fileWrite", file_write_one},
+      {"fileRead", file_read},
+      {"fileTruncate", file_truncate},
+      {"fileLock", file_lock},
+      {"fileWarmth", file_get_cache_state},
+      {"fileReadCached", file_read_cached},
+      {"fileReserve", file_reserve},
       {"fileNoReadAhead", file_no_read_ahead},
   };
   return addon_define(env, exports, functions, COUNT_OF(functions));

@@ -9,23 +9,23 @@
 
 enum {
   // Maximum buffers per write. The caller writes the rest in further calls.
-  WRITE_PARTS = 64,
+  MAX_WRITE_PARTS = 64,
 };
 
 // Writes at `position`, retrying on EINTR. The write may be short.
 int64_t file_write(int fd, const struct iovec *parts, int count, int64_t position);
 
 // Reads cached data without blocking. Same return convention as preadv2(2) with RWF_NOWAIT.
-ssize_t file_read_now(int fd, const struct iovec *target, int64_t position);
+ssize_t file_read_nowait(int fd, const struct iovec *target, int64_t position);
 
-enum warmth { WARMTH_COLD, WARMTH_WARM, WARMTH_UNKNOWN };
+enum cache_state { CACHE_MISS, CACHE_HIT, CACHE_UNKNOWN };
 
 // Checks whether a file range is in the page cache. With `probe`, samples single bytes instead of calling
 // cachestat(2).
-enum warmth file_warmth(int fd, int64_t position, int64_t length, bool probe);
+enum cache_state file_cache_state(int fd, int64_t position, int64_t length, bool probe);
 // Starts asynchronous read-ahead for a range.
 void file_advise(int fd, int64_t position, int64_t length);
 // Reads a range into the page cache. May block. Returns 0 or a negative errno.
-int file_warm(int fd, int64_t position, int64_t length);
+int file_prefetch(int fd, int64_t position, int64_t length);
 
 #endif

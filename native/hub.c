@@ -122,14 +122,15 @@ void hub_wake(struct hub *hub) {
   (void)written;  // fails only after 2^64 wakeups without a read
 }
 
-void hub_clear(struct hub *hub) {
+void hub_drain(struct hub *hub) {
   struct epoll_event events[2];
   epoll_wait(hub->epoll_fd, events, 2, 0);
 }
 
-void hub_timer(struct hub *hub, uint64_t delay_ms) {
+void hub_set_timer(struct hub *hub, uint64_t delay_ms) {
   if (delay_ms == 0) delay_ms = 1;
-  struct itimerspec spec = {.it_value = {.tv_sec = (time_t)(delay_ms / 1000), .tv_nsec = (long)(delay_ms % 1000) * 1000000}};
+  struct itimerspec spec = {
+      .it_value = {.tv_sec = (time_t)(delay_ms / 1000), .tv_nsec = (long)(delay_ms % 1000) * 1000000}};
   timerfd_settime(hub->timer_fd, 0, &spec, NULL);
 }
 
@@ -138,19 +139,23 @@ int hub_watch(struct hub *hub, int operation, int fd, uint32_t events, uint64_t 
   return epoll_ctl(hub->epoll_fd, operation, fd, &event) < 0 ? -errno : 0;
 }
 
-void hub_hold(struct hub *hub) {
-  if (hub->holds++ == 0 && !hub->closing && !hub->background) uv_ref(as_handle(hub->poll));
+void hub_ref(struct hub *hub) {
+  if (hub->ref_count++ == 0 && !hub->closing && !hub->background) uv_ref(as_handle(hub->poll));
 }
 
-void hub_unhold(struct hub *hub) {
-  if (--hub->holds == 0 && !hub->closing) uv_unref(as_handle(hub->poll));
+void hub_unref(struct hub *hub) {
+  if (--hub->ref_count == 0 && !hub->closing) uv_unref(as_handle(hub->poll));
 }
 
 void hub_call(struct hub *hub, size_t count, const napi_value *arguments) {
   napi_env env = hub->env;
   napi_value callback, receiver, exception;
-  if (napi_get_reference_value(env, hub->callback, &callback) != napi_ok || napi_get_global(env, &receiver) != napi_ok) return;
-  if (napi_make_callback(env, hub->context, receiver, callback, count, arguments, NULL) != napi_pending_exception) return;
+  if (napi_get_reference_value(env, hub->callback, &callback) != napi_ok ||
+      napi_get_global(env, &receiver) != napi_ok)
+    return;
+  if (napi_make_callback(env, hub->context, receiver, callback, count, arguments, NULL) !=
+      napi_pending_exception)
+    return;
   if (napi_get_and_clear_last_exception(env, &exception) == napi_ok) napi_fatal_exception(env, exception);
 }
 

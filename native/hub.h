@@ -28,8 +28,8 @@ struct hub {
   const struct hub_events *events;
   int epoll_fd, event_fd, timer_fd;
   struct uv_poll_s *poll;
-  uint32_t holds;  // keeps the event loop alive while nonzero
-  bool background;  // never keeps the loop alive; set between `hub_open` and the first `hub_ref`
+  uint32_t ref_count;  // keeps the event loop alive while nonzero
+  bool background;     // never keeps the loop alive; set between `hub_open` and the first `hub_ref`
   bool closing;
   napi_ref callback;
   napi_async_context context;
@@ -43,14 +43,14 @@ void hub_close(struct hub *hub);
 // Schedules a call to `ready`. Safe to call from any thread while the hub is open.
 void hub_wake(struct hub *hub);
 // Consumes the pending wakeup so that it does not fire again. Only for hubs that watch no other descriptors.
-void hub_clear(struct hub *hub);
+void hub_drain(struct hub *hub);
 // Schedules a call to `ready` after the delay, replacing any earlier timer.
-void hub_timer(struct hub *hub, uint64_t delay_ms);
+void hub_set_timer(struct hub *hub, uint64_t delay_ms);
 // Calls epoll_ctl(2) on the hub's epoll set. Returns 0 or a negative errno.
 int hub_watch(struct hub *hub, int operation, int fd, uint32_t events, uint64_t data);
 // A referenced hub keeps the event loop alive, unless `background` is set.
-void hub_hold(struct hub *hub);
-void hub_unhold(struct hub *hub);
+void hub_ref(struct hub *hub);
+void hub_unref(struct hub *hub);
 // Invokes the JS callback; call only from `ready`. Exceptions are reported as uncaught.
 void hub_call(struct hub *hub, size_t count, const napi_value *arguments);
 // Returns the monotonic time in milliseconds.

@@ -11,7 +11,7 @@
 enum {
   PATH_BYTES = 4096,
   // Maximum size of an entry without its name: kind, size, mtime, separators and the terminating NUL.
-  FACTS_BYTES = 64,
+  ENTRY_METADATA_BYTES = 64,
 };
 
 // Directory entry kinds. Must match KINDS in directory-text.ts.
@@ -23,14 +23,14 @@ struct text {
 };
 
 // Combined listing of several directories. No more are added once it exceeds `max_bytes`.
-struct inside {
+struct tree {
   struct text text;
-  size_t most;
+  size_t max_bytes;
 };
 
-static int text_reserve(struct text *text, size_t more) {
-  if (text->length + more <= text->capacity) return 0;
-  size_t capacity = (text->length + more) * 2;
+static int text_reserve(struct text *text, size_t extra_bytes) {
+  if (text->length + extra_bytes <= text->capacity) return 0;
+  size_t capacity = (text->length + extra_bytes) * 2;
   char *bytes = realloc(text->bytes, capacity);
   if (!bytes) return -ENOMEM;
   text->bytes = bytes;
@@ -40,23 +40,25 @@ static int text_reserve(struct text *text, size_t more) {
 
 // Appends `/name/kind/size/milliseconds` for one entry, skipping entries that no longer exist. Returns the
 // entry's kind or a negative errno.
-static int text_entry(struct text *text, int directory, const char *name) {
+static int text_append_entry(struct text *text, int directory, const char *name) {
   struct stat status;
-  if (fstatat(directory, name, &status, AT_SYMLINK_NOFOLLOW) < 0) return errno == ENOENT ? KIND_OTHER : -errno;
-  size_t room = strlen(name) + FACTS_BYTES;
-  if (text_reserve(text, room) < 0) return -ENOMEM;
+  if (fstatat(directory, name, &status, AT_SYMLINK_NOFOLLOW) < 0)
+    return errno == ENOENT ? KIND_OTHER : -errno;
+  size_t max_length = strlen(name) + ENTRY_METADATA_BYTES;
+  if (text_reserve(text, max_length) < 0) return -ENOMEM;
   int kind = S_ISREG(status.st_mode) ? KIND_FILE : S_ISDIR(status.st_mode) ? KIND_DIRECTORY : KIND_OTHER;
   long long size = kind == KIND_FILE ? (long long)status.st_size : 0;
   long long milliseconds = (long long)status.st_mtim.tv_sec * 1000 + status.st_mtim.tv_nsec / 1000000;
-  text->length += (size_t)snprintf(text->bytes + text->length, room, "/%s/%d/%lld/%lld", name, kind, size, milliseconds);
+  text->length += (size_t)snprintf(text->bytes + text->length, max_length, "/%s/%d/%lld/%lld", name, kind,
+                                   size, milliseconds);
   return kind;
 }
 
-static void list_inside(struct inside *inside, int parent, const char *name);
+static void list_subdirectory(struct tree *tree, int parent, const char *name);
 
 // Appends the entries of an open directory and closes it. If `tree` is not NULL, also lists each subdirectory
 // into `tree`.
-static int list_entries(struct text *text, int fd, struct inside *inside) {
+static int list_entries(struct text *text, int fd, struct tree *tree) {
   DIR *directory = fdopendir(fd);
   int error = directory ? 0 : -errno;
   if (!directory) close(fd);
@@ -68,8 +70,8 @@ static int list_entries(struct text *text, int fd, struct inside *inside) {
       break;
     }
     if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0) continue;
-    error = text_entry(text, fd, entry->d_name);
-    if (error == KIND_DIRECTORY && inside) list_inside(inside, fd, entry->d_name);
+    error = text_append_entry(text, fd, entry->d_name);
+    if (error == KIND_DIRECTORY && tree) list_subdirectory(tree, fd, entry->d_name);
   }
   if (directory) closedir(directory);
   return error < 0 ? error : 0;
@@ -83,15 +85,15 @@ static int open_directory(int parent, const char *name, int flags) {
 }
 
 // Appends a subdirectory's name, its entries and a NUL byte. Skips unreadable directories.
-static void list_inside(struct inside *inside, int parent, const char *name) {
-  struct text *text = &inside->text;
-  size_t before = text->length, name_bytes = strlen(name);
-  if (before > inside->most || text_reserve(text, name_bytes) < 0) return;
+static void list_subdirectory(struct tree *tree, int parent, const char *name) {
+  struct text *text = &tree->text;
+  size_t start = text->length, name_bytes = strlen(name);
+  if (start > tree->max_bytes || text_reserve(text, name_bytes) < 0) return;
   int fd = open_directory(parent, name, O_NOFOLLOW);
   if (fd < 0) return;
-  memcpy(text->bytes + before, name, name_bytes);
+  memcpy(text->bytes + start, name, name_bytes);
   text->length += name_bytes;
-  if (list_entries(text, fd, NULL) < 0 || text_reserve(text, 1) < 0) text->length = before;
+  if (list_entries(text, fd, NULL) < 0 || text_reserve(text, 1) < 0) text->length = start;
   else text->bytes[text->length++] = 0;
 }
 
@@ -99,7 +101,8 @@ static void list_inside(struct inside *inside, int parent, const char *name) {
 static napi_value file_list(napi_env env, napi_callback_info info) {
   napi_value arguments[1], value = NULL;
   char path[PATH_BYTES];
-  if (!addon_arguments(env, info, arguments, 1) || !addon_string(env, arguments[0], path, sizeof path)) return NULL;
+  if (!addon_arguments(env, info, arguments, 1) || !addon_string(env, arguments[0], path, sizeof path))
+    return NULL;
   struct text text = {NULL, 0, 0};
   int fd = open_directory(AT_FDCWD, path, 0), error = fd < 0 ? fd : list_entries(&text, fd, NULL);
   if (error < 0) value = addon_make_number(env, error);
@@ -108,69 +111,73 @@ static napi_value file_list(napi_env env, napi_callback_info info) {
   return value;
 }
 
-struct ahead {
+struct list_job {
   napi_async_work work;
   napi_ref done;
-  struct inside inside;
+  struct tree tree;
   char path[PATH_BYTES];
 };
 
 // Runs on the libuv thread pool.
-static void ahead_run(napi_env env, void *data) {
+static void list_job_run(napi_env env, void *data) {
   (void)env;
-  struct ahead *ahead = data;
-  struct text own = {NULL, 0, 0}, *text = &ahead->inside.text;
-  int fd = open_directory(AT_FDCWD, ahead->path, 0);
+  struct list_job *list_job = data;
+  struct text root = {NULL, 0, 0}, *text = &list_job->tree.text;
+  int fd = open_directory(AT_FDCWD, list_job->path, 0);
   // The root directory comes last, with an empty name.
-  if (fd >= 0 && list_entries(&own, fd, &ahead->inside) == 0 && text_reserve(text, own.length + 1) == 0) {
-    if (own.length > 0) memcpy(text->bytes + text->length, own.bytes, own.length);
-    text->length += own.length;
+  if (fd >= 0 && list_entries(&root, fd, &list_job->tree) == 0 && text_reserve(text, root.length + 1) == 0) {
+    if (root.length > 0) memcpy(text->bytes + text->length, root.bytes, root.length);
+    text->length += root.length;
     text->bytes[text->length++] = 0;
   }
-  free(own.bytes);
+  free(root.bytes);
 }
 
-static void ahead_free(napi_env env, struct ahead *ahead) {
-  if (ahead->done) napi_delete_reference(env, ahead->done);
-  if (ahead->work) napi_delete_async_work(env, ahead->work);
-  free(ahead->inside.text.bytes);
-  free(ahead);
+static void list_job_free(napi_env env, struct list_job *list_job) {
+  if (list_job->done) napi_delete_reference(env, list_job->done);
+  if (list_job->work) napi_delete_async_work(env, list_job->work);
+  free(list_job->tree.text.bytes);
+  free(list_job);
 }
 
-static void ahead_complete(napi_env env, napi_status status, void *data) {
-  struct ahead *ahead = data;
-  const struct text *found = &ahead->inside.text;
+static void list_job_complete(napi_env env, napi_status status, void *data) {
+  struct list_job *list_job = data;
+  const struct text *listing = &list_job->tree.text;
   napi_value done, receiver, text, exception;
-  bool callable = status == napi_ok && napi_get_reference_value(env, ahead->done, &done) == napi_ok &&
+  bool callable = status == napi_ok && napi_get_reference_value(env, list_job->done, &done) == napi_ok &&
                   napi_get_global(env, &receiver) == napi_ok &&
-                  napi_create_string_utf8(env, found->length > 0 ? found->bytes : "", found->length, &text) == napi_ok;
-  ahead_free(env, ahead);
+                  napi_create_string_utf8(env, listing->length > 0 ? listing->bytes : "", listing->length,
+                                          &text) == napi_ok;
+  list_job_free(env, list_job);
   if (!callable || napi_call_function(env, receiver, done, 1, &text, NULL) != napi_pending_exception) return;
   if (napi_get_and_clear_last_exception(env, &exception) == napi_ok) napi_fatal_exception(env, exception);
 }
 
 // fileListInside(path, maxBytes, done) -> 0. Calls `done` with the listing of the directory and its
 // subdirectories.
-static napi_value file_list_inside(napi_env env, napi_callback_info info) {
+static napi_value file_list_tree(napi_env env, napi_callback_info info) {
   napi_value arguments[3], name;
   if (!addon_arguments(env, info, arguments, 3)) return NULL;
-  struct ahead *ahead = calloc(1, sizeof *ahead);
-  if (!ahead) return addon_make_number(env, -ENOMEM);
-  ahead->inside.most = (size_t)addon_integer(env, arguments[1]);
-  if (addon_pending(env) || !addon_string(env, arguments[0], ahead->path, sizeof ahead->path)) {
-    free(ahead);
+  struct list_job *list_job = calloc(1, sizeof *list_job);
+  if (!list_job) return addon_make_number(env, -ENOMEM);
+  list_job->tree.max_bytes = (size_t)addon_integer(env, arguments[1]);
+  if (addon_exception_pending(env) ||
+      !addon_string(env, arguments[0], list_job->path, sizeof list_job->path)) {
+    free(list_job);
     return NULL;
   }
   if (napi_create_string_utf8(env, "odradek", NAPI_AUTO_LENGTH, &name) == napi_ok &&
-      napi_create_reference(env, arguments[2], 1, &ahead->done) == napi_ok &&
-      napi_create_async_work(env, NULL, name, ahead_run, ahead_complete, ahead, &ahead->work) == napi_ok &&
-      napi_queue_async_work(env, ahead->work) == napi_ok)
+      napi_create_reference(env, arguments[2], 1, &list_job->done) == napi_ok &&
+      napi_create_async_work(env, NULL, name, list_job_run, list_job_complete, list_job, &list_job->work) ==
+          napi_ok &&
+      napi_queue_async_work(env, list_job->work) == napi_ok)
     return addon_make_number(env, 0);
-  ahead_free(env, ahead);
+  list_job_free(env, list_job);
   return addon_make_number(env, -EAGAIN);
 }
 
 bool listing_define(napi_env env, napi_value exports) {
-  static const struct addon_function functions[] = {{"fileList", file_list}, {"fileListInside", file_list_inside}};
+  static const struct addon_function functions[] = {{"fileList", file_list},
+                                                    {"fileListInside", file_list_tree}};
   return addon_define(env, exports, functions, COUNT_OF(functions));
 }

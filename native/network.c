@@ -10,14 +10,14 @@
 static void finalize(napi_env env, void *data, void *hint) {
   (void)env, (void)hint;
   struct reactor *reactor = data;
-  reactor->freed_by_js = true;
-  if (reactor->freed_by_loop) reactor_free(reactor);
+  reactor->released_by_js = true;
+  if (reactor->released_by_loop) reactor_free(reactor);
 }
 
 static struct bytes shared_bytes(napi_env env, napi_value shared, uint32_t index) {
   napi_value value;
   if (napi_get_element(env, shared, index, &value) == napi_ok) return addon_bytes(env, value);
-  addon_throw(env, "the shared memory is not there");
+  addon_throw(env, "a shared memory object is missing");
   return (struct bytes){NULL, 0};
 }
 
@@ -25,9 +25,11 @@ static struct bytes shared_bytes(napi_env env, napi_value shared, uint32_t index
 static bool attach(struct reactor *reactor, napi_env env, napi_value shared) {
   reactor->receive = shared_bytes(env, shared, SHARED_RECEIVE);
   reactor->arena = shared_bytes(env, shared, SHARED_ARENA);
-  struct bytes frames = shared_bytes(env, shared, SHARED_FRAMES), events = shared_bytes(env, shared, SHARED_EVENTS);
-  struct bytes results = shared_bytes(env, shared, SHARED_RESULTS), operations = shared_bytes(env, shared, SHARED_OPERATIONS);
-  if (addon_pending(env)) return false;
+  struct bytes frames = shared_bytes(env, shared, SHARED_FRAMES),
+               events = shared_bytes(env, shared, SHARED_EVENTS);
+  struct bytes results = shared_bytes(env, shared, SHARED_RESULTS),
+               operations = shared_bytes(env, shared, SHARED_OPERATIONS);
+  if (addon_exception_pending(env)) return false;
   reactor->frames = (int32_t *)(void *)frames.data;
   reactor->events = (double *)(void *)events.data;
   reactor->results = (double *)(void *)results.data;
@@ -44,9 +46,12 @@ static bool attach(struct reactor *reactor, napi_env env, napi_value shared) {
 static void set_file_limit(struct reactor *reactor) {
   struct rlimit limit;
   bool known = getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < INT32_MAX;
-  reactor->open_files = known ? (int)limit.rlim_cur : INT32_MAX;
-  int files = reactor->open_files / 8;
-  reactor->last_socket = reactor->open_files - 1 - (files < FILES_LEAST ? FILES_LEAST : files > FILES_MOST ? FILES_MOST : files);
+  reactor->max_open_files = known ? (int)limit.rlim_cur : INT32_MAX;
+  int reserved = reactor->max_open_files / 8;
+  reactor->max_socket_fd = reactor->max_open_files - 1 -
+                           (reserved < MIN_RESERVED_FDS   ? MIN_RESERVED_FDS
+                            : reserved > MAX_RESERVED_FDS ? MAX_RESERVED_FDS
+                                                          : reserved);
 }
 
 // networkOpen(callback, shared, background) -> handle
@@ -55,17 +60,18 @@ static napi_value network_open(napi_env env, napi_callback_info info) {
   if (!addon_arguments(env, info, arguments, 3)) return NULL;
   struct reactor *reactor = calloc(1, sizeof *reactor);
   if (!reactor || !attach(reactor, env, arguments[1])) {
-    addon_throw(env, "no memory for the reactor");
+    addon_throw(env, "failed to allocate the reactor");
     free(reactor);
     return NULL;
   }
-  struct link *lists[] = {&reactor->ready, &reactor->large_requests, &reactor->bulk, &reactor->deadlines, &reactor->closed, &reactor->touched};
+  struct link *lists[] = {&reactor->ready,     &reactor->large_requests, &reactor->bulk,
+                          &reactor->deadlines, &reactor->closed,         &reactor->touched};
   for (size_t i = 0; i < COUNT_OF(lists); i++) link_init(lists[i]);
-  for (uint32_t i = 0; i < LISTENERS; i++) reactor->listeners[i].fd = -1;
+  for (uint32_t i = 0; i < MAX_LISTENERS; i++) reactor->listeners[i].fd = -1;
   reactor->tick_ms = TICK_MAX_MS;
   set_file_limit(reactor);
-  reactor->send_left = SEND_TURN_BYTES;
-  reactor->send_ms_per_byte = SEND_FIRST_MS_PER_BYTE;
+  reactor->send_left = SEND_ITERATION_BYTES;
+  reactor->send_ms_per_byte = SEND_INITIAL_MS_PER_BYTE;
   int error = hub_open(&reactor->hub, env, arguments[0], &reactor_events);
   if (error < 0) {
     napi_delete_reference(env, reactor->shared);
@@ -74,7 +80,7 @@ static napi_value network_open(napi_env env, napi_callback_info info) {
     return NULL;
   }
   reactor->hub.background = addon_integer(env, arguments[2]) != 0;
-  completions_open(&reactor->warmed, &reactor->hub);
+  completions_open(&reactor->prefetched, &reactor->hub);
   TRY(napi_create_external(env, reactor, finalize, NULL, &handle));
   return handle;
 }
@@ -82,7 +88,7 @@ static napi_value network_open(napi_env env, napi_callback_info info) {
 // Returns the reactor for a handle. Throws and returns NULL if it has been shut down.
 static struct reactor *reactor_of(napi_env env, napi_value handle) {
   struct reactor *reactor = addon_external(env, handle);
-  if (reactor && !reactor->shut) return reactor;
+  if (reactor && !reactor->shut_down) return reactor;
   addon_throw(env, "the network has been closed");
   return NULL;
 }
@@ -95,7 +101,7 @@ static napi_value network_add_budget(napi_env env, napi_callback_info info) {
   if (!reactor) return NULL;
   struct bytes cell = addon_bytes(env, arguments[1]);
   if (cell.length < BUDGET_FIELDS * sizeof(double)) addon_throw(env, "the budget cell is too small");
-  if (addon_pending(env)) return NULL;
+  if (addon_exception_pending(env)) return NULL;
   struct budget **budgets = realloc(reactor->budgets, ((size_t)reactor->budget_count + 1) * sizeof *budgets);
   if (budgets) reactor->budgets = budgets;
   struct budget *budget = budgets ? calloc(1, sizeof *budget) : NULL;
@@ -110,13 +116,15 @@ static napi_value network_add_budget(napi_env env, napi_callback_info info) {
 }
 
 // Parses the arguments maxFrameBytes, sendBufferBytes, receiveBufferBytes and budget.
-static bool read_limits(napi_env env, struct reactor *reactor, const napi_value *values, struct limits *limits) {
+static bool read_limits(napi_env env, struct reactor *reactor, const napi_value *values,
+                        struct limits *limits) {
   limits->max_frame_bytes = (uint32_t)addon_integer(env, values[0]);
   limits->send_buffer_bytes = (int)addon_integer(env, values[1]);
   limits->receive_buffer_bytes = (int)addon_integer(env, values[2]);
   int64_t budget = addon_integer(env, values[3]);
-  if (budget < 0 || budget >= reactor->budget_count || limits->max_frame_bytes > INT32_MAX) addon_throw(env, "a limit is out of range");
-  if (addon_pending(env)) return false;
+  if (budget < 0 || budget >= reactor->budget_count || limits->max_frame_bytes > INT32_MAX)
+    addon_throw(env, "a limit is out of range");
+  if (addon_exception_pending(env)) return false;
   limits->budget = reactor->budgets[budget];
   return true;
 }
@@ -142,7 +150,7 @@ static napi_value network_unlisten(napi_env env, napi_callback_info info) {
   if (!addon_arguments(env, info, arguments, 2)) return NULL;
   struct reactor *reactor = reactor_of(env, arguments[0]);
   int64_t index = addon_integer(env, arguments[1]);
-  if (reactor && index >= 0 && index < LISTENERS) listener_close(reactor, &reactor->listeners[index]);
+  if (reactor && index >= 0 && index < MAX_LISTENERS) listener_close(reactor, &reactor->listeners[index]);
   return NULL;
 }
 
@@ -152,7 +160,8 @@ static napi_value network_accept(napi_env env, napi_callback_info info) {
   if (!addon_arguments(env, info, arguments, 3)) return NULL;
   struct reactor *reactor = reactor_of(env, arguments[0]);
   int64_t index = addon_integer(env, arguments[1]), accepting = addon_integer(env, arguments[2]);
-  if (reactor && index >= 0 && index < LISTENERS) listener_set_accepting(reactor, &reactor->listeners[index], accepting != 0);
+  if (reactor && index >= 0 && index < MAX_LISTENERS)
+    listener_set_accepting(reactor, &reactor->listeners[index], accepting != 0);
   return NULL;
 }
 
@@ -162,8 +171,9 @@ static napi_value network_idle(napi_env env, napi_callback_info info) {
   if (!addon_arguments(env, info, arguments, 3)) return NULL;
   struct reactor *reactor = reactor_of(env, arguments[0]);
   if (!reactor) return NULL;
-  const struct connection *connection = connection_at(reactor, addon_number(env, arguments[1]), addon_number(env, arguments[2]));
-  return addon_make_number(env, connection ? hub_now_ms() - connection->active_ms : 0);
+  const struct connection *connection =
+      connection_at(reactor, addon_number(env, arguments[1]), addon_number(env, arguments[2]));
+  return addon_make_number(env, connection ? hub_now_ms() - connection->last_active_ms : 0);
 }
 
 // networkConnect(handle, host, port, ...limits) -> 0 with slot and generation in the results, or -errno
@@ -177,7 +187,7 @@ static napi_value network_connect(napi_env env, napi_callback_info info) {
   if (!reactor || !addon_string(env, arguments[1], host, sizeof host)) return NULL;
   uint16_t port = (uint16_t)addon_integer(env, arguments[2]);
   if (!read_limits(env, reactor, arguments + 3, &limits)) return NULL;
-  int error = connection_start(reactor, host, port, &limits, &connection);
+  int error = connection_connect(reactor, host, port, &limits, &connection);
   if (error == 0) {
     reactor->results[0] = connection->slot;
     reactor->results[1] = connection->generation;
@@ -191,10 +201,12 @@ static napi_value network_limit(napi_env env, napi_callback_info info) {
   if (!addon_arguments(env, info, arguments, COUNT_OF(arguments))) return NULL;
   struct reactor *reactor = reactor_of(env, arguments[0]);
   if (!reactor) return NULL;
-  struct connection *connection = connection_at(reactor, addon_number(env, arguments[1]), addon_number(env, arguments[2]));
+  struct connection *connection =
+      connection_at(reactor, addon_number(env, arguments[1]), addon_number(env, arguments[2]));
   int64_t max_frame_bytes = addon_integer(env, arguments[3]), budget = addon_integer(env, arguments[4]);
-  if (max_frame_bytes < 0 || max_frame_bytes > INT32_MAX || budget < 0 || budget >= reactor->budget_count) addon_throw(env, "a limit is out of range");
-  if (!connection || addon_pending(env)) return NULL;
+  if (max_frame_bytes < 0 || max_frame_bytes > INT32_MAX || budget < 0 || budget >= reactor->budget_count)
+    addon_throw(env, "a limit is out of range");
+  if (!connection || addon_exception_pending(env)) return NULL;
   connection_set_limits(reactor, connection, (uint32_t)max_frame_bytes, reactor->budgets[budget]);
   reactor_rearm(reactor);
   return NULL;
@@ -206,7 +218,8 @@ static napi_value network_peer(napi_env env, napi_callback_info info) {
   if (!addon_arguments(env, info, arguments, 3)) return NULL;
   struct reactor *reactor = reactor_of(env, arguments[0]);
   if (!reactor) return NULL;
-  const struct connection *connection = connection_at(reactor, addon_number(env, arguments[1]), addon_number(env, arguments[2]));
+  const struct connection *connection =
+      connection_at(reactor, addon_number(env, arguments[1]), addon_number(env, arguments[2]));
   struct sockaddr_storage address = {0};
   socklen_t length = sizeof address;
   char host[INET6_ADDRSTRLEN] = "", text[INET6_ADDRSTRLEN + 8];
@@ -217,7 +230,9 @@ static napi_value network_peer(napi_env env, napi_callback_info info) {
     bool is_v6 = address.ss_family == AF_INET6, mapped = is_v6 && IN6_IS_ADDR_V4MAPPED(&v6->sin6_addr);
     port = ntohs(is_v6 ? v6->sin6_port : v4->sin_port);
     if (mapped) inet_ntop(AF_INET, v6->sin6_addr.s6_addr + 12, host, sizeof host);
-    else inet_ntop(address.ss_family, is_v6 ? (const void *)&v6->sin6_addr : (const void *)&v4->sin_addr, host, sizeof host);
+    else
+      inet_ntop(address.ss_family, is_v6 ? (const void *)&v6->sin6_addr : (const void *)&v4->sin_addr, host,
+                sizeof host);
   }
   int size = snprintf(text, sizeof text, "%s %u", host, port);
   TRY(napi_create_string_latin1(env, text, (size_t)size, &result));
@@ -229,10 +244,12 @@ static napi_value network_flush(napi_env env, napi_callback_info info) {
   napi_value arguments[3];
   if (!addon_arguments(env, info, arguments, 3)) return NULL;
   struct reactor *reactor = reactor_of(env, arguments[0]);
-  uint32_t count = (uint32_t)addon_number(env, arguments[1]), arena_used = (uint32_t)addon_number(env, arguments[2]);
+  uint32_t count = (uint32_t)addon_number(env, arguments[1]),
+           arena_used = (uint32_t)addon_number(env, arguments[2]);
   if (!reactor) return NULL;
-  if (count > reactor->operation_capacity || arena_used > reactor->arena.length || !reactor_flush(reactor, count, arena_used)) {
-    addon_throw(env, "operations that make no sense");
+  if (count > reactor->operation_capacity || arena_used > reactor->arena.length ||
+      !reactor_flush(reactor, count, arena_used)) {
+    addon_throw(env, "invalid operation table");
     return NULL;
   }
   return addon_make_number(env, reactor->result_count);
@@ -245,7 +262,7 @@ static napi_value network_adopt(napi_env env, napi_callback_info info) {
   struct reactor *reactor = reactor_of(env, arguments[0]);
   struct bytes bytes = addon_bytes(env, arguments[1]);
   if (!reactor || !bytes.data) return NULL;
-  return addon_make_number(env, large_adopt(reactor, bytes.data, bytes.length));
+  return addon_make_number(env, pool_adopt(reactor, bytes.data, bytes.length));
 }
 
 // networkClose(handle)
@@ -259,11 +276,12 @@ static napi_value network_close(napi_env env, napi_callback_info info) {
 
 bool network_define(napi_env env, napi_value exports) {
   static const struct addon_function functions[] = {
-      {"networkOpen", network_open},       {"networkListen", network_listen}, {"networkUnlisten", network_unlisten},
-      {"networkConnect", network_connect}, {"networkPeer", network_peer},     {"networkFlush", network_flush},
-      {"networkAdopt", network_adopt},     {"networkClose", network_close},
-      {"networkAccept", network_accept},   {"networkIdle", network_idle},
-      {"networkLimit", network_limit},     {"networkAddBudget", network_add_budget},
+      {"networkOpen", network_open},         {"networkListen", network_listen},
+      {"networkUnlisten", network_unlisten}, {"networkConnect", network_connect},
+      {"networkPeer", network_peer},         {"networkFlush", network_flush},
+      {"networkAdopt", network_adopt},       {"networkClose", network_close},
+      {"networkAccept", network_accept},     {"networkIdle", network_idle},
+      {"networkLimit", network_limit},       {"networkAddBudget", network_add_budget},
   };
   return addon_define(env, exports, functions, COUNT_OF(functions));
 }

@@ -5,17 +5,18 @@
 
 #include "streams.h"
 
-enum { EVENTS_PER_WAIT = 256, WAITS_PER_TURN = 4 };
+enum { EVENTS_PER_WAIT = 256, WAITS_PER_ITERATION = 4 };
 
 struct connection *connection_at(struct reactor *reactor, double slot, double generation) {
   if (!(slot >= 0 && slot < reactor->slot_count)) return NULL;
   struct connection *connection = reactor->slots[(uint32_t)slot];
-  if (!connection || connection->generation != generation || connection->state == CONNECTION_CLOSED) return NULL;
+  if (!connection || connection->generation != generation || connection->state == CONNECTION_CLOSED)
+    return NULL;
   return connection;
 }
 
 // Allocates a connection slot. Returns false if out of memory.
-static bool slot_take(struct reactor *reactor, uint32_t *slot) {
+static bool slot_allocate(struct reactor *reactor, uint32_t *slot) {
   if (reactor->free_count > 0) {
     *slot = reactor->free_slots[--reactor->free_count];
     return true;
@@ -37,39 +38,42 @@ static bool slot_take(struct reactor *reactor, uint32_t *slot) {
   return true;
 }
 
-struct connection *connection_new(struct reactor *reactor, int fd, const struct limits *limits, int32_t listener) {
+struct connection *connection_new(struct reactor *reactor, int fd, const struct limits *limits,
+                                  int32_t listener) {
   struct connection *connection = calloc(1, sizeof *connection);
   uint32_t slot;
-  if (!connection || !slot_take(reactor, &slot)) {
+  if (!connection || !slot_allocate(reactor, &slot)) {
     free(connection);
     return NULL;
   }
-  struct link *links[] = {&connection->ready, &connection->waiting, &connection->deadline, &connection->closed, &connection->touched};
+  struct link *links[] = {&connection->ready, &connection->waiting, &connection->deadline,
+                          &connection->closed, &connection->touched};
   for (size_t i = 0; i < COUNT_OF(links); i++) link_init(links[i]);
   connection->fd = fd;
   connection->slot = slot;
   // Masked to fit in a V8 small integer and, together with the slot, in the epoll data.
-  connection->generation = reactor->generations[slot] = (reactor->generations[slot] + 1) & GENERATION_BITS;
+  connection->generation = reactor->generations[slot] = (reactor->generations[slot] + 1) & GENERATION_MASK;
   connection->listener = listener;
   connection->limits = *limits;
   connection->assembly.large = -1;
-  connection->ahead_fd = -1;
+  connection->readahead_fd = -1;
   connection->low_water = 1;
-  connection->active_ms = reactor->now_ms;
+  connection->last_active_ms = reactor->now_ms;
   connection->state = listener >= 0 ? CONNECTION_OPEN : CONNECTION_CONNECTING;
   connection->writable = listener >= 0;
-  uint64_t data = (uint64_t)(connection->generation & GENERATION_BITS) << 32 | slot;
+  uint64_t data = (uint64_t)(connection->generation & GENERATION_MASK) << 32 | slot;
   if (hub_watch(&reactor->hub, EPOLL_CTL_ADD, fd, EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, data) < 0) {
     reactor->free_slots[reactor->free_count++] = slot;
     free(connection);
     return NULL;
   }
   reactor->slots[slot] = connection;
-  hub_hold(&reactor->hub);
+  hub_ref(&reactor->hub);
   return connection;
 }
 
-void connection_close(struct reactor *reactor, struct connection *connection, enum close_reason reason, int error) {
+void connection_close(struct reactor *reactor, struct connection *connection, enum close_reason reason,
+                      int error) {
   if (connection->state == CONNECTION_CLOSED) return;
   connection->state = CONNECTION_CLOSED;
   connection->reason = (uint8_t)reason;
@@ -84,19 +88,20 @@ void connection_close(struct reactor *reactor, struct connection *connection, en
   link_remove(&connection->deadline);
   link_remove(&connection->touched);
   link_append(&reactor->closed, &connection->closed);
-  if (connection->listener >= 0) reactor->listeners[connection->listener].open--;
+  if (connection->listener >= 0) reactor->listeners[connection->listener].open_count--;
   if (reactor->accept_paused) listeners_resume(reactor);
 }
 
-void connection_ready(struct reactor *reactor, struct connection *connection) {
-  if (!link_alone(&connection->ready)) return;
+void connection_schedule(struct reactor *reactor, struct connection *connection) {
+  if (!link_empty(&connection->ready)) return;
   struct link *list = connection->assembly.large >= 0 ? &reactor->large_requests : &reactor->ready;
   link_append(connection_is_bulk(connection) ? &reactor->bulk : list, &connection->ready);
 }
 
-void connection_woken(struct reactor *reactor, struct connection *connection) {
-  if (link_alone(&connection->ready) && connection->limits.budget->cell[2] != 0) link_prepend(&reactor->ready, &connection->ready);
-  else connection_ready(reactor, connection);
+void connection_wake(struct reactor *reactor, struct connection *connection) {
+  if (link_empty(&connection->ready) && connection->limits.budget->cell[BUDGET_PRIORITY] != 0)
+    link_prepend(&reactor->ready, &connection->ready);
+  else connection_schedule(reactor, connection);
 }
 
 void reactor_tick_within(struct reactor *reactor, uint32_t delay_ms) {
@@ -108,11 +113,11 @@ void reactor_tick_within(struct reactor *reactor, uint32_t delay_ms) {
   }
   if (reactor->ticking) return;
   reactor->ticking = true;
-  hub_timer(&reactor->hub, reactor->tick_ms);
+  hub_set_timer(&reactor->hub, reactor->tick_ms);
 }
 
-void connection_deadline(struct reactor *reactor, struct connection *connection, uint32_t delay_ms) {
-  if (!link_alone(&connection->deadline)) return;
+void connection_set_deadline(struct reactor *reactor, struct connection *connection, uint32_t delay_ms) {
+  if (!link_empty(&connection->deadline)) return;
   connection->deadline_ms = reactor->now_ms + delay_ms;
   link_append(&reactor->deadlines, &connection->deadline);
   reactor_tick_within(reactor, delay_ms);
@@ -131,22 +136,25 @@ bool event_add(struct reactor *reactor, enum event_kind kind, uint32_t slot, dou
 }
 
 static double *progress_row(struct reactor *reactor) {
-  if (!reactor->flushing) return events_full(reactor) ? NULL : reactor->events + (size_t)reactor->event_count++ * EVENT_FIELDS;
-  return reactor->result_count == reactor->event_capacity ? NULL : reactor->results + (size_t)reactor->result_count++ * EVENT_FIELDS;
+  if (!reactor->flushing)
+    return events_full(reactor) ? NULL : reactor->events + (size_t)reactor->event_count++ * EVENT_FIELDS;
+  return reactor->result_count == reactor->event_capacity
+             ? NULL
+             : reactor->results + (size_t)reactor->result_count++ * EVENT_FIELDS;
 }
 
-void connection_progress(struct reactor *reactor, struct connection *connection) {
-  if (connection->unsent == 0 && !connection->told_unsent && connection->ranges_done == 0) return;
+void connection_report_progress(struct reactor *reactor, struct connection *connection) {
+  if (connection->unsent == 0 && !connection->reported_unsent && connection->ranges_done == 0) return;
   double *row = progress_row(reactor);
   if (!row) {
-    connection_ready(reactor, connection);  // reported in the next iteration
+    connection_schedule(reactor, connection);  // reported in the next iteration
     return;
   }
   row[0] = EVENT_PROGRESS;
   row[1] = connection->slot;
   row[2] = (double)connection->unsent;
   row[3] = connection->ranges_done;
-  connection->told_unsent = connection->unsent > 0;
+  connection->reported_unsent = connection->unsent > 0;
   connection->ranges_done = 0;
 }
 
@@ -160,20 +168,20 @@ static void tick(struct reactor *reactor) {
     if (connection->deadline_ms > reactor->now_ms) continue;
     connection_close(reactor, connection, connection->reason, ETIMEDOUT);
   }
-  bool waiting = budgets_reclaim(reactor) | pool_rest(reactor);
-  if (link_alone(&reactor->deadlines) && !reactor->accept_paused && !waiting) reactor->tick_ms = TICK_MAX_MS;
+  bool waiting = budgets_reclaim(reactor) | pool_trim(reactor);
+  if (link_empty(&reactor->deadlines) && !reactor->accept_paused && !waiting) reactor->tick_ms = TICK_MAX_MS;
   else reactor_tick_within(reactor, TICK_MAX_MS * 10);
 }
 
 static void on_connection_event(struct reactor *reactor, struct connection *connection, uint32_t events) {
   if (connection->state == CONNECTION_CONNECTING) {
-    if (events & (EPOLLOUT | EPOLLERR | EPOLLHUP)) connection_established(reactor, connection);
-    if (connection_has_work(connection)) connection_ready(reactor, connection);
+    if (events & (EPOLLOUT | EPOLLERR | EPOLLHUP)) connection_finish_connect(reactor, connection);
+    if (connection_has_work(connection)) connection_schedule(reactor, connection);
     return;
   }
   if (events & EPOLLIN) {
     connection->readable = true;
-    if (!connection->is_sent_much) reactor->others_ms = reactor->now_ms;
+    if (!connection->was_bulk) reactor->last_interactive_ms = reactor->now_ms;
   }
   if (events & EPOLLOUT) connection->writable = true;
   if (events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) connection->readable = connection->hung_up = true;
@@ -183,11 +191,11 @@ static void on_connection_event(struct reactor *reactor, struct connection *conn
     connection_close(reactor, connection, CLOSE_RESET, ECONNRESET);
     return;
   }
-  connection_woken(reactor, connection);
+  connection_wake(reactor, connection);
 }
 
-static void take_events(struct reactor *reactor) {
-  for (int round = 0; round < WAITS_PER_TURN; round++) {
+static void poll_events(struct reactor *reactor) {
+  for (int round = 0; round < WAITS_PER_ITERATION; round++) {
     struct epoll_event events[EVENTS_PER_WAIT];
     int count = epoll_wait(reactor->hub.epoll_fd, events, EVENTS_PER_WAIT, 0);
     for (int i = 0; i < count; i++) {
@@ -198,7 +206,8 @@ static void take_events(struct reactor *reactor) {
         if (data != HUB_WAKE) listener_accept(reactor, &reactor->listeners[data & 0xff]);
       } else if ((uint32_t)data < reactor->slot_count) {
         struct connection *connection = reactor->slots[(uint32_t)data];
-        if (connection && connection->state != CONNECTION_CLOSED && (connection->generation & GENERATION_BITS) == data >> 32)
+        if (connection && connection->state != CONNECTION_CLOSED &&
+            (connection->generation & GENERATION_MASK) == data >> 32)
           on_connection_event(reactor, connection, events[i].events);
       }
     }
@@ -208,66 +217,69 @@ static void take_events(struct reactor *reactor) {
 
 bool connection_has_work(const struct connection *connection) {
   if (connection->state == CONNECTION_CLOSED || connection->state == CONNECTION_CONNECTING) return false;
-  if (connection->first && connection->writable && !connection->warming) return true;
-  if (connection->state == CONNECTION_DRAINING || connection->credits <= 0 || !link_alone(&connection->waiting)) return false;
-  return connection->readable || connection->backlog || assembly_whole(&connection->assembly);
+  if (connection->first && connection->writable && !connection->awaiting_prefetch) return true;
+  if (connection->state == CONNECTION_DRAINING || connection->credits <= 0 ||
+      !link_empty(&connection->waiting))
+    return false;
+  return connection->readable || connection->backlog || assembly_complete(&connection->assembly);
 }
 
 // Services a connection up to its quantum and requeues it if it has more work.
 static void run_connection(struct reactor *reactor, struct connection *connection) {
   link_remove(&connection->ready);
   if (connection->first && !connection_send(reactor, connection)) return;
-  connection_progress(reactor, connection);
+  connection_report_progress(reactor, connection);
   if (connection->state == CONNECTION_OPEN) connection_receive(reactor, connection);
-  if (connection_has_work(connection)) connection_ready(reactor, connection);
+  if (connection_has_work(connection)) connection_schedule(reactor, connection);
 }
 
 // Services each connection in the list once.
 static void run_list(struct reactor *reactor, const struct link *list) {
   uint32_t count = 0;
   for (struct link *link = list->next; link != list; link = link->next) count++;
-  while (count-- > 0 && !link_alone(list)) {
+  while (count-- > 0 && !link_empty(list)) {
     if (events_full(reactor) || reactor->receive_left <= 0 || reactor->send_left <= 0) return;
     run_connection(reactor, CONTAINER_OF(list->next, struct connection, ready));
   }
 }
 
-static void take_warmed(struct reactor *reactor) {
-  for (struct job *job = completions_take(&reactor->warmed), *next; job; job = next) {
+static void poll_prefetches(struct reactor *reactor) {
+  for (struct job *job = completions_take(&reactor->prefetched), *next; job; job = next) {
     next = job->next;
-    connection_warmed(reactor, job);
+    connection_prefetch_done(reactor, job);
   }
 }
 
 // Polls for socket events, then for completed prefetches. The order matters because polling consumes the
 // wakeup that signals a completion.
-static void look_around(struct reactor *reactor) {
-  take_events(reactor);
-  take_warmed(reactor);
+static void poll_all(struct reactor *reactor) {
+  poll_events(reactor);
+  poll_prefetches(reactor);
 }
 
 // Services bulk connections. If no interactive connection is active, each is serviced once; otherwise they
 // send chunk by chunk until an interactive connection has work. To avoid starvation, bulk connections get as
 // much time as the interactive ones took in this iteration, up to SEND_QUANTUM_MS.
-static void run_bulk(struct reactor *reactor, double others_took_ms) {
-  if (!reactor_has_others(reactor)) {
+static void run_bulk(struct reactor *reactor, double interactive_ms) {
+  if (!reactor_has_interactive(reactor)) {
     run_list(reactor, &reactor->bulk);
     return;
   }
-  double now_ms = hub_now_ms(), most_ms = now_ms + SEND_SHARE_MS, least_ms = now_ms + others_took_ms;
+  double now_ms = hub_now_ms(), max_end_ms = now_ms + SEND_QUANTUM_MS, min_end_ms = now_ms + interactive_ms;
   do {
     if (events_full(reactor) || reactor->receive_left <= 0 || reactor->send_left <= 0) return;
     run_connection(reactor, CONTAINER_OF(reactor->bulk.next, struct connection, ready));
-    look_around(reactor);
+    poll_all(reactor);
     now_ms = hub_now_ms();
-  } while (!link_alone(&reactor->bulk) && now_ms < most_ms && (link_alone(&reactor->ready) || now_ms < least_ms));
+  } while (!link_empty(&reactor->bulk) && now_ms < max_end_ms &&
+           (link_empty(&reactor->ready) || now_ms < min_end_ms));
 }
 
 static void connection_free(struct reactor *reactor, struct connection *connection) {
   reactor->slots[connection->slot] = NULL;
   reactor->free_slots[reactor->free_count++] = connection->slot;
   free(connection);
-  hub_unhold(&reactor->hub);
+  hub_unref(&reactor->hub);
 }
 
 // Adds closed connections to the event table and returns how many fit. They are freed after JS has processed
@@ -298,17 +310,18 @@ static void call_js(struct reactor *reactor) {
 }
 
 void reactor_rearm(struct reactor *reactor) {
-  if (reactor->in_turn || reactor->shut) return;
-  bool ready = !link_alone(&reactor->ready) || !link_alone(&reactor->large_requests) || !link_alone(&reactor->bulk);
-  if (ready || !link_alone(&reactor->closed)) hub_wake(&reactor->hub);
+  if (reactor->in_iteration || reactor->shut_down) return;
+  bool ready =
+      !link_empty(&reactor->ready) || !link_empty(&reactor->large_requests) || !link_empty(&reactor->bulk);
+  if (ready || !link_empty(&reactor->closed)) hub_wake(&reactor->hub);
 }
 
 // Clears the frame and event tables and resets the I/O allowances.
 static void begin_round(struct reactor *reactor) {
   reactor->round++;
   reactor->frame_count = reactor->event_count = reactor->receive_used = reactor->large_frames = 0;
-  reactor->receive_left = RECEIVE_TURN_BYTES;
-  reactor->send_left = SEND_TURN_BYTES;
+  reactor->receive_left = RECEIVE_ITERATION_BYTES;
+  reactor->send_left = SEND_ITERATION_BYTES;
 }
 
 // Delivers frames and events to JS. Returns false if JS shut down the reactor.
@@ -316,54 +329,54 @@ static bool end_round(struct reactor *reactor) {
   uint32_t closed = report_closed(reactor);
   if (reactor->frame_count + reactor->event_count > 0 || reactor->budgets_changed) call_js(reactor);
   reactor->budgets_changed = false;
-  if (reactor->shut) return false;
-  reactor->send_left = SEND_TURN_BYTES;  // shared by all flushes until the next iteration
+  if (reactor->shut_down) return false;
+  reactor->send_left = SEND_ITERATION_BYTES;  // shared by all flushes until the next iteration
   frames_recycle(reactor);
   free_reported(reactor, closed);
   return true;
 }
 
-static void turn(struct hub *hub) {
+static void run_iteration(struct hub *hub) {
   struct reactor *reactor = CONTAINER_OF(hub, struct reactor, hub);
-  reactor->in_turn = true;
+  reactor->in_iteration = true;
   reactor->now_ms = hub_now_ms();
   begin_round(reactor);
-  look_around(reactor);
+  poll_all(reactor);
   run_list(reactor, &reactor->ready);
   // Large requests can take many iterations, so small requests are serviced first. Top up the allowance so
   // that at least one large request makes progress in every iteration.
-  if (reactor->receive_left < RECEIVE_SHARE_BYTES) reactor->receive_left = RECEIVE_SHARE_BYTES;
+  if (reactor->receive_left < RECEIVE_QUANTUM_BYTES) reactor->receive_left = RECEIVE_QUANTUM_BYTES;
   run_list(reactor, &reactor->large_requests);
   bool open = end_round(reactor);
-  if (open && !link_alone(&reactor->bulk)) {
-    double took_ms = hub_now_ms() - reactor->now_ms;
+  if (open && !link_empty(&reactor->bulk)) {
+    double elapsed_ms = hub_now_ms() - reactor->now_ms;
     begin_round(reactor);
-    run_bulk(reactor, took_ms);
+    run_bulk(reactor, elapsed_ms);
     open = end_round(reactor);
   }
-  reactor->in_turn = false;
+  reactor->in_iteration = false;
   if (open) reactor_rearm(reactor);
 }
 
 static void close_all(struct reactor *reactor) {
-  for (uint32_t i = 0; i < LISTENERS; i++) listener_close(reactor, &reactor->listeners[i]);
+  for (uint32_t i = 0; i < MAX_LISTENERS; i++) listener_close(reactor, &reactor->listeners[i]);
   for (uint32_t slot = 0; slot < reactor->slot_count; slot++)
     if (reactor->slots[slot]) connection_close(reactor, reactor->slots[slot], CLOSE_LOCAL, 0);
 }
 
 // Releases everything except the memory that contains the hub.
 void reactor_shutdown(struct reactor *reactor) {
-  if (reactor->shut) return;
-  reactor->shut = true;
+  if (reactor->shut_down) return;
+  reactor->shut_down = true;
   close_all(reactor);
   uint32_t closed = 0;
   for (struct link *link = reactor->closed.next; link != &reactor->closed; link = link->next) closed++;
   free_reported(reactor, closed);
-  for (uint32_t i = 0; i < reactor->warmer_count; i++) {
-    worker_stop(reactor->warmers[i].worker);
-    streams_free(reactor->warmers[i].streams);
+  for (uint32_t i = 0; i < reactor->prefetcher_count; i++) {
+    worker_stop(reactor->prefetchers[i].worker);
+    streams_free(reactor->prefetchers[i].streams);
   }
-  take_warmed(reactor);
+  poll_prefetches(reactor);
   parts_free_spares(reactor);
   napi_delete_reference(reactor->hub.env, reactor->shared);
   hub_close(&reactor->hub);
@@ -383,8 +396,9 @@ void reactor_free(struct reactor *reactor) {
 
 static void on_closed(struct hub *hub) {
   struct reactor *reactor = CONTAINER_OF(hub, struct reactor, hub);
-  reactor->freed_by_loop = true;
-  if (reactor->freed_by_js) reactor_free(reactor);
+  reactor->released_by_loop = true;
+  if (reactor->released_by_js) reactor_free(reactor);
 }
 
-const struct hub_events reactor_events = {.ready = turn, .teardown = on_teardown, .closed = on_closed};
+const struct hub_events reactor_events = {
+    .ready = run_iteration, .teardown = on_teardown, .closed = on_closed};

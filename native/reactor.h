@@ -2,7 +2,10 @@
 //
 // Connection states:
 //
-// @@TABLE@@
+//     CONNECTING ──established──▶ OPEN
+//     OPEN ──close('drain'), or EOF with unsent bytes──▶ DRAINING
+//     DRAINING ──everything sent, or deadline──▶ CLOSED
+//     any state ──close('now'), or error──▶ CLOSED ──reported to JS──▶ freed, slot reused
 //
 // Each iteration (`run_iteration` in reactor.c) polls for events, services every ready connection up to its
 // quantum (send.c, then frames.c), delivers frames and events to JS in one call, and sends the responses. It
@@ -23,63 +26,70 @@ enum {
   // Maximum bytes received and sent in one iteration, per connection (the quantum) and in total. The defaults
   // of max.request.size and max.partition.fetch.bytes fit in one quantum. An iteration takes a few
   // milliseconds.
-  RECEIVE_SHARE_BYTES = (1 << 20) + (128 << 10),
-  RECEIVE_TURN_BYTES = 4 << 20,
-  SEND_SHARE_BYTES = (1 << 20) + (128 << 10),
-  SEND_TURN_BYTES = 4 << 20,
+  RECEIVE_QUANTUM_BYTES = (1 << 20) + (128 << 10),
+  RECEIVE_ITERATION_BYTES = 4 << 20,
+  SEND_QUANTUM_BYTES = (1 << 20) + (128 << 10),
+  SEND_ITERATION_BYTES = 4 << 20,
   // A connection may send this much even after the iteration's total is exhausted, so that small responses
   // are not stuck behind large ones.
-  SEND_LEAST_BYTES = 64 << 10,
+  SEND_MIN_BYTES = 64 << 10,
   // Maximum size of a read into the shared buffer and of a frame delivered from it. Larger frames get a
   // dedicated buffer.
   SMALL_FRAME_BYTES = 64 << 10,
   // Initial headroom of a large frame's buffer beyond the bytes received. After that the buffer doubles.
-  FRAME_AHEAD_BYTES = 1 << 20,
+  FRAME_HEADROOM_BYTES = 1 << 20,
   // Until this many bytes have arrived, a frame's buffer is at most twice the bytes received.
-  FRAME_TRUST_BYTES = 16 << 10,
+  FRAME_HEADROOM_THRESHOLD_BYTES = 16 << 10,
   // While other connections are waiting for memory, a frame must grow by this much within the budget's stall
   // timeout.
   PROGRESS_BYTES = 16 << 10,
   // Maximum SO_RCVLOWAT while receiving a large frame.
-  LOW_WATER_BYTES = 256 << 10,
-  BUDGET_FIELDS = 5,
+  MAX_LOW_WATER_BYTES = 256 << 10,
   // Limits on idle pooled buffers: the total size, enough for the in-flight requests of a few producers, and
   // the size of a single buffer.
-  POOL_IDLE_BYTES = 32 << 20,
-  POOL_BUFFER_BYTES = 4 << 20,
+  POOL_MAX_IDLE_BYTES = 32 << 20,
+  POOL_MAX_BUFFER_BYTES = 4 << 20,
   // Idle buffers release their pages after this long without a large frame.
-  POOL_REST_MS = 1000,
+  POOL_TRIM_MS = 1000,
   // Maximum number of prefetch threads, which read file data into the page cache. There is one per device.
-  WARMERS = 16,
+  MAX_PREFETCHERS = 16,
   // Lets the event loop take precedence over prefetch threads when CPUs are scarce.
-  WARMER_NICENESS = 5,
-  LISTENERS = 64,
-  ACCEPTS_PER_TURN = 64,
+  PREFETCHER_NICENESS = 5,
+  MAX_LISTENERS = 64,
+  ACCEPTS_PER_ITERATION = 64,
   ACCEPT_RETRY_MS = 100,
-  SHORTAGE_TOLD_MS = 10000,
+  SHORTAGE_REPORT_INTERVAL_MS = 10000,
   // Bounds on the number of descriptors reserved for files, which is otherwise 1/8 of RLIMIT_NOFILE.
-  FILES_LEAST = 8,
-  FILES_MOST = 256,
+  MIN_RESERVED_FDS = 8,
+  MAX_RESERVED_FDS = 256,
   // Time allowed for a draining connection to send its queued bytes.
-  DRAIN_MS = 30000,
+  DRAIN_TIMEOUT_MS = 30000,
   TICK_MIN_MS = 5,
   TICK_MAX_MS = 1000,
 };
 
 // Approximate time a connection may spend sending file ranges per iteration. Sending 1 MB takes 0.1 to 3 ms,
 // depending on the receiver and the CPU load.
-#define SEND_SHARE_MS 0.5
-#define SEND_FIRST_MS_PER_BYTE (0.3 / (1 << 20))
+#define SEND_QUANTUM_MS 0.5
+#define SEND_INITIAL_MS_PER_BYTE (0.3 / (1 << 20))
 // Interactive connections are considered active for this long after a request.
-#define OTHERS_MS 100
+#define INTERACTIVE_WINDOW_MS 100
 
 // Epoll data. For a connection, the low 32 bits hold the slot and the next 30 bits the generation. For a
 // listener it is the index ORed with LISTENER_TAG.
 #define LISTENER_TAG (UINT64_C(1) << 62)
-#define GENERATION_BITS UINT32_C(0x3fffffff)
+#define GENERATION_MASK UINT32_C(0x3fffffff)
 
 // Must match the order of `CLOSE_REASONS` in layout.ts.
-enum close_reason { CLOSE_PEER, CLOSE_LOCAL, CLOSE_RESET, CLOSE_FRAME_SIZE, CLOSE_FRAME_TIMEOUT, CLOSE_RANGE, CLOSE_CONNECT };
+enum close_reason {
+  CLOSE_PEER,
+  CLOSE_LOCAL,
+  CLOSE_RESET,
+  CLOSE_FRAME_SIZE,
+  CLOSE_FRAME_TIMEOUT,
+  CLOSE_RANGE,
+  CLOSE_CONNECT
+};
 
 // Events delivered to JS. Each is four doubles: kind, slot and the two values listed below.
 enum event_kind {
@@ -91,8 +101,8 @@ enum event_kind {
 };
 enum { EVENT_FIELDS = 4, FRAME_FIELDS = 4 };
 
-// Values of the buffer column in the frame table. 0 is the shared buffer, 1 + i is pool buffer i, and -(1 +
-// i) is pool buffer i after JS has taken ownership of it.
+// Values of the buffer column in the frame table. 0 is the shared buffer, 1 + i is pool buffer i, and
+// -(1 + i) is pool buffer i after JS has taken ownership of it.
 enum { FRAME_SHARED = 0 };
 
 enum connection_state { CONNECTION_CONNECTING, CONNECTION_OPEN, CONNECTION_DRAINING, CONNECTION_CLOSED };
@@ -100,12 +110,21 @@ enum connection_state { CONNECTION_CONNECTING, CONNECTION_OPEN, CONNECTION_DRAIN
 struct reactor;
 struct connection;
 
+enum budget_field {
+  BUDGET_MAX_BYTES,
+  BUDGET_USED_BYTES,
+  BUDGET_PRIORITY,    // nonzero if the budget's connections are serviced first
+  BUDGET_STALL_MS,    // timeout for a stalled frame while other connections are waiting for memory
+  BUDGET_MAX_FRAMES,  // maximum frames delivered to JS per round
+  BUDGET_FIELDS,
+};
+
 // Limits the memory used for received data. `cell` is shared with JS and indexed by `enum budget_field`.
 struct budget {
   double *cell;
-  uint32_t round, frames;         // `frames` is the number delivered to JS in round `round`
-  struct link waiting;            // connections waiting for memory for a large frame
-  struct connection *progressing;  // the one connection allowed to exceed the limit
+  uint32_t round, frames;     // `frames` is the number delivered to JS in round `round`
+  struct link waiting;        // connections waiting for memory for a large frame
+  struct connection *exempt;  // the one connection allowed to exceed the limit
 };
 
 // Buffer for a large frame. JS keeps the memory alive at the same index of its pool array.
@@ -120,13 +139,13 @@ struct assembly {
   uint8_t prefix[4];
   uint8_t prefix_bytes;
   uint8_t *data;
-  uint32_t size, have, capacity;  // `size` is known once the length prefix is complete
-  int32_t large;         // index of the pool buffer backing `data`, or -1 if `data` is malloc'd
+  uint32_t size, received, capacity;  // `size` is known once the length prefix is complete
+  int32_t large;                      // index of the pool buffer backing `data`, or -1 if `data` is malloc'd
 };
 
 static inline bool assembly_started(const struct assembly *assembly) { return assembly->prefix_bytes > 0; }
-static inline bool assembly_whole(const struct assembly *assembly) {
-  return assembly->prefix_bytes == 4 && assembly->have == assembly->size;
+static inline bool assembly_complete(const struct assembly *assembly) {
+  return assembly->prefix_bytes == 4 && assembly->received == assembly->size;
 }
 
 // Part kinds in the operation table: bytes in the arena, a JS buffer or a file range.
@@ -140,23 +159,33 @@ struct part {
   const uint8_t *data;  // arena or buffer: next byte to send
   void *block;
   napi_ref reference;
-  uint32_t index;     // buffer: index in the SHARED_PARTS array
-  int fd;             // range: source file
-  int64_t position;   // range: next byte to send
-  int64_t warm_end;   // range: end of the data known to be in the page cache
-  uint64_t length;    // bytes left to send
+  uint32_t index;      // buffer: index in the SHARED_PARTS array
+  int fd;              // range: source file
+  int64_t position;    // range: next byte to send
+  int64_t cached_end;  // range: end of the data known to be in the page cache
+  uint64_t length;     // bytes left to send
 };
 
 // Operations submitted by JS. Each is four doubles: kind, slot, generation and value. A send is followed by
 // `value` parts of PART_FIELDS doubles each.
-enum operation_kind { OPERATION_CREDITS, OPERATION_CLOSE, OPERATION_SEND, OPERATION_FAVOUR };
-enum close_how { CLOSE_HOW_DRAIN, CLOSE_HOW_NOW, CLOSE_HOW_RANGE };
+enum operation_kind { OPERATION_CREDITS, OPERATION_CLOSE, OPERATION_SEND, OPERATION_PRIORITIZE };
+enum close_mode { CLOSE_MODE_DRAIN, CLOSE_MODE_NOW, CLOSE_MODE_RANGE };
 // A part is its kind followed by start and length (arena), index and length (buffer), or descriptor, length
 // and position (range).
 enum { OPERATION_FIELDS = 4, PART_FIELDS = 4 };
 
 // Indexes into the JS array of shared objects.
-enum { SHARED_RECEIVE, SHARED_FRAMES, SHARED_EVENTS, SHARED_OPERATIONS, SHARED_RESULTS, SHARED_ARENA, SHARED_BUDGETS, SHARED_PARTS, SHARED_POOL };
+enum {
+  SHARED_RECEIVE,
+  SHARED_FRAMES,
+  SHARED_EVENTS,
+  SHARED_OPERATIONS,
+  SHARED_RESULTS,
+  SHARED_ARENA,
+  SHARED_BUDGETS,
+  SHARED_PARTS,
+  SHARED_POOL
+};
 
 struct limits {
   uint32_t max_frame_bytes;
@@ -174,53 +203,53 @@ struct connection {
   uint32_t slot, generation;
   int32_t listener;  // -1 for an outgoing connection
   enum connection_state state;
-  bool readable, writable, hung_up, warming, input_ended, corked;
-  bool is_sent_much;  // whether its most recent responses were large
-  bool favoured;      // latency-critical, so never treated as a bulk connection
+  bool readable, writable, hung_up, awaiting_prefetch, input_ended, corked;
+  bool was_bulk;     // whether its most recent responses were large
+  bool prioritized;  // latency-critical, so never treated as a bulk connection
   uint8_t reason;
   int error;
   int32_t credits;
   int low_water;  // current SO_RCVLOWAT of the socket
   struct limits limits;
   double deadline_ms;
-  double active_ms;  // time of the last read or write
-  double progress_ms;  // start of the current stall timeout
+  double last_active_ms;    // time of the last read or write
+  double progress_ms;       // start of the current stall timeout
   uint32_t progress_bytes;  // bytes received since `progress_ms`
-  uint64_t held;  // bytes charged to the budget
-  uint8_t *backlog;  // input waiting for credits or buffer space
+  uint64_t charged_bytes;   // bytes charged to the budget
+  uint8_t *backlog;         // input waiting for credits or buffer space
   uint32_t backlog_start, backlog_end;
   struct assembly assembly;
   struct part *first, *last;
   struct part *borrowed;  // first part queued in the current flush
-  bool told_unsent;  // whether the last unsent count reported to JS was nonzero
+  bool reported_unsent;   // whether the last unsent count reported to JS was nonzero
   uint64_t unsent;
   uint32_t ranges_done;
   // The file window most recently read ahead for this connection. A misprediction costs one read.
-  int ahead_fd;
-  int64_t ahead_start, ahead_end;
-  bool reading_ahead;
-  bool awaits_ahead;  // `awaiting_prefetch` is set until the read-ahead completes
+  int readahead_fd;
+  int64_t readahead_start, readahead_end;
+  bool readahead_in_flight;
+  bool awaiting_readahead;  // `awaiting_prefetch` is set until the read-ahead completes
 };
 
 struct listener {
   int fd;  // -1 when closed
   struct limits limits;
-  uint32_t open;
-  bool closed_to_all;  // set while JS has disabled accepting
+  uint32_t open_count;
+  bool accept_disabled;  // set while JS has disabled accepting
   bool paused;
 };
 
 struct reactor {
   struct hub hub;
-  struct completions warmed;  // completed prefetch jobs
-  bool in_turn, flushing, shut, freed_by_js, freed_by_loop;
-  struct warmer {
+  struct completions prefetched;  // completed prefetch jobs
+  bool in_iteration, flushing, shut_down, released_by_js, released_by_loop;
+  struct prefetcher {
     uint64_t device;
     struct worker *worker;
     struct streams *streams;  // owned by the worker thread
-  } warmers[WARMERS];
-  uint32_t warmer_count;
-  bool cachestat_misleads;  // cachestat(2) gives wrong results on this file system
+  } prefetchers[MAX_PREFETCHERS];
+  uint32_t prefetcher_count;
+  bool cachestat_unreliable;  // cachestat(2) gives wrong results on this file system
   // Connections with pending work: the default list, connections receiving a large request, and bulk
   // connections.
   struct link ready, large_requests, bulk;
@@ -228,25 +257,25 @@ struct reactor {
   struct connection **slots;
   uint32_t *generations, *free_slots;
   uint32_t slot_count, slot_capacity, free_count;
-  struct listener listeners[LISTENERS];
+  struct listener listeners[MAX_LISTENERS];
   struct budget **budgets;
   uint32_t budget_count;
   struct large *pool;
   uint32_t pool_count;
   uint64_t pool_idle_bytes;
-  bool pool_warm;  // whether idle buffers still hold pages
+  bool pool_resident;  // whether idle buffers still hold pages
   double pool_used_ms;
   struct part *spare_parts;
   double send_ms_per_byte;  // moving average for file ranges
   double now_ms;
-  double cold_ms;  // when the last prefetch completed
-  double others_ms;  // when an interactive connection last received data
+  double last_prefetch_ms;     // when the last prefetch completed
+  double last_interactive_ms;  // when an interactive connection last received data
   uint32_t tick_ms;
   bool ticking, accept_paused;
-  int open_files;  // RLIMIT_NOFILE
-  double told_shortage_ms;  // when a failed accept was last reported to JS
-  int last_socket;  // highest descriptor allowed for an accepted connection
-  bool budgets_changed;  // forces a call into JS, which keeps a copy of the usage counters
+  int max_open_files;              // RLIMIT_NOFILE
+  double last_shortage_report_ms;  // when a failed accept was last reported to JS
+  int max_socket_fd;               // highest descriptor allowed for an accepted connection
+  bool budgets_changed;            // forces a call into JS, which keeps a copy of the usage counters
   // Memory shared with JS, and the reference that keeps it alive.
   struct bytes receive, arena;
   int32_t *frames;
@@ -260,23 +289,29 @@ struct reactor {
 
 // reactor.c
 struct connection *connection_at(struct reactor *reactor, double slot, double generation);
-struct connection *connection_new(struct reactor *reactor, int fd, const struct limits *limits, int32_t listener);
-void connection_close(struct reactor *reactor, struct connection *connection, enum close_reason reason, int error);
+struct connection *connection_new(struct reactor *reactor, int fd, const struct limits *limits,
+                                  int32_t listener);
+void connection_close(struct reactor *reactor, struct connection *connection, enum close_reason reason,
+                      int error);
 // Whether the connection has data it can send, or input that it has credits for.
 bool connection_has_work(const struct connection *connection);
-void connection_ready(struct reactor *reactor, struct connection *connection);
-static inline bool connection_is_bulk(const struct connection *connection) { return connection->unsent > SEND_LEAST_BYTES && !connection->favoured; }
+void connection_schedule(struct reactor *reactor, struct connection *connection);
+static inline bool connection_is_bulk(const struct connection *connection) {
+  return connection->unsent > SEND_MIN_BYTES && !connection->prioritized;
+}
 // Whether interactive connections are active, in which case bulk sends would delay them.
-static inline bool reactor_has_others(const struct reactor *reactor) { return reactor->now_ms - reactor->others_ms < OTHERS_MS; }
+static inline bool reactor_has_interactive(const struct reactor *reactor) {
+  return reactor->now_ms - reactor->last_interactive_ms < INTERACTIVE_WINDOW_MS;
+}
 // Like `connection_schedule`, for a connection with new socket events. Moves it to the front if its budget
 // has priority.
-void connection_woken(struct reactor *reactor, struct connection *connection);
+void connection_wake(struct reactor *reactor, struct connection *connection);
 // Sets the deadline of a draining connection if it does not have one yet.
-void connection_deadline(struct reactor *reactor, struct connection *connection, uint32_t delay_ms);
+void connection_set_deadline(struct reactor *reactor, struct connection *connection, uint32_t delay_ms);
 bool event_add(struct reactor *reactor, enum event_kind kind, uint32_t slot, double a, double b);
 // Reports changes in unsent bytes and completed ranges to JS, as a flush result during a flush and as an
 // event otherwise.
-void connection_progress(struct reactor *reactor, struct connection *connection);
+void connection_report_progress(struct reactor *reactor, struct connection *connection);
 bool events_full(const struct reactor *reactor);
 void reactor_tick_within(struct reactor *reactor, uint32_t delay_ms);
 // Requests another iteration if work is pending.
@@ -286,16 +321,16 @@ void reactor_free(struct reactor *reactor);
 extern const struct hub_events reactor_events;
 
 // sockets.c
-int listener_open(struct reactor *reactor, const char *host, uint16_t port, int backlog, const struct limits *limits,
-                  uint16_t *bound_port);
+int listener_open(struct reactor *reactor, const char *host, uint16_t port, int backlog,
+                  const struct limits *limits, uint16_t *bound_port);
 void listener_close(struct reactor *reactor, struct listener *listener);
 // While accepting is disabled, new connections queue in the kernel's backlog.
 void listener_set_accepting(struct reactor *reactor, struct listener *listener, bool accepting);
 void listener_accept(struct reactor *reactor, struct listener *listener);
 void listeners_resume(struct reactor *reactor);
-int connection_start(struct reactor *reactor, const char *host, uint16_t port, const struct limits *limits,
-                     struct connection **started);
-void connection_established(struct reactor *reactor, struct connection *connection);
+int connection_connect(struct reactor *reactor, const char *host, uint16_t port, const struct limits *limits,
+                       struct connection **result);
+void connection_finish_connect(struct reactor *reactor, struct connection *connection);
 // Closes gracefully (FIN), or with a reset for CLOSE_RANGE.
 void socket_close(int fd, enum close_reason reason);
 
@@ -303,16 +338,17 @@ void socket_close(int fd, enum close_reason reason);
 void connection_receive(struct reactor *reactor, struct connection *connection);
 void connection_set_credits(struct reactor *reactor, struct connection *connection, int32_t credits);
 // Changes the maximum frame size and moves the connection's charged bytes to the new budget.
-void connection_set_limits(struct reactor *reactor, struct connection *connection, uint32_t max_frame_bytes, struct budget *budget);
+void connection_set_limits(struct reactor *reactor, struct connection *connection, uint32_t max_frame_bytes,
+                           struct budget *budget);
 void connection_drop_received(struct reactor *reactor, struct connection *connection);
 // Closes connections with stalled frames while others are waiting for memory. Returns whether any connection
 // was waiting.
 bool budgets_reclaim(struct reactor *reactor);
 // Releases the pages of idle buffers after POOL_TRIM_MS without large frames. Returns true if it must be
 // called again.
-bool pool_rest(struct reactor *reactor);
+bool pool_trim(struct reactor *reactor);
 // Puts a buffer that JS had taken back into the pool. Returns its index, or -1 if the pool does not need it.
-int32_t large_adopt(struct reactor *reactor, uint8_t *data, size_t capacity);
+int32_t pool_adopt(struct reactor *reactor, uint8_t *data, size_t capacity);
 // Called after JS has processed the frames. Returns large buffers to the pool unless JS took ownership of
 // them.
 void frames_recycle(struct reactor *reactor);
@@ -323,7 +359,7 @@ void frames_recycle(struct reactor *reactor);
 bool connection_send(struct reactor *reactor, struct connection *connection);
 void connection_drop_unsent(struct reactor *reactor, struct connection *connection);
 // Resumes the connection that was waiting for a prefetch, and frees the job.
-void connection_warmed(struct reactor *reactor, struct job *job);
+void connection_prefetch_done(struct reactor *reactor, struct job *job);
 // Executes the operations written by JS (`count` doubles, plus `arena_used` bytes in the arena) and fills the
 // result table. Returns false if they are invalid.
 bool reactor_flush(struct reactor *reactor, uint32_t count, uint32_t arena_used);

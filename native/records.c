@@ -1,18 +1,27 @@
 // Validates the records of a batch with magic 2 (Apache Kafka's documentation: "Message Format"). Every
 // length is checked against the remaining bytes before it is used.
 //
-//     record := length varint, attributes int8, timestampDelta varlong, offsetDelta varint, key, value, headerCount varint, headers
-//     key, value, header value := length varint (negative: null), bytes
-//     header := key length varint (not negative), key, value
+//     record := length varint, attributes int8, timestampDelta varlong, offsetDelta varint, key, value,
+//     headerCount varint, headers key, value, header value := length varint (negative: null), bytes header :=
+//     key length varint (not negative), key, value
 #include "addon.h"
 
 enum walk_status { WALK_OK, WALK_CORRUPT, WALK_OVERFLOW };
 // Fields of the result array. Must match the order in compute.ts.
-enum { RESULT_STATUS, RESULT_COUNT, RESULT_MAX, RESULT_MAX_OFFSET, RESULT_MIN, RESULT_SEQUENTIAL, RESULT_NULL_KEY, RESULT_FIELDS };
+enum {
+  RESULT_STATUS,
+  RESULT_COUNT,
+  RESULT_MAX,
+  RESULT_MAX_OFFSET,
+  RESULT_MIN,
+  RESULT_SEQUENTIAL,
+  RESULT_NULL_KEY,
+  RESULT_FIELDS
+};
 #define MAX_SAFE_INTEGER INT64_C(0x1fffffffffffff)
 
 struct cursor {
-  const uint8_t *at, *end;
+  const uint8_t *position, *end;
 };
 
 struct record {
@@ -24,8 +33,8 @@ struct record {
 // Reads an unsigned varint of at most `max_bytes` bytes. As in Kafka, overflowing bits are ignored.
 static bool read_unsigned(struct cursor *cursor, int max_bytes, uint64_t *value) {
   uint64_t result = 0;
-  for (int i = 0; i < max_bytes && cursor->at < cursor->end; i++) {
-    uint8_t byte = *cursor->at++;
+  for (int i = 0; i < max_bytes && cursor->position < cursor->end; i++) {
+    uint8_t byte = *cursor->position++;
     result |= (uint64_t)(byte & 0x7f) << (7 * i);
     if (byte < 0x80) {
       *value = result;
@@ -37,7 +46,7 @@ static bool read_unsigned(struct cursor *cursor, int max_bytes, uint64_t *value)
 
 static inline bool read_varint(struct cursor *cursor, int32_t *value) {
   uint64_t zigzag;
-  if (cursor->at < cursor->end && *cursor->at < 0x80) zigzag = *cursor->at++;
+  if (cursor->position < cursor->end && *cursor->position < 0x80) zigzag = *cursor->position++;
   else if (!read_unsigned(cursor, 5, &zigzag)) return false;
   uint32_t word = (uint32_t)zigzag;
   *value = (int32_t)(word >> 1 ^ (0 - (word & 1)));
@@ -46,7 +55,7 @@ static inline bool read_varint(struct cursor *cursor, int32_t *value) {
 
 static inline bool read_varlong(struct cursor *cursor, int64_t *value) {
   uint64_t zigzag;
-  if (cursor->at < cursor->end && *cursor->at < 0x80) zigzag = *cursor->at++;
+  if (cursor->position < cursor->end && *cursor->position < 0x80) zigzag = *cursor->position++;
   else if (!read_unsigned(cursor, 10, &zigzag)) return false;
   *value = (int64_t)(zigzag >> 1 ^ (0 - (zigzag & 1)));
   return true;
@@ -54,8 +63,8 @@ static inline bool read_varlong(struct cursor *cursor, int64_t *value) {
 
 static inline bool skip(struct cursor *cursor, int32_t length) {
   if (length < 0) return true;  // null
-  if (length > cursor->end - cursor->at) return false;
-  cursor->at += length;
+  if (length > cursor->end - cursor->position) return false;
+  cursor->position += length;
   return true;
 }
 
@@ -72,14 +81,15 @@ static bool walk_headers(struct cursor *cursor) {
 // Reads one record and advances the cursor. Returns false if the record is malformed.
 static bool walk_record(struct cursor *cursor, struct record *record) {
   int32_t length;
-  if (!read_varint(cursor, &length) || length < 1 || length > cursor->end - cursor->at) return false;
-  struct cursor body = {cursor->at + 1, cursor->at + length};  // skip the unused attributes byte
-  if (!read_varlong(&body, &record->timestamp_delta) || !read_varint(&body, &record->offset_delta)) return false;
+  if (!read_varint(cursor, &length) || length < 1 || length > cursor->end - cursor->position) return false;
+  struct cursor body = {cursor->position + 1, cursor->position + length};  // skip the unused attributes byte
+  if (!read_varlong(&body, &record->timestamp_delta) || !read_varint(&body, &record->offset_delta))
+    return false;
   if (!read_varint(&body, &length)) return false;
   record->null_key = length < 0;
   if (!skip(&body, length) || !read_varint(&body, &length) || !skip(&body, length)) return false;
-  if (!walk_headers(&body) || body.at != body.end) return false;
-  cursor->at = body.end;
+  if (!walk_headers(&body) || body.position != body.end) return false;
+  cursor->position = body.end;
   return true;
 }
 
@@ -98,9 +108,9 @@ static void walk(struct cursor cursor, int64_t expected, int64_t first_offset, d
     if (record.null_key && null_key < 0) null_key = count;
     count++;
   }
-  bool whole = count == expected && cursor.at == cursor.end;
+  bool complete = count == expected && cursor.position == cursor.end;
   bool safe = count == 0 || (max <= MAX_SAFE_INTEGER && min >= -MAX_SAFE_INTEGER);
-  result[RESULT_STATUS] = !whole ? WALK_CORRUPT : safe ? WALK_OK : WALK_OVERFLOW;
+  result[RESULT_STATUS] = !complete ? WALK_CORRUPT : safe ? WALK_OK : WALK_OVERFLOW;
   result[RESULT_COUNT] = (double)count;
   result[RESULT_MAX] = count == 0 ? 0 : (double)max;
   result[RESULT_MAX_OFFSET] = offset_of_max;
@@ -116,10 +126,11 @@ static napi_value walk_records(napi_env env, napi_callback_info info) {
   struct bytes bytes = addon_bytes(env, arguments[0]), result = addon_bytes(env, arguments[4]);
   int64_t start = addon_integer(env, arguments[1]), end = addon_integer(env, arguments[2]);
   int64_t expected = addon_integer(env, arguments[3]), first_offset = addon_integer(env, arguments[5]);
-  if (start < 0 || end < start || (uint64_t)end > bytes.length) addon_throw(env, "the range is not inside the buffer");
+  if (start < 0 || end < start || (uint64_t)end > bytes.length) addon_throw(env, "range is out of bounds");
   if (result.length < RESULT_FIELDS * sizeof(double)) addon_throw(env, "the shared memory is too small");
-  if (addon_pending(env)) return NULL;
-  walk((struct cursor){bytes.data + start, bytes.data + end}, expected, first_offset, (double *)(void *)result.data);
+  if (addon_exception_pending(env)) return NULL;
+  walk((struct cursor){bytes.data + start, bytes.data + end}, expected, first_offset,
+       (double *)(void *)result.data);
   return NULL;
 }
 

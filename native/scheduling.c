@@ -7,7 +7,7 @@
 
 #include "addon.h"
 
-int thread_yields(int thread, int niceness) {
+int thread_lower_priority(int thread, int niceness) {
   const struct sched_param none = {0};
   // On Linux both calls affect only the specified thread. The scheduler is set with a raw system call because
   // not every libc implements the wrapper.
@@ -17,14 +17,15 @@ int thread_yields(int thread, int niceness) {
 }
 
 // threadYields(thread, niceness) -> 0
-static napi_value yields(napi_env env, napi_callback_info info) {
+static napi_value lower_priority(napi_env env, napi_callback_info info) {
   napi_value arguments[2];
   if (!addon_arguments(env, info, arguments, 2)) return NULL;
   int thread = (int)addon_integer(env, arguments[0]), niceness = (int)addon_integer(env, arguments[1]);
-  return addon_pending(env) ? NULL : addon_make_number(env, thread_yields(thread, niceness));
+  return addon_exception_pending(env) ? NULL
+                                      : addon_make_number(env, thread_lower_priority(thread, niceness));
 }
 
 bool scheduling_define(napi_env env, napi_value exports) {
-  static const struct addon_function functions[] = {{"threadYields", yields}};
+  static const struct addon_function functions[] = {{"threadYields", lower_priority}};
   return addon_define(env, exports, functions, COUNT_OF(functions));
 }

@@ -4,6 +4,6 @@
 
 // Lowers the priority of a thread in this process (0 for the caller). Sets its niceness and selects
 // SCHED_BATCH, so that it does not preempt the running thread on wakeup. Returns 0 or a negative errno.
-int thread_yields(int thread, int niceness);
+int thread_lower_priority(int thread, int niceness);
 
 #endif

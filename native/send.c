@@ -16,20 +16,20 @@
 #include "streams.h"
 
 enum {
-  GATHER_PARTS = 64,
-  GATHER_BYTES = 256 << 10,
+  MAX_GATHER_PARTS = 64,
+  MAX_GATHER_BYTES = 256 << 10,
   // Every chunk wakes the receiver, so smaller chunks cost more than they save for other connections.
-  SEND_PIECE_LEAST_BYTES = 256 << 10,
+  MIN_CHUNK_BYTES = 256 << 10,
   // Chunk size while interactive connections are active, since they wait for each chunk to be sent.
-  SEND_PIECE_SMALL_BYTES = 64 << 10,
+  INTERACTIVE_CHUNK_BYTES = 64 << 10,
   // File ranges are checked against the page cache, and prefetched if necessary, in windows of this size.
   WINDOW_BYTES = 1 << 20,
   // The last window may be this much longer, because a 1 MiB fetch returns slightly more than 1 MiB.
-  WINDOW_CRUMB_BYTES = 4 << 10,
+  WINDOW_SLACK_BYTES = 4 << 10,
   // For this long after a prefetch, pages reported as cached may still have I/O in flight.
-  COLD_MS = 1000,
+  PREFETCH_SETTLE_MS = 1000,
   // Corking makes longer ranges about 10% more expensive, which outweighs the saved packet.
-  CORK_MOST_BYTES = 256 << 10,
+  MAX_CORK_BYTES = 256 << 10,
   // Ranges up to this size are copied through the arena and sent together with the adjacent parts. Compared
   // with a separate sendfile, this takes 11% less CPU time at 2 KiB, the same at 8 KiB and 14% more at 16
   // KiB.
@@ -70,7 +70,7 @@ static void part_append(struct connection *connection, struct part *part) {
 }
 
 // Removes and frees the part at the head of the send queue.
-static void part_done(struct reactor *reactor, struct connection *connection) {
+static void queue_pop(struct reactor *reactor, struct connection *connection) {
   struct part *part = connection->first;
   if (part->kind == PART_RANGE) connection->ranges_done++;
   if (connection->borrowed == part) connection->borrowed = part->next;
@@ -79,16 +79,16 @@ static void part_done(struct reactor *reactor, struct connection *connection) {
 }
 
 void connection_drop_unsent(struct reactor *reactor, struct connection *connection) {
-  while (connection->first) part_done(reactor, connection);
+  while (connection->first) queue_pop(reactor, connection);
   connection->unsent = 0;
 }
 
 // --- sending ---
 
 // Advances the send queue past bytes that were sent.
-static void sent(struct reactor *reactor, struct connection *connection, uint64_t bytes) {
+static void queue_advance(struct reactor *reactor, struct connection *connection, uint64_t bytes) {
   connection->unsent -= bytes;
-  connection->active_ms = reactor->now_ms;
+  connection->last_active_ms = reactor->now_ms;
   while (connection->first) {
     struct part *part = connection->first;
     uint64_t step = bytes < part->length ? bytes : part->length;
@@ -97,13 +97,14 @@ static void sent(struct reactor *reactor, struct connection *connection, uint64_
     else part->data += step;
     bytes -= step;
     if (part->length > 0) return;
-    part_done(reactor, connection);
+    queue_pop(reactor, connection);
     if (bytes == 0) return;
   }
 }
 
 // Handles a failed send. Returns false if the connection was closed.
-static bool send_failed(struct reactor *reactor, struct connection *connection, int error, enum close_reason reason) {
+static bool handle_send_error(struct reactor *reactor, struct connection *connection, int error,
+                              enum close_reason reason) {
   if (error == EINTR) return true;
   if (error == EAGAIN) {
     connection->writable = false;
@@ -115,148 +116,162 @@ static bool send_failed(struct reactor *reactor, struct connection *connection, 
 }
 
 // Sends the in-memory parts at the head of the queue. Returns false if the connection was closed.
-static bool send_bytes(struct reactor *reactor, struct connection *connection, int64_t *share) {
-  struct iovec vectors[GATHER_PARTS];
+static bool send_bytes(struct reactor *reactor, struct connection *connection, int64_t *quantum) {
+  struct iovec vectors[MAX_GATHER_PARTS];
   struct msghdr message = {.msg_iov = vectors};
-  int64_t room = *share < GATHER_BYTES ? *share : GATHER_BYTES;
+  int64_t remaining = *quantum < MAX_GATHER_BYTES ? *quantum : MAX_GATHER_BYTES;
   const struct part *part = connection->first;
-  for (; part && part->kind != PART_RANGE && message.msg_iovlen < GATHER_PARTS && room > 0; part = part->next) {
-    size_t length = part->length < (uint64_t)room ? part->length : (size_t)room;
+  for (; part && part->kind != PART_RANGE && message.msg_iovlen < MAX_GATHER_PARTS && remaining > 0;
+       part = part->next) {
+    size_t length = part->length < (uint64_t)remaining ? part->length : (size_t)remaining;
     vectors[message.msg_iovlen++] = (struct iovec){(void *)(uintptr_t)part->data, length};
-    room -= (int64_t)length;
+    remaining -= (int64_t)length;
   }
   // Use MSG_MORE only if a range follows immediately. Bytes beyond the quantum may have to wait for other
   // connections.
-  int flags = MSG_NOSIGNAL | (part && part->kind == PART_RANGE && room > 0 ? MSG_MORE : 0);
-  ssize_t count = message.msg_iovlen == 1 ? send(connection->fd, vectors[0].iov_base, vectors[0].iov_len, flags)
-                                          : sendmsg(connection->fd, &message, flags);
-  if (count < 0) return send_failed(reactor, connection, errno, CLOSE_RESET);
-  *share -= count;
-  sent(reactor, connection, (uint64_t)count);
+  int flags = MSG_NOSIGNAL | (part && part->kind == PART_RANGE && remaining > 0 ? MSG_MORE : 0);
+  ssize_t count = message.msg_iovlen == 1
+                      ? send(connection->fd, vectors[0].iov_base, vectors[0].iov_len, flags)
+                      : sendmsg(connection->fd, &message, flags);
+  if (count < 0) return handle_send_error(reactor, connection, errno, CLOSE_RESET);
+  *quantum -= count;
+  queue_advance(reactor, connection, (uint64_t)count);
   return true;
 }
 
 // --- prefetching uncached file windows ---
 
-struct warm_job {
+struct prefetch_job {
   struct job job;
   int fd, error;
   int64_t position, length;
   uint32_t slot, generation;
-  bool ahead;  // speculative read-ahead that no connection is waiting for yet
+  bool is_readahead;  // speculative read-ahead that no connection is waiting for yet
   struct streams *streams;
 };
 
-static void run_warm(struct job *job) {
-  struct warm_job *warm = CONTAINER_OF(job, struct warm_job, job);
-  warm->error = streams_read(warm->streams, warm->fd, warm->position, warm->length);
-  close(warm->fd);
+static void run_prefetch(struct job *job) {
+  struct prefetch_job *prefetch = CONTAINER_OF(job, struct prefetch_job, job);
+  prefetch->error = streams_read(prefetch->streams, prefetch->fd, prefetch->position, prefetch->length);
+  close(prefetch->fd);
 }
 
 static void close_streams(void *data) { streams_close(data); }
 
 // Returns the prefetcher for the file's device, starting it if needed. Returns NULL on failure.
-static struct warmer *warmer_of(struct reactor *reactor, int fd) {
+static struct prefetcher *prefetcher_for(struct reactor *reactor, int fd) {
   struct stat status;
   if (fstat(fd, &status) < 0) return NULL;
-  for (uint32_t i = 0; i < reactor->warmer_count; i++)
-    if (reactor->warmers[i].device == (uint64_t)status.st_dev) return &reactor->warmers[i];
-  if (reactor->warmer_count == WARMERS) return &reactor->warmers[0];
-  struct warmer warmer = {.device = (uint64_t)status.st_dev, .streams = streams_new()};
-  if (warmer.streams) warmer.worker = worker_start_idling(WARMER_NICENESS, close_streams, warmer.streams);
-  if (!warmer.worker) {
-    if (warmer.streams) streams_free(warmer.streams);
+  for (uint32_t i = 0; i < reactor->prefetcher_count; i++)
+    if (reactor->prefetchers[i].device == (uint64_t)status.st_dev) return &reactor->prefetchers[i];
+  if (reactor->prefetcher_count == MAX_PREFETCHERS) return &reactor->prefetchers[0];
+  struct prefetcher prefetcher = {.device = (uint64_t)status.st_dev, .streams = streams_new()};
+  if (prefetcher.streams)
+    prefetcher.worker = worker_start_with_idle_hook(PREFETCHER_NICENESS, close_streams, prefetcher.streams);
+  if (!prefetcher.worker) {
+    if (prefetcher.streams) streams_free(prefetcher.streams);
     return NULL;
   }
-  reactor->warmers[reactor->warmer_count] = warmer;
-  return &reactor->warmers[reactor->warmer_count++];
+  reactor->prefetchers[reactor->prefetcher_count] = prefetcher;
+  return &reactor->prefetchers[reactor->prefetcher_count++];
 }
 
 // Hands a window to a prefetch thread. Returns false on failure.
-static bool submit_warming(struct reactor *reactor, struct connection *connection, struct warm_job wanted) {
-  const struct warmer *warmer = warmer_of(reactor, wanted.fd);
-  struct warm_job *warm = warmer ? malloc(sizeof *warm) : NULL;
+static bool submit_prefetch(struct reactor *reactor, struct connection *connection,
+                            struct prefetch_job request) {
+  const struct prefetcher *prefetcher = prefetcher_for(reactor, request.fd);
+  struct prefetch_job *prefetch = prefetcher ? malloc(sizeof *prefetch) : NULL;
   // Duplicate the descriptor because the file may be closed while the thread is still reading.
-  int fd = warm ? fcntl(wanted.fd, F_DUPFD_CLOEXEC, 0) : -1;
+  int fd = prefetch ? fcntl(request.fd, F_DUPFD_CLOEXEC, 0) : -1;
   if (fd < 0) {
-    free(warm);
+    free(prefetch);
     return false;
   }
-  *warm = wanted;
-  warm->job = (struct job){.run = run_warm, .completions = &reactor->warmed};
-  warm->fd = fd;
-  warm->streams = warmer->streams;
-  warm->slot = connection->slot;
-  warm->generation = connection->generation;
-  worker_submit(warmer->worker, &warm->job);
+  *prefetch = request;
+  prefetch->job = (struct job){.run = run_prefetch, .completions = &reactor->prefetched};
+  prefetch->fd = fd;
+  prefetch->streams = prefetcher->streams;
+  prefetch->slot = connection->slot;
+  prefetch->generation = connection->generation;
+  worker_submit(prefetcher->worker, &prefetch->job);
   return true;
 }
 
 // Prefetches the window at `position` while the preceding data is being sent. A connection has at most one
 // read-ahead in flight.
 static void read_ahead(struct reactor *reactor, struct connection *connection, int fd, int64_t position) {
-  if (connection->reading_ahead) return;
-  connection->ahead_fd = fd;
-  connection->ahead_start = position;
-  connection->ahead_end = position + WINDOW_BYTES;
-  connection->reading_ahead =
-      submit_warming(reactor, connection, (struct warm_job){.fd = fd, .position = position, .length = WINDOW_BYTES, .ahead = true});
+  if (connection->readahead_in_flight) return;
+  connection->readahead_fd = fd;
+  connection->readahead_start = position;
+  connection->readahead_end = position + WINDOW_BYTES;
+  connection->readahead_in_flight = submit_prefetch(
+      reactor, connection,
+      (struct prefetch_job){.fd = fd, .position = position, .length = WINDOW_BYTES, .is_readahead = true});
 }
 
-void connection_warmed(struct reactor *reactor, struct job *job) {
-  struct warm_job *warm = CONTAINER_OF(job, struct warm_job, job);
-  struct connection *connection = connection_at(reactor, warm->slot, warm->generation);
-  reactor->cold_ms = reactor->now_ms;
-  if (connection && warm->ahead) {
-    connection->reading_ahead = false;
-    if (connection->awaits_ahead) {
-      connection->awaits_ahead = connection->warming = false;
-      connection_ready(reactor, connection);
+void connection_prefetch_done(struct reactor *reactor, struct job *job) {
+  struct prefetch_job *prefetch = CONTAINER_OF(job, struct prefetch_job, job);
+  struct connection *connection = connection_at(reactor, prefetch->slot, prefetch->generation);
+  reactor->last_prefetch_ms = reactor->now_ms;
+  if (connection && prefetch->is_readahead) {
+    connection->readahead_in_flight = false;
+    if (connection->awaiting_readahead) {
+      connection->awaiting_readahead = connection->awaiting_prefetch = false;
+      connection_schedule(reactor, connection);
     }
-  } else if (connection && connection->warming) {
+  } else if (connection && connection->awaiting_prefetch) {
     struct part *part = connection->first;
-    connection->warming = false;
-    part->warm_end = warm->position + warm->length;
-    if (file_warmth(part->fd, warm->position, warm->length, reactor->cachestat_misleads) == WARMTH_COLD)
-      reactor->cachestat_misleads = true;
-    if (warm->error < 0) connection_close(reactor, connection, CLOSE_RANGE, -warm->error);
+    connection->awaiting_prefetch = false;
+    part->cached_end = prefetch->position + prefetch->length;
+    if (file_cache_state(part->fd, prefetch->position, prefetch->length, reactor->cachestat_unreliable) ==
+        CACHE_MISS)
+      reactor->cachestat_unreliable = true;
+    if (prefetch->error < 0) connection_close(reactor, connection, CLOSE_RANGE, -prefetch->error);
     else {
-      read_ahead(reactor, connection, part->fd, part->warm_end);
-      connection_ready(reactor, connection);
+      read_ahead(reactor, connection, part->fd, part->cached_end);
+      connection_schedule(reactor, connection);
     }
   }
-  free(warm);
+  free(prefetch);
 }
 
 // Whether a window is in the page cache, so that sending it will not block. cachestat also counts pages that
 // are still being read, so shortly after a prefetch the data is probed as well. `prefetched` skips the probe
 // for a window that a thread has read completely.
-static bool is_warm(const struct reactor *reactor, const struct part *part, int64_t window, bool read) {
-  if (file_warmth(part->fd, part->position, window, reactor->cachestat_misleads) != WARMTH_WARM) return false;
-  if (read || reactor->cachestat_misleads || reactor->now_ms - reactor->cold_ms > COLD_MS) return true;
-  return file_warmth(part->fd, part->position, window, true) == WARMTH_WARM;
+static bool is_cached(const struct reactor *reactor, const struct part *part, int64_t window,
+                      bool prefetched) {
+  if (file_cache_state(part->fd, part->position, window, reactor->cachestat_unreliable) != CACHE_HIT)
+    return false;
+  if (prefetched || reactor->cachestat_unreliable ||
+      reactor->now_ms - reactor->last_prefetch_ms > PREFETCH_SETTLE_MS)
+    return true;
+  return file_cache_state(part->fd, part->position, window, true) == CACHE_HIT;
 }
 
 // Whether the next window of the range can be sent. If it is not cached, starts a prefetch and suspends the
 // connection. If the prefetch cannot be started, returns true and the send may block.
 static bool window_ready(struct reactor *reactor, struct connection *connection, struct part *part) {
-  if (part->position < part->warm_end) return true;
-  int64_t window = part->length <= WINDOW_BYTES + WINDOW_CRUMB_BYTES ? (int64_t)part->length : WINDOW_BYTES, end = part->position + window;
-  bool follows = part->fd == connection->ahead_fd && part->position >= connection->ahead_start && part->position < connection->ahead_end;
-  if (follows && connection->reading_ahead) {
-    connection->awaits_ahead = connection->warming = true;
+  if (part->position < part->cached_end) return true;
+  int64_t window = part->length <= WINDOW_BYTES + WINDOW_SLACK_BYTES ? (int64_t)part->length : WINDOW_BYTES,
+          end = part->position + window;
+  bool in_readahead = part->fd == connection->readahead_fd && part->position >= connection->readahead_start &&
+                      part->position < connection->readahead_end;
+  if (in_readahead && connection->readahead_in_flight) {
+    connection->awaiting_readahead = connection->awaiting_prefetch = true;
     return false;
   }
-  bool warm = is_warm(reactor, part, window, follows && end <= connection->ahead_end);
-  if (!warm &&
-      submit_warming(reactor, connection, (struct warm_job){.fd = part->fd, .position = part->position, .length = window})) {
-    connection->warming = true;
+  bool cached = is_cached(reactor, part, window, in_readahead && end <= connection->readahead_end);
+  if (!cached &&
+      submit_prefetch(reactor, connection,
+                      (struct prefetch_job){.fd = part->fd, .position = part->position, .length = window})) {
+    connection->awaiting_prefetch = true;
     return false;
   }
-  part->warm_end = end;
+  part->cached_end = end;
   // Read further ahead once the reader reaches the second half of the prefetched window.
-  if (follows && end + WINDOW_BYTES / 2 >= connection->ahead_end)
-    read_ahead(reactor, connection, part->fd, end > connection->ahead_end ? end : connection->ahead_end);
+  if (in_readahead && end + WINDOW_BYTES / 2 >= connection->readahead_end)
+    read_ahead(reactor, connection, part->fd,
+               end > connection->readahead_end ? end : connection->readahead_end);
   return true;
 }
 
@@ -271,68 +286,71 @@ static void set_cork(struct connection *connection, bool on) {
 
 // Pushes the last partial segment once the send queue is empty. A connection that just sent a range will
 // probably send another, so it stays corked; setting TCP_NODELAY again pushes the pending data.
-static void push_end(struct connection *connection, bool sent_range) {
+static void push_pending(struct connection *connection, bool sent_range) {
   const int on = 1;
   if (connection->corked && sent_range) setsockopt(connection->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   else set_cork(connection, false);
 }
 
 // Returns how many bytes of a range can be sent in about SEND_QUANTUM_MS, estimated from previous calls.
-static int64_t piece_bytes(const struct reactor *reactor) {
-  if (reactor_has_others(reactor)) return SEND_PIECE_SMALL_BYTES;
-  double piece = SEND_SHARE_MS / reactor->send_ms_per_byte;
-  return piece > SEND_SHARE_BYTES ? SEND_SHARE_BYTES : piece < SEND_PIECE_LEAST_BYTES ? SEND_PIECE_LEAST_BYTES : (int64_t)piece;
+static int64_t chunk_bytes(const struct reactor *reactor) {
+  if (reactor_has_interactive(reactor)) return INTERACTIVE_CHUNK_BYTES;
+  double chunk = SEND_QUANTUM_MS / reactor->send_ms_per_byte;
+  return chunk > SEND_QUANTUM_BYTES ? SEND_QUANTUM_BYTES
+         : chunk < MIN_CHUNK_BYTES  ? MIN_CHUNK_BYTES
+                                    : (int64_t)chunk;
 }
 
-static void note_piece(struct reactor *reactor, int64_t bytes, double took_ms) {
+static void update_send_rate(struct reactor *reactor, int64_t bytes, double elapsed_ms) {
   // Clamp the sample in case the thread was preempted.
-  double sample = took_ms / (double)bytes, most = 2 * reactor->send_ms_per_byte;
-  if (sample > most) sample = most;
+  double sample = elapsed_ms / (double)bytes, max_sample = 2 * reactor->send_ms_per_byte;
+  if (sample > max_sample) sample = max_sample;
   reactor->send_ms_per_byte += (sample - reactor->send_ms_per_byte) / 8;
 }
 
 // Sends a chunk of the range at the head of the queue. Returns false if the connection was closed.
-static bool send_range(struct reactor *reactor, struct connection *connection, int64_t *share) {
+static bool send_range(struct reactor *reactor, struct connection *connection, int64_t *quantum) {
   struct part *part = connection->first;
   if (!window_ready(reactor, connection, part)) return true;
-  int64_t length = part->warm_end - part->position;
-  if (length > *share) length = *share;
-  int64_t piece = piece_bytes(reactor);
+  int64_t length = part->cached_end - part->position;
+  if (length > *quantum) length = *quantum;
+  int64_t chunk = chunk_bytes(reactor);
   // Avoid leaving a small remainder that would need another iteration.
-  if (length > piece + piece / 2) length = piece;
+  if (length > chunk + chunk / 2) length = chunk;
   off_t position = part->position;
-  set_cork(connection, part->next && part->length <= CORK_MOST_BYTES);
-  double start_ms = length < SEND_LEAST_BYTES ? 0 : hub_now_ms();
+  set_cork(connection, part->next && part->length <= MAX_CORK_BYTES);
+  double start_ms = length < SEND_MIN_BYTES ? 0 : hub_now_ms();
   // Node ignores SIGPIPE, so a closed socket results in an error return.
   ssize_t count = sendfile(connection->fd, part->fd, &position, (size_t)length);
-  if (count < 0) return send_failed(reactor, connection, errno, CLOSE_RANGE);
+  if (count < 0) return handle_send_error(reactor, connection, errno, CLOSE_RANGE);
   if (count == 0) {
     connection_close(reactor, connection, CLOSE_RANGE, 0);  // unexpected EOF
     return false;
   }
-  if (count >= SEND_LEAST_BYTES) note_piece(reactor, count, hub_now_ms() - start_ms);
-  *share -= count;
-  sent(reactor, connection, (uint64_t)count);
+  if (count >= SEND_MIN_BYTES) update_send_rate(reactor, count, hub_now_ms() - start_ms);
+  *quantum -= count;
+  queue_advance(reactor, connection, (uint64_t)count);
   return true;
 }
 
 bool connection_send(struct reactor *reactor, struct connection *connection) {
-  int64_t share = reactor->send_left < SEND_SHARE_BYTES ? reactor->send_left : SEND_SHARE_BYTES;
-  if (share < SEND_LEAST_BYTES) share = SEND_LEAST_BYTES;
-  int64_t given = share;
+  int64_t quantum = reactor->send_left < SEND_QUANTUM_BYTES ? reactor->send_left : SEND_QUANTUM_BYTES;
+  if (quantum < SEND_MIN_BYTES) quantum = SEND_MIN_BYTES;
+  int64_t initial_quantum = quantum;
   bool sent_range = false;
   // While interactive connections are active, send one chunk at a time and poll for events in between.
-  double end_ms = reactor_has_others(reactor) ? 0 : hub_now_ms() + SEND_SHARE_MS;
-  while (connection->first && connection->writable && !connection->warming && share > 0) {
+  double end_ms = reactor_has_interactive(reactor) ? 0 : hub_now_ms() + SEND_QUANTUM_MS;
+  while (connection->first && connection->writable && !connection->awaiting_prefetch && quantum > 0) {
     bool range = connection->first->kind == PART_RANGE;
-    if (!(range ? send_range(reactor, connection, &share) : send_bytes(reactor, connection, &share))) return false;
+    if (!(range ? send_range(reactor, connection, &quantum) : send_bytes(reactor, connection, &quantum)))
+      return false;
     sent_range |= range;
     // Send the few bytes that follow a range even if the time is up. The receiver needs them to proceed, and
     // another iteration would cost more.
     if (range && connection->first && connection->first->kind == PART_RANGE && hub_now_ms() > end_ms) break;
   }
-  reactor->send_left -= given - share;
-  if (!connection->first) push_end(connection, sent_range);
+  reactor->send_left -= initial_quantum - quantum;
+  if (!connection->first) push_pending(connection, sent_range);
   if (connection->first || connection->state != CONNECTION_DRAINING) return true;
   connection_close(reactor, connection, connection->reason, 0);
   return false;
@@ -342,10 +360,11 @@ bool connection_send(struct reactor *reactor, struct connection *connection) {
 
 // Copies a range into the arena if it is small and fully cached.
 static bool copy_range(struct reactor *reactor, struct part *part) {
-  if (part->length > SMALL_RANGE_BYTES || reactor->arena.length - reactor->arena_used < part->length) return false;
+  if (part->length > SMALL_RANGE_BYTES || reactor->arena.length - reactor->arena_used < part->length)
+    return false;
   uint8_t *target = reactor->arena.data + reactor->arena_used;
   struct iovec vector = {target, (size_t)part->length};
-  if (file_read_now(part->fd, &vector, part->position) != (ssize_t)part->length) return false;
+  if (file_read_nowait(part->fd, &vector, part->position) != (ssize_t)part->length) return false;
   reactor->arena_used += (uint32_t)part->length;
   part->kind = PART_ARENA;
   part->data = target;
@@ -356,7 +375,8 @@ static bool copy_range(struct reactor *reactor, struct part *part) {
 static napi_value part_buffer(struct reactor *reactor, uint32_t index) {
   napi_env env = reactor->hub.env;
   napi_value shared, buffers, buffer;
-  if (napi_get_reference_value(env, reactor->shared, &shared) != napi_ok || napi_get_element(env, shared, SHARED_PARTS, &buffers) != napi_ok ||
+  if (napi_get_reference_value(env, reactor->shared, &shared) != napi_ok ||
+      napi_get_element(env, shared, SHARED_PARTS, &buffers) != napi_ok ||
       napi_get_element(env, buffers, index, &buffer) != napi_ok)
     return NULL;
   return buffer;
@@ -384,7 +404,8 @@ static bool read_part(struct reactor *reactor, const double *fields, struct part
 }
 
 // Queues the parts of one send. Returns false if they are invalid or memory runs out.
-static bool queue_parts(struct reactor *reactor, struct connection *connection, const double *fields, uint32_t count) {
+static bool queue_parts(struct reactor *reactor, struct connection *connection, const double *fields,
+                        uint32_t count) {
   for (; count > 0; count--, fields += PART_FIELDS) {
     struct part *part = part_new(reactor);
     if (!part) return false;
@@ -395,23 +416,23 @@ static bool queue_parts(struct reactor *reactor, struct connection *connection, 
     if (part->kind == PART_RANGE && copy_range(reactor, part)) connection->ranges_done++;
     part_append(connection, part);
   }
-  if (link_alone(&connection->touched)) link_append(&reactor->touched, &connection->touched);
+  if (link_empty(&connection->touched)) link_append(&reactor->touched, &connection->touched);
   return true;
 }
 
-static void request_close(struct reactor *reactor, struct connection *connection, enum close_how how) {
-  if (how == CLOSE_HOW_DRAIN && connection->first && connection->state == CONNECTION_OPEN) {
+static void request_close(struct reactor *reactor, struct connection *connection, enum close_mode mode) {
+  if (mode == CLOSE_MODE_DRAIN && connection->first && connection->state == CONNECTION_OPEN) {
     connection->state = CONNECTION_DRAINING;
     connection->reason = CLOSE_LOCAL;
     connection_drop_received(reactor, connection);
-    connection_deadline(reactor, connection, DRAIN_MS);
-  } else if (how != CLOSE_HOW_DRAIN || connection->state != CONNECTION_DRAINING) {
-    connection_close(reactor, connection, how == CLOSE_HOW_RANGE ? CLOSE_RANGE : CLOSE_LOCAL, 0);
+    connection_set_deadline(reactor, connection, DRAIN_TIMEOUT_MS);
+  } else if (mode != CLOSE_MODE_DRAIN || connection->state != CONNECTION_DRAINING) {
+    connection_close(reactor, connection, mode == CLOSE_MODE_RANGE ? CLOSE_RANGE : CLOSE_LOCAL, 0);
   }
 }
 
 // Copies or pins the unsent borrowed parts so that they outlive the flush. Returns false if out of memory.
-static bool keep_borrowed(struct reactor *reactor, struct connection *connection) {
+static bool retain_borrowed(struct reactor *reactor, struct connection *connection) {
   for (struct part *part = connection->borrowed; part; part = part->next) {
     if (part->kind == PART_ARENA) {
       part->block = malloc(part->length);
@@ -419,70 +440,72 @@ static bool keep_borrowed(struct reactor *reactor, struct connection *connection
       part->data = memcpy(part->block, part->data, part->length);
     } else if (part->kind == PART_BUFFER) {
       napi_value buffer = part_buffer(reactor, part->index);
-      if (!buffer || napi_create_reference(reactor->hub.env, buffer, 1, &part->reference) != napi_ok) return false;
+      if (!buffer || napi_create_reference(reactor->hub.env, buffer, 1, &part->reference) != napi_ok)
+        return false;
     }
   }
   connection->borrowed = NULL;
   return true;
 }
 
-static void send_given(struct reactor *reactor, struct connection *connection) {
+static void flush_connection(struct reactor *reactor, struct connection *connection) {
   link_remove(&connection->touched);
   // During an iteration that delivered several frames, JS may not have processed all of them yet. Defer large
   // sends until after their responses.
-  bool later = reactor_has_others(reactor)
-                   ? connection_is_bulk(connection) && reactor->in_turn
-                   : connection->unsent > SEND_PIECE_LEAST_BYTES && reactor->in_turn && reactor->frame_count > 1;
-  if (!later && !connection_send(reactor, connection)) return;
-  if (!keep_borrowed(reactor, connection)) {
+  bool defer = reactor_has_interactive(reactor) ? connection_is_bulk(connection) && reactor->in_iteration
+                                                : connection->unsent > MIN_CHUNK_BYTES &&
+                                                      reactor->in_iteration && reactor->frame_count > 1;
+  if (!defer && !connection_send(reactor, connection)) return;
+  if (!retain_borrowed(reactor, connection)) {
     connection_close(reactor, connection, CLOSE_RESET, ENOMEM);
     return;
   }
-  if (connection_has_work(connection)) connection_ready(reactor, connection);
-  connection_progress(reactor, connection);
+  if (connection_has_work(connection)) connection_schedule(reactor, connection);
+  connection_report_progress(reactor, connection);
 }
 
 // Sends small responses before large ones.
 static void send_touched(struct reactor *reactor) {
   struct link bulk;
   link_init(&bulk);
-  while (!link_alone(&reactor->touched)) {
+  while (!link_empty(&reactor->touched)) {
     struct connection *connection = CONTAINER_OF(reactor->touched.next, struct connection, touched);
-    connection->is_sent_much = connection_is_bulk(connection);
-    if (connection->is_sent_much) {
+    connection->was_bulk = connection_is_bulk(connection);
+    if (connection->was_bulk) {
       link_remove(&connection->touched);
       link_append(&bulk, &connection->touched);
     } else {
-      send_given(reactor, connection);
+      flush_connection(reactor, connection);
     }
   }
-  while (!link_alone(&bulk)) send_given(reactor, CONTAINER_OF(bulk.next, struct connection, touched));
+  while (!link_empty(&bulk)) flush_connection(reactor, CONTAINER_OF(bulk.next, struct connection, touched));
 }
 
 bool reactor_flush(struct reactor *reactor, uint32_t count, uint32_t arena_used) {
   reactor->flushing = true;
   reactor->result_count = 0;
   reactor->arena_used = arena_used;
-  if (!reactor->in_turn) reactor->now_ms = hub_now_ms();
-  bool sane = true;
-  for (const double *fields = reactor->operations, *end = fields + count; sane && end - fields >= OPERATION_FIELDS;) {
+  if (!reactor->in_iteration) reactor->now_ms = hub_now_ms();
+  bool valid = true;
+  for (const double *fields = reactor->operations, *end = fields + count;
+       valid && end - fields >= OPERATION_FIELDS;) {
     enum operation_kind kind = (enum operation_kind)fields[0];
     struct connection *connection = connection_at(reactor, fields[1], fields[2]);
     double value = fields[3];
     fields += OPERATION_FIELDS;
     if (kind == OPERATION_SEND) {
-      if (value * PART_FIELDS > (double)(end - fields)) sane = false;
+      if (value * PART_FIELDS > (double)(end - fields)) valid = false;
       else if (connection && connection->state != CONNECTION_DRAINING)
-        sane = queue_parts(reactor, connection, fields, (uint32_t)value);
+        valid = queue_parts(reactor, connection, fields, (uint32_t)value);
       fields += (size_t)value * PART_FIELDS;
     } else if (connection) {
       if (kind == OPERATION_CREDITS) connection_set_credits(reactor, connection, (int32_t)value);
-      else if (kind == OPERATION_FAVOUR) connection->favoured = true;
-      else request_close(reactor, connection, (enum close_how)value);
+      else if (kind == OPERATION_PRIORITIZE) connection->prioritized = true;
+      else request_close(reactor, connection, (enum close_mode)value);
     }
   }
   send_touched(reactor);
   reactor->flushing = false;
   reactor_rearm(reactor);
-  return sane;
+  return valid;
 }

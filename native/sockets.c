@@ -13,7 +13,9 @@
 // client could lose the last bytes sent to it.
 enum { DISCARD_BYTES = 1 << 20 };
 
-static void set_option(int fd, int level, int name, int value) { setsockopt(fd, level, name, &value, sizeof value); }
+static void set_option(int fd, int level, int name, int value) {
+  setsockopt(fd, level, name, &value, sizeof value);
+}
 
 static void set_options(int fd, const struct limits *limits) {
   set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
@@ -24,11 +26,12 @@ static void set_options(int fd, const struct limits *limits) {
 
 // Resolves a host. Blocks only for host names, which only `listener_open` allows. Returns 0 or a negative
 // errno.
-static int resolve(const char *host, uint16_t port, int flags, struct addrinfo **found) {
+static int resolve(const char *host, uint16_t port, int flags, struct addrinfo **addresses) {
   char service[8];
   snprintf(service, sizeof service, "%u", (unsigned)port);
-  struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM, .ai_flags = flags | AI_NUMERICSERV};
-  int error = getaddrinfo(host, service, &hints, found);
+  struct addrinfo hints = {
+      .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM, .ai_flags = flags | AI_NUMERICSERV};
+  int error = getaddrinfo(host, service, &hints, addresses);
   if (error == 0) return 0;
   return error == EAI_SYSTEM ? -errno : error == EAI_MEMORY ? -ENOMEM : -ENXIO;
 }
@@ -55,11 +58,13 @@ static uint16_t port_of(int fd) {
                                              : ((struct sockaddr_in *)&address)->sin_port);
 }
 
-int listener_open(struct reactor *reactor, const char *host, uint16_t port, int backlog, const struct limits *limits,
-                  uint16_t *bound_port) {
+int listener_open(struct reactor *reactor, const char *host, uint16_t port, int backlog,
+                  const struct limits *limits, uint16_t *bound_port) {
   int index = 0;
-  while (index < LISTENERS && (reactor->listeners[index].fd >= 0 || reactor->listeners[index].open > 0)) index++;
-  if (index == LISTENERS) return -EMFILE;
+  while (index < MAX_LISTENERS &&
+         (reactor->listeners[index].fd >= 0 || reactor->listeners[index].open_count > 0))
+    index++;
+  if (index == MAX_LISTENERS) return -EMFILE;
   struct addrinfo *addresses;
   int fd = resolve(host, port, AI_PASSIVE, &addresses);
   if (fd < 0) return fd;
@@ -75,7 +80,7 @@ int listener_open(struct reactor *reactor, const char *host, uint16_t port, int 
   }
   reactor->listeners[index] = (struct listener){.fd = fd, .limits = *limits};
   *bound_port = port_of(fd);
-  hub_hold(&reactor->hub);
+  hub_ref(&reactor->hub);
   return index;
 }
 
@@ -84,81 +89,85 @@ void listener_close(struct reactor *reactor, struct listener *listener) {
   hub_watch(&reactor->hub, EPOLL_CTL_DEL, listener->fd, 0, 0);
   close(listener->fd);
   listener->fd = -1;
-  hub_unhold(&reactor->hub);
+  hub_unref(&reactor->hub);
 }
 
 // Stops accepting until a connection closes or the next tick.
 static void pause_accepting(struct reactor *reactor, struct listener *listener) {
-  hub_watch(&reactor->hub, EPOLL_CTL_MOD, listener->fd, 0, LISTENER_TAG | (uint64_t)(listener - reactor->listeners));
+  hub_watch(&reactor->hub, EPOLL_CTL_MOD, listener->fd, 0,
+            LISTENER_TAG | (uint64_t)(listener - reactor->listeners));
   listener->paused = reactor->accept_paused = true;
 }
 
 void listeners_resume(struct reactor *reactor) {
   reactor->accept_paused = false;
-  for (uint32_t i = 0; i < LISTENERS; i++) {
+  for (uint32_t i = 0; i < MAX_LISTENERS; i++) {
     struct listener *listener = &reactor->listeners[i];
     if (listener->fd < 0 || !listener->paused) continue;
-    if (listener->closed_to_all) continue;
+    if (listener->accept_disabled) continue;
     listener->paused = false;
     hub_watch(&reactor->hub, EPOLL_CTL_MOD, listener->fd, EPOLLIN, LISTENER_TAG | (uint64_t)i);
   }
 }
 
 void listener_set_accepting(struct reactor *reactor, struct listener *listener, bool accepting) {
-  if (listener->fd < 0 || listener->closed_to_all == !accepting) return;
-  listener->closed_to_all = !accepting;
+  if (listener->fd < 0 || listener->accept_disabled == !accepting) return;
+  listener->accept_disabled = !accepting;
   if (accepting) listeners_resume(reactor);
   else if (!listener->paused) pause_accepting(reactor, listener);
 }
 
 // Whether the next descriptor would fall in the range reserved for files. Relies on the kernel always
 // allocating the lowest free descriptor.
-static bool files_are_scarce(const struct reactor *reactor) {
+static bool descriptors_exhausted(const struct reactor *reactor) {
   int next = fcntl(reactor->hub.epoll_fd, F_DUPFD_CLOEXEC, 0);
   if (next >= 0) close(next);
-  return next < 0 || next > reactor->last_socket;
+  return next < 0 || next > reactor->max_socket_fd;
 }
 
 // Pauses accepting when descriptors or memory run out. New connections queue in the kernel's backlog
 // meanwhile.
-static void await_resources(struct reactor *reactor, struct listener *listener, int error) {
-  if (reactor->told_shortage_ms == 0 || reactor->now_ms - reactor->told_shortage_ms >= SHORTAGE_TOLD_MS) {
-    event_add(reactor, EVENT_SHORTAGE, (uint32_t)(listener - reactor->listeners), error, reactor->open_files);
-    reactor->told_shortage_ms = reactor->now_ms;
+static void pause_for_shortage(struct reactor *reactor, struct listener *listener, int error) {
+  if (reactor->last_shortage_report_ms == 0 ||
+      reactor->now_ms - reactor->last_shortage_report_ms >= SHORTAGE_REPORT_INTERVAL_MS) {
+    event_add(reactor, EVENT_SHORTAGE, (uint32_t)(listener - reactor->listeners), error,
+              reactor->max_open_files);
+    reactor->last_shortage_report_ms = reactor->now_ms;
   }
   pause_accepting(reactor, listener);
   reactor_tick_within(reactor, ACCEPT_RETRY_MS * 10);
 }
 
 void listener_accept(struct reactor *reactor, struct listener *listener) {
-  for (int i = 0; i < ACCEPTS_PER_TURN && reactor->event_count < reactor->event_capacity / 2; i++) {
-    if (listener->fd < 0 || listener->closed_to_all) return;
-    if (files_are_scarce(reactor)) {
-      await_resources(reactor, listener, EMFILE);
+  for (int i = 0; i < ACCEPTS_PER_ITERATION && reactor->event_count < reactor->event_capacity / 2; i++) {
+    if (listener->fd < 0 || listener->accept_disabled) return;
+    if (descriptors_exhausted(reactor)) {
+      pause_for_shortage(reactor, listener, EMFILE);
       return;
     }
     int fd = accept4(listener->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (fd < 0) {
       if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
-        await_resources(reactor, listener, errno);
+        pause_for_shortage(reactor, listener, errno);
       } else if (errno == ECONNABORTED || errno == EINTR || errno == EPROTO) {
         continue;
       }
       return;
     }
     set_options(fd, &listener->limits);
-    struct connection *connection = connection_new(reactor, fd, &listener->limits, (int32_t)(listener - reactor->listeners));
+    struct connection *connection =
+        connection_new(reactor, fd, &listener->limits, (int32_t)(listener - reactor->listeners));
     if (!connection) {
       close(fd);
       continue;
     }
-    listener->open++;
+    listener->open_count++;
     event_add(reactor, EVENT_ACCEPTED, connection->slot, connection->generation, connection->listener);
   }
 }
 
-int connection_start(struct reactor *reactor, const char *host, uint16_t port, const struct limits *limits,
-                     struct connection **started) {
+int connection_connect(struct reactor *reactor, const char *host, uint16_t port, const struct limits *limits,
+                       struct connection **result) {
   struct addrinfo *address;
   int error = resolve(host, port, AI_NUMERICHOST, &address);
   if (error < 0) return error;
@@ -171,15 +180,15 @@ int connection_start(struct reactor *reactor, const char *host, uint16_t port, c
   }
   freeaddrinfo(address);
   if (error == 0) {
-    *started = connection_new(reactor, fd, limits, -1);
-    if (*started) return 0;
+    *result = connection_new(reactor, fd, limits, -1);
+    if (*result) return 0;
     error = -ENOMEM;
   }
   if (fd >= 0) close(fd);
   return error;
 }
 
-void connection_established(struct reactor *reactor, struct connection *connection) {
+void connection_finish_connect(struct reactor *reactor, struct connection *connection) {
   int error = 0;
   socklen_t length = sizeof error;
   if (getsockopt(connection->fd, SOL_SOCKET, SO_ERROR, &error, &length) < 0) error = errno;
@@ -200,8 +209,9 @@ void socket_close(int fd, enum close_reason reason) {
   } else if (reason != CLOSE_PEER) {
     char discarded[16 << 10];
     size_t left = DISCARD_BYTES;
-    for (ssize_t got; left > 0 && (got = recv(fd, discarded, sizeof discarded, MSG_DONTWAIT)) > 0;)
-      left -= (size_t)got < left ? (size_t)got : left;
+    for (ssize_t bytes_read;
+         left > 0 && (bytes_read = recv(fd, discarded, sizeof discarded, MSG_DONTWAIT)) > 0;)
+      left -= (size_t)bytes_read < left ? (size_t)bytes_read : left;
   }
   close(fd);
 }

@@ -43,27 +43,27 @@ static void complete(struct job *job) {
 // Waits on the condition variable. Unless `forever` is set, returns false after a one-second timeout.
 static bool await_change(struct worker *worker, bool forever) {
   if (forever) return pthread_cond_wait(&worker->changed, &worker->mutex) == 0;
-  struct timespec until;
-  clock_gettime(CLOCK_REALTIME, &until);  // the condvar's clock; a backward step only delays the timeout
-  until.tv_sec++;
-  return pthread_cond_timedwait(&worker->changed, &worker->mutex, &until) != ETIMEDOUT;
+  struct timespec deadline;
+  clock_gettime(CLOCK_REALTIME, &deadline);  // the condvar's clock; a backward step only delays the timeout
+  deadline.tv_sec++;
+  return pthread_cond_timedwait(&worker->changed, &worker->mutex, &deadline) != ETIMEDOUT;
 }
 
 // Waits for work, calling `idle` once if none arrives within a second.
 static void await_work(struct worker *worker) {
-  bool told = worker->idle == NULL;
+  bool idle_called = worker->idle == NULL;
   while (!worker->first && !worker->stopping) {
-    if (await_change(worker, told)) continue;
-    told = true;
+    if (await_change(worker, idle_called)) continue;
+    idle_called = true;
     pthread_mutex_unlock(&worker->mutex);
     worker->idle(worker->idle_data);
     pthread_mutex_lock(&worker->mutex);
   }
 }
 
-static void *work(void *data) {
+static void *worker_main(void *data) {
   struct worker *worker = data;
-  if (worker->niceness != 0) thread_yields(0, worker->niceness);
+  if (worker->niceness != 0) thread_lower_priority(0, worker->niceness);
   for (;;) {
     pthread_mutex_lock(&worker->mutex);
     await_work(worker);
@@ -76,9 +76,9 @@ static void *work(void *data) {
   }
 }
 
-struct worker *worker_start(int niceness) { return worker_start_idling(niceness, NULL, NULL); }
+struct worker *worker_start(int niceness) { return worker_start_with_idle_hook(niceness, NULL, NULL); }
 
-struct worker *worker_start_idling(int niceness, void (*idle)(void *data), void *data) {
+struct worker *worker_start_with_idle_hook(int niceness, void (*idle)(void *data), void *data) {
   struct worker *worker = calloc(1, sizeof *worker);
   if (!worker) return NULL;
   worker->niceness = niceness;
@@ -90,11 +90,11 @@ struct worker *worker_start_idling(int niceness, void (*idle)(void *data), void 
   pthread_attr_init(&attributes);
   pthread_attr_setstacksize(&attributes, STACK_BYTES);
   // Block signals in the new thread; Node's threads handle them.
-  sigset_t all, before;
+  sigset_t all, old_mask;
   sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, &before);
-  int error = pthread_create(&worker->thread, &attributes, work, worker);
-  pthread_sigmask(SIG_SETMASK, &before, NULL);
+  pthread_sigmask(SIG_SETMASK, &all, &old_mask);
+  int error = pthread_create(&worker->thread, &attributes, worker_main, worker);
+  pthread_sigmask(SIG_SETMASK, &old_mask, NULL);
   pthread_attr_destroy(&attributes);
   if (error == 0) return worker;
   free(worker);

@@ -42,7 +42,7 @@ struct job *completions_take(struct completions *completions);
 // Starts a worker thread with the given niceness. Returns NULL on failure.
 struct worker *worker_start(int niceness);
 // Like `worker_start`, but the thread calls `idle` after a second without work.
-struct worker *worker_start_idling(int niceness, void (*idle)(void *data), void *data);
+struct worker *worker_start_with_idle_hook(int niceness, void (*idle)(void *data), void *data);
 void worker_submit(struct worker *worker, struct job *job);
 // Waits for the worker to finish its queued jobs, then joins the thread and frees the worker.
 void worker_stop(struct worker *worker);

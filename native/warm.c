@@ -7,7 +7,7 @@
 
 // cachestat(2) was added in Linux 6.5 and has the same number on every architecture. Its structures are
 // declared here to support older headers.
-enum { CACHESTAT_CALL = 451, PROBE_STEP_BYTES = 64 << 10, WARM_STEP_BYTES = 128 << 10 };
+enum { CACHESTAT_SYSCALL = 451, PROBE_STEP_BYTES = 64 << 10, ADVISE_STEP_BYTES = 128 << 10 };
 struct cache_range {
   uint64_t start, length;
 };
@@ -17,48 +17,49 @@ struct cache_counts {
 
 // Uses a raw system call because musl lacks preadv2 before 1.2.5. The position is split across two arguments;
 // 64-bit systems use only the first.
-ssize_t file_read_now(int fd, const struct iovec *target, int64_t position) {
+ssize_t file_read_nowait(int fd, const struct iovec *target, int64_t position) {
   long high = sizeof(long) < sizeof position ? (long)(position >> 32) : 0;
   return syscall(SYS_preadv2, fd, target, 1, (long)position, high, RWF_NOWAIT);
 }
 
-static enum warmth ask_cachestat(int fd, int64_t position, int64_t length) {
+static enum cache_state query_cachestat(int fd, int64_t position, int64_t length) {
   struct cache_range range = {(uint64_t)position, (uint64_t)length};
   struct cache_counts counts = {0};
-  if (syscall(CACHESTAT_CALL, fd, &range, &counts, 0) < 0) return WARMTH_UNKNOWN;
+  if (syscall(CACHESTAT_SYSCALL, fd, &range, &counts, 0) < 0) return CACHE_UNKNOWN;
   int64_t page = sysconf(_SC_PAGESIZE);
   int64_t pages = (position + length - 1) / page - position / page + 1;
-  return counts.cached >= (uint64_t)pages ? WARMTH_WARM : WARMTH_COLD;
+  return counts.cached >= (uint64_t)pages ? CACHE_HIT : CACHE_MISS;
 }
 
-static enum warmth probe_bytes(int fd, int64_t position, int64_t length) {
-  for (int64_t at = position, end = position + length; at < end; at += PROBE_STEP_BYTES) {
+static enum cache_state probe_bytes(int fd, int64_t position, int64_t length) {
+  for (int64_t offset = position, end = position + length; offset < end; offset += PROBE_STEP_BYTES) {
     char byte;
     struct iovec vector = {&byte, 1};
-    ssize_t got = file_read_now(fd, &vector, at);
-    if (got < 0) return errno == EAGAIN ? WARMTH_COLD : WARMTH_UNKNOWN;
+    ssize_t bytes_read = file_read_nowait(fd, &vector, offset);
+    if (bytes_read < 0) return errno == EAGAIN ? CACHE_MISS : CACHE_UNKNOWN;
   }
-  return WARMTH_WARM;
+  return CACHE_HIT;
 }
 
-enum warmth file_warmth(int fd, int64_t position, int64_t length, bool probe) {
-  if (length <= 0) return WARMTH_WARM;
-  enum warmth warmth = probe ? WARMTH_UNKNOWN : ask_cachestat(fd, position, length);
-  return warmth == WARMTH_UNKNOWN ? probe_bytes(fd, position, length) : warmth;
+enum cache_state file_cache_state(int fd, int64_t position, int64_t length, bool probe) {
+  if (length <= 0) return CACHE_HIT;
+  enum cache_state state = probe ? CACHE_UNKNOWN : query_cachestat(fd, position, length);
+  return state == CACHE_UNKNOWN ? probe_bytes(fd, position, length) : state;
 }
 
 // Reads and discards the range in chunks, as a fallback for when the kernel ignores the advice. Returns 0 or
 // a negative errno.
 static int read_through(int fd, int64_t position, int64_t length) {
-  char *scratch = malloc(WARM_STEP_BYTES);
+  char *scratch = malloc(ADVISE_STEP_BYTES);
   if (!scratch) return -ENOMEM;
   int error = 0;
   while (length > 0 && error == 0) {
-    ssize_t got = pread(fd, scratch, length < WARM_STEP_BYTES ? (size_t)length : WARM_STEP_BYTES, position);
-    if (got > 0) {
-      position += got;
-      length -= got;
-    } else if (got == 0) {
+    ssize_t bytes_read =
+        pread(fd, scratch, length < ADVISE_STEP_BYTES ? (size_t)length : ADVISE_STEP_BYTES, position);
+    if (bytes_read > 0) {
+      position += bytes_read;
+      length -= bytes_read;
+    } else if (bytes_read == 0) {
       break;  // the file was truncated; the send path detects this
     } else if (errno != EINTR) {
       error = -errno;
@@ -70,16 +71,17 @@ static int read_through(int fd, int64_t position, int64_t length) {
 
 void file_advise(int fd, int64_t position, int64_t length) {
   // The kernel caps each call at the device's read-ahead size, which may be as small as ADVISE_STEP_BYTES.
-  for (int64_t at = position, end = position + length; at < end; at += WARM_STEP_BYTES)
-    posix_fadvise(fd, at, end - at < WARM_STEP_BYTES ? end - at : WARM_STEP_BYTES, POSIX_FADV_WILLNEED);
+  for (int64_t offset = position, end = position + length; offset < end; offset += ADVISE_STEP_BYTES)
+    posix_fadvise(fd, offset, end - offset < ADVISE_STEP_BYTES ? end - offset : ADVISE_STEP_BYTES,
+                  POSIX_FADV_WILLNEED);
 }
 
-int file_warm(int fd, int64_t position, int64_t length) {
+int file_prefetch(int fd, int64_t position, int64_t length) {
   file_advise(fd, position, length);
   // Wait for the I/O by reading one byte per step, which takes half the CPU time of copying all the data.
-  for (int64_t at = position, end = position + length; at < end; at += PROBE_STEP_BYTES) {
+  for (int64_t offset = position, end = position + length; offset < end; offset += PROBE_STEP_BYTES) {
     char byte;
-    if (pread(fd, &byte, 1, at) < 0 && errno != EINTR) return -errno;
+    if (pread(fd, &byte, 1, offset) < 0 && errno != EINTR) return -errno;
   }
-  return file_warmth(fd, position, length, false) == WARMTH_WARM ? 0 : read_through(fd, position, length);
+  return file_cache_state(fd, position, length, false) == CACHE_HIT ? 0 : read_through(fd, position, length);
 }
