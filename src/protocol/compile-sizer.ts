@@ -5,8 +5,8 @@ import type { PathTable } from './path-table.ts';
 import type { PrimitiveName } from './schema.ts';
 
 /**
- * The size pass: `size0(o)` adds up the bytes of a struct and refuses what the version cannot carry. Sizes
- * that are the same for every value are added up here, once.
+ * Emits `size0(o)`, the size pass. It computes the encoded size of a struct and rejects values that the
+ * version cannot represent. Fixed sizes are summed at compile time.
  */
 export function sizerSource(struct: StructLayout, paths: PathTable): string {
   let fixed = 0;
@@ -34,8 +34,8 @@ function absentField(field: FieldLayout, paths: PathTable): string[] {
 }
 
 /**
- * Statements that add the bytes of the value in `v`, undefined for the default, to the variable `total`. Uses
- * `n`.
+ * Emits statements that add the size of `v` (undefined means the default) to the variable named by `total`.
+ * The statements overwrite `n`.
  */
 export function sizeStatements(field: FieldLayout, total: string, paths: PathTable): string[] {
   const size = fixedSize(field.type);
@@ -50,7 +50,7 @@ export function sizeStatements(field: FieldLayout, total: string, paths: PathTab
   ];
 }
 
-/** The expression for what is written of the string, bytes or records in `v`. */
+/** Returns the expression to encode for the string, bytes or records in `v`. */
 export function spanValue({ name, type }: FieldLayout): string {
   return type === 'string' && /errorMessage$/i.test(name) ? 'fitErrorMessage(v)' : 'v';
 }
@@ -71,7 +71,7 @@ function contentSize(field: FieldLayout, total: string, paths: PathTable): strin
   }
 }
 
-/** A string, bytes or records in `value`, with its length. */
+/** Emits the size computation for a string, bytes or records value, including its length prefix. */
 function spanSize(
   type: PrimitiveName,
   value: string,
@@ -88,7 +88,7 @@ function spanSize(
   return `n = ${length}; ${total} += ${prefixSize('n', type, field.flexible)} + n;`;
 }
 
-/** Bytes of the length or count before something that varies in size. */
+/** Returns an expression for the size of a length or count prefix. */
 function prefixSize(length: string, type: FieldLayout['type'], flexible: boolean): string {
   if (flexible) return `varintSize(${length} + 1)`;
   return type === 'string' ? '2' : '4';

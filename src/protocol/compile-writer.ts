@@ -5,8 +5,8 @@ import type { PathTable } from './path-table.ts';
 import type { PrimitiveName } from './schema.ts';
 
 /**
- * The write pass: `write0(b, p, o)` writes a struct at position `p` of buffer `b` and returns the position
- * after it. The size pass has been over the same value, so there is room, and no null where none may be.
+ * Emits `write0(b, p, o)`, the write pass. It writes a struct at position `p` of buffer `b` and returns the
+ * new position. It relies on the size pass for the buffer size and for null checks.
  */
 export function writerSource(struct: StructLayout, paths: PathTable): string {
   const lines = struct.inline.flatMap((field) => [`v = o.${field.name};`, ...writeStatements(field, paths)]);
@@ -18,7 +18,7 @@ return p;
 }`;
 }
 
-/** Statements that write the value in `v`, undefined for the default. */
+/** Emits statements that write `v` (undefined means the default). */
 function writeStatements(field: FieldLayout, paths: PathTable): string[] {
   const given = `if (v === undefined) v = ${defaultExpression(field)};`;
   if (fixedSize(field.type) !== null) {
@@ -35,7 +35,7 @@ function nullStatement(field: FieldLayout): string {
   return field.type === 'string' ? int16Bytes('-1') : int32Bytes('-1');
 }
 
-/** Writes a value of fixed size from the expression `value`. */
+/** Emits a write of the fixed-size expression `value`. */
 function fixedStatement(type: PrimitiveName, value: string, where: string): string {
   const refuse = `throw badValue(${where}, ${value});`;
   switch (type) {
@@ -91,7 +91,7 @@ function contentStatement(field: FieldLayout, paths: PathTable): string {
   }
 }
 
-/** A string, bytes or records in `value`, with its length. */
+/** Emits a write of a string, bytes or records value with its length prefix. */
 function spanStatement(type: PrimitiveName, value: string, flexible: boolean): string {
   switch (type) {
     case 'string':
@@ -103,7 +103,7 @@ function spanStatement(type: PrimitiveName, value: string, flexible: boolean): s
   }
 }
 
-/** A length or count of 32 bits, or plus one as a varint. */
+/** Emits a length or count prefix: an int32, or length + 1 as a varint in flexible versions. */
 function prefix(length: string, flexible: boolean): string {
   return flexible ? `p = writeVarint(b, p, ${length} + 1);` : `n = ${length}; ${int32Bytes('n')}`;
 }
@@ -127,7 +127,7 @@ function elementStatement(
   return spanStatement(element, 'e', field.flexible);
 }
 
-/** The tagged section in the order of tags, unknown fields between the known. */
+/** Emits writes of the tagged fields in tag order, interleaving unknown and known fields. */
 function taggedSection(struct: StructLayout, paths: PathTable): string[] {
   const lines = ['const unknown = o.unknownTaggedFields;'];
   if (struct.tagged.length === 0) {

@@ -2,40 +2,40 @@ import { readUnsignedVarint } from '../base/varint.ts';
 import { ProtocolError } from './protocol-error.ts';
 
 /**
- * What generated decoders call. The errors are made here and thrown there, so that the generated code stays
- * small; `where` names message, version and field.
+ * Runtime helpers for generated decoders, which refer to these exports by name. Errors are constructed here
+ * to keep the generated code small. `path` identifies the message, version and field.
  */
 
-/** The longest string in bytes, in every encoding. */
+/** Maximum string length in bytes, for both compact and classic encodings. */
 export const MAX_STRING_BYTES = 32767;
 
 /**
- * Most array elements that are objects of their own (structs, strings, bytes) and unknown tagged fields in
- * one message. A struct can take a few bytes on the wire and a hundred times that in memory; this bounds what
- * a message of the largest frame size can grow to.
+ * Maximum number of heap objects per message, counting array elements (structs, strings, bytes) and unknown
+ * tagged fields. A struct can be a hundred times larger in memory than on the wire, so the frame size limit
+ * alone is not enough.
  */
 export const MAX_OBJECTS = 4_000_000;
 
-/** Up to this many bytes it is quicker to look whether text is ASCII than to let the UTF-8 decoder run. */
+/** Up to this length, scanning for ASCII is faster than calling the UTF-8 decoder. */
 const ASCII_SCAN_BYTES = 48;
 
-/** Bytes of length 0, shared by all who need some. */
+/** Shared empty buffer. */
 export const EMPTY_BYTES: Buffer = Buffer.alloc(0);
 
-/** What `Buffer` has beside its declared methods: decoding without option parsing. */
+/** Undeclared `Buffer` methods that decode without parsing options. */
 interface SliceBuffer extends Buffer {
   latin1Slice(start: number, end: number): string;
   utf8Slice(start: number, end: number): string;
 }
 
 /**
- * Short texts seen lately, direct-mapped by a hash of their bytes: the same client ids and names come with
- * every request, and a hit saves a call out of JavaScript and the string.
+ * Size of a direct-mapped cache of short strings, indexed by a hash of their bytes. The same client IDs and
+ * names recur in every request, and a hit saves a native call and an allocation.
  */
 const RECENT_TEXTS = 512;
 const recentTexts: string[] = Array.from({ length: RECENT_TEXTS }, () => '');
 
-/** The UTF-8 text at `[start, end)`; bytes that are not UTF-8 become U+FFFD, as in Kafka. */
+/** Decodes the UTF-8 string in `[start, end)`. Invalid bytes become U+FFFD, as in Kafka. */
 export function readText(buffer: Buffer, start: number, end: number): string {
   if (end - start <= ASCII_SCAN_BYTES) {
     let seen = 0;
@@ -62,7 +62,10 @@ function readAscii(buffer: Buffer, start: number, end: number, slot: number): st
   return text;
 }
 
-/** An unsigned varint at `position`; `varintEnd()` is the position after it. @throws ProtocolError */
+/**
+ * Reads an unsigned varint. `varintEnd()` then returns the position after it.
+ * @throws ProtocolError if the varint is truncated or too long.
+ */
 export function readLength(buffer: Buffer, position: number, end: number, where: string): number {
   const value = readUnsignedVarint(buffer, position, end);
   if (Number.isNaN(value)) {
@@ -72,7 +75,7 @@ export function readLength(buffer: Buffer, position: number, end: number, where:
 }
 
 /**
- * A copy of `[start, end)` with memory of its own, so that a few bytes kept for long do not keep more alive.
+ * Copies `[start, end)` into an unpooled buffer, so that a long-lived copy does not pin a larger allocation.
  */
 export function copyBytes(buffer: Buffer, start: number, end: number): Buffer {
   if (start === end) return EMPTY_BYTES;
@@ -81,12 +84,10 @@ export function copyBytes(buffer: Buffer, start: number, end: number): Buffer {
   return copy;
 }
 
-/** The bytes end within the field. */
 export function truncated(where: string): ProtocolError {
   return new ProtocolError('truncated', `${where}: the bytes end here`);
 }
 
-/** A length or count of what cannot follow. */
 export function badLength(where: string, length: number): ProtocolError {
   return new ProtocolError(
     'length',
@@ -94,22 +95,19 @@ export function badLength(where: string, length: number): ProtocolError {
   );
 }
 
-/** More objects than a message may be made of. */
 export function tooMany(where: string): ProtocolError {
   return new ProtocolError('length', `${where}: more than ${MAX_OBJECTS} elements`);
 }
 
-/** Null where there must be a value. */
 export function unexpectedNull(where: string): ProtocolError {
   return new ProtocolError('null', `${where}: must not be null`);
 }
 
-/** An int64 that is no safe integer. */
+/** Creates the error for an int64 outside the safe integer range. */
 export function tooWide(where: string, buffer: Buffer, position: number): ProtocolError {
   return new ProtocolError('int64', `${where}: ${buffer.readBigInt64BE(position)} is past 2^53`);
 }
 
-/** A tagged field whose content is shorter or longer than its size. */
 export function badTagSize(where: string, tag: number): ProtocolError {
   return new ProtocolError('tag', `${where}: tagged field ${tag} does not end where its size says`);
 }

@@ -1,6 +1,6 @@
 import { defaultExpression, type FieldLayout, type StructLayout } from './layout.ts';
 
-/** An expression that is true if `value` is given and is not the field's default. */
+/** Returns an expression that is true if `value` is set and differs from the field's default. */
 export function differs(value: string, field: FieldLayout): string {
   return `${value} !== undefined && ${differsFromDefault(value, field)}`;
 }

@@ -4,68 +4,69 @@ import { ProtocolError } from './protocol-error.ts';
 import type { RecordsInput, RecordsRange, UnknownTaggedField } from './schema.ts';
 
 /**
- * What generated encoders call. The size pass runs first and finds every value that cannot be written; the
- * write pass then fills a buffer of exactly that size.
+ * Runtime helpers for generated encoders, which refer to these exports by name. The size pass runs first and
+ * validates the value; the write pass then fills a buffer of exactly that size.
  */
 
-/** Up to this length it is quicker to write text character by character than to call the UTF-8 encoder. */
+/** Up to this length, writing character by character is faster than calling the UTF-8 encoder. */
 const ASCII_WRITE_LENGTH = 48;
 const MAX_UTF8_BYTES_PER_UNIT = 3;
 
 /**
- * Records shorter than this are copied into the message even where parts are asked for: one more part costs
- * more.
+ * Records smaller than this are always copied into the message, which is cheaper than sending an extra part.
  */
 const EXTERNAL_RECORDS_BYTES = 1024;
 
-/** Bytes or a range that is sent after the first `position` bytes of the message's own. */
+/** Bytes or a file range to insert at `position` in the message buffer. */
 export interface ExternalPart {
   readonly position: number;
   readonly part: Buffer | RecordsRange;
 }
 
 /**
- * The records of the message being encoded that do not go into its own buffer. One message is encoded at a
- * time.
+ * Collects the records that are sent as separate parts instead of being copied into the message buffer. Only
+ * one message is encoded at a time.
  */
 class ExternalRecords {
-  /** False while a message is encoded into one buffer. */
+  /** False when encoding into a single buffer. */
   enabled = false;
-  /** Bytes of the message that lie in parts, as the size pass found them. */
+  /** Total size of the external parts, computed by the size pass. */
   lengthBytes = 0;
   #parts: ExternalPart[] = [];
 
-  /** Before each message. */
+  /** Resets the state for a new message. */
   begin(enabled: boolean): void {
     this.enabled = enabled;
     this.lengthBytes = 0;
     if (this.#parts.length > 0) this.#parts = [];
   }
 
-  /** Puts aside a part that comes after `position` bytes of the message's own. */
+  /** Adds a part to insert at `position` in the message buffer. */
   add(position: number, part: Buffer | RecordsRange): void {
-    // Mostly the only one: an array that begins empty makes room for many.
+    // There is usually only one part, and pushing to an empty array would overallocate.
     if (this.#parts.length === 0) this.#parts = [{ position, part }];
     else this.#parts.push({ position, part });
   }
 
-  /** The parts, as the write pass met them; they are not kept. */
+  /** Removes and returns the parts in write order. */
   take(): ExternalPart[] {
     const parts = this.#parts;
     if (parts.length > 0) this.#parts = [];
     return parts;
   }
 
-  /** True if the part is not copied into the message's own buffer. */
+  /** Whether the part is sent separately instead of being copied. */
   takes(part: Buffer | RecordsRange): boolean {
     return this.enabled && (!(part instanceof Uint8Array) || part.length >= EXTERNAL_RECORDS_BYTES);
   }
 }
 
-/** The parts of the message being encoded. */
 export const external: ExternalRecords = new ExternalRecords();
 
-/** Bytes of `text` in UTF-8. @throws ProtocolError when they are too many for a string. */
+/**
+ * Returns the UTF-8 size of `text`.
+ * @throws ProtocolError if it exceeds `MAX_STRING_BYTES`.
+ */
 export function textSize(text: string, where: string): number {
   let size = text.length;
   if (size > ASCII_WRITE_LENGTH) size = Buffer.byteLength(text);
@@ -82,7 +83,7 @@ export function textSize(text: string, where: string): number {
   return size;
 }
 
-/** Truncates an error message that does not fit a string, as happens when it quotes a client's long name. */
+/** Truncates an error message that exceeds the string limit, for example because it quotes a long name. */
 export function fitErrorMessage(text: string): string {
   const maxLength = Math.floor(MAX_STRING_BYTES / MAX_UTF8_BYTES_PER_UNIT);
   return text.length <= maxLength || Buffer.byteLength(text) <= MAX_STRING_BYTES
@@ -90,14 +91,12 @@ export function fitErrorMessage(text: string): string {
     : text.slice(0, maxLength);
 }
 
-/** What `Buffer` has beside its declared methods: encoding without option parsing. */
+/** Undeclared `Buffer` method that encodes without parsing options. */
 interface WriteBuffer extends Buffer {
   utf8Write(text: string, position: number): number;
 }
 
-/**
- * Writes `text` at `position` if it is short and ASCII; returns false, having written anything, if it is not.
- */
+/** Fast path for short ASCII strings. Returns false for other strings, possibly after a partial write. */
 function writeAscii(buffer: Buffer, position: number, text: string): boolean {
   if (text.length > ASCII_WRITE_LENGTH) return false;
   let seen = 0;
@@ -109,7 +108,7 @@ function writeAscii(buffer: Buffer, position: number, text: string): boolean {
   return seen < 0x80;
 }
 
-/** Writes text after an int16 length; returns the position after it. */
+/** Writes a string with an int16 length prefix and returns the new position. */
 export function writeText(buffer: Buffer, position: number, text: string): number {
   const start = position + 2;
   const size = writeAscii(buffer, start, text) ? text.length : (buffer as WriteBuffer).utf8Write(text, start);
@@ -118,7 +117,7 @@ export function writeText(buffer: Buffer, position: number, text: string): numbe
   return start + size;
 }
 
-/** Writes text after its length + 1 as a varint; returns the position after it. */
+/** Writes a string with a varint prefix of length + 1 and returns the new position. */
 export function writeCompactText(buffer: Buffer, position: number, text: string): number {
   if (text.length < 127 && writeAscii(buffer, position + 1, text)) {
     buffer[position] = text.length + 1;
@@ -128,13 +127,16 @@ export function writeCompactText(buffer: Buffer, position: number, text: string)
   return start + (buffer as WriteBuffer).utf8Write(text, start);
 }
 
-/** Writes bytes as they are; returns the position after them. */
+/** Writes raw bytes and returns the new position. */
 export function writeBytes(buffer: Buffer, position: number, bytes: Uint8Array): number {
   buffer.set(bytes, position);
   return position + bytes.length;
 }
 
-/** Writes an int64 of the full range; returns the position after it. @throws ProtocolError */
+/**
+ * Writes a full-range int64 and returns the new position.
+ * @throws ProtocolError if the value is out of range.
+ */
 export function writeWide(buffer: Buffer, position: number, value: bigint | number, where: string): number {
   if (typeof value === 'number' && !Number.isSafeInteger(value)) throw badValue(where, value);
   const wide = BigInt(value);
@@ -147,8 +149,8 @@ function partLength(part: Buffer | RecordsRange): number {
 }
 
 /**
- * Bytes of a records field without its length; counts those that stay outside. @throws ProtocolError for a
- * range where one buffer is wanted.
+ * Returns the size of a records field without its prefix, and adds external parts to `external.lengthBytes`.
+ * @throws ProtocolError if the field holds a file range while encoding into a single buffer.
  */
 export function recordsSize(records: RecordsInput, where: string): number {
   if (!Array.isArray(records)) return recordsPartSize(records as Buffer | RecordsRange, where);
@@ -166,7 +168,7 @@ function recordsPartSize(part: Buffer | RecordsRange, where: string): number {
   return size;
 }
 
-/** Bytes of a records field without its length, when the size pass has counted it already. */
+/** Like `recordsSize`, but without side effects. Used by the write pass. */
 export function recordsLength(records: RecordsInput): number {
   if (!Array.isArray(records)) return partLength(records as Buffer | RecordsRange);
   let size = 0;
@@ -174,7 +176,7 @@ export function recordsLength(records: RecordsInput): number {
   return size;
 }
 
-/** Writes the content of a records field or puts it aside; returns the position after what was written. */
+/** Writes the records or adds them as external parts, and returns the new position. */
 export function writeRecords(buffer: Buffer, position: number, records: RecordsInput): number {
   if (!Array.isArray(records)) return writeRecordsPart(buffer, position, records as Buffer | RecordsRange);
   for (const part of records as readonly (Buffer | RecordsRange)[]) {
@@ -190,8 +192,9 @@ function writeRecordsPart(buffer: Buffer, position: number, part: Buffer | Recor
 }
 
 /**
- * Bytes of the unknown tagged fields of a struct, without the count. `known` are the tags of this version.
- * @throws ProtocolError unless they ascend and are unknown.
+ * Returns the size of a struct's unknown tagged fields, excluding the count. `known` lists the tags that this
+ * version defines.
+ * @throws ProtocolError if the tags are not ascending or one of them is known.
  */
 export function unknownTagsSize(
   fields: readonly UnknownTaggedField[],
@@ -210,7 +213,7 @@ export function unknownTagsSize(
   return size;
 }
 
-/** Writes the unknown tagged fields whose tags are in `[from, to)`; returns the position after them. */
+/** Writes the unknown tagged fields with tags in `[from, to)` and returns the new position. */
 export function writeUnknownTags(
   buffer: Buffer,
   position: number,
@@ -227,20 +230,15 @@ export function writeUnknownTags(
   return position;
 }
 
-/** A value that its type cannot hold. */
 export function badValue(where: string, value: unknown): ProtocolError {
   return new ProtocolError('value', `${where}: cannot hold ${String(value)}`);
 }
 
-/** Null where the version has none. */
 export function nullNotAllowed(where: string): ProtocolError {
   return new ProtocolError('null', `${where}: must not be null in this version`);
 }
 
-/**
- * A value that would be lost, because the version has no such field and the schema does not allow to ignore
- * it.
- */
+/** Creates the error for a non-default value in a field that this version lacks and that is not ignorable. */
 export function cannotCarry(where: string): ProtocolError {
   return new ProtocolError('version', `${where}: is set, but this version does not have the field`);
 }

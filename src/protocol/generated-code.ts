@@ -1,7 +1,6 @@
 /**
- * Evaluates generated source, the body of a function, in which the names of `bindings` stand for their
- * values. The source is made of schemas of this program only; nothing that came from outside is ever part of
- * it.
+ * Evaluates generated source as a function body with `bindings` in scope. The source is derived only from
+ * built-in schemas and never contains external input.
  */
 export function evaluate(bindings: Readonly<Record<string, unknown>>, source: string): unknown {
   // Generated codecs are 8 to 24 times faster than interpreted schemas.

@@ -7,35 +7,34 @@ import { ProtocolError } from './protocol-error.ts';
 import type { InputOf, MessageSpec } from './schema.ts';
 
 /**
- * Frames: an int32 size, a header, a body. Written by hand rather than from the header schemas, because the
- * header goes into the headroom of the encoded body.
+ * Request and response headers. A frame consists of an int32 size, a header and a body. Headers are encoded
+ * by hand rather than from their schemas, so that they can be written into the headroom of the encoded body.
  *
- *     request header v1   apiKey int16, apiVersion int16, correlationId int32, clientId nullable string (int16 length)
- *     request header v2   the same, then a tagged section; for flexible versions
- *     response header v0  correlationId int32
- *     response header v1  the same, then a tagged section; for flexible versions, but never for ApiVersions
+ * - Request v1: apiKey int16, apiVersion int16, correlationId int32, clientId nullable string (int16 length)
+ * - Request v2: v1 plus tagged fields; used by flexible versions
+ * - Response v0: correlationId int32
+ * - Response v1: v0 plus tagged fields; used by flexible versions, except for ApiVersions
  *
- * Source: `RequestHeader.java`, `ApiMessageTypeGenerator.java`; KIP-482, KIP-511.
+ * See `RequestHeader.java`, `ApiMessageTypeGenerator.java`, KIP-482 and KIP-511.
  */
 
 const SIZE_BYTES = 4;
 const CORRELATION_ID_BYTES = 4;
 
-/** The header of a request. */
 export interface RequestHeader {
   readonly apiKey: number;
   readonly apiVersion: number;
   readonly correlationId: number;
-  /** Empty when the client sent none. */
+  /** Empty if the client sent none. */
   readonly clientId: string;
-  /** Where the body begins in the buffer. */
+  /** Position of the body in the buffer. */
   readonly bodyStart: number;
 }
 
 /**
- * Reads the header of the request in `[start, end)`, without the size. The version need not be one that is
- * served: a flexible header is assumed from the first flexible version on.
- * @throws ProtocolError when the API does not exist or the header is damaged.
+ * Decodes the header of the request in `[start, end)`, which excludes the size prefix. The version may be
+ * unsupported; any version from the first flexible one onward is assumed to have a flexible header.
+ * @throws ProtocolError if the API key is unknown or the header is malformed.
  */
 export function decodeRequestHeader(buffer: Buffer, start: number, end: number): RequestHeader {
   if (end - start < 10) throw truncated('request header');
@@ -53,7 +52,7 @@ export function decodeRequestHeader(buffer: Buffer, start: number, end: number):
   return { apiKey, apiVersion, correlationId, clientId, bodyStart };
 }
 
-/** The position after a tagged section of which nothing is wanted. */
+/** Skips the tagged fields and returns the position after them. */
 function skipTaggedSection(buffer: Buffer, position: number, end: number): number {
   const where = 'tagged fields of a header';
   let count = readLength(buffer, position, end, where);
@@ -67,19 +66,20 @@ function skipTaggedSection(buffer: Buffer, position: number, end: number): numbe
   return position;
 }
 
-/** What identifies an API to those who answer: its response schema. `ApiDescription` is one. */
+/** The subset of `ApiDescription` needed for responses. */
 interface Answering<R extends MessageSpec> {
   readonly response: R;
 }
 
-/** What identifies an API to those who ask: its request schema. `ApiDescription` is one. */
+/** The subset of `ApiDescription` needed for requests. */
 interface Asking<Q extends MessageSpec> {
   readonly request: Q;
 }
 
 /**
- * A whole response frame. The parts belong to the caller; ranges in `body` are in them as they were given.
- * @throws ProtocolError when this version cannot carry the body.
+ * Encodes a complete response frame. The caller owns the returned parts; file ranges in `body` are passed
+ * through.
+ * @throws ProtocolError if this version cannot represent the body.
  */
 export function encodeResponse<R extends MessageSpec>(
   api: Answering<R>,
@@ -98,7 +98,7 @@ export function encodeResponse<R extends MessageSpec>(
   return parts;
 }
 
-/** What stands before the body of a response that was encoded otherwise: size and header. */
+/** Encodes the size prefix and header for a response body that was encoded separately. */
 export function responseHead(
   api: Answering<MessageSpec>,
   version: number,
@@ -114,8 +114,8 @@ export function responseHead(
 }
 
 /**
- * A whole request frame. @param clientId null when there is none.
- * @throws ProtocolError when this version cannot carry the body.
+ * Encodes a complete request frame.
+ * @throws ProtocolError if this version cannot represent the body.
  */
 export function encodeRequest<Q extends MessageSpec>(
   api: Asking<Q>,
@@ -140,15 +140,18 @@ export function encodeRequest<Q extends MessageSpec>(
 }
 
 /**
- * The correlation id of the response in `[start, end)`, which tells what request it answers. @throws
- * ProtocolError
+ * Reads the correlation ID of the response in `[start, end)`.
+ * @throws ProtocolError if the header is truncated.
  */
 export function readCorrelationId(buffer: Buffer, start: number, end: number): number {
   if (end - start < CORRELATION_ID_BYTES) throw truncated('response header');
   return buffer.readInt32BE(start);
 }
 
-/** Where the body begins in the response to a request of `api` at `version`. @throws ProtocolError */
+/**
+ * Returns the position of the body in the response in `[start, end)`.
+ * @throws ProtocolError if the header is malformed.
+ */
 export function responseBodyStart(
   api: Answering<MessageSpec>,
   version: number,

@@ -3,53 +3,49 @@ import type { EntityType, FieldSpec, MessageSpec, PrimitiveName, StructSpec } fr
 import { hasVersion } from './versions.ts';
 
 /**
- * A schema resolved at one version: which fields are on the wire and how. The compilers work from this alone.
+ * A schema resolved for one version, describing which fields are on the wire and how they are encoded. This
+ * is the only input to the codec compilers.
  */
 export interface MessageLayout {
   readonly name: string;
   readonly version: number;
-  /**
-   * All structs, each once, after those it is made of; `StructLayout.id` is the index and the message itself
-   * comes last.
-   */
+  /** All distinct structs in dependency order, with the message itself last. Indexed by `StructLayout.id`. */
   readonly structs: readonly StructLayout[];
   readonly root: StructLayout;
 }
 
-/** A struct at one version. */
 export interface StructLayout {
   readonly id: number;
-  /** Every field of the schema, in order, whether on the wire or not. */
+  /** All fields in schema order, including those absent from this version. */
   readonly fields: readonly FieldLayout[];
-  /** Fields on the wire in line. */
+  /** Untagged fields present in this version. */
   readonly inline: readonly FieldLayout[];
-  /** Fields in the tagged section, by ascending tag. */
+  /** Tagged fields present in this version, sorted by tag. */
   readonly tagged: readonly FieldLayout[];
-  /** The version is flexible: the struct ends with a tagged section. */
+  /** Whether the struct ends with a tagged field section. */
   readonly flexible: boolean;
 }
 
-/** A field at one version. */
 export interface FieldLayout {
   readonly name: string;
-  /** Dotted path from the message, for error texts. */
+  /** Dotted path from the message root, for error messages. */
   readonly path: string;
   /** Index within the struct; names the local variable in generated code. */
   readonly index: number;
   readonly type: PrimitiveName | 'array' | 'struct';
-  /** What an array holds, or the struct; null for a primitive. */
+  /** The array's element type or the nested struct; null for primitives. */
   readonly element: PrimitiveName | StructLayout | null;
   readonly present: boolean;
   readonly tag: number | null;
   readonly flexible: boolean;
   readonly nullable: boolean;
   readonly ignorable: boolean;
-  /** The stated default; undefined stands for the type's own. */
+  /** The default declared in the schema, or undefined for the type's default. */
   readonly stated: unknown;
   readonly entityType: EntityType | null;
 }
 
-/** Bytes of a primitive on the wire, or null when its size varies. */
+/** Returns the wire size in bytes, or null for variable-size types. */
 export function fixedSize(type: FieldLayout['type']): number | null {
   return FIXED_SIZES[type] ?? null;
 }
@@ -67,7 +63,7 @@ const FIXED_SIZES: Readonly<Partial<Record<FieldLayout['type'], number>>> = {
   uuid: 16,
 };
 
-/** Resolves `schema` at `version`, which is one of its valid versions. */
+/** Resolves `schema` for `version`, which must be valid for it. */
 export function layoutOf(schema: MessageSpec, version: number): MessageLayout {
   const structs: StructLayout[] = [];
   const known = new Map<StructSpec, StructLayout>();
@@ -122,8 +118,8 @@ export function layoutOf(schema: MessageSpec, version: number): MessageLayout {
 }
 
 /**
- * The fewest bytes that `type` takes on the wire; at least 1, so that no count can exceed the bytes it stands
- * for.
+ * Returns the minimum wire size of `type`. The result is at least 1, so that the remaining bytes always bound
+ * an element count.
  */
 export function smallestSize(type: PrimitiveName | StructLayout, flexible: boolean): number {
   if (typeof type !== 'string') return Math.max(1, smallestStruct(type));
@@ -147,8 +143,8 @@ function smallestPrefix(type: FieldLayout['type'], flexible: boolean): number {
 }
 
 /**
- * The default of `field` as an expression of generated code. `EMPTY` is bytes of length 0, `ZERO` the zero
- * uuid.
+ * Returns the default of `field` as an expression for generated code, where `EMPTY` is the empty buffer and
+ * `ZERO` the zero UUID.
  */
 export function defaultExpression(field: FieldLayout): string {
   const { stated } = field;

@@ -1,6 +1,6 @@
 import { int16, int32, int64, message, string, type MessageOf } from '../schema.ts';
 
-/** AddOffsetsToTxn: adds a group's offsets partition to a transaction. */
+/** Adds a group's offsets partition to a transaction. */
 export const AddOffsetsToTxnRequest = message(
   {
     name: 'AddOffsetsToTxnRequest',
@@ -19,7 +19,6 @@ export const AddOffsetsToTxnRequest = message(
 );
 export type AddOffsetsToTxnRequest = MessageOf<typeof AddOffsetsToTxnRequest>;
 
-/** Answer to `AddOffsetsToTxnRequest`. */
 export const AddOffsetsToTxnResponse = message(
   { name: 'AddOffsetsToTxnResponse', kind: 'response', apiKey: 25, versions: '0-4', flexible: '3+' },
   () => ({

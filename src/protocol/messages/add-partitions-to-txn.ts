@@ -16,7 +16,7 @@ const AddPartitionsToTxnTopic = commonStruct('AddPartitionsToTxnTopic', '0+', {
   partitions: array('0+', 'int32'),
 });
 
-/** AddPartitionsToTxn: adds partitions to transactions, or verifies that they are in one. */
+/** Adds partitions to transactions, or verifies that they are in one. */
 export const AddPartitionsToTxnRequest = message(
   {
     name: 'AddPartitionsToTxnRequest',
@@ -52,7 +52,6 @@ const AddPartitionsToTxnTopicResult = commonStruct('AddPartitionsToTxnTopicResul
   resultsByPartition: array('0+', AddPartitionsToTxnPartitionResult),
 });
 
-/** Answer to `AddPartitionsToTxnRequest`. */
 export const AddPartitionsToTxnResponse = message(
   { name: 'AddPartitionsToTxnResponse', kind: 'response', apiKey: 24, versions: '0-5', flexible: '3+' },
   () => ({

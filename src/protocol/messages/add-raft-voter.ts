@@ -1,6 +1,6 @@
 import { bool, int16, int32, message, string, structs, uint16, uuid, type MessageOf } from '../schema.ts';
 
-/** AddRaftVoter: adds a voter to the KRaft quorum (KIP-853). */
+/** Adds a voter to the KRaft quorum (KIP-853). */
 export const AddRaftVoterRequest = message(
   {
     name: 'AddRaftVoterRequest',
@@ -25,7 +25,6 @@ export const AddRaftVoterRequest = message(
 );
 export type AddRaftVoterRequest = MessageOf<typeof AddRaftVoterRequest>;
 
-/** Answer to `AddRaftVoterRequest`. */
 export const AddRaftVoterResponse = message(
   { name: 'AddRaftVoterResponse', kind: 'response', apiKey: 80, versions: '0-1', flexible: '0+' },
   () => ({

@@ -1,6 +1,6 @@
 import { int16, int32, int64, message, type MessageOf } from '../schema.ts';
 
-/** AllocateProducerIds: takes a block of producer ids from the controller (KIP-730). */
+/** Obtains a block of producer IDs from the controller (KIP-730). */
 export const AllocateProducerIdsRequest = message(
   {
     name: 'AllocateProducerIdsRequest',
@@ -17,7 +17,6 @@ export const AllocateProducerIdsRequest = message(
 );
 export type AllocateProducerIdsRequest = MessageOf<typeof AllocateProducerIdsRequest>;
 
-/** Answer to `AllocateProducerIdsRequest`. */
 export const AllocateProducerIdsResponse = message(
   { name: 'AllocateProducerIdsResponse', kind: 'response', apiKey: 67, versions: '0', flexible: '0+' },
   () => ({

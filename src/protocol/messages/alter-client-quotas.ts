@@ -1,6 +1,6 @@
 import { bool, float64, int16, int32, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** AlterClientQuotas: sets or removes client quotas. */
+/** Sets or removes client quotas. */
 export const AlterClientQuotasRequest = message(
   {
     name: 'AlterClientQuotasRequest',
@@ -27,7 +27,6 @@ export const AlterClientQuotasRequest = message(
 );
 export type AlterClientQuotasRequest = MessageOf<typeof AlterClientQuotasRequest>;
 
-/** Answer to `AlterClientQuotasRequest`. */
 export const AlterClientQuotasResponse = message(
   { name: 'AlterClientQuotasResponse', kind: 'response', apiKey: 49, versions: '0-1', flexible: '1+' },
   () => ({

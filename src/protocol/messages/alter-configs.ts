@@ -1,6 +1,6 @@
 import { bool, int16, int32, int8, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** AlterConfigs: replaces all configs of resources (the older form of IncrementalAlterConfigs). */
+/** Replaces all configs of the given resources. Superseded by IncrementalAlterConfigs. */
 export const AlterConfigsRequest = message(
   {
     name: 'AlterConfigsRequest',
@@ -24,7 +24,6 @@ export const AlterConfigsRequest = message(
 );
 export type AlterConfigsRequest = MessageOf<typeof AlterConfigsRequest>;
 
-/** Answer to `AlterConfigsRequest`. */
 export const AlterConfigsResponse = message(
   { name: 'AlterConfigsResponse', kind: 'response', apiKey: 33, versions: '0-2', flexible: '2+' },
   () => ({

@@ -1,6 +1,6 @@
 import { array, bool, int16, int32, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** AlterPartitionReassignments: starts or cancels moves of partitions to other brokers (KIP-455). */
+/** Starts or cancels partition reassignments (KIP-455). */
 export const AlterPartitionReassignmentsRequest = message(
   {
     name: 'AlterPartitionReassignmentsRequest',
@@ -24,7 +24,6 @@ export const AlterPartitionReassignmentsRequest = message(
 );
 export type AlterPartitionReassignmentsRequest = MessageOf<typeof AlterPartitionReassignmentsRequest>;
 
-/** Answer to `AlterPartitionReassignmentsRequest`. */
 export const AlterPartitionReassignmentsResponse = message(
   {
     name: 'AlterPartitionReassignmentsResponse',

@@ -1,6 +1,6 @@
 import { array, int16, int32, int64, int8, message, structs, uuid, type MessageOf } from '../schema.ts';
 
-/** AlterPartition: asks the controller to change a partition's in-sync replicas (KIP-497). */
+/** Requests an ISR change from the controller (KIP-497). */
 export const AlterPartitionRequest = message(
   {
     name: 'AlterPartitionRequest',
@@ -31,7 +31,6 @@ export const AlterPartitionRequest = message(
 );
 export type AlterPartitionRequest = MessageOf<typeof AlterPartitionRequest>;
 
-/** Answer to `AlterPartitionRequest`. */
 export const AlterPartitionResponse = message(
   { name: 'AlterPartitionResponse', kind: 'response', apiKey: 56, versions: '2-3', flexible: '0+' },
   () => ({

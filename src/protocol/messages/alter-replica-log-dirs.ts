@@ -1,6 +1,6 @@
 import { array, int16, int32, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** AlterReplicaLogDirs: moves replicas between the log directories of a broker. */
+/** Moves replicas between the log directories of a broker. */
 export const AlterReplicaLogDirsRequest = message(
   {
     name: 'AlterReplicaLogDirsRequest',
@@ -22,7 +22,6 @@ export const AlterReplicaLogDirsRequest = message(
 );
 export type AlterReplicaLogDirsRequest = MessageOf<typeof AlterReplicaLogDirsRequest>;
 
-/** Answer to `AlterReplicaLogDirsRequest`. */
 export const AlterReplicaLogDirsResponse = message(
   { name: 'AlterReplicaLogDirsResponse', kind: 'response', apiKey: 34, versions: '1-2', flexible: '2+' },
   () => ({

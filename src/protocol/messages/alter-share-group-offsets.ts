@@ -1,6 +1,6 @@
 import { int16, int32, int64, message, string, structs, uuid, type MessageOf } from '../schema.ts';
 
-/** AlterShareGroupOffsets: sets the share-partition start offsets of an empty share group. */
+/** Sets the share-partition start offsets of an empty share group. */
 export const AlterShareGroupOffsetsRequest = message(
   {
     name: 'AlterShareGroupOffsetsRequest',
@@ -23,7 +23,6 @@ export const AlterShareGroupOffsetsRequest = message(
 );
 export type AlterShareGroupOffsetsRequest = MessageOf<typeof AlterShareGroupOffsetsRequest>;
 
-/** Answer to `AlterShareGroupOffsetsRequest`. */
 export const AlterShareGroupOffsetsResponse = message(
   { name: 'AlterShareGroupOffsetsResponse', kind: 'response', apiKey: 91, versions: '0', flexible: '0+' },
   () => ({

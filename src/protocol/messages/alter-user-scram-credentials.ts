@@ -1,6 +1,6 @@
 import { bytes, int16, int32, int8, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** AlterUserScramCredentials: upserts or deletes SCRAM credentials. */
+/** Upserts or deletes SCRAM credentials. */
 export const AlterUserScramCredentialsRequest = message(
   {
     name: 'AlterUserScramCredentialsRequest',
@@ -26,7 +26,6 @@ export const AlterUserScramCredentialsRequest = message(
 );
 export type AlterUserScramCredentialsRequest = MessageOf<typeof AlterUserScramCredentialsRequest>;
 
-/** Answer to `AlterUserScramCredentialsRequest`. */
 export const AlterUserScramCredentialsResponse = message(
   { name: 'AlterUserScramCredentialsResponse', kind: 'response', apiKey: 51, versions: '0', flexible: '0+' },
   () => ({

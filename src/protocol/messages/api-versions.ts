@@ -1,6 +1,6 @@
 import { bool, int16, int32, int64, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** ApiVersions: asks which APIs and versions the receiver serves; the first request of most clients. */
+/** Queries the supported APIs and versions. Most clients send this first. */
 export const ApiVersionsRequest = message(
   {
     name: 'ApiVersionsRequest',
@@ -17,7 +17,6 @@ export const ApiVersionsRequest = message(
 );
 export type ApiVersionsRequest = MessageOf<typeof ApiVersionsRequest>;
 
-/** Answer to `ApiVersionsRequest`. */
 export const ApiVersionsResponse = message(
   { name: 'ApiVersionsResponse', kind: 'response', apiKey: 18, versions: '0-4', flexible: '3+' },
   () => ({

@@ -1,6 +1,6 @@
 import { int16, int32, int64, message, structs, uuid, type MessageOf } from '../schema.ts';
 
-/** AssignReplicasToDirs: tells the controller in which log directory replicas lie (KIP-858). */
+/** Notifies the controller of the log directory that hosts each replica (KIP-858). */
 export const AssignReplicasToDirsRequest = message(
   {
     name: 'AssignReplicasToDirsRequest',
@@ -24,7 +24,6 @@ export const AssignReplicasToDirsRequest = message(
 );
 export type AssignReplicasToDirsRequest = MessageOf<typeof AssignReplicasToDirsRequest>;
 
-/** Answer to `AssignReplicasToDirsRequest`. */
 export const AssignReplicasToDirsResponse = message(
   { name: 'AssignReplicasToDirsResponse', kind: 'response', apiKey: 73, versions: '0', flexible: '0+' },
   () => ({

@@ -1,6 +1,6 @@
 import { int16, int32, message, string, structs, uint16, uuid, type MessageOf } from '../schema.ts';
 
-/** BeginQuorumEpoch: tells a voter that the sender leads a new epoch. */
+/** Notifies a voter that the sender is the leader of a new epoch. */
 export const BeginQuorumEpochRequest = message(
   {
     name: 'BeginQuorumEpochRequest',
@@ -36,7 +36,6 @@ export const BeginQuorumEpochRequest = message(
 );
 export type BeginQuorumEpochRequest = MessageOf<typeof BeginQuorumEpochRequest>;
 
-/** Answer to `BeginQuorumEpochRequest`. */
 export const BeginQuorumEpochResponse = message(
   { name: 'BeginQuorumEpochResponse', kind: 'response', apiKey: 53, versions: '0-1', flexible: '1+' },
   () => ({

@@ -1,6 +1,6 @@
 import { array, bool, int16, int32, int64, message, type MessageOf } from '../schema.ts';
 
-/** BrokerHeartbeat: keeps a broker's registration alive and asks to be fenced, unfenced or shut down. */
+/** Keeps a broker's session alive and requests fencing, unfencing or shutdown. */
 export const BrokerHeartbeatRequest = message(
   {
     name: 'BrokerHeartbeatRequest',
@@ -21,7 +21,6 @@ export const BrokerHeartbeatRequest = message(
 );
 export type BrokerHeartbeatRequest = MessageOf<typeof BrokerHeartbeatRequest>;
 
-/** Answer to `BrokerHeartbeatRequest`. */
 export const BrokerHeartbeatResponse = message(
   { name: 'BrokerHeartbeatResponse', kind: 'response', apiKey: 63, versions: '0-1', flexible: '0+' },
   () => ({

@@ -12,7 +12,7 @@ import {
   type MessageOf,
 } from '../schema.ts';
 
-/** BrokerRegistration: registers a broker incarnation with the controller (KIP-631). */
+/** Registers a broker incarnation with the controller (KIP-631). */
 export const BrokerRegistrationRequest = message(
   {
     name: 'BrokerRegistrationRequest',
@@ -45,7 +45,6 @@ export const BrokerRegistrationRequest = message(
 );
 export type BrokerRegistrationRequest = MessageOf<typeof BrokerRegistrationRequest>;
 
-/** Answer to `BrokerRegistrationRequest`. */
 export const BrokerRegistrationResponse = message(
   { name: 'BrokerRegistrationResponse', kind: 'response', apiKey: 62, versions: '0-4', flexible: '0+' },
   () => ({

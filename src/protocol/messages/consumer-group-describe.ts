@@ -13,7 +13,7 @@ import {
   type MessageOf,
 } from '../schema.ts';
 
-/** ConsumerGroupDescribe: describes consumer groups (KIP-848). */
+/** Describes consumer groups (KIP-848). */
 export const ConsumerGroupDescribeRequest = message(
   {
     name: 'ConsumerGroupDescribeRequest',
@@ -38,7 +38,6 @@ const TopicPartitions = commonStruct('TopicPartitions', '0+', {
 
 const Assignment = commonStruct('Assignment', '0+', { topicPartitions: array('0+', TopicPartitions) });
 
-/** Answer to `ConsumerGroupDescribeRequest`. */
 export const ConsumerGroupDescribeResponse = message(
   { name: 'ConsumerGroupDescribeResponse', kind: 'response', apiKey: 69, versions: '0-1', flexible: '0+' },
   () => ({

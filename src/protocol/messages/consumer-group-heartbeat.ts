@@ -12,8 +12,8 @@ import {
 } from '../schema.ts';
 
 /**
- * ConsumerGroupHeartbeat: joins, leaves and keeps alive a member of a consumer group, and reconciles its
- * assignment (KIP-848).
+ * Used by a consumer group member to join, stay in or leave the group, and to reconcile its assignment
+ * (KIP-848).
  */
 export const ConsumerGroupHeartbeatRequest = message(
   {
@@ -52,7 +52,6 @@ const TopicPartitions = commonStruct('TopicPartitions', '0+', {
   partitions: array('0+', 'int32'),
 });
 
-/** Answer to `ConsumerGroupHeartbeatRequest`. */
 export const ConsumerGroupHeartbeatResponse = message(
   { name: 'ConsumerGroupHeartbeatResponse', kind: 'response', apiKey: 68, versions: '0-1', flexible: '0+' },
   () => ({

@@ -1,8 +1,8 @@
 import { array, bytes, message, string, structs, type MessageOf } from '../schema.ts';
 
 /**
- * The assignment of one member of a classic group with protocol type `consumer`, inside SyncGroup. A version
- * prefix int16 stands before it.
+ * A classic group member's assignment for protocol type `consumer`. Embedded in SyncGroup with an int16
+ * version prefix.
  */
 export const ConsumerProtocolAssignment = message(
   { name: 'ConsumerProtocolAssignment', kind: 'data', versions: '0-3', flexible: 'none' },

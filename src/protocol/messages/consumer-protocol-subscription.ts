@@ -1,8 +1,8 @@
 import { array, bytes, int32, message, string, structs, type MessageOf } from '../schema.ts';
 
 /**
- * The subscription of one member of a classic group with protocol type `consumer`, inside JoinGroup. A
- * version prefix int16 stands before it.
+ * A classic group member's subscription for protocol type `consumer`. Embedded in JoinGroup with an int16
+ * version prefix.
  */
 export const ConsumerProtocolSubscription = message(
   { name: 'ConsumerProtocolSubscription', kind: 'data', versions: '0-3', flexible: 'none' },

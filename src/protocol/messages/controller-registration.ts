@@ -1,6 +1,6 @@
 import { bool, int16, int32, message, string, structs, uint16, uuid, type MessageOf } from '../schema.ts';
 
-/** ControllerRegistration: registers a controller incarnation (KIP-919). */
+/** Registers a controller incarnation (KIP-919). */
 export const ControllerRegistrationRequest = message(
   {
     name: 'ControllerRegistrationRequest',
@@ -29,7 +29,6 @@ export const ControllerRegistrationRequest = message(
 );
 export type ControllerRegistrationRequest = MessageOf<typeof ControllerRegistrationRequest>;
 
-/** Answer to `ControllerRegistrationRequest`. */
 export const ControllerRegistrationResponse = message(
   { name: 'ControllerRegistrationResponse', kind: 'response', apiKey: 70, versions: '0', flexible: '0+' },
   () => ({

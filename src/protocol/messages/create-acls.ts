@@ -1,6 +1,6 @@
 import { int16, int32, int8, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** CreateAcls: adds access control entries. */
+/** Creates ACLs. */
 export const CreateAclsRequest = message(
   {
     name: 'CreateAclsRequest',
@@ -24,7 +24,6 @@ export const CreateAclsRequest = message(
 );
 export type CreateAclsRequest = MessageOf<typeof CreateAclsRequest>;
 
-/** Answer to `CreateAclsRequest`. */
 export const CreateAclsResponse = message(
   { name: 'CreateAclsResponse', kind: 'response', apiKey: 30, versions: '1-3', flexible: '2+' },
   () => ({

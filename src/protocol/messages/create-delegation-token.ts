@@ -1,6 +1,6 @@
 import { bytes, int16, int32, int64, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** CreateDelegationToken: creates a delegation token (KIP-48). */
+/** Creates a delegation token (KIP-48). */
 export const CreateDelegationTokenRequest = message(
   {
     name: 'CreateDelegationTokenRequest',
@@ -22,7 +22,6 @@ export const CreateDelegationTokenRequest = message(
 );
 export type CreateDelegationTokenRequest = MessageOf<typeof CreateDelegationTokenRequest>;
 
-/** Answer to `CreateDelegationTokenRequest`. */
 export const CreateDelegationTokenResponse = message(
   { name: 'CreateDelegationTokenResponse', kind: 'response', apiKey: 38, versions: '1-3', flexible: '2+' },
   () => ({

@@ -1,6 +1,6 @@
 import { array, bool, int16, int32, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** CreatePartitions: adds partitions to topics. */
+/** Adds partitions to topics. */
 export const CreatePartitionsRequest = message(
   {
     name: 'CreatePartitionsRequest',
@@ -27,7 +27,6 @@ export const CreatePartitionsRequest = message(
 );
 export type CreatePartitionsRequest = MessageOf<typeof CreatePartitionsRequest>;
 
-/** Answer to `CreatePartitionsRequest`. */
 export const CreatePartitionsResponse = message(
   { name: 'CreatePartitionsResponse', kind: 'response', apiKey: 37, versions: '0-3', flexible: '2+' },
   () => ({

@@ -11,7 +11,7 @@ import {
   type MessageOf,
 } from '../schema.ts';
 
-/** CreateTopics: creates topics. */
+/** Creates one or more topics. */
 export const CreateTopicsRequest = message(
   {
     name: 'CreateTopicsRequest',
@@ -41,7 +41,6 @@ export const CreateTopicsRequest = message(
 );
 export type CreateTopicsRequest = MessageOf<typeof CreateTopicsRequest>;
 
-/** Answer to `CreateTopicsRequest`. */
 export const CreateTopicsResponse = message(
   { name: 'CreateTopicsResponse', kind: 'response', apiKey: 19, versions: '2-7', flexible: '5+' },
   () => ({

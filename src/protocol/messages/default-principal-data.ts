@@ -1,6 +1,6 @@
 import { bool, message, string, type MessageOf } from '../schema.ts';
 
-/** A principal as an Envelope carries it. A version prefix int16 stands before it. */
+/** The principal embedded in an Envelope request, serialized with an int16 version prefix. */
 export const DefaultPrincipalData = message(
   { name: 'DefaultPrincipalData', kind: 'data', versions: '0', flexible: '0+' },
   () => ({
