@@ -85,14 +85,11 @@ export function copyBytes(buffer: Buffer, start: number, end: number): Buffer {
 }
 
 export function truncated(where: string): ProtocolError {
-  return new ProtocolError('truncated', `${where}: the bytes end here`);
+  return new ProtocolError('truncated', `${where}: unexpected end of input`);
 }
 
 export function badLength(where: string, length: number): ProtocolError {
-  return new ProtocolError(
-    'length',
-    `${where}: length ${length} is over its limit or more than the bytes left`,
-  );
+  return new ProtocolError('length', `${where}: length ${length} exceeds the limit or the remaining bytes`);
 }
 
 export function tooMany(where: string): ProtocolError {
@@ -105,9 +102,12 @@ export function unexpectedNull(where: string): ProtocolError {
 
 /** Creates the error for an int64 outside the safe integer range. */
 export function tooWide(where: string, buffer: Buffer, position: number): ProtocolError {
-  return new ProtocolError('int64', `${where}: ${buffer.readBigInt64BE(position)} is past 2^53`);
+  return new ProtocolError(
+    'int64',
+    `${where}: ${buffer.readBigInt64BE(position)} is outside the safe integer range`,
+  );
 }
 
 export function badTagSize(where: string, tag: number): ProtocolError {
-  return new ProtocolError('tag', `${where}: tagged field ${tag} does not end where its size says`);
+  return new ProtocolError('tag', `${where}: tagged field ${tag} does not match its declared size`);
 }

@@ -78,7 +78,7 @@ export function textSize(text: string, where: string): number {
     }
   }
   if (size > MAX_STRING_BYTES) {
-    throw new ProtocolError('length', `${where}: ${size} bytes are too many for a string`);
+    throw new ProtocolError('length', `${where}: ${size} bytes exceeds the maximum string length`);
   }
   return size;
 }
@@ -163,7 +163,7 @@ function recordsPartSize(part: Buffer | RecordsRange, where: string): number {
   const size = partLength(part);
   if (external.takes(part)) external.lengthBytes += size;
   else if (!(part instanceof Uint8Array)) {
-    throw new ProtocolError('value', `${where}: a range cannot be written into one buffer`);
+    throw new ProtocolError('value', `${where}: cannot encode a file range into a single buffer`);
   }
   return size;
 }
@@ -205,7 +205,10 @@ export function unknownTagsSize(
   let last = -1;
   for (const { tag, data } of fields) {
     if (tag <= last || known.includes(tag)) {
-      throw new ProtocolError('tag', `${where}: tag ${tag} is not above ${last} or not unknown`);
+      throw new ProtocolError(
+        'tag',
+        `${where}: tag ${tag} must be greater than ${last} and must not be a known tag`,
+      );
     }
     last = tag;
     size += unsignedVarintSize(tag) + unsignedVarintSize(data.length) + data.length;
@@ -231,7 +234,7 @@ export function writeUnknownTags(
 }
 
 export function badValue(where: string, value: unknown): ProtocolError {
-  return new ProtocolError('value', `${where}: cannot hold ${String(value)}`);
+  return new ProtocolError('value', `${where}: invalid value ${String(value)}`);
 }
 
 export function nullNotAllowed(where: string): ProtocolError {
@@ -240,5 +243,8 @@ export function nullNotAllowed(where: string): ProtocolError {
 
 /** Creates the error for a non-default value in a field that this version lacks and that is not ignorable. */
 export function cannotCarry(where: string): ProtocolError {
-  return new ProtocolError('version', `${where}: is set, but this version does not have the field`);
+  return new ProtocolError(
+    'version',
+    `${where}: this version does not have the field, but a non-default value is set`,
+  );
 }

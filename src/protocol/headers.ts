@@ -47,14 +47,14 @@ export function decodeRequestHeader(buffer: Buffer, start: number, end: number):
   if (bodyStart > end) throw badLength('request header clientId', length);
   const clientId = readText(buffer, clientIdStart, bodyStart);
   const api = apiByKey(apiKey);
-  if (api === null) throw new ProtocolError('version', `no API has key ${apiKey}`);
+  if (api === null) throw new ProtocolError('version', `unknown API key ${apiKey}`);
   if (apiVersion >= api.flexibleFrom) bodyStart = skipTaggedSection(buffer, bodyStart, end);
   return { apiKey, apiVersion, correlationId, clientId, bodyStart };
 }
 
 /** Skips the tagged fields and returns the position after them. */
 function skipTaggedSection(buffer: Buffer, position: number, end: number): number {
-  const where = 'tagged fields of a header';
+  const where = 'header tagged fields';
   let count = readLength(buffer, position, end, where);
   position = varintEnd();
   for (; count > 0; count--) {

@@ -96,7 +96,10 @@ export function layoutOf(schema: MessageSpec, version: number): MessageLayout {
       spec.element === null || typeof spec.element === 'string'
         ? spec.element
         : resolveStruct(spec.element, path);
-    assert(!present || options.tag === undefined || flexible, `${path}: tagged in a version without tags`);
+    assert(
+      !present || options.tag === undefined || flexible,
+      `${path}: tagged field in a non-flexible version`,
+    );
     return {
       name,
       path,
