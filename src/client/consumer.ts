@@ -1,10 +1,10 @@
 /**
- * Reads partitions from given offsets on. One fetch per broker is under way at a time, in a fetch session;
- * while the user works on one chunk of a partition the next is fetched, and no more than that is held.
+ * A consumer for manually assigned partitions. It keeps one fetch in flight per broker, using fetch sessions,
+ * and prefetches at most one chunk per partition while the caller processes the previous one.
  *
- * A partition goes: place known? else ask its leader (ListOffsets) → fetch → decode → chunk waits for `poll`
- * → fetch … What can pass by itself (a leader that moved, a broker that restarts) is tried again after a
- * pause; what cannot fails the next `poll`, and the partition is tried again after that.
+ * Each partition resolves its offset with ListOffsets if necessary, then loops: fetch, decode, wait for
+ * `poll`. Retriable errors such as a leader change or a broker restart are retried after a backoff. Any other
+ * error fails the next `poll`, after which the partition is retried.
  */
 import { ErrorCode, invalidatesMetadata, isRetriable } from '../base/errors.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
@@ -20,76 +20,70 @@ import { ClientFetchSession, type FetchTarget } from './fetch-session.ts';
 import { ReadSource } from './read-source.ts';
 import { type FoundOffset, IsolationLevel, listOffsets, OffsetSpec } from './list-offsets.ts';
 
-/** How a consumer behaves; what is left out takes the value named here. */
 export interface ConsumerOptions extends ClientOptions {
-  /** How long a broker may wait for `minBytes`; default 500 ms. */
+  /** How long a broker may wait for `minBytes`. Defaults to 500 ms. */
   readonly maxWaitMs?: number;
-  /** Default 1. */
+  /** Defaults to 1. */
   readonly minBytes?: number;
-  /** Bytes of one answer, about; default 50 MiB. */
+  /** Soft limit on the size of a response. Defaults to 50 MiB. */
   readonly maxBytes?: number;
-  /** Bytes of one partition in an answer, about; default 1 MiB. */
+  /** Soft limit on the bytes per partition in a response. Defaults to 1 MiB. */
   readonly partitionMaxBytes?: number;
   /**
-   * Where to go on when an offset is not in the log: default `error`, which fails `poll` with
-   * OFFSET_OUT_OF_RANGE.
+   * What to do when an offset is out of range. The default, `error`, fails `poll` with OFFSET_OUT_OF_RANGE.
    */
   readonly offsetReset?: 'earliest' | 'latest' | 'error';
   /**
-   * Default `read_uncommitted`; `read_committed` leaves out what belongs to open or aborted transactions, and
-   * stops before the first open one.
+   * Defaults to `read_uncommitted`. `read_committed` skips aborted transactions and stops at the first open
+   * one.
    */
   readonly isolationLevel?: 'read_uncommitted' | 'read_committed';
-  /**
-   * `client.rack`: replicas there are read instead of leaders elsewhere, if the brokers are set up for it.
-   */
+  /** `client.rack`: prefer replicas in this rack, if the brokers have a replica selector configured. */
   readonly rack?: string;
-  /** `metadata.max.age.ms`: after this the leader is asked again which replica to read; default 5 minutes. */
+  /** `metadata.max.age.ms`: how long a preferred read replica stays valid. Defaults to 5 minutes. */
   readonly metadataMaxAgeMs?: number;
 }
 
-/** A partition to read and where to begin. */
+/** A partition to consume and its starting offset. */
 export interface Assignment {
   readonly topic: string;
   readonly partition: number;
   readonly offset: number | 'earliest' | 'latest';
-  /**
-   * Leader epoch of the record before `offset`, as it was committed with it: a log that has other records
-   * there by now is noticed. Default -1, not known.
-   */
+  /** The leader epoch committed with `offset`, used to detect log truncation. Defaults to -1 (unknown). */
   readonly leaderEpoch?: number;
 }
 
-/** Records of one partition, in order. Keys and values are views of buffers that nobody writes to again. */
+/**
+ * Records from one partition, in offset order. Keys and values are views into buffers that are never reused.
+ */
 export interface FetchedRecords {
   readonly topic: string;
   readonly partition: number;
-  /** At least one. */
+  /** Never empty. */
   readonly records: readonly RecordView[];
-  /** Offset after the last record that consumers may see. */
   readonly highWatermark: number;
-  /** Leader epoch of the last record, to be committed with the offset behind it. */
+  /** The leader epoch of the last record, to be committed along with the next offset. */
   readonly leaderEpoch: number;
 }
 
 interface Reading {
   readonly topic: string;
   readonly partition: number;
-  /** Where to look for the offset while `fetchOffset` is -1. */
+  /** How to resolve the offset while `fetchOffset` is -1. */
   place: 'earliest' | 'latest';
-  /** Next offset to fetch, -1 while it is not known. */
+  /** The next offset to fetch, or -1 if unknown. */
   fetchOffset: number;
-  /** Leader epoch of the record before that, -1 while it is not known. */
+  /** The leader epoch of the record before `fetchOffset`, or -1 if unknown. */
   lastEpoch: number;
-  /** Leader epoch that the latest fetch named. */
+  /** The current leader epoch sent in the latest fetch. */
   fetchEpoch: number;
-  /** Offset after the last record that `poll` handed over; -1 before the place is known. */
+  /** The offset after the last record returned by `poll`, or -1 until the starting offset is resolved. */
   position: number;
   highWatermark: number;
   readonly source: ReadSource;
-  /** Nothing is asked for this partition before this monotonic time. */
+  /** End of the retry backoff, on the monotonic clock. */
   retryAtMs: number;
-  /** A lookup, a fetch or a decoding is under way. */
+  /** Whether an offset lookup, a fetch or decoding is in progress. */
   busy: boolean;
   chunk: FetchedRecords | null;
   nextOffset: number;
@@ -100,17 +94,16 @@ interface Waiter {
   readonly done: Done<FetchedRecords[]>;
 }
 
-/** Before, nothing tells that a log was cut. */
+/** Older Fetch versions cannot report log truncation. */
 const FIRST_VERSION_WITH_DIVERGENCE = 12;
 
 type PartitionAnswer = FetchResponse['responses'][number]['partitions'][number];
 
-/** See the head of the file. */
 export class Consumer {
   readonly #cluster: Cluster;
   readonly #options: Required<Omit<ConsumerOptions, keyof ClientOptions>>;
   readonly #sessions = new Map<number, ClientFetchSession>();
-  /** Brokers that a fetch is under way to. */
+  /** IDs of the brokers with a fetch in flight. */
   readonly #fetching = new Set<number>();
   readonly #staleTopics = new Set<string>();
   #readings = new Map<string, Reading>();
@@ -136,7 +129,7 @@ export class Consumer {
     };
   }
 
-  /** Replaces what is read; chunks that wait for `poll` are dropped. */
+  /** Replaces the assignment and discards any prefetched records. */
   assign(assignments: readonly Assignment[]): void {
     this.#readings = new Map(
       assignments.map(({ topic, partition, offset, leaderEpoch = -1 }) => {
@@ -164,19 +157,19 @@ export class Consumer {
     this.#wake();
   }
 
-  /** Offset after the last record that was handed over, -1 while the place is not known. */
+  /** Returns the offset after the last record returned by `poll`, or -1 if it is not yet known. */
   position(topic: string, partition: number): number {
     return this.#readings.get(`${topic}-${partition}`)?.position ?? -1;
   }
 
-  /** End of what consumers may see, as the last answer said; -1 before. */
+  /** Returns the high watermark from the latest fetch response, or -1 before the first response. */
   highWatermark(topic: string, partition: number): number {
     return this.#readings.get(`${topic}-${partition}`)?.highWatermark ?? -1;
   }
 
   /**
-   * Hands over what has been fetched, at least one chunk, or nothing once `timeoutMs` have passed. One poll
-   * at a time. Fails with what cannot pass by itself; the next poll tries again.
+   * Passes the fetched records to `done`, or an empty array if none arrive within `timeoutMs`. Only one poll
+   * may be pending at a time. A non-retriable error fails this poll, and the next poll tries again.
    */
   poll(timeoutMs: number, done: Done<FetchedRecords[]>): void {
     if (this.#closed || this.#waiter !== null) {
@@ -188,12 +181,15 @@ export class Consumer {
     this.#wake();
   }
 
-  /** As `poll`. @throws ClientError */
+  /**
+   * Promise version of `poll`.
+   * @throws ClientError
+   */
   fetch(timeoutMs: number): Promise<FetchedRecords[]> {
     return promised((done) => this.poll(timeoutMs, done));
   }
 
-  /** Closes at once; a poll under way fails. */
+  /** Closes the consumer immediately. A pending poll fails. */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
@@ -205,7 +201,7 @@ export class Consumer {
     waiter?.done(new ClientError('CLOSED', 'the consumer was closed'));
   }
 
-  /** Has `#run` called in a later turn, once. */
+  /** Schedules `#run` for a later event loop iteration, unless it is already scheduled. */
   #wake(): void {
     if (this.#woken || this.#closed) return;
     this.#woken = true;
@@ -310,7 +306,10 @@ export class Consumer {
     return source.nodeOf(topic, partition, this.#cluster.metadata, nowMs);
   }
 
-  /** Partitions with a broker to read from for which nothing is under way and nothing waits. */
+  /**
+   * Returns the partitions that are ready for a request: not busy, not backing off, with no buffered chunk
+   * and a known broker.
+   */
   #idle(nowMs: number): Reading[] {
     return [...this.#readings.values()].filter((reading) => {
       if (reading.busy || reading.chunk !== null || nowMs < reading.retryAtMs) return false;
@@ -461,13 +460,14 @@ export class Consumer {
   }
 
   /**
-   * The leader does not have the epoch of what was read last; the one before it ends at `endOffset` there. If
-   * that is before `fetchOffset`, the leader has other records from there on: an unclean election has cut the
-   * log (KIP-320). Else only the numbers differ, as in partitions that have come from another cluster.
+   * Handles a response in which the leader does not know the last fetched epoch (KIP-320). `endOffset` is
+   * where the preceding epoch ends on the leader. If it is below `fetchOffset`, an unclean election truncated
+   * the log. Otherwise only the epoch numbers differ, as happens with partitions migrated from another
+   * cluster.
    */
   #onDivergence(reading: Reading, { epoch, endOffset }: PartitionAnswer['divergingEpoch']): void {
     const { topic, partition, fetchOffset } = reading;
-    // Only a leader knows what is committed.
+    // Only the leader knows what is committed, so a divergence reported by a follower is rechecked there.
     if (reading.source.failed(this.#cluster.ports.clock.monotonicMs())) return;
     if (endOffset < fetchOffset && this.#options.offsetReset === 'error') {
       const text = `${topic}-${partition} was cut at offset ${endOffset}; it was read up to ${fetchOffset}`;
@@ -479,7 +479,7 @@ export class Consumer {
     reading.lastEpoch = epoch;
   }
 
-  /** Tries the partition again after a pause; what will not pass by itself fails the next poll. */
+  /** Retries the partition after a backoff. A non-retriable error also fails the next poll. */
   #onError(reading: Reading, error: ClientError): void {
     const nowMs = this.#cluster.ports.clock.monotonicMs();
     if (reading.source.failed(nowMs)) {
@@ -503,12 +503,12 @@ export class Consumer {
     }
   }
 
-  /** False for a partition that is not assigned any more. */
+  /** Whether `state` still belongs to the current assignment. */
   #isCurrent(reading: Reading): boolean {
     return this.#readings.get(`${reading.topic}-${reading.partition}`) === reading;
   }
 
-  /** Has `#run` called when the next deadline passes. */
+  /** Schedules `#run` for the earliest deadline. */
   #arm(nowMs: number): void {
     let nextMs = this.#waiter?.deadlineMs ?? Number.POSITIVE_INFINITY;
     if (this.#staleTopics.size > 0 && !this.#refreshing) nextMs = Math.min(nextMs, this.#nextRefreshMs);
@@ -525,7 +525,7 @@ export class Consumer {
   }
 }
 
-/** Partitions as the Fetch request groups them. */
+/** Groups partitions by topic for the Fetch request. */
 function byTopic<T>(targets: readonly FetchTarget[], each: (target: FetchTarget) => T) {
   return [...Map.groupBy(targets, ({ topic }) => topic)].map(([topic, partitions]) => ({
     topic,

@@ -7,35 +7,39 @@ import { FIND_COORDINATOR } from './group-apis.ts';
 import { retrying } from './retrying.ts';
 
 /**
- * A broker that has not answered after this time is given up, and another one asked: a coordinator that hangs
- * is replaced after its session.
+ * Timeout for a single attempt. A hung coordinator is replaced once its broker session expires, so it is
+ * better to rediscover the coordinator than to keep waiting.
  */
 const ATTEMPT_MS = 10_000;
 
-/** A request to a coordinator. */
 export interface CoordinatorQuestion<Request, Response> {
   readonly call: Call<Request, Response>;
-  /** Gives the request for the version that both sides speak. */
+  /** Builds the request for the negotiated version. */
   readonly prepare: (version: number) => Request;
-  /** The answer's error code that may say that the coordinator is another one. */
+  /** Extracts the error code that determines whether to retry or to rediscover the coordinator. */
   readonly errorCodeOf: (answer: Response) => ErrorCode;
-  /** Highest version to use. */
+  /** The highest API version to use. */
   readonly maxVersion?: number;
-  /** Answers besides those of coordinators that are not ready, after which it is asked again. */
+  /** Errors to retry in addition to the standard retriable coordinator errors. */
   readonly passing?: readonly ErrorCode[];
-  /** How long the answer may wait for other members, which takes no time from that for tries; default 0. */
+  /**
+   * How long the coordinator may hold the response while waiting for other members. This time does not count
+   * against the retry deadline. Defaults to 0.
+   */
   readonly waitMs?: number;
 }
 
-/** What is coordinated, with its key type in FindCoordinator. */
+/** FindCoordinator key types. */
 const KEY_TYPES = { group: 0, 'transactional id': 1 } as const;
 
-/** Sends requests about groups, or about transactional ids, to the brokers that coordinate them. */
+/** Discovers group or transaction coordinators and routes requests to them. */
 export class Coordinators {
   readonly cluster: Cluster;
   readonly timeoutMs: number;
   readonly #kind: keyof typeof KEY_TYPES;
-  /** Of transactional ids, whose producers ask often: where the last answer was from. */
+  /**
+   * Cached coordinator IDs. Only transactional IDs are cached, because producers send requests frequently.
+   */
   readonly #known = new Map<string, number>();
 
   constructor(cluster: Cluster, timeoutMs: number, kind: keyof typeof KEY_TYPES = 'group') {
@@ -44,15 +48,17 @@ export class Coordinators {
     this.#kind = kind;
   }
 
-  /** Broker id of the coordinator. @throws ClientError when there is none within `waitMs`. */
+  /**
+   * Returns the coordinator's broker ID.
+   * @throws ClientError if no coordinator is found within `waitMs`.
+   */
   async find(id: string, waitMs: number = this.timeoutMs): Promise<number> {
     return await retrying(this.cluster, waitMs, (done: Done<number>) => this.#findOne(id, done));
   }
 
   /**
-   * Sends a request to the coordinator, and again while the answer says that it is another one or not
-   * ready yet.
-   * @throws ClientError what does not pass by itself.
+   * Sends a request to the coordinator, retrying while the coordinator is moving or loading.
+   * @throws ClientError on a non-retriable error or a timeout.
    */
   send<Request, Response>(id: string, question: CoordinatorQuestion<Request, Response>): Promise<Response> {
     const { call, prepare, errorCodeOf, maxVersion, passing = [], waitMs = 0 } = question;
@@ -83,9 +89,10 @@ export class Coordinators {
   }
 
   /**
-   * Asks every broker, and all again while one of them is not reached or still loads: the groups of one that
-   * is gone are at another then.
-   * @returns answers by broker id. @throws ClientError
+   * Sends the request to every broker. If one is unreachable or still loading, starts over with all of them,
+   * because a failed broker's groups move to other brokers.
+   * @returns the responses by broker ID.
+   * @throws ClientError
    */
   askAll<Request, Response extends { readonly errorCode: ErrorCode }>(
     call: Call<Request, Response>,
@@ -119,7 +126,7 @@ export class Coordinators {
     );
   }
 
-  /** A broker that is not reached may have come back at another address. */
+  /** Refreshes metadata after a connection failure, since the broker may have restarted at a new address. */
   #lookAgain(error: ClientError, done: Done<never>): void {
     if (error.reason !== 'CONNECT_FAILED') done(error);
     else this.cluster.refresh([], false, () => done(error));
@@ -156,25 +163,25 @@ function coordinatorOf(whose: string, answer: FindCoordinatorResponse): number |
 }
 
 /**
- * The error code of an answer about partitions that says most about the coordinator: those that were refused
- * before it was asked stand beside its own.
+ * Picks the most significant error code of a per-partition response. Coordinator errors take precedence,
+ * because they can be mixed with errors for partitions that were rejected before reaching the coordinator.
  */
 export function errorCodeAmong(
   topics: readonly { readonly partitions: readonly { readonly errorCode: ErrorCode }[] }[],
 ): ErrorCode {
   const errorCodes = topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode));
   const refused = errorCodes.filter((errorCode) => errorCode !== ErrorCode.NONE);
-  // Others were left undone because of one that says why.
+  // OPERATION_NOT_ATTEMPTED is only a consequence of another partition's error.
   const telling = refused.find((errorCode) => errorCode !== ErrorCode.OPERATION_NOT_ATTEMPTED);
   return refused.find(passesByItself) ?? telling ?? refused[0] ?? ErrorCode.NONE;
 }
 
-/** True for what a coordinator answers while another one takes over. */
+/** Whether the error means that the coordinator has moved or is moving. */
 function isElsewhere(errorCode: ErrorCode): boolean {
   return errorCode === ErrorCode.NOT_COORDINATOR || errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE;
 }
 
-/** True for that, and for what one answers that is not ready yet, or has not ended the last transaction. */
+/** Whether the coordinator has moved, is loading, or is still completing the previous transaction. */
 function passesByItself(errorCode: ErrorCode): boolean {
   return (
     isElsewhere(errorCode) ||

@@ -6,21 +6,20 @@ import type { Cluster } from './cluster.ts';
 import type { TopicPartition } from './consumer-protocol.ts';
 import { retrying } from './retrying.ts';
 
-/** Records of a partition that are to go: all before `offset`. */
+/** Selects all records of a partition before `offset`. */
 export interface RecordDeletion extends TopicPartition {
   readonly offset: number;
 }
 
-/** What became of one partition. */
 export interface DeletedRecords extends TopicPartition {
-  /** Offset of the first record that is left, -1 on an error. */
+  /** The new log start offset, or -1 on error. */
   readonly logStartOffset: number;
   readonly error: ClientError | null;
 }
 
 /**
- * Deletes records at the start of partitions, each named once, at their leaders; tries again what may pass by
- * itself until `timeoutMs` have passed. Each partition has its own outcome, in order.
+ * Sends DeleteRecords to the partition leaders, retrying on retriable errors for up to `timeoutMs`. Each
+ * partition may appear only once. Returns the results in input order.
  */
 export async function deleteRecords(
   cluster: Cluster,

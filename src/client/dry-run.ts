@@ -3,7 +3,7 @@ import type { Call } from './call.ts';
 
 const READ_ONLY_API = /^(Describe|List)|Describe$|^(ApiVersions|Fetch|FindCoordinator|OffsetFetch)$/;
 
-/** Asserts that a request cannot change the cluster: it only reads, or only validates. */
+/** Asserts that a request cannot modify the cluster, meaning that it is read-only or validate-only. */
 export function assertReadOnly<Request>(
   call: Call<Request, unknown>,
   prepare: (version: number) => Request,

@@ -7,30 +7,29 @@ import type { TopicPartition } from './consumer-protocol.ts';
 
 const ELECT_LEADERS = callOf(ElectLeadersRequest, ElectLeadersResponse);
 
-/** How long the controller may take. */
 const ELECTION_TIMEOUT_MS = 30_000;
 
-/** The numbers of KIP-460. */
+/** Protocol codes from KIP-460. */
 const ELECTION_TYPES = { preferred: 0, unclean: 1 } as const;
 
 /**
- * Who is to lead: the preferred replica where it is in sync, or where there is no leader any replica, though
- * acknowledged records may be lost.
+ * `preferred` elects the preferred replica if it is in sync. `unclean` elects any live replica of a
+ * leaderless partition, which may lose acknowledged records.
  */
 export type ElectionType = keyof typeof ELECTION_TYPES;
 
-/** What became of the election in one partition. */
 export interface ElectionOutcome extends TopicPartition {
-  /** False where the partition had such a leader already, or the election failed. */
+  /** False if no election was needed or the election failed. */
   readonly isElected: boolean;
   /** Null unless the election failed. */
   readonly error: ClientError | null;
 }
 
 /**
- * Has leaders elected (KIP-183, 460).
- * @param partitions null for all; the outcome then has only those that needed an election.
- * @throws ClientError when no controller answers, or it refuses the request as a whole.
+ * Triggers leader elections (KIP-183, KIP-460).
+ * @param partitions null for all partitions, in which case the result lists only those that needed an
+ * election.
+ * @throws ClientError if no controller responds or the entire request is rejected.
  */
 export async function electLeaders(
   admin: Admin,
@@ -59,13 +58,13 @@ export async function electLeaders(
   );
 }
 
-/** For brokers that give no reason. */
+/** Fallback messages for brokers that do not send one. */
 const REASONS: Readonly<Record<number, string>> = {
   [ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE]: 'the preferred replica is not in sync, or its broker is down',
   [ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE]: 'the brokers of all replicas are down',
 };
 
-/** The partition numbers of each topic, in the order in which they are given. */
+/** Groups partition indexes by topic, preserving their order. */
 export function byTopic(partitions: readonly TopicPartition[]): Map<string, number[]> {
   const topics = new Map<string, number[]>();
   for (const { topic, partition } of partitions) {

@@ -9,15 +9,17 @@ const TIMEOUT_MS = 60_000;
 const UPGRADE = 1;
 const SAFE_DOWNGRADE = 2;
 
-/** How features are changed. */
 export interface FeatureChange {
-  /** Levels may go down, as far as nothing is lost. */
+  /** Allow lossless downgrades. */
   readonly downgrade: boolean;
-  /** Only finds out whether it could be done. */
+  /** Validate the update without applying it. */
   readonly validateOnly: boolean;
 }
 
-/** Sets levels of features by their names; all or none (KIP-584). @throws ClientError */
+/**
+ * Atomically sets the levels of the named features (KIP-584).
+ * @throws ClientError
+ */
 export async function updateFeatures(
   admin: Admin,
   levels: ReadonlyMap<string, number>,

@@ -11,33 +11,32 @@ import { openRecords, type RecordView } from '../records/reader.ts';
 import { AbortedFilter, type AbortedRange } from './aborted-filter.ts';
 import { ClientError } from './client-error.ts';
 
-/** What came out of the bytes of one fetched partition. */
 export interface DecodedRecords {
   /**
-   * Records from the wanted offset on, in order; views of the fetched bytes where they are not compressed.
+   * The records at or after the fetch offset, in order. Uncompressed records are views into the fetched
+   * bytes.
    */
   readonly records: readonly RecordView[];
-  /** Offset to fetch from next. */
+  /** The next offset to fetch. */
   readonly nextOffset: number;
-  /** Leader epoch of the batch before that offset, -1 if there was none. */
+  /** The leader epoch of the batch before `nextOffset`, or -1 if there was none. */
   readonly lastEpoch: number;
 }
 
-/** What is decoded, and with what. */
 export interface DecodeRequest {
-  /** Batches as they lie in the log: the first may begin before `fetchOffset`, the last may be cut short. */
+  /** Raw batches from the log. The first may start before `fetchOffset`, and the last may be incomplete. */
   readonly bytes: Buffer;
   readonly fetchOffset: number;
-  /** The aborted transactions among them, whose records are left out; null to take all. */
+  /** The aborted transactions to skip, or null to return all records. */
   readonly aborted: readonly AbortedRange[] | null;
-  /** For messages. */
+  /** Used in error messages. */
   readonly what: string;
   readonly compute: Compute;
 }
 
 /**
- * Checks and decodes fetched batches of any codec; records before the wanted offset, of aborted transactions,
- * and control records are left out. `done` is called once, before the call returns or later.
+ * Validates, decompresses and decodes fetched batches. Skips control records, aborted records and records
+ * before the fetch offset. `done` is called exactly once, possibly synchronously.
  */
 export function decodeFetched(
   request: DecodeRequest,
@@ -63,7 +62,7 @@ class FetchDecoder {
     this.#filter = request.aborted === null ? null : new AbortedFilter(request.aborted);
   }
 
-  /** Goes from batch to batch until one is not decoded at once; that one's call back goes on. */
+  /** Decodes batches until one completes asynchronously. That batch's callback resumes the loop. */
   continue(): void {
     const { bytes } = this.#request;
     for (;;) {
@@ -80,7 +79,9 @@ class FetchDecoder {
     }
   }
 
-  /** What is wrong with the batch at the position, null if nothing or if it is not all there. */
+  /**
+   * Validates the batch at the current position. Returns null if it is valid or is a trailing partial batch.
+   */
   #batchProblem(): string | null {
     const { bytes, compute } = this.#request;
     if (!isWholeBatch(bytes, this.#position)) {
@@ -92,7 +93,10 @@ class FetchDecoder {
     return `the batch at offset ${view.baseOffset} has a wrong CRC`;
   }
 
-  /** Takes the batch at the position and moves past it. @returns false if its records come later. */
+  /**
+   * Decodes the batch at the current position and advances past it.
+   * @returns false if the loop must stop, because decoding failed or will complete asynchronously.
+   */
   #openBatch(): boolean {
     const { bytes, fetchOffset, compute, what } = this.#request;
     const view = this.#view.at(bytes, this.#position);
@@ -114,7 +118,7 @@ class FetchDecoder {
             cause: error,
           }),
         );
-        // Ended: nothing of this object is called any more.
+        // Stop the decoding loop.
         inline = false;
         return;
       }

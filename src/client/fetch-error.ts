@@ -2,11 +2,14 @@ import type { ErrorCode } from '../base/errors.ts';
 import { brokerAnswer, ClientError } from './client-error.ts';
 import type { TopicPartition } from './consumer-protocol.ts';
 
-/** A broker's error for one partition of a fetch. */
+/** A partition-level error in a Fetch response. */
 export class FetchError extends ClientError {
   readonly topic: string;
   readonly partition: number;
-  /** The leader epoch that the request named; -1 if unknown. An old one means a deposed leader responded. */
+  /**
+   * The leader epoch sent in the request, or -1 if unknown. A stale epoch means that a deposed leader
+   * responded.
+   */
   readonly leaderEpoch: number;
 
   constructor({ topic, partition }: TopicPartition, leaderEpoch: number, errorCode: ErrorCode) {

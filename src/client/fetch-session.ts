@@ -1,50 +1,49 @@
 /**
- * A fetch session (KIP-227) as its client keeps it: the broker remembers which partitions are fetched from
- * where, and a request names only what changed.
+ * The client side of an incremental fetch session (KIP-227). The broker caches the partitions and their fetch
+ * offsets, so a request lists only what has changed.
  *
- * | epoch of the next request | means                                            | then |
- * | ------------------------- | ------------------------------------------------ | ---- |
- * | 0                         | everything is named; a session is asked for      | 1 if the answer has a session id, else 0 |
- * | n > 0                     | what changed, and what is not wanted any more    | n + 1, after 2147483647 comes 1 |
+ * | request epoch | request contents                   | next epoch                                 |
+ * | ------------- | ---------------------------------- | ------------------------------------------ |
+ * | 0             | all partitions; asks for a session | 1 if the response has a session ID, else 0 |
+ * | n > 0         | changed and removed partitions     | n + 1, wrapping from 2147483647 to 1       |
  *
- * Any error of the session, and any request without an answer, begins anew with epoch 0 and the old id, which
- * closes the old one.
+ * After a session error or a lost response, the next request uses epoch 0 with the old session ID, which
+ * closes the old session.
  */
 import { ErrorCode } from '../base/errors.ts';
 import type { Uuid } from '../base/uuid.ts';
 
-/** What is wanted of one partition. */
+/** The fetch parameters of one partition. */
 export interface FetchTarget {
   readonly topic: string;
   readonly topicId: Uuid;
   readonly partition: number;
   readonly fetchOffset: number;
   readonly leaderEpoch: number;
-  /** Of the last record before `fetchOffset`, -1 if it is not known. */
+  /** The leader epoch of the record before `fetchOffset`, or -1 if unknown. */
   readonly lastFetchedEpoch: number;
   readonly maxBytes: number;
 }
 
-/** The part of a Fetch request that the session decides. */
+/** The session-related fields of a Fetch request. */
 export interface SessionRequest {
   readonly sessionId: number;
   readonly sessionEpoch: number;
-  /** Partitions to name. */
+  /** Partitions to include in the request. */
   readonly targets: readonly FetchTarget[];
-  /** Partitions to take out of the session. */
+  /** Partitions to remove from the session. */
   readonly forgotten: readonly FetchTarget[];
 }
 
 const MAX_EPOCH = 2_147_483_647;
 
-/** See the head of the file. */
 export class ClientFetchSession {
   #sessionId = 0;
   #epoch = 0;
-  /** What the broker remembers, by `topicId/topic-partition`. */
+  /** The partitions cached by the broker, keyed by `topicId/topic-partition`. */
   #remembered = new Map<string, FetchTarget>();
 
-  /** The next request for exactly these partitions. */
+  /** Builds the request that makes the session contain exactly `targets`. */
   next(targets: readonly FetchTarget[]): SessionRequest {
     const wanted = new Map(targets.map((target) => [keyOf(target), target]));
     const remembered = this.#remembered;
@@ -58,10 +57,13 @@ export class ClientFetchSession {
     };
   }
 
-  /** The request was answered. @returns true if the answer's partitions count. */
+  /**
+   * Updates the session from a response.
+   * @returns whether the response's partition data should be processed.
+   */
   onAnswer(errorCode: ErrorCode, sessionId: number): boolean {
     if (errorCode !== ErrorCode.NONE) {
-      // An id that the broker does not know needs no closing.
+      // The broker has no such session, so there is nothing to close.
       if (errorCode === ErrorCode.FETCH_SESSION_ID_NOT_FOUND) this.#sessionId = 0;
       this.#epoch = 0;
       return false;
@@ -78,7 +80,7 @@ export class ClientFetchSession {
     return true;
   }
 
-  /** The request was not answered: nobody knows whether the broker saw it. */
+  /** Called when a request fails without a response. The broker may or may not have processed it. */
   onNoAnswer(): void {
     this.#epoch = 0;
   }

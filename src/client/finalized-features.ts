@@ -1,13 +1,15 @@
 import type { ApiVersionsResponse } from '../protocol/messages/api-versions.ts';
 
-/** What the brokers of a cluster have said of its features, and of the versions that all of them speak. */
+/** Tracks the cluster's finalized features and the API versions that all contacted brokers support. */
 export class FinalizedFeatures {
   #epoch = -1;
   readonly #levels = new Map<string, number>();
-  /** Lowest of the highest versions by API key, of all that answered since the features changed. */
+  /**
+   * For each API key, the highest version common to all brokers contacted since the features last changed.
+   */
   readonly #maxVersions = new Map<number, number>();
 
-  /** Takes what a broker says when a connection to it is made; one that is behind changes no feature. */
+  /** Records a new connection's ApiVersions response. Features from a stale epoch are ignored. */
   learn({ finalizedFeaturesEpoch, finalizedFeatures, apiKeys }: ApiVersionsResponse): void {
     if (finalizedFeaturesEpoch > this.#epoch) {
       this.#epoch = finalizedFeaturesEpoch;
@@ -21,12 +23,12 @@ export class FinalizedFeatures {
     }
   }
 
-  /** Level of a feature; 0 where no broker has named it. */
+  /** Returns the finalized level of a feature, or 0 if no broker has reported it. */
   level(name: string): number {
     return this.#levels.get(name) ?? 0;
   }
 
-  /** True if every broker that was asked speaks this version of an API. */
+  /** Whether every contacted broker supports this version of the API. */
   allSpeak(apiKey: number, version: number): boolean {
     return (this.#maxVersions.get(apiKey) ?? -1) >= version;
   }

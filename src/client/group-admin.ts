@@ -21,44 +21,41 @@ import {
 } from './group-description.ts';
 import type { BrokerAddress } from './metadata.ts';
 
-/** One group in a list. */
 export interface GroupListing {
   readonly groupId: string;
-  /** `classic`, `consumer`, …; empty where the broker does not tell. */
+  /** For example `classic` or `consumer`. Empty if the broker does not report it. */
   readonly type: string;
-  /** `consumer` for consumers. */
+  /** `consumer` for consumer groups. */
   readonly protocolType: string;
-  /** Empty where the broker does not tell. */
+  /** Empty if the broker does not report it. */
   readonly state: string;
   readonly coordinator: number;
 }
 
-/** Which groups are wanted; empty lists let all pass. */
+/** Selects groups. An empty list matches all. */
 export interface GroupFilter {
   readonly states?: readonly string[];
   readonly types?: readonly string[];
 }
 
-/** What a group has committed of one partition. */
 export interface CommittedOffset extends TopicPartition {
   readonly offset: number;
-  /** -1 for none. */
+  /** -1 if unknown. */
   readonly leaderEpoch: number;
   readonly metadata: string;
 }
 
-/** What became of one partition's offset. */
+/** The result of committing or deleting one partition's offset. */
 export interface OffsetOutcome extends TopicPartition {
   readonly error: ClientError | null;
 }
 
-/** Highest versions that name topics; later ones want their ids. */
+/** The last versions that identify topics by name. Later versions require topic IDs. */
 const OFFSET_COMMIT_BY_NAME = 9;
 const OFFSET_FETCH_BY_NAME = 9;
 
 /**
- * Groups of consumers and their offsets, asked for and changed. Every method tries again what may pass by
- * itself, until the deadline.
+ * Admin client for consumer groups and their offsets. Methods retry on retriable errors until the timeout.
  */
 export class GroupAdmin {
   readonly #cluster: Cluster;
@@ -69,7 +66,10 @@ export class GroupAdmin {
     this.#coordinators = new Coordinators(this.#cluster, options.timeoutMs ?? 60_000);
   }
 
-  /** Groups of all brokers, by their ids. @throws ClientError when one broker does not answer. */
+  /**
+   * Lists the groups of all brokers, sorted by group ID.
+   * @throws ClientError if any broker does not respond.
+   */
   async listGroups(filter: GroupFilter = {}): Promise<GroupListing[]> {
     const listed: GroupListing[] = [];
     const request = { statesFilter: filter.states ?? [], typesFilter: filter.types ?? [] };
@@ -81,7 +81,8 @@ export class GroupAdmin {
   }
 
   /**
-   * Describes groups of either protocol, in their order; one that is not there has GROUP_ID_NOT_FOUND.
+   * Describes classic and consumer groups, in input order. An unknown group is returned with
+   * GROUP_ID_NOT_FOUND.
    * @throws ClientError
    */
   async describeGroups(groupIds: readonly string[]): Promise<GroupDescription[]> {
@@ -93,15 +94,18 @@ export class GroupAdmin {
     return described;
   }
 
-  /** Address of a group's coordinator. @throws ClientError when there is none within `waitMs`. */
+  /**
+   * Returns the address of the group's coordinator.
+   * @throws ClientError if no coordinator is found within `waitMs`.
+   */
   async coordinator(groupId: string, waitMs?: number): Promise<BrokerAddress | null> {
     const node = await this.#coordinators.find(groupId, waitMs);
     return this.#cluster.metadata.brokers.get(node) ?? null;
   }
 
   /**
-   * What a group has committed, by topic and partition; nothing for a group that is not there. @throws
-   * ClientError
+   * Returns the group's committed offsets sorted by topic and partition, or none if the group does not exist.
+   * @throws ClientError
    */
   async committedOffsets(groupId: string): Promise<CommittedOffset[]> {
     const prepare = (version: number) =>
@@ -133,8 +137,8 @@ export class GroupAdmin {
   }
 
   /**
-   * Commits offsets from outside: the group must have no active member. @throws ClientError when the whole
-   * was refused.
+   * Commits offsets without joining the group, which must have no active members.
+   * @throws ClientError if the entire request fails.
    */
   async commitOffsets(
     groupId: string,
@@ -158,7 +162,10 @@ export class GroupAdmin {
     return outcomesOf('commit', groupId, offsets, answer.topics);
   }
 
-  /** Forgets offsets of partitions that no member reads. @throws ClientError when the whole was refused. */
+  /**
+   * Deletes the committed offsets of partitions that no member subscribes to.
+   * @throws ClientError if the entire request fails.
+   */
   async deleteOffsets(groupId: string, partitions: readonly TopicPartition[]): Promise<OffsetOutcome[]> {
     const topics = topicsOf(partitions, ({ partition }) => ({ partitionIndex: partition }));
     const answer = await this.#coordinators.send(groupId, {
@@ -171,7 +178,10 @@ export class GroupAdmin {
     return outcomesOf('delete', groupId, partitions, answer.topics);
   }
 
-  /** Deletes a group without members, with its offsets. @throws ClientError */
+  /**
+   * Deletes an empty group and its offsets.
+   * @throws ClientError
+   */
   async deleteGroup(groupId: string): Promise<void> {
     const answer = await this.#coordinators.send(groupId, {
       call: DELETE_GROUPS,
@@ -182,12 +192,12 @@ export class GroupAdmin {
     if (errorCode !== ErrorCode.NONE) throw brokerAnswer(`delete group ${groupId}`, errorCode);
   }
 
-  /** Closes at once; what is under way fails. */
+  /** Closes the client immediately. Requests in flight fail. */
   close(): void {
     this.#cluster.close();
   }
 
-  /** Null when it is no group of the consumer protocol, or the broker knows no such groups. */
+  /** Returns null if this is not a KIP-848 consumer group or the broker does not support such groups. */
   async #describeConsumer(groupId: string): Promise<GroupDescription | null> {
     try {
       const { groups } = await this.#coordinators.send(groupId, {

@@ -15,27 +15,17 @@ import { OffsetFetchRequest, OffsetFetchResponse } from '../protocol/messages/of
 import { SyncGroupRequest, SyncGroupResponse } from '../protocol/messages/sync-group.ts';
 import { callOf } from './apis.ts';
 
-/** Finds the broker that coordinates a group. */
 export const FIND_COORDINATOR = callOf(FindCoordinatorRequest, FindCoordinatorResponse);
-/** Groups that a broker coordinates. */
 export const LIST_GROUPS = callOf(ListGroupsRequest, ListGroupsResponse);
-/** Classic groups with their members. */
+/** Describes classic groups only. */
 export const DESCRIBE_GROUPS = callOf(DescribeGroupsRequest, DescribeGroupsResponse);
-/** Groups of the consumer protocol (KIP-848) with their members. */
+/** Describes groups that use the KIP-848 consumer protocol. */
 export const CONSUMER_GROUP_DESCRIBE = callOf(ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse);
-/** Deletes empty groups. */
 export const DELETE_GROUPS = callOf(DeleteGroupsRequest, DeleteGroupsResponse);
-/** What a group has committed. */
 export const OFFSET_FETCH = callOf(OffsetFetchRequest, OffsetFetchResponse);
-/** Commits offsets. */
 export const OFFSET_COMMIT = callOf(OffsetCommitRequest, OffsetCommitResponse);
-/** Forgets committed offsets. */
 export const OFFSET_DELETE = callOf(OffsetDeleteRequest, OffsetDeleteResponse);
-/** Joins a classic group. */
 export const JOIN_GROUP = callOf(JoinGroupRequest, JoinGroupResponse);
-/** Hands out or fetches the assignment of a generation. */
 export const SYNC_GROUP = callOf(SyncGroupRequest, SyncGroupResponse);
-/** Keeps a member in its group. */
 export const HEARTBEAT = callOf(HeartbeatRequest, HeartbeatResponse);
-/** Leaves a group. */
 export const LEAVE_GROUP = callOf(LeaveGroupRequest, LeaveGroupResponse);

@@ -4,36 +4,33 @@ import type { DescribeGroupsResponse } from '../protocol/messages/describe-group
 import { brokerAnswer, type ClientError } from './client-error.ts';
 import { decodeAssignment, type TopicPartition } from './consumer-protocol.ts';
 
-/** A member of a group, of either protocol. */
+/** A member of a classic or consumer group. */
 export interface MemberDescription {
   readonly memberId: string;
-  /** Null for a member that is not static. */
+  /** Null for a dynamic member. */
   readonly instanceId: string | null;
   readonly clientId: string;
   readonly host: string;
-  /** What it may read now. */
+  /** The partitions that the member currently owns. */
   readonly assignment: readonly TopicPartition[];
-  /** What it is to read; null where the protocol has no such thing. */
+  /** The target assignment. Null in a classic group. */
   readonly target: readonly TopicPartition[] | null;
   /** Null in a classic group. */
   readonly epoch: number | null;
 }
 
-/** A group of either protocol. */
+/** A classic or consumer group. */
 export interface GroupDescription {
   readonly groupId: string;
   readonly type: 'classic' | 'consumer';
   readonly state: string;
-  /**
-   * How partitions are spread: the protocol that the members agreed on, or the broker's assignor; empty for
-   * none.
-   */
+  /** The protocol that the members selected, or the server-side assignor. Empty if there is none. */
   readonly assignor: string;
   /** Null in a classic group. */
   readonly epoch: number | null;
   readonly assignmentEpoch: number | null;
   readonly members: readonly MemberDescription[];
-  /** Null when it could be described. */
+  /** Null on success. */
   readonly error: ClientError | null;
 }
 
@@ -41,12 +38,12 @@ type Classic = DescribeGroupsResponse['groups'][number];
 type Consumer = ConsumerGroupDescribeResponse['groups'][number];
 type Assigned = Consumer['members'][number]['assignment'];
 
-/** State in which brokers of old describe a group that is not there. */
+/** Older brokers report an unknown group with this state instead of an error. */
 const DEAD = 'Dead';
 
 /**
- * A classic group as the broker told it. @throws ProtocolError when the assignment of a consumer cannot be
- * read.
+ * Converts a DescribeGroups entry.
+ * @throws ProtocolError if a consumer's assignment cannot be decoded.
  */
 export function describedClassic(group: Classic): GroupDescription {
   const { groupId, errorCode, errorMessage, groupState, protocolType, protocolData } = group;
@@ -73,7 +70,7 @@ export function describedClassic(group: Classic): GroupDescription {
   };
 }
 
-/** A group of the consumer protocol as the broker told it. */
+/** Converts a ConsumerGroupDescribe entry. */
 export function describedConsumer(group: Consumer): GroupDescription {
   const { groupId, errorCode, errorMessage } = group;
   return {
@@ -96,7 +93,7 @@ export function describedConsumer(group: Consumer): GroupDescription {
   };
 }
 
-/** What is said of a group that is not there. */
+/** Returns the description of a group that does not exist. */
 export function unknownGroup(groupId: string): GroupDescription {
   const nothing = { assignor: '', epoch: null, assignmentEpoch: null, members: [] };
   const error = errorOf(groupId, ErrorCode.GROUP_ID_NOT_FOUND, null);
@@ -113,7 +110,7 @@ function partitionsOf({ topicPartitions }: Assigned): TopicPartition[] {
   );
 }
 
-/** Java prints an address with a slash before it. */
+/** Strips the leading slash of Java's `InetAddress` format. */
 function hostOf(clientHost: string): string {
   return clientHost.replace(/^\//, '');
 }

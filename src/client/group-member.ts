@@ -1,12 +1,13 @@
 /**
- * A member of a classic group with the assignor `range`, which every Kafka client knows. The user joins,
- * reads what it was given until `mustRejoin`, commits, and joins again; heartbeats go on meanwhile.
+ * A member of a classic consumer group. It uses the `range` assignor, which every Kafka client supports. The
+ * caller joins, consumes its assignment until `mustRejoin` is set, commits, and rejoins. Heartbeats run in
+ * the background.
  *
- * | answer                                   | what follows                                   |
- * | ---------------------------------------- | ---------------------------------------------- |
- * | MEMBER_ID_REQUIRED                       | joins again with the id it was given           |
- * | REBALANCE_IN_PROGRESS                    | `mustRejoin`, with the same id                 |
- * | UNKNOWN_MEMBER_ID, ILLEGAL_GENERATION    | `mustRejoin`, as a new member                  |
+ * | error                                 | reaction                                  |
+ * | ------------------------------------- | ----------------------------------------- |
+ * | MEMBER_ID_REQUIRED                    | rejoin with the assigned member ID        |
+ * | REBALANCE_IN_PROGRESS                 | set `mustRejoin` and keep the member ID   |
+ * | UNKNOWN_MEMBER_ID, ILLEGAL_GENERATION | set `mustRejoin` and reset the member ID  |
  */
 import { ErrorCode } from '../base/errors.ts';
 import type { TimerHandle } from '../io/clock.ts';
@@ -25,38 +26,36 @@ import { HEARTBEAT, JOIN_GROUP, LEAVE_GROUP, OFFSET_COMMIT, SYNC_GROUP } from '.
 import { assignRange } from './range-assignor.ts';
 import { retrying } from './retrying.ts';
 
-/** How a member behaves; what is left out takes the value named here. */
 export interface GroupMemberOptions extends ClientOptions {
   readonly groupId: string;
   readonly topics: readonly string[];
-  /** How long something is tried; default 30 s. */
+  /** How long an operation is retried. Defaults to 30 s. */
   readonly timeoutMs?: number;
-  /** A member that is not heard of for so long is out; default 45 s, as Kafka's. */
+  /** Defaults to 45 s, as in Kafka. */
   readonly sessionTimeoutMs?: number;
-  /** How long members have to join anew; default one minute. */
+  /** How long the coordinator waits for members to rejoin. Defaults to one minute. */
   readonly rebalanceTimeoutMs?: number;
-  /** Default a third of the session timeout, at most 3 s. */
+  /** Defaults to a third of the session timeout, capped at 3 s. */
   readonly heartbeatIntervalMs?: number;
   /**
-   * How often the leader looks whether topics have come or grown, which makes it rebalance the group; default
-   * 5 minutes, as Kafka's.
+   * How often the leader checks for new topics and partitions, which trigger a rebalance. Defaults to 5
+   * minutes, as in Kafka.
    */
   readonly topicsMaxAgeMs?: number;
 }
 
-/** How far a member is in a partition. */
 export interface OffsetToCommit extends TopicPartition {
   readonly offset: number;
-  /** Of the record before it; default -1, not known. */
+  /** The leader epoch of the record before `offset`. Defaults to -1 (unknown). */
   readonly leaderEpoch?: number;
 }
 
-/** The group whose offsets are committed, with the place of a member in it. */
+/** Identifies the group, and optionally the member, in a transactional offset commit. */
 export interface GroupMetadata {
   readonly groupId: string;
-  /** Default -1: whatever the generation. */
+  /** Defaults to -1, which skips the generation check. */
   readonly generationId?: number;
-  /** Default none. */
+  /** Defaults to no member. */
   readonly memberId?: string;
   readonly groupInstanceId?: string | null;
 }
@@ -64,12 +63,11 @@ export interface GroupMetadata {
 const PROTOCOL_TYPE = 'consumer';
 const PROTOCOL_NAME = 'range';
 const MAX_HEARTBEAT_INTERVAL_MS = 3000;
-/** Rounds of joining before it is given up: each is ended by others who join or leave meanwhile. */
+/** Maximum join attempts. An attempt fails when another member joins or leaves during the rebalance. */
 const MAX_JOIN_ROUNDS = 100;
-/** Highest version that names topics; later ones want their ids. */
+/** The last version that identifies topics by name. Later versions require topic IDs. */
 const OFFSET_COMMIT_BY_NAME = 9;
 
-/** See the head of the file. */
 export class GroupMember {
   readonly #cluster: Cluster;
   readonly #coordinators: Coordinators;
@@ -80,7 +78,7 @@ export class GroupMember {
   readonly #rebalanceTimeoutMs: number;
   readonly #heartbeatIntervalMs: number;
   readonly #topicsMaxAgeMs: number;
-  /** Partitions by topic, as this member has handed them out; null when it does not lead. */
+  /** The partition count of each topic at the last assignment, or null if this member is not the leader. */
   #assignedCounts: ReadonlyMap<string, number> | null = null;
   #nextLookMs = 0;
   #memberId = '';
@@ -103,19 +101,19 @@ export class GroupMember {
     this.#topicsMaxAgeMs = options.topicsMaxAgeMs ?? 300_000;
   }
 
-  /** True before the first `join`, and once the group wants the members to join anew. */
+  /** True before the first `join` and whenever the group is rebalancing. */
   get mustRejoin(): boolean {
     return this.#mustRejoin;
   }
 
-  /** Its place in the group, for offsets that a producer commits in a transaction. */
+  /** The membership that a producer needs to commit offsets in a transaction. */
   get metadata(): GroupMetadata {
     return { groupId: this.#groupId, generationId: this.#generationId, memberId: this.#memberId };
   }
 
   /**
-   * Joins the group, anew if it was in it. Resolves with the partitions that are this member's until
-   * `mustRejoin`. @throws ClientError
+   * Joins or rejoins the group. Returns the partitions that this member owns until `mustRejoin` is set.
+   * @throws ClientError
    */
   async join(): Promise<TopicPartition[]> {
     this.#stopHeartbeats();
@@ -136,8 +134,8 @@ export class GroupMember {
   }
 
   /**
-   * Commits offsets. False when the generation has passed: others read those partitions then. @throws
-   * ClientError
+   * Commits offsets. Returns false if the generation has ended, so other members may now own the partitions.
+   * @throws ClientError
    */
   async commit(offsets: readonly OffsetToCommit[]): Promise<boolean> {
     if (this.#heartbeatError !== null) throw this.#heartbeatError;
@@ -172,7 +170,10 @@ export class GroupMember {
     return true;
   }
 
-  /** Leaves the group, so that others take over at once. @throws ClientError */
+  /**
+   * Leaves the group so that the other members can take over immediately.
+   * @throws ClientError
+   */
   async leave(): Promise<void> {
     this.#stopHeartbeats();
     if (this.#memberId === '') return;
@@ -189,13 +190,13 @@ export class GroupMember {
     });
   }
 
-  /** Closes at once, without leaving. */
+  /** Closes the client immediately without leaving the group. */
   close(): void {
     this.#stopHeartbeats();
     this.#cluster.close();
   }
 
-  /** Null when it has to be tried again. */
+  /** Returns null if the join must be retried. */
   async #joinOnce(): Promise<JoinGroupResponse | null> {
     const metadata = encodeSubscription(this.#topics);
     const answer = await this.#coordinators.send(this.#groupId, {
@@ -209,7 +210,7 @@ export class GroupMember {
         protocols: [{ name: PROTOCOL_NAME, metadata }],
       }),
       errorCodeOf: ({ errorCode }) => errorCode,
-      // The answer waits for every member.
+      // The coordinator responds only after every member has joined.
       waitMs: this.#rebalanceTimeoutMs,
     });
     if (answer.errorCode === ErrorCode.MEMBER_ID_REQUIRED) {
@@ -224,7 +225,7 @@ export class GroupMember {
     return answer;
   }
 
-  /** Null when the generation has passed meanwhile. */
+  /** Returns null if another rebalance has started. */
   async #sync(joined: JoinGroupResponse): Promise<TopicPartition[] | null> {
     const leads = joined.leader === joined.memberId && !joined.skipAssignment;
     this.#assignedCounts = null;
@@ -273,7 +274,10 @@ export class GroupMember {
     );
   }
 
-  /** Has the group rebalance when a topic that was handed out has come or grown since. @throws ClientError */
+  /**
+   * Requests a rejoin if a subscribed topic's partition count has changed since the last assignment.
+   * @throws ClientError
+   */
   async #lookAtTopics(): Promise<void> {
     const { clock } = this.#cluster.ports;
     const assigned = this.#assignedCounts;
@@ -312,7 +316,7 @@ export class GroupMember {
     if (this.#heartbeatError === null && !this.#mustRejoin && !this.#cluster.closed) this.#armHeartbeat();
   }
 
-  /** True for an answer after which the member has to join anew. */
+  /** Handles the errors that require a rejoin, and returns whether `errorCode` is one of them. */
   #losesPlace(errorCode: ErrorCode): boolean {
     const unknown = errorCode === ErrorCode.UNKNOWN_MEMBER_ID || errorCode === ErrorCode.ILLEGAL_GENERATION;
     if (unknown) this.#memberId = '';
