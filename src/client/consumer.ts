@@ -173,7 +173,7 @@ export class Consumer {
    */
   poll(timeoutMs: number, done: Done<FetchedRecords[]>): void {
     if (this.#closed || this.#waiter !== null) {
-      const text = this.#closed ? 'the consumer is closed' : 'another poll is under way';
+      const text = this.#closed ? 'the consumer is closed' : 'another poll is in progress';
       this.#cluster.ports.clock.defer(() => done(new ClientError('CLOSED', text)));
       return;
     }
@@ -470,7 +470,9 @@ export class Consumer {
     // Only the leader knows what is committed, so a divergence reported by a follower is rechecked there.
     if (reading.source.failed(this.#cluster.ports.clock.monotonicMs())) return;
     if (endOffset < fetchOffset && this.#options.offsetReset === 'error') {
-      const text = `${topic}-${partition} was cut at offset ${endOffset}; it was read up to ${fetchOffset}`;
+      const text =
+        `${topic}-${partition} was truncated to offset ${endOffset}, but had been consumed up to ` +
+        `${fetchOffset}`;
       this.#onError(reading, new ClientError('LOG_TRUNCATED', text));
       return;
     }

@@ -80,7 +80,7 @@ export class Coordinators {
           }
           const errorCode = errorCodeOf(answer);
           if (isElsewhere(errorCode)) this.#known.delete(id);
-          const what = `${call.name} of ${this.#kind} ${id}`;
+          const what = `${call.name} for ${this.#kind} ${id}`;
           const passes = passesByItself(errorCode) || passing.includes(errorCode);
           return done(passes ? brokerAnswer(what, errorCode) : answer);
         });
@@ -114,7 +114,7 @@ export class Coordinators {
             (answer) => {
               if (answer instanceof ClientError) return done(answer);
               if (answer.errorCode !== ErrorCode.NONE)
-                return done(brokerAnswer(`${call.name} of broker ${node}`, answer.errorCode));
+                return done(brokerAnswer(`${call.name} on broker ${node}`, answer.errorCode));
               answers.set(node, answer);
               return askNext();
             },
@@ -156,7 +156,7 @@ export class Coordinators {
 
 function coordinatorOf(whose: string, answer: FindCoordinatorResponse): number | ClientError {
   const found = answer.coordinators[0] ?? answer;
-  const what = `coordinator of ${whose}`;
+  const what = `find coordinator for ${whose}`;
   return found.errorCode === ErrorCode.NONE
     ? found.nodeId
     : brokerAnswer(what, found.errorCode, found.errorMessage);

@@ -75,7 +75,7 @@ function deleteOnce(
 function noLeader(cluster: Cluster, { topic, partition }: RecordDeletion): ClientError {
   const errorCode = cluster.metadata.topic(topic)?.errorCode ?? ErrorCode.NONE;
   return brokerAnswer(
-    `delete records of ${topic}-${partition}`,
+    `delete records from ${topic}-${partition}`,
     errorCode === ErrorCode.NONE ? ErrorCode.LEADER_NOT_AVAILABLE : errorCode,
   );
 }
@@ -86,12 +86,12 @@ function outcomeOf(
 ): DeletedRecords {
   const fail = (error: ClientError) => ({ topic, partition, logStartOffset: -1, error });
   if (answer instanceof ClientError) return fail(answer);
-  const what = `delete records of ${topic}-${partition}`;
+  const what = `delete records from ${topic}-${partition}`;
   const found = answer.topics
     .find(({ name }) => name === topic)
     ?.partitions.find(({ partitionIndex }) => partitionIndex === partition);
   if (found === undefined)
-    return fail(new ClientError('MALFORMED_RESPONSE', `${what}: the answer does not name it`));
+    return fail(new ClientError('MALFORMED_RESPONSE', `${what}: the partition is missing from the response`));
   if (found.errorCode !== ErrorCode.NONE) return fail(brokerAnswer(what, found.errorCode));
   return { topic, partition, logStartOffset: found.lowWatermark, error: null };
 }

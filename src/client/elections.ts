@@ -51,7 +51,7 @@ export async function electLeaders(
   return replicaElectionResults.flatMap(({ topic, partitionResult }) =>
     partitionResult.map(({ partitionId: partition, errorCode, errorMessage }) => {
       const isFailed = errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.ELECTION_NOT_NEEDED;
-      const what = `elect a leader of ${topic}:${partition}`;
+      const what = `elect a leader for ${topic}:${partition}`;
       const error = isFailed ? brokerAnswer(what, errorCode, errorMessage ?? REASONS[errorCode]) : null;
       return { topic, partition, isElected: errorCode === ErrorCode.NONE, error };
     }),
@@ -61,7 +61,7 @@ export async function electLeaders(
 /** Fallback messages for brokers that do not send one. */
 const REASONS: Readonly<Record<number, string>> = {
   [ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE]: 'the preferred replica is not in sync, or its broker is down',
-  [ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE]: 'the brokers of all replicas are down',
+  [ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE]: 'all replicas are on brokers that are down',
 };
 
 /** Groups partition indexes by topic, preserving their order. */

@@ -42,5 +42,5 @@ function updateError({ errorCode, errorMessage, results }: UpdateFeaturesRespons
   const refused = results.find((result) => result.errorCode !== ErrorCode.NONE);
   const code = errorCode === ErrorCode.NONE ? (refused?.errorCode ?? ErrorCode.NONE) : errorCode;
   if (code === ErrorCode.NONE) return null;
-  return brokerAnswer('change the features', code, errorMessage ?? refused?.errorMessage);
+  return brokerAnswer('update features', code, errorMessage ?? refused?.errorMessage);
 }

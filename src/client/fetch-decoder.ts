@@ -85,12 +85,12 @@ class FetchDecoder {
   #batchProblem(): string | null {
     const { bytes, compute } = this.#request;
     if (!isWholeBatch(bytes, this.#position)) {
-      return this.#position === 0 && bytes.length > 0 ? 'the first batch is cut short' : null;
+      return this.#position === 0 && bytes.length > 0 ? 'the first batch is incomplete' : null;
     }
     const view = this.#view.at(bytes, this.#position);
-    if (view.magic !== CURRENT_MAGIC) return `a batch has magic ${view.magic}`;
+    if (view.magic !== CURRENT_MAGIC) return `a batch has unsupported magic ${view.magic}`;
     if (isCrcValid(compute, bytes, this.#position, view.sizeBytes)) return null;
-    return `the batch at offset ${view.baseOffset} has a wrong CRC`;
+    return `the batch at offset ${view.baseOffset} has an invalid CRC`;
   }
 
   /**

@@ -13,7 +13,9 @@ export class FetchError extends ClientError {
   readonly leaderEpoch: number;
 
   constructor({ topic, partition }: TopicPartition, leaderEpoch: number, errorCode: ErrorCode) {
-    super('BROKER_ANSWER', brokerAnswer(`fetch of ${topic}-${partition}`, errorCode).message, { errorCode });
+    super('BROKER_ANSWER', brokerAnswer(`fetch from ${topic}-${partition}`, errorCode).message, {
+      errorCode,
+    });
     this.topic = topic;
     this.partition = partition;
     this.leaderEpoch = leaderEpoch;

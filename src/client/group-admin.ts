@@ -117,12 +117,12 @@ export class GroupAdmin {
       maxVersion: OFFSET_FETCH_BY_NAME,
     });
     const { errorCode, topics } = answer.groups[0] ?? answer;
-    if (errorCode !== ErrorCode.NONE) throw brokerAnswer(`offsets of group ${groupId}`, errorCode);
+    if (errorCode !== ErrorCode.NONE) throw brokerAnswer(`fetch offsets of group ${groupId}`, errorCode);
     const offsets: CommittedOffset[] = [];
     for (const { name, partitions } of topics) {
       for (const { partitionIndex, committedOffset, committedLeaderEpoch, metadata, ...rest } of partitions) {
         if (rest.errorCode !== ErrorCode.NONE)
-          throw brokerAnswer(`offset of ${name}-${partitionIndex} in group ${groupId}`, rest.errorCode);
+          throw brokerAnswer(`fetch offset of ${name}-${partitionIndex} in group ${groupId}`, rest.errorCode);
         if (committedOffset < 0) continue;
         offsets.push({
           topic: name,
@@ -248,7 +248,7 @@ function outcomesOf(
       .find(({ name }) => name === topic)
       ?.partitions.find(({ partitionIndex }) => partitionIndex === partition);
     if (answer === undefined)
-      throw new ClientError('MALFORMED_RESPONSE', `${what}: the answer does not name it`);
+      throw new ClientError('MALFORMED_RESPONSE', `${what}: the partition is missing from the response`);
     const { errorCode } = answer;
     return { topic, partition, error: errorCode === ErrorCode.NONE ? null : brokerAnswer(what, errorCode) };
   });

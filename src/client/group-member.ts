@@ -129,7 +129,7 @@ export class GroupMember {
     }
     throw new ClientError(
       'REQUEST_TIMEOUT',
-      `group ${this.#groupId} did not settle in ${MAX_JOIN_ROUNDS} rounds`,
+      `group ${this.#groupId} did not stabilize after ${MAX_JOIN_ROUNDS} join attempts`,
     );
   }
 
@@ -164,7 +164,10 @@ export class GroupMember {
       for (const { partitionIndex, errorCode } of topic.partitions) {
         if (errorCode === ErrorCode.NONE) continue;
         if (this.#losesPlace(errorCode)) return false;
-        throw brokerAnswer(`commit of ${topic.name}-${partitionIndex} in group ${this.#groupId}`, errorCode);
+        throw brokerAnswer(
+          `commit offset of ${topic.name}-${partitionIndex} in group ${this.#groupId}`,
+          errorCode,
+        );
       }
     }
     return true;
