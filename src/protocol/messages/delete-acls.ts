@@ -1,6 +1,6 @@
 import { int16, int32, int8, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** DeleteAcls: deletes the access control entries that match filters. */
+/** Deletes the ACLs that match the given filters. */
 export const DeleteAclsRequest = message(
   {
     name: 'DeleteAclsRequest',
@@ -24,7 +24,6 @@ export const DeleteAclsRequest = message(
 );
 export type DeleteAclsRequest = MessageOf<typeof DeleteAclsRequest>;
 
-/** Answer to `DeleteAclsRequest`. */
 export const DeleteAclsResponse = message(
   { name: 'DeleteAclsResponse', kind: 'response', apiKey: 31, versions: '1-3', flexible: '2+' },
   () => ({

@@ -1,6 +1,6 @@
 import { array, int16, int32, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** DeleteGroups: deletes empty groups. */
+/** Deletes empty groups. */
 export const DeleteGroupsRequest = message(
   {
     name: 'DeleteGroupsRequest',
@@ -16,7 +16,6 @@ export const DeleteGroupsRequest = message(
 );
 export type DeleteGroupsRequest = MessageOf<typeof DeleteGroupsRequest>;
 
-/** Answer to `DeleteGroupsRequest`. */
 export const DeleteGroupsResponse = message(
   { name: 'DeleteGroupsResponse', kind: 'response', apiKey: 42, versions: '0-2', flexible: '2+' },
   () => ({

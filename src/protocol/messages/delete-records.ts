@@ -1,6 +1,6 @@
 import { int16, int32, int64, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** DeleteRecords: moves log start offsets forward. */
+/** Advances the log start offsets of partitions. */
 export const DeleteRecordsRequest = message(
   {
     name: 'DeleteRecordsRequest',
@@ -23,7 +23,6 @@ export const DeleteRecordsRequest = message(
 );
 export type DeleteRecordsRequest = MessageOf<typeof DeleteRecordsRequest>;
 
-/** Answer to `DeleteRecordsRequest`. */
 export const DeleteRecordsResponse = message(
   { name: 'DeleteRecordsResponse', kind: 'response', apiKey: 21, versions: '0-2', flexible: '2+' },
   () => ({

@@ -1,6 +1,6 @@
 import { int16, int32, message, string, structs, uuid, type MessageOf } from '../schema.ts';
 
-/** DeleteShareGroupOffsets: deletes the share-partition start offsets of topics. */
+/** Deletes the share-partition start offsets of topics. */
 export const DeleteShareGroupOffsetsRequest = message(
   {
     name: 'DeleteShareGroupOffsetsRequest',
@@ -19,7 +19,6 @@ export const DeleteShareGroupOffsetsRequest = message(
 );
 export type DeleteShareGroupOffsetsRequest = MessageOf<typeof DeleteShareGroupOffsetsRequest>;
 
-/** Answer to `DeleteShareGroupOffsetsRequest`. */
 export const DeleteShareGroupOffsetsResponse = message(
   { name: 'DeleteShareGroupOffsetsResponse', kind: 'response', apiKey: 92, versions: '0', flexible: '0+' },
   () => ({

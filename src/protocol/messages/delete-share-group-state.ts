@@ -1,6 +1,6 @@
 import { int16, int32, message, string, structs, uuid, type MessageOf } from '../schema.ts';
 
-/** DeleteShareGroupState: deletes the persisted state of a share group's partitions (KIP-932). */
+/** Deletes the persisted state of a share group's partitions (KIP-932). */
 export const DeleteShareGroupStateRequest = message(
   {
     name: 'DeleteShareGroupStateRequest',
@@ -20,7 +20,6 @@ export const DeleteShareGroupStateRequest = message(
 );
 export type DeleteShareGroupStateRequest = MessageOf<typeof DeleteShareGroupStateRequest>;
 
-/** Answer to `DeleteShareGroupStateRequest`. */
 export const DeleteShareGroupStateResponse = message(
   { name: 'DeleteShareGroupStateResponse', kind: 'response', apiKey: 86, versions: '0', flexible: '0+' },
   () => ({

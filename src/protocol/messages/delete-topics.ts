@@ -1,6 +1,6 @@
 import { array, int16, int32, message, string, structs, uuid, type MessageOf } from '../schema.ts';
 
-/** DeleteTopics: deletes topics by name or id. */
+/** Deletes topics by name or ID. */
 export const DeleteTopicsRequest = message(
   {
     name: 'DeleteTopicsRequest',
@@ -21,7 +21,6 @@ export const DeleteTopicsRequest = message(
 );
 export type DeleteTopicsRequest = MessageOf<typeof DeleteTopicsRequest>;
 
-/** Answer to `DeleteTopicsRequest`. */
 export const DeleteTopicsResponse = message(
   { name: 'DeleteTopicsResponse', kind: 'response', apiKey: 20, versions: '1-6', flexible: '4+' },
   () => ({

@@ -1,6 +1,6 @@
 import { int16, int32, int8, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** DescribeAcls: lists the access control entries that match a filter. */
+/** Lists the ACLs that match a filter. */
 export const DescribeAclsRequest = message(
   {
     name: 'DescribeAclsRequest',
@@ -22,7 +22,6 @@ export const DescribeAclsRequest = message(
 );
 export type DescribeAclsRequest = MessageOf<typeof DescribeAclsRequest>;
 
-/** Answer to `DescribeAclsRequest`. */
 export const DescribeAclsResponse = message(
   { name: 'DescribeAclsResponse', kind: 'response', apiKey: 29, versions: '1-3', flexible: '2+' },
   () => ({

@@ -1,6 +1,6 @@
 import { bool, float64, int16, int32, int8, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** DescribeClientQuotas: lists the client quotas that match a filter (KIP-546). */
+/** Lists the client quotas that match a filter (KIP-546). */
 export const DescribeClientQuotasRequest = message(
   {
     name: 'DescribeClientQuotasRequest',
@@ -21,7 +21,6 @@ export const DescribeClientQuotasRequest = message(
 );
 export type DescribeClientQuotasRequest = MessageOf<typeof DescribeClientQuotasRequest>;
 
-/** Answer to `DescribeClientQuotasRequest`. */
 export const DescribeClientQuotasResponse = message(
   { name: 'DescribeClientQuotasResponse', kind: 'response', apiKey: 48, versions: '0-1', flexible: '1+' },
   () => ({

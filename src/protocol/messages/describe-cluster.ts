@@ -1,6 +1,6 @@
 import { bool, int16, int32, int8, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** DescribeCluster: describes brokers or controllers of the cluster. */
+/** Describes the cluster's brokers or controllers. */
 export const DescribeClusterRequest = message(
   {
     name: 'DescribeClusterRequest',
@@ -18,7 +18,6 @@ export const DescribeClusterRequest = message(
 );
 export type DescribeClusterRequest = MessageOf<typeof DescribeClusterRequest>;
 
-/** Answer to `DescribeClusterRequest`. */
 export const DescribeClusterResponse = message(
   { name: 'DescribeClusterResponse', kind: 'response', apiKey: 60, versions: '0-2', flexible: '0+' },
   () => ({

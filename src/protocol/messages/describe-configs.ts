@@ -1,9 +1,6 @@
 import { array, bool, int16, int32, int8, message, string, structs, type MessageOf } from '../schema.ts';
 
-/**
- * DescribeConfigs: lists configs of topics, brokers, groups and client metrics with where each value comes
- * from.
- */
+/** Lists the configs of topics, brokers, groups and client metrics, with the source of each value. */
 export const DescribeConfigsRequest = message(
   {
     name: 'DescribeConfigsRequest',
@@ -25,7 +22,6 @@ export const DescribeConfigsRequest = message(
 );
 export type DescribeConfigsRequest = MessageOf<typeof DescribeConfigsRequest>;
 
-/** Answer to `DescribeConfigsRequest`. */
 export const DescribeConfigsResponse = message(
   { name: 'DescribeConfigsResponse', kind: 'response', apiKey: 32, versions: '1-4', flexible: '4+' },
   () => ({

@@ -1,6 +1,6 @@
 import { bytes, int16, int32, int64, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** DescribeDelegationToken: lists delegation tokens. */
+/** Lists delegation tokens. */
 export const DescribeDelegationTokenRequest = message(
   {
     name: 'DescribeDelegationTokenRequest',
@@ -24,7 +24,6 @@ export const DescribeDelegationTokenRequest = message(
 );
 export type DescribeDelegationTokenRequest = MessageOf<typeof DescribeDelegationTokenRequest>;
 
-/** Answer to `DescribeDelegationTokenRequest`. */
 export const DescribeDelegationTokenResponse = message(
   { name: 'DescribeDelegationTokenResponse', kind: 'response', apiKey: 41, versions: '1-3', flexible: '2+' },
   () => ({

@@ -1,6 +1,6 @@
 import { array, bool, bytes, int16, int32, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** DescribeGroups: describes classic groups and their members. */
+/** Describes classic groups and their members. */
 export const DescribeGroupsRequest = message(
   {
     name: 'DescribeGroupsRequest',
@@ -17,7 +17,6 @@ export const DescribeGroupsRequest = message(
 );
 export type DescribeGroupsRequest = MessageOf<typeof DescribeGroupsRequest>;
 
-/** Answer to `DescribeGroupsRequest`. */
 export const DescribeGroupsResponse = message(
   { name: 'DescribeGroupsResponse', kind: 'response', apiKey: 15, versions: '0-6', flexible: '5+' },
   () => ({

@@ -1,6 +1,6 @@
 import { array, bool, int16, int32, int64, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** DescribeLogDirs: lists a broker's log directories with what is in them. */
+/** Lists a broker's log directories and the replicas in each. */
 export const DescribeLogDirsRequest = message(
   {
     name: 'DescribeLogDirsRequest',
@@ -24,7 +24,6 @@ export const DescribeLogDirsRequest = message(
 );
 export type DescribeLogDirsRequest = MessageOf<typeof DescribeLogDirsRequest>;
 
-/** Answer to `DescribeLogDirsRequest`. */
 export const DescribeLogDirsResponse = message(
   { name: 'DescribeLogDirsResponse', kind: 'response', apiKey: 35, versions: '1-4', flexible: '2+' },
   () => ({

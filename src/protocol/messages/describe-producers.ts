@@ -10,7 +10,7 @@ import {
   type MessageOf,
 } from '../schema.ts';
 
-/** DescribeProducers: lists the producers that write to partitions (KIP-664). */
+/** Lists the active producers of partitions (KIP-664). */
 export const DescribeProducersRequest = message(
   {
     name: 'DescribeProducersRequest',
@@ -29,7 +29,6 @@ export const DescribeProducersRequest = message(
 );
 export type DescribeProducersRequest = MessageOf<typeof DescribeProducersRequest>;
 
-/** Answer to `DescribeProducersRequest`. */
 export const DescribeProducersResponse = message(
   { name: 'DescribeProducersResponse', kind: 'response', apiKey: 61, versions: '0', flexible: '0+' },
   () => ({

@@ -12,7 +12,7 @@ import {
   type MessageOf,
 } from '../schema.ts';
 
-/** DescribeQuorum: describes leader, voters and observers of the KRaft quorum. */
+/** Describes the leader, voters and observers of the KRaft quorum. */
 export const DescribeQuorumRequest = message(
   {
     name: 'DescribeQuorumRequest',
@@ -39,7 +39,6 @@ const ReplicaState = commonStruct('ReplicaState', '0+', {
   lastCaughtUpTimestamp: int64('1+', { default: -1, ignorable: true }),
 });
 
-/** Answer to `DescribeQuorumRequest`. */
 export const DescribeQuorumResponse = message(
   { name: 'DescribeQuorumResponse', kind: 'response', apiKey: 55, versions: '0-2', flexible: '0+' },
   () => ({

@@ -1,6 +1,6 @@
 import { array, int16, int32, int64, message, string, structs, uuid, type MessageOf } from '../schema.ts';
 
-/** DescribeShareGroupOffsets: lists the share-partition start offsets of share groups. */
+/** Lists the share-partition start offsets of share groups. */
 export const DescribeShareGroupOffsetsRequest = message(
   {
     name: 'DescribeShareGroupOffsetsRequest',
@@ -27,7 +27,6 @@ export const DescribeShareGroupOffsetsRequest = message(
 );
 export type DescribeShareGroupOffsetsRequest = MessageOf<typeof DescribeShareGroupOffsetsRequest>;
 
-/** Answer to `DescribeShareGroupOffsetsRequest`. */
 export const DescribeShareGroupOffsetsResponse = message(
   {
     name: 'DescribeShareGroupOffsetsResponse',

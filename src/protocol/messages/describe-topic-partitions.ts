@@ -11,7 +11,7 @@ import {
   type MessageOf,
 } from '../schema.ts';
 
-/** DescribeTopicPartitions: describes partitions of topics page by page (KIP-966). */
+/** Describes topic partitions, with pagination (KIP-966). */
 export const DescribeTopicPartitionsRequest = message(
   {
     name: 'DescribeTopicPartitionsRequest',
@@ -37,7 +37,6 @@ export const DescribeTopicPartitionsRequest = message(
 );
 export type DescribeTopicPartitionsRequest = MessageOf<typeof DescribeTopicPartitionsRequest>;
 
-/** Answer to `DescribeTopicPartitionsRequest`. */
 export const DescribeTopicPartitionsResponse = message(
   { name: 'DescribeTopicPartitionsResponse', kind: 'response', apiKey: 75, versions: '0', flexible: '0+' },
   () => ({

@@ -1,6 +1,6 @@
 import { array, int16, int32, int64, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** DescribeTransactions: describes transactions by transactional id (KIP-664). */
+/** Describes transactions by transactional ID (KIP-664). */
 export const DescribeTransactionsRequest = message(
   {
     name: 'DescribeTransactionsRequest',
@@ -16,7 +16,6 @@ export const DescribeTransactionsRequest = message(
 );
 export type DescribeTransactionsRequest = MessageOf<typeof DescribeTransactionsRequest>;
 
-/** Answer to `DescribeTransactionsRequest`. */
 export const DescribeTransactionsResponse = message(
   { name: 'DescribeTransactionsResponse', kind: 'response', apiKey: 65, versions: '0', flexible: '0+' },
   () => ({

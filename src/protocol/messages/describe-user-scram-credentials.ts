@@ -1,6 +1,6 @@
 import { int16, int32, int8, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** DescribeUserScramCredentials: lists which SCRAM mechanisms users have credentials for (KIP-554). */
+/** Lists which SCRAM mechanisms users have credentials for (KIP-554). */
 export const DescribeUserScramCredentialsRequest = message(
   {
     name: 'DescribeUserScramCredentialsRequest',
@@ -16,7 +16,6 @@ export const DescribeUserScramCredentialsRequest = message(
 );
 export type DescribeUserScramCredentialsRequest = MessageOf<typeof DescribeUserScramCredentialsRequest>;
 
-/** Answer to `DescribeUserScramCredentialsRequest`. */
 export const DescribeUserScramCredentialsResponse = message(
   {
     name: 'DescribeUserScramCredentialsResponse',

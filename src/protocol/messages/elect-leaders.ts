@@ -1,6 +1,6 @@
 import { array, int16, int32, int8, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** ElectLeaders: triggers preferred or unclean leader elections. */
+/** Triggers preferred or unclean leader elections. */
 export const ElectLeadersRequest = message(
   {
     name: 'ElectLeadersRequest',
@@ -26,7 +26,6 @@ export const ElectLeadersRequest = message(
 );
 export type ElectLeadersRequest = MessageOf<typeof ElectLeadersRequest>;
 
-/** Answer to `ElectLeadersRequest`. */
 export const ElectLeadersResponse = message(
   { name: 'ElectLeadersResponse', kind: 'response', apiKey: 43, versions: '0-2', flexible: '2+' },
   () => ({

@@ -1,6 +1,6 @@
 import { array, int16, int32, message, string, structs, uint16, uuid, type MessageOf } from '../schema.ts';
 
-/** EndQuorumEpoch: tells the voters that the leader resigns, with its preferred successors. */
+/** Notifies the voters that the leader is resigning and lists its preferred successors. */
 export const EndQuorumEpochRequest = message(
   {
     name: 'EndQuorumEpochRequest',
@@ -44,7 +44,6 @@ export const EndQuorumEpochRequest = message(
 );
 export type EndQuorumEpochRequest = MessageOf<typeof EndQuorumEpochRequest>;
 
-/** Answer to `EndQuorumEpochRequest`. */
 export const EndQuorumEpochResponse = message(
   { name: 'EndQuorumEpochResponse', kind: 'response', apiKey: 54, versions: '0-1', flexible: '1+' },
   () => ({

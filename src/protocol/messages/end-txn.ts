@@ -1,6 +1,6 @@
 import { bool, int16, int32, int64, message, string, type MessageOf } from '../schema.ts';
 
-/** EndTxn: commits or aborts a transaction. */
+/** Commits or aborts a transaction. */
 export const EndTxnRequest = message(
   {
     name: 'EndTxnRequest',
@@ -19,7 +19,6 @@ export const EndTxnRequest = message(
 );
 export type EndTxnRequest = MessageOf<typeof EndTxnRequest>;
 
-/** Answer to `EndTxnRequest`. */
 export const EndTxnResponse = message(
   { name: 'EndTxnResponse', kind: 'response', apiKey: 26, versions: '0-5', flexible: '3+' },
   () => ({

@@ -1,6 +1,6 @@
 import { bytes, int16, message, type MessageOf } from '../schema.ts';
 
-/** Envelope: carries a client's request to the controller together with its principal (KIP-590). */
+/** Forwards a client's request and principal to the controller (KIP-590). */
 export const EnvelopeRequest = message(
   {
     name: 'EnvelopeRequest',
@@ -18,7 +18,6 @@ export const EnvelopeRequest = message(
 );
 export type EnvelopeRequest = MessageOf<typeof EnvelopeRequest>;
 
-/** Answer to `EnvelopeRequest`. */
 export const EnvelopeResponse = message(
   { name: 'EnvelopeResponse', kind: 'response', apiKey: 58, versions: '0', flexible: '0+' },
   () => ({

@@ -1,6 +1,6 @@
 import { bytes, int16, int32, int64, message, type MessageOf } from '../schema.ts';
 
-/** ExpireDelegationToken: brings the expiry of a delegation token forward. */
+/** Expires a delegation token early. */
 export const ExpireDelegationTokenRequest = message(
   {
     name: 'ExpireDelegationTokenRequest',
@@ -17,7 +17,6 @@ export const ExpireDelegationTokenRequest = message(
 );
 export type ExpireDelegationTokenRequest = MessageOf<typeof ExpireDelegationTokenRequest>;
 
-/** Answer to `ExpireDelegationTokenRequest`. */
 export const ExpireDelegationTokenResponse = message(
   { name: 'ExpireDelegationTokenResponse', kind: 'response', apiKey: 40, versions: '1-2', flexible: '2+' },
   () => ({

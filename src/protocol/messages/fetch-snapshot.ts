@@ -12,7 +12,7 @@ import {
   type MessageOf,
 } from '../schema.ts';
 
-/** FetchSnapshot: reads a piece of a KRaft snapshot (KIP-630). */
+/** Reads a chunk of a KRaft snapshot (KIP-630). */
 export const FetchSnapshotRequest = message(
   {
     name: 'FetchSnapshotRequest',
@@ -43,7 +43,6 @@ export const FetchSnapshotRequest = message(
 );
 export type FetchSnapshotRequest = MessageOf<typeof FetchSnapshotRequest>;
 
-/** Answer to `FetchSnapshotRequest`. */
 export const FetchSnapshotResponse = message(
   { name: 'FetchSnapshotResponse', kind: 'response', apiKey: 59, versions: '0-1', flexible: '0+' },
   () => ({

@@ -14,7 +14,7 @@ import {
   type MessageOf,
 } from '../schema.ts';
 
-/** Fetch: reads record batches; consumers, follower replicas and KRaft voters all use it. */
+/** Reads record batches. Used by consumers, follower replicas and KRaft voters. */
 export const FetchRequest = message(
   {
     name: 'FetchRequest',
@@ -66,7 +66,6 @@ export const FetchRequest = message(
 );
 export type FetchRequest = MessageOf<typeof FetchRequest>;
 
-/** Answer to `FetchRequest`. */
 export const FetchResponse = message(
   { name: 'FetchResponse', kind: 'response', apiKey: 1, versions: '4-18', flexible: '12+' },
   () => ({

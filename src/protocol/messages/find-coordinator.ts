@@ -1,8 +1,6 @@
 import { array, int16, int32, int8, message, string, structs, type MessageOf } from '../schema.ts';
 
-/**
- * FindCoordinator: finds the broker that coordinates a group, a transactional id or a share-group partition.
- */
+/** Finds the coordinator for a group, transactional ID or share partition. */
 export const FindCoordinatorRequest = message(
   {
     name: 'FindCoordinatorRequest',
@@ -20,7 +18,6 @@ export const FindCoordinatorRequest = message(
 );
 export type FindCoordinatorRequest = MessageOf<typeof FindCoordinatorRequest>;
 
-/** Answer to `FindCoordinatorRequest`. */
 export const FindCoordinatorResponse = message(
   { name: 'FindCoordinatorResponse', kind: 'response', apiKey: 10, versions: '0-6', flexible: '3+' },
   () => ({

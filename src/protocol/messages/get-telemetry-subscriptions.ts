@@ -1,6 +1,6 @@
 import { array, bool, int16, int32, message, uuid, type MessageOf } from '../schema.ts';
 
-/** GetTelemetrySubscriptions: asks which client metrics are wanted (KIP-714). */
+/** Queries which metrics the client should push (KIP-714). */
 export const GetTelemetrySubscriptionsRequest = message(
   {
     name: 'GetTelemetrySubscriptionsRequest',
@@ -16,7 +16,6 @@ export const GetTelemetrySubscriptionsRequest = message(
 );
 export type GetTelemetrySubscriptionsRequest = MessageOf<typeof GetTelemetrySubscriptionsRequest>;
 
-/** Answer to `GetTelemetrySubscriptionsRequest`. */
 export const GetTelemetrySubscriptionsResponse = message(
   { name: 'GetTelemetrySubscriptionsResponse', kind: 'response', apiKey: 71, versions: '0', flexible: '0+' },
   () => ({

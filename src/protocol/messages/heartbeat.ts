@@ -1,6 +1,6 @@
 import { int16, int32, message, string, type MessageOf } from '../schema.ts';
 
-/** Heartbeat: keeps a member of a classic group alive. */
+/** Keeps a member of a classic group alive. */
 export const HeartbeatRequest = message(
   {
     name: 'HeartbeatRequest',
@@ -19,7 +19,6 @@ export const HeartbeatRequest = message(
 );
 export type HeartbeatRequest = MessageOf<typeof HeartbeatRequest>;
 
-/** Answer to `HeartbeatRequest`. */
 export const HeartbeatResponse = message(
   { name: 'HeartbeatResponse', kind: 'response', apiKey: 12, versions: '0-4', flexible: '4+' },
   () => ({

@@ -1,6 +1,6 @@
 import { bool, int16, int32, int8, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** IncrementalAlterConfigs: sets, deletes, appends to or subtracts from single configs (KIP-339). */
+/** Sets, deletes, appends to or subtracts from individual configs (KIP-339). */
 export const IncrementalAlterConfigsRequest = message(
   {
     name: 'IncrementalAlterConfigsRequest',
@@ -25,7 +25,6 @@ export const IncrementalAlterConfigsRequest = message(
 );
 export type IncrementalAlterConfigsRequest = MessageOf<typeof IncrementalAlterConfigsRequest>;
 
-/** Answer to `IncrementalAlterConfigsRequest`. */
 export const IncrementalAlterConfigsResponse = message(
   { name: 'IncrementalAlterConfigsResponse', kind: 'response', apiKey: 44, versions: '0-1', flexible: '1+' },
   () => ({

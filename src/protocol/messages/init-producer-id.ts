@@ -1,6 +1,6 @@
 import { bool, int16, int32, int64, message, string, type MessageOf } from '../schema.ts';
 
-/** InitProducerId: gives out a producer id and epoch, and fences older instances of a transactional id. */
+/** Obtains a producer ID and epoch, fencing earlier producers with the same transactional ID. */
 export const InitProducerIdRequest = message(
   {
     name: 'InitProducerIdRequest',
@@ -22,7 +22,6 @@ export const InitProducerIdRequest = message(
 );
 export type InitProducerIdRequest = MessageOf<typeof InitProducerIdRequest>;
 
-/** Answer to `InitProducerIdRequest`. */
 export const InitProducerIdResponse = message(
   { name: 'InitProducerIdResponse', kind: 'response', apiKey: 22, versions: '0-6', flexible: '2+' },
   () => ({

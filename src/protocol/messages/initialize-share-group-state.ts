@@ -1,6 +1,6 @@
 import { int16, int32, int64, message, string, structs, uuid, type MessageOf } from '../schema.ts';
 
-/** InitializeShareGroupState: creates the persisted state of a share group's partitions (KIP-932). */
+/** Creates the persisted state of a share group's partitions (KIP-932). */
 export const InitializeShareGroupStateRequest = message(
   {
     name: 'InitializeShareGroupStateRequest',
@@ -24,7 +24,6 @@ export const InitializeShareGroupStateRequest = message(
 );
 export type InitializeShareGroupStateRequest = MessageOf<typeof InitializeShareGroupStateRequest>;
 
-/** Answer to `InitializeShareGroupStateRequest`. */
 export const InitializeShareGroupStateResponse = message(
   { name: 'InitializeShareGroupStateResponse', kind: 'response', apiKey: 83, versions: '0', flexible: '0+' },
   () => ({

@@ -1,6 +1,6 @@
 import { bool, bytes, int16, int32, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** JoinGroup: joins a classic group and takes part in its rebalance. */
+/** Joins a classic group and takes part in its rebalance. */
 export const JoinGroupRequest = message(
   {
     name: 'JoinGroupRequest',
@@ -26,7 +26,6 @@ export const JoinGroupRequest = message(
 );
 export type JoinGroupRequest = MessageOf<typeof JoinGroupRequest>;
 
-/** Answer to `JoinGroupRequest`. */
 export const JoinGroupResponse = message(
   { name: 'JoinGroupResponse', kind: 'response', apiKey: 11, versions: '0-9', flexible: '6+' },
   () => ({

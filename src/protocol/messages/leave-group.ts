@@ -1,6 +1,6 @@
 import { int16, int32, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** LeaveGroup: takes members out of a classic group. */
+/** Removes members from a classic group. */
 export const LeaveGroupRequest = message(
   {
     name: 'LeaveGroupRequest',
@@ -22,7 +22,6 @@ export const LeaveGroupRequest = message(
 );
 export type LeaveGroupRequest = MessageOf<typeof LeaveGroupRequest>;
 
-/** Answer to `LeaveGroupRequest`. */
 export const LeaveGroupResponse = message(
   { name: 'LeaveGroupResponse', kind: 'response', apiKey: 13, versions: '0-5', flexible: '4+' },
   () => ({

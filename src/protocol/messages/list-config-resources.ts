@@ -1,6 +1,6 @@
 import { array, int16, int32, int8, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** ListConfigResources: lists the resources that have configs. */
+/** Lists the resources that have configs. */
 export const ListConfigResourcesRequest = message(
   {
     name: 'ListConfigResourcesRequest',
@@ -16,7 +16,6 @@ export const ListConfigResourcesRequest = message(
 );
 export type ListConfigResourcesRequest = MessageOf<typeof ListConfigResourcesRequest>;
 
-/** Answer to `ListConfigResourcesRequest`. */
 export const ListConfigResourcesResponse = message(
   { name: 'ListConfigResourcesResponse', kind: 'response', apiKey: 74, versions: '0-1', flexible: '0+' },
   () => ({

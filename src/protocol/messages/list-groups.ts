@@ -1,6 +1,6 @@
 import { array, int16, int32, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** ListGroups: lists the groups that a broker coordinates. */
+/** Lists the groups that a broker coordinates. */
 export const ListGroupsRequest = message(
   {
     name: 'ListGroupsRequest',
@@ -17,7 +17,6 @@ export const ListGroupsRequest = message(
 );
 export type ListGroupsRequest = MessageOf<typeof ListGroupsRequest>;
 
-/** Answer to `ListGroupsRequest`. */
 export const ListGroupsResponse = message(
   { name: 'ListGroupsResponse', kind: 'response', apiKey: 16, versions: '0-5', flexible: '3+' },
   () => ({

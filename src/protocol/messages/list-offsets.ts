@@ -1,6 +1,6 @@
 import { int16, int32, int64, int8, message, string, structs, wideInt64, type MessageOf } from '../schema.ts';
 
-/** ListOffsets: finds offsets by timestamp, or the earliest (-2), latest (-1) and other special ones. */
+/** Looks up offsets by timestamp, including special timestamps such as earliest (-2) and latest (-1). */
 export const ListOffsetsRequest = message(
   {
     name: 'ListOffsetsRequest',
@@ -26,7 +26,6 @@ export const ListOffsetsRequest = message(
 );
 export type ListOffsetsRequest = MessageOf<typeof ListOffsetsRequest>;
 
-/** Answer to `ListOffsetsRequest`. */
 export const ListOffsetsResponse = message(
   { name: 'ListOffsetsResponse', kind: 'response', apiKey: 2, versions: '1-11', flexible: '6+' },
   () => ({

@@ -1,6 +1,6 @@
 import { array, int16, int32, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** ListPartitionReassignments: lists the moves that are under way. */
+/** Lists ongoing partition reassignments. */
 export const ListPartitionReassignmentsRequest = message(
   {
     name: 'ListPartitionReassignmentsRequest',
@@ -25,7 +25,6 @@ export const ListPartitionReassignmentsRequest = message(
 );
 export type ListPartitionReassignmentsRequest = MessageOf<typeof ListPartitionReassignmentsRequest>;
 
-/** Answer to `ListPartitionReassignmentsRequest`. */
 export const ListPartitionReassignmentsResponse = message(
   { name: 'ListPartitionReassignmentsResponse', kind: 'response', apiKey: 46, versions: '0', flexible: '0+' },
   () => ({

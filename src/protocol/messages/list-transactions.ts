@@ -1,6 +1,6 @@
 import { array, int16, int32, int64, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** ListTransactions: lists the transactions that a broker coordinates. */
+/** Lists the transactions that a broker coordinates. */
 export const ListTransactionsRequest = message(
   {
     name: 'ListTransactionsRequest',
@@ -19,7 +19,6 @@ export const ListTransactionsRequest = message(
 );
 export type ListTransactionsRequest = MessageOf<typeof ListTransactionsRequest>;
 
-/** Answer to `ListTransactionsRequest`. */
 export const ListTransactionsResponse = message(
   { name: 'ListTransactionsResponse', kind: 'response', apiKey: 66, versions: '0-2', flexible: '0+' },
   () => ({

@@ -1,6 +1,6 @@
 import { int16, int32, message, string, type MessageOf } from '../schema.ts';
 
-/** What stands before every request; `headers.ts` has the hand-written codec that serves. */
+/** Schema of the request header. The broker uses the hand-written codec in `headers.ts` instead. */
 export const RequestHeader = message(
   { name: 'RequestHeader', kind: 'header', versions: '1-2', flexible: '2+' },
   () => ({
@@ -12,7 +12,7 @@ export const RequestHeader = message(
 );
 export type RequestHeader = MessageOf<typeof RequestHeader>;
 
-/** What stands before every response. */
+/** Schema of the response header. */
 export const ResponseHeader = message(
   { name: 'ResponseHeader', kind: 'header', versions: '0-1', flexible: '1+' },
   () => ({

@@ -1,6 +1,6 @@
 import { array, bool, int16, int32, message, string, structs, uuid, type MessageOf } from '../schema.ts';
 
-/** Metadata: asks for brokers, topics, partitions and their leaders; may create the topics it names. */
+/** Queries brokers, topics, partitions and leaders. May auto-create the requested topics. */
 export const MetadataRequest = message(
   {
     name: 'MetadataRequest',
@@ -27,7 +27,6 @@ export const MetadataRequest = message(
 );
 export type MetadataRequest = MessageOf<typeof MetadataRequest>;
 
-/** Answer to `MetadataRequest`. */
 export const MetadataResponse = message(
   { name: 'MetadataResponse', kind: 'response', apiKey: 3, versions: '0-13', flexible: '9+' },
   () => ({

@@ -1,6 +1,6 @@
 import { int16, int32, int64, message, string, structs, uuid, type MessageOf } from '../schema.ts';
 
-/** OffsetCommit: stores the offsets a group has consumed up to. */
+/** Commits a group's consumed offsets. */
 export const OffsetCommitRequest = message(
   {
     name: 'OffsetCommitRequest',
@@ -30,7 +30,6 @@ export const OffsetCommitRequest = message(
 );
 export type OffsetCommitRequest = MessageOf<typeof OffsetCommitRequest>;
 
-/** Answer to `OffsetCommitRequest`. */
 export const OffsetCommitResponse = message(
   { name: 'OffsetCommitResponse', kind: 'response', apiKey: 8, versions: '2-10', flexible: '8+' },
   () => ({

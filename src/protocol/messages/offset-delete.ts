@@ -1,6 +1,6 @@
 import { int16, int32, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** OffsetDelete: deletes committed offsets of topics that a group does not subscribe to. */
+/** Deletes committed offsets of topics that a group does not subscribe to. */
 export const OffsetDeleteRequest = message(
   {
     name: 'OffsetDeleteRequest',
@@ -20,7 +20,6 @@ export const OffsetDeleteRequest = message(
 );
 export type OffsetDeleteRequest = MessageOf<typeof OffsetDeleteRequest>;
 
-/** Answer to `OffsetDeleteRequest`. */
 export const OffsetDeleteResponse = message(
   { name: 'OffsetDeleteResponse', kind: 'response', apiKey: 47, versions: '0', flexible: 'none' },
   () => ({

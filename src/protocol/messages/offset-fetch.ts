@@ -11,7 +11,7 @@ import {
   type MessageOf,
 } from '../schema.ts';
 
-/** OffsetFetch: reads the offsets that groups have committed. */
+/** Reads the offsets that groups have committed. */
 export const OffsetFetchRequest = message(
   {
     name: 'OffsetFetchRequest',
@@ -52,7 +52,6 @@ export const OffsetFetchRequest = message(
 );
 export type OffsetFetchRequest = MessageOf<typeof OffsetFetchRequest>;
 
-/** Answer to `OffsetFetchRequest`. */
 export const OffsetFetchResponse = message(
   { name: 'OffsetFetchResponse', kind: 'response', apiKey: 9, versions: '1-10', flexible: '6+' },
   () => ({

@@ -1,6 +1,6 @@
 import { int16, int32, int64, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** OffsetForLeaderEpoch: asks where a leader epoch ends, to find out where logs diverge. */
+/** Looks up the end offset of a leader epoch, to detect log divergence. */
 export const OffsetForLeaderEpochRequest = message(
   {
     name: 'OffsetForLeaderEpochRequest',
@@ -24,7 +24,6 @@ export const OffsetForLeaderEpochRequest = message(
 );
 export type OffsetForLeaderEpochRequest = MessageOf<typeof OffsetForLeaderEpochRequest>;
 
-/** Answer to `OffsetForLeaderEpochRequest`. */
 export const OffsetForLeaderEpochResponse = message(
   { name: 'OffsetForLeaderEpochResponse', kind: 'response', apiKey: 23, versions: '2-4', flexible: '4+' },
   () => ({

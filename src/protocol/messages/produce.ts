@@ -11,7 +11,7 @@ import {
   type MessageOf,
 } from '../schema.ts';
 
-/** Produce: appends record batches to partitions that the receiver leads. */
+/** Appends record batches to partitions led by the receiving broker. */
 export const ProduceRequest = message(
   {
     name: 'ProduceRequest',
@@ -37,7 +37,6 @@ export const ProduceRequest = message(
 );
 export type ProduceRequest = MessageOf<typeof ProduceRequest>;
 
-/** Answer to `ProduceRequest`. */
 export const ProduceResponse = message(
   { name: 'ProduceResponse', kind: 'response', apiKey: 0, versions: '3-13', flexible: '9+' },
   () => ({

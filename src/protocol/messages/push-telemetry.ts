@@ -1,6 +1,6 @@
 import { bool, bytes, int16, int32, int8, message, uuid, type MessageOf } from '../schema.ts';
 
-/** PushTelemetry: carries client metrics (KIP-714). */
+/** Pushes client metrics to the broker (KIP-714). */
 export const PushTelemetryRequest = message(
   {
     name: 'PushTelemetryRequest',
@@ -20,7 +20,6 @@ export const PushTelemetryRequest = message(
 );
 export type PushTelemetryRequest = MessageOf<typeof PushTelemetryRequest>;
 
-/** Answer to `PushTelemetryRequest`. */
 export const PushTelemetryResponse = message(
   { name: 'PushTelemetryResponse', kind: 'response', apiKey: 72, versions: '0', flexible: '0+' },
   () => ({

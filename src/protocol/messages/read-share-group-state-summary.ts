@@ -1,6 +1,6 @@
 import { int16, int32, int64, message, string, structs, uuid, type MessageOf } from '../schema.ts';
 
-/** ReadShareGroupStateSummary: reads the start offsets of a share group's partitions (KIP-932). */
+/** Reads the start offsets of a share group's partitions (KIP-932). */
 export const ReadShareGroupStateSummaryRequest = message(
   {
     name: 'ReadShareGroupStateSummaryRequest',
@@ -23,7 +23,6 @@ export const ReadShareGroupStateSummaryRequest = message(
 );
 export type ReadShareGroupStateSummaryRequest = MessageOf<typeof ReadShareGroupStateSummaryRequest>;
 
-/** Answer to `ReadShareGroupStateSummaryRequest`. */
 export const ReadShareGroupStateSummaryResponse = message(
   {
     name: 'ReadShareGroupStateSummaryResponse',
