@@ -1,26 +1,29 @@
-/** Handle of one scheduled call, opaque to its owner. */
+/** Opaque handle to a scheduled callback. */
 export type TimerHandle = object;
 
 /**
- * Time and turns. The only source of both outside `io/node`; the simulator's is virtual. Callbacks run on the
- * one JS thread, never inside the call that scheduled them.
+ * The only source of time and scheduling for code outside `io/node`. The simulator supplies a virtual clock.
+ * Callbacks run on the main thread and never synchronously from the call that scheduled them.
  */
 export interface Clock {
   /**
-   * Wall clock: milliseconds since the Unix epoch, whole. It may jump. For timestamps in records and logs.
+   * Wall-clock time in whole milliseconds since the Unix epoch. May jump; use it only for timestamps in
+   * records and logs.
    */
   wallMs(): number;
-  /** Milliseconds from an arbitrary start, fractional, never going back. For deadlines and durations. */
+  /**
+   * Monotonic time in fractional milliseconds from an arbitrary origin. Use it for deadlines and durations.
+   */
   monotonicMs(): number;
   /**
-   * Calls `callback` once when `monotonicMs()` has reached `deadlineMs`. Meant for a few long-lived timers
-   * (the timer wheel in `base/` multiplexes the many).
+   * Calls `callback` once `monotonicMs()` reaches `deadlineMs`. Intended for a few long-lived timers; use the
+   * timer wheel in `base/` for large numbers of them.
    */
   schedule(deadlineMs: number, callback: () => void): TimerHandle;
-  /** Cancels a scheduled call; nothing happens when it has already run. */
+  /** Cancels a scheduled callback. Has no effect if it has already run. */
   cancel(handle: TimerHandle): void;
   /**
-   * Runs `callback` in a later turn of the loop, after pending I/O had its chance; calls keep their order.
+   * Runs `callback` in a later event loop iteration, after pending I/O. Deferred callbacks run in FIFO order.
    */
   defer(callback: () => void): void;
 }

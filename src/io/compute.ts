@@ -1,12 +1,13 @@
 /**
- * The compute port: work on bytes that a native implementation does faster, or that leaves the thread when it
- * is large.
+ * The compute port: CPU-bound operations on bytes that may be implemented natively or run on a worker thread.
  */
 
-/** Codec ids of the record batch attributes (bits 0–2). */
+/** Compression codec ID, as stored in bits 0–2 of the record batch attributes. */
 export type CompressionCodec = 0 | 1 | 2 | 3 | 4;
 
-/** A decompression or compression that failed: corrupt input, or output over the bound (`bounded`). */
+/**
+ * Compression or decompression failed. The reason `bounded` means that the output exceeded its size limit.
+ */
 export class ComputeError extends Error {
   override readonly name = 'ComputeError';
   readonly reason: 'corrupt' | 'bounded' | 'unsupported';
@@ -17,32 +18,29 @@ export class ComputeError extends Error {
   }
 }
 
-/** Called exactly once, before the call returns or in a later turn. Exactly one of the two is null. */
+/** Called exactly once, synchronously or asynchronously. Exactly one argument is null. */
 export type ComputeCallback = (error: ComputeError | null, output: Buffer | null) => void;
 
 /**
- * What `walkRecords` found; the fields of one shared object that the next call overwrites. Timestamps are
- * given as deltas from the batch's base, as two signed halves would be: `maxTimestampDelta` is exact up to
- * 2^53, beyond that `status` is `overflow`.
+ * Result of `walkRecords`. The object is reused, so the next call overwrites it. Timestamps are deltas from
+ * the batch's base timestamp and are exact up to 2^53; beyond that, `status` is `overflow`.
  */
 export interface RecordWalk {
-  /** `ok`, or what is wrong with the first bad record. */
+  /** `ok`, or the problem with the first invalid record. */
   status: 'ok' | 'corrupt' | 'overflow';
-  /** Records seen. */
+  /** Number of records visited. */
   count: number;
   /** Largest timestamp delta, and the offset delta of the first record that has it. */
   maxTimestampDelta: number;
   offsetDeltaOfMaxTimestamp: number;
   minTimestampDelta: number;
-  /** True if the offset deltas are the first one asked for (0 in general), and then each one more. */
+  /** Whether the offset deltas are consecutive, starting at `firstOffsetDelta`. */
   sequentialOffsets: boolean;
-  /** True if some record has a null key. */
   hasNullKey: boolean;
   /** Index of the first record with a null key, -1 if none. */
   firstNullKeyIndex: number;
 }
 
-/** What a walk that has seen no record yet has found. */
 export function emptyRecordWalk(): RecordWalk {
   return {
     status: 'ok',
@@ -56,18 +54,17 @@ export function emptyRecordWalk(): RecordWalk {
   };
 }
 
-/** Native or portable work on bytes. */
 export interface Compute {
   /**
-   * CRC-32C (Castagnoli) of `[start, end)`, continued from `seed` (a finished crc; 0 to begin). Unsigned
-   * 32-bit.
+   * Returns the CRC-32C (Castagnoli) of `[start, end)` as an unsigned 32-bit integer. To continue a checksum,
+   * pass the previous result as `seed`.
    */
   crc32c(buffer: Buffer, start: number, end: number, seed?: number): number;
   /**
-   * Walks uncompressed records (magic 2) in `[start, end)` and checks the form of each: lengths inside
-   * bounds, varints well formed, header keys not null, exactly `expectedCount` records that fill the range.
-   * `firstOffsetDelta`, 0 when left out, is what the first record is expected to have where the range is a
-   * part of a block.
+   * Validates the structure of the uncompressed records (magic 2) in `[start, end)`: lengths are in bounds,
+   * varints are well formed, header keys are not null, and exactly `expectedCount` records fill the range.
+   * @param firstOffsetDelta expected offset delta of the first record, if the range covers only part of a
+   * batch; defaults to 0
    */
   walkRecords(
     buffer: Buffer,
@@ -77,8 +74,9 @@ export interface Compute {
     firstOffsetDelta?: number,
   ): RecordWalk;
   /**
-   * Decompresses `[start, end)`; output is at most `maxOutputBytes`. Inline when small; when large, off the
-   * thread or in turns on it, a few such jobs at a time. The input must stay untouched until then.
+   * Decompresses `[start, end)` to at most `maxOutputBytes`. Small inputs are handled inline. Large inputs
+   * run on a worker thread or across several event loop iterations, with limited concurrency. The caller must
+   * not modify the input until `done` is called.
    */
   decompress(
     codec: CompressionCodec,
@@ -89,8 +87,8 @@ export interface Compute {
     done: ComputeCallback,
   ): void;
   /**
-   * Compresses a whole buffer in Kafka's framing, as `decompress` where it is large; `level` null takes the
-   * codec's default, snappy has none.
+   * Compresses a buffer using Kafka's framing. Large inputs are scheduled as in `decompress`. A null `level`
+   * selects the codec's default; snappy has no levels.
    */
   compress(codec: CompressionCodec, input: Buffer, level: number | null, done: ComputeCallback): void;
 }

@@ -1,10 +1,10 @@
 import type { Steps } from '../base/steps.ts';
 import { ColdRead, type Disk, type DiskCallback, type DiskError } from './disk.ts';
 
-/** Most times that work is begun again because something was not in memory. */
+/** Maximum number of retries after page cache misses. */
 const MAX_COLD_READS = 64;
 
-/** Waits for a disk operation. @returns its error, null when it succeeded */
+/** Waits for a disk operation and returns its error, or null on success. */
 export function* awaitDisk(start: (done: DiskCallback) => void): Steps<DiskError | null> {
   let result: DiskError | null = null;
   yield (resume) => {
@@ -17,10 +17,9 @@ export function* awaitDisk(start: (done: DiskCallback) => void): Steps<DiskError
 }
 
 /**
- * Does `work`, which changes nothing that it could not do again, without waiting for the device: a thread
- * reads what is not in memory, then it is done anew. After some rounds it reads as always, so that memory
- * that is dropped as fast as it comes cannot keep it from ending. @returns what `work` returns @throws what
- * `work` throws
+ * Runs `work` without blocking on the disk. On a page cache miss, a worker thread loads the data and `work`
+ * is retried, so it must be idempotent. Falls back to blocking reads after `MAX_COLD_READS` attempts, which
+ * guarantees progress under memory pressure. Exceptions from `work` propagate.
  */
 export function* whenWarm<T>(disk: Disk, work: () => T): Steps<T> {
   for (let tries = 0; tries < MAX_COLD_READS; tries++) {

@@ -2,24 +2,24 @@ import { assert } from '../base/assert.ts';
 import { type DiskCallback, DiskError } from './disk.ts';
 
 /**
- * What `FileWriter` writes to. Callbacks come exactly once, before the call returns or later. Codes are
- * system error names.
+ * The low-level file operations behind a `FileWriter`. Each callback is called exactly once, synchronously or
+ * asynchronously. Codes are errno names.
  */
 export interface WriteTarget {
-  /** Path for messages. */
+  /** Used in error messages. */
   readonly path: string;
   /**
-   * Writes the parts one after the other from `position` on. With `code` null, `writtenBytes` may be fewer
-   * than asked for, but not 0.
+   * Writes the parts consecutively, starting at `position`. A successful write may be short but is never
+   * empty.
    */
   writeParts(
     parts: readonly Buffer[],
     position: number,
     done: (code: string | null, writtenBytes: number) => void,
   ): void;
-  /** Makes all that was written durable. */
+  /** Makes all previous writes durable. */
   sync(done: (code: string | null) => void): void;
-  /** Cuts the file; returns the code of the failure, null when done. */
+  /** Returns the error code, or null on success. */
   cut(sizeBytes: number): string | null;
 }
 
@@ -30,25 +30,25 @@ interface Append {
 }
 
 /**
- * The writing end of a file that the disks share: appends one at a time in the order they were asked for,
- * short writes continued, a failed append cut back and those behind it cancelled; flushes cover the appends
- * asked for before them, one `sync` at a time, those that wait share the next.
+ * Append and flush logic shared by all disk implementations. Appends run one at a time in submission order,
+ * and short writes are retried. A failed append is rolled back and cancels the appends queued after it. A
+ * flush covers all earlier appends. Only one `sync` runs at a time; flushes that arrive during it share the
+ * next one.
  */
 export class FileWriter {
   readonly #target: WriteTarget;
   /** End of the last completed append. */
   #sizeBytes: number;
-  /** Bytes of the first append that are written already. */
+  /** Bytes already written for the append at the head of the queue. */
   #headBytes = 0;
   #appends: Append[] = [];
   #writing = false;
   #pumping = false;
-  /** Set when a failed append could not be cut back: the end of the file is not known any more. */
-  /** Why the file cannot be trusted any more: the write after which it could not be cut back. */
+  /** The write error that could not be rolled back, if any. Once set, the end of the file is unknown. */
   #broken: DiskError | null = null;
   #appendsAsked = 0;
   #appendsEnded = 0;
-  /** Flushes that wait for the append with this number to end. */
+  /** Flushes waiting for the append with the given sequence number to finish. */
   #flushesBehindAppends: { appendNumber: number; done: DiskCallback }[] = [];
   #flushesWaiting: DiskCallback[] = [];
   #syncing = false;
@@ -60,22 +60,22 @@ export class FileWriter {
     this.#sizeBytes = sizeBytes;
   }
 
-  /** Bytes written and completed. */
+  /** Size of the file, excluding in-flight appends. */
   get sizeBytes(): number {
     return this.#sizeBytes;
   }
 
-  /** True while an append has not ended. */
+  /** Whether an append is in flight. */
   get appending(): boolean {
     return this.#appends.length > 0;
   }
 
-  /** True while anything has not ended. */
+  /** Whether an append or flush is in flight. */
   get busy(): boolean {
     return this.appending || this.#syncing || this.#flushesBehindAppends.length > 0;
   }
 
-  /** The size changed by other means (truncation); no append is in flight. */
+  /** Records a size change made outside the writer, such as a truncation. No append may be in flight. */
   resized(sizeBytes: number): void {
     assert(!this.appending, 'a file is not resized with appends in flight');
     this.#sizeBytes = sizeBytes;
@@ -99,7 +99,7 @@ export class FileWriter {
     else this.#sync(done);
   }
 
-  /** Calls `callback` when nothing is in flight; at once when that is so now. */
+  /** Calls `callback` once nothing is in flight, immediately if the writer is already idle. */
   whenIdle(callback: () => void): void {
     if (this.busy) this.#whenIdle.push(callback);
     else callback();
@@ -108,7 +108,7 @@ export class FileWriter {
   #pump(): void {
     if (this.#pumping) return;
     this.#pumping = true;
-    // What a callback throws is its owner's bug; the writer is consistent when it calls, and stays so.
+    // The writer's state is consistent whenever it invokes a callback, so it survives one that throws.
     try {
       while (this.#appends.length > 0 && !this.#writing) this.#writeHead(this.#appends[0] as Append);
     } finally {
@@ -134,7 +134,7 @@ export class FileWriter {
     assert(this.#writing && append !== undefined, 'a write ends once');
     this.#writing = false;
     const inline = this.#pumping;
-    // What a callback appends is queued, not written inside it.
+    // Appends issued from a callback are queued instead of being written reentrantly.
     this.#pumping = true;
     try {
       if (code !== null || writtenBytes === 0) this.#fail(code ?? 'EIO');
@@ -165,7 +165,7 @@ export class FileWriter {
     }
   }
 
-  /** The first append failed: nothing of it stays, and those behind it are not tried. */
+  /** Rolls back the failed append at the head of the queue and cancels the rest. */
   #fail(code: string): void {
     const failed = this.#appends;
     this.#appends = [];
@@ -224,7 +224,7 @@ export class FileWriter {
   }
 }
 
-/** The parts without their first `count` bytes. */
+/** Returns the parts without their first `count` bytes. */
 function dropBytes(parts: readonly Buffer[], count: number): Buffer[] {
   const rest: Buffer[] = [];
   let skip = count;

@@ -1,19 +1,18 @@
 import { assert } from '../base/assert.ts';
 import type { ConnectionId, FrameTable } from './network.ts';
 
-/** What debugging writes over frames that were handed over and not retained. */
+/** In debug mode, this byte overwrites frames that were delivered but not retained. */
 const POISON = 0xdd;
 
 /**
- * The `FrameTable` of the portable and the virtual network; one object, filled anew for each call of
- * `onFrames`.
+ * The `FrameTable` of the portable and virtual networks. One instance is refilled for each `onFrames` call.
  */
 export class FrameBatch implements FrameTable {
   readonly #connections: ConnectionId[] = [];
   readonly #buffers: Buffer[] = [];
   readonly #starts: number[] = [];
   readonly #ends: number[] = [];
-  /** Whether a frame's buffer holds it alone, and whether the caller owns that buffer. */
+  /** Whether each frame has a dedicated buffer, and whether the caller has retained it. */
   readonly #alone: boolean[] = [];
   readonly #retained: boolean[] = [];
   #count = 0;
@@ -48,7 +47,7 @@ export class FrameBatch implements FrameTable {
     this.#retained[i] = true;
     const view = (this.#buffers[i] as Buffer).subarray(this.#starts[i], this.#ends[i]);
     const kept = this.#alone[i] ? view : Buffer.from(view);
-    // The shared bytes are no longer this frame's.
+    // The frame was copied, so its bytes in the shared buffer are no longer valid.
     if (!this.#alone[i]) this.#poisonRange?.(view);
     this.#buffers[i] = kept;
     this.#starts[i] = 0;
@@ -56,7 +55,10 @@ export class FrameBatch implements FrameTable {
     return kept;
   }
 
-  /** Adds a frame. `alone`: the buffer holds nothing else and may be given away. */
+  /**
+   * Adds a frame. If `dedicated` is set, the buffer holds only this frame and `retain` returns it without
+   * copying.
+   */
   add(connection: ConnectionId, buffer: Buffer, start: number, end: number, alone: boolean): void {
     const i = this.#count++;
     this.#connections[i] = connection;
@@ -67,7 +69,7 @@ export class FrameBatch implements FrameTable {
     this.#retained[i] = false;
   }
 
-  /** Empties the table: its frames are not to be looked at any more. */
+  /** Empties the table and invalidates its frames. */
   clear(): void {
     if (this.#poisonRange !== null) {
       for (let i = 0; i < this.#count; i++) {
@@ -79,10 +81,7 @@ export class FrameBatch implements FrameTable {
     this.#count = 0;
   }
 
-  /**
-   * From now on the bytes of frames are overwritten once they are not valid any more, so that who kept a view
-   * is found out.
-   */
+  /** Overwrites frames as they become invalid, to expose code that keeps a view without retaining it. */
   poisonAfterUse(): void {
     this.#poisonRange = (view) => void view.fill(POISON);
   }

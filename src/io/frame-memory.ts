@@ -1,14 +1,14 @@
 import type { Clock, TimerHandle } from './clock.ts';
 
-/** Where frames that come in pieces are collected. */
+/** Allocates buffers for reassembling frames that span several chunks. */
 export interface FrameAllocator {
-  /** A buffer of at least so many bytes. */
+  /** Returns a buffer of at least `minBytes`. */
   take(leastBytes: number): Buffer;
-  /** Takes back the memory that `part` lies in: nothing may refer to any of it. */
+  /** Releases the entire allocation underlying `part`. No view of it may be used afterward. */
   give(part: Buffer): void;
 }
 
-/** New memory for each frame. */
+/** Allocates a new buffer for every frame. */
 export const NEW_MEMORY: FrameAllocator = {
   take: (leastBytes) => Buffer.allocUnsafeSlow(leastBytes),
   give: () => undefined,
@@ -16,20 +16,17 @@ export const NEW_MEMORY: FrameAllocator = {
 
 const LEAST_BYTES = 4 * 1024;
 const MOST_BYTES = 4 * 1024 * 1024;
-/** Added to each length, so that it tells that the memory came from here. */
+/** Added to each allocation size so that buffers from this pool can be recognized by their length. */
 const MARK_BYTES = 32;
-/** Most bytes that are kept for later frames: what a few producers have on their way. */
+/** Maximum bytes kept for reuse; enough for the in-flight requests of a few producers. */
 const MAX_KEPT_BYTES = 32 * 1024 * 1024;
-/** What is kept goes when nothing of it was used for so long. */
+/** The pool is emptied after being idle for this long. */
 const REST_MS = 1000;
 
-/**
- * Memory of frames, in sizes of powers of two, used again once it is given back: new memory for each would
- * keep the garbage collector at work.
- */
+/** Pools frame buffers in power-of-two sizes to reduce GC pressure. */
 export class FrameMemory implements FrameAllocator {
   readonly #clock: Clock;
-  /** Kept buffers by their length. */
+  /** Free buffers by length. */
   readonly #kept = new Map<number, Buffer[]>();
   #keptBytes = 0;
   #usedMs = 0;
@@ -61,7 +58,7 @@ export class FrameMemory implements FrameAllocator {
     if (this.#timer === null) this.#restAt(this.#usedMs + REST_MS);
   }
 
-  /** Keeps nothing any more. */
+  /** Drops all pooled buffers. */
   close(): void {
     if (this.#timer !== null) this.#clock.cancel(this.#timer);
     this.#timer = null;

@@ -6,24 +6,24 @@ import { type ConnectionId, SMALL_FRAME_BYTES } from './network.ts';
 const PREFIX_BYTES = 4;
 
 /**
- * Splits the bytes of one connection into frames. A frame that lies whole in a chunk is handed over as a view
- * of it; one that spans chunks is collected in a buffer of its own, which grows with what has arrived: never
- * more than twice that, or 64 KiB. Without credits bytes stay unparsed.
+ * Splits the byte stream of one connection into frames. A frame contained in a single chunk is delivered as a
+ * view of that chunk. A frame that spans chunks is reassembled in a dedicated buffer, which grows to at most
+ * twice the bytes received or 64 KiB, whichever is larger. Nothing is parsed without credits.
  *
  *     [size: int32 big-endian][frame: size bytes] …
  */
 export class FrameReceiver {
-  /** Largest frame that may begin. */
+  /** Size limit, checked when a frame's size prefix is read. */
   maxFrameBytes: number;
   readonly #connection: ConnectionId;
   readonly #memory: FrameAllocator;
-  /** Bytes that have arrived and are not parsed yet. */
+  /** Received bytes that have not been parsed yet. */
   #chunks: Buffer[] = [];
   #at = 0;
-  /** Bytes of a size prefix that came apart, and their value so far. */
+  /** Length and value so far of a size prefix that spans chunks. */
   #prefixBytes = 0;
   #prefix = 0;
-  /** The frame that is being collected; null between frames. */
+  /** The frame being reassembled; null between frames. */
   #frame: Buffer | null = null;
   #frameBytes = 0;
   #arrivedBytes = 0;
@@ -36,7 +36,7 @@ export class FrameReceiver {
     this.maxFrameBytes = maxFrameBytes;
   }
 
-  /** Frames that may still be handed over. */
+  /** Number of frames that may still be delivered. */
   get credits(): number {
     return this.#credits;
   }
@@ -46,47 +46,44 @@ export class FrameReceiver {
     this.#credits = credits;
   }
 
-  /** True while there are bytes that were not parsed for lack of credits. */
+  /** Whether bytes remain unparsed because credits ran out. */
   get hasBacklog(): boolean {
     return this.#chunks.length > 0;
   }
 
-  /** True while a frame has begun and is not whole, as far as the bytes are parsed. */
+  /** Whether the parsed bytes end in the middle of a frame. */
   get incomplete(): boolean {
     return this.#prefixBytes > 0 || this.#frame !== null;
   }
 
-  /**
-   * True if the frame that is being collected is a large one whose buffer could not take another chunk of
-   * usual size.
-   */
+  /** Whether the buffer of the frame being reassembled must grow before it can hold another typical chunk. */
   get needsMemory(): boolean {
     const frame = this.#frame;
     if (frame === null || frame.length >= this.#frameBytes) return false;
     return this.#arrivedBytes + SMALL_FRAME_BYTES > frame.length;
   }
 
-  /** Gives the frame that is being collected room for another chunk of usual size. */
+  /** Grows the reassembly buffer to hold another typical chunk. */
   grow(): void {
     if (this.#frame === null) return;
     this.#reserve(this.#frame, Math.min(this.#frameBytes, this.#arrivedBytes + SMALL_FRAME_BYTES));
   }
 
-  /** Memory it holds. */
+  /** Memory held by the reassembly buffer and unparsed chunks. */
   get heldBytes(): number {
     let heldBytes = this.#frame?.length ?? 0;
     for (const chunk of this.#chunks) heldBytes += chunk.length;
     return heldBytes - this.#at;
   }
 
-  /** The size prefix that ended this connection, null while all were right. */
+  /** The invalid size prefix that ended the stream, if any. */
   get badSize(): number | null {
     return this.#badSize;
   }
 
   /**
-   * Adds bytes to the frame that is being collected, if they are neither its last nor more than its memory
-   * has room for. False if nothing was done: then `push` takes them.
+   * Fast path that copies bytes straight into the reassembly buffer, provided they fit and do not complete
+   * the frame. Returns false if the caller must use `push` instead.
    */
   append(bytes: Buffer, lengthBytes: number): boolean {
     const frame = this.#frame;
@@ -98,7 +95,7 @@ export class FrameReceiver {
     return true;
   }
 
-  /** Copies what waits unparsed: the memory of the last chunk is about to take others. */
+  /** Copies the unparsed part of the last chunk so that the caller can reuse its memory. */
   releaseChunk(): void {
     const last = this.#chunks.length - 1;
     const chunk = this.#chunks[last];
@@ -107,14 +104,13 @@ export class FrameReceiver {
     if (last === 0) this.#at = 0;
   }
 
-  /** Bytes arrived; the chunk belongs to the receiver. */
+  /** Queues received bytes and takes ownership of the chunk. */
   push(chunk: Buffer): void {
     if (chunk.length > 0 && this.#badSize === null) this.#chunks.push(chunk);
   }
 
   /**
-   * Moves whole frames into the batch, one per credit. What the batch then shows is overwritten by later
-   * pushes, not before.
+   * Moves complete frames into the batch, using one credit each. The frames stay valid until the next `push`.
    */
   take(batch: FrameBatch): void {
     while (this.#credits > 0 && this.#badSize === null) {
@@ -127,7 +123,7 @@ export class FrameReceiver {
     }
   }
 
-  /** Drops everything: the connection is gone. */
+  /** Discards all buffered data. Called when the connection closes. */
   clear(): void {
     this.#chunks = [];
     this.#at = 0;
@@ -135,7 +131,7 @@ export class FrameReceiver {
     this.#prefixBytes = 0;
   }
 
-  /** A size prefix lies in the chunk, and perhaps the frame too. */
+  /** Parses a size prefix that is entirely within the chunk, and its frame if that is too. */
   #takeFrom(chunk: Buffer, batch: FrameBatch): void {
     const sizeBytes = chunk.readInt32BE(this.#at);
     if (!this.#checkSize(sizeBytes)) return;
@@ -172,7 +168,7 @@ export class FrameReceiver {
     return this.#frame;
   }
 
-  /** Adds to the frame that is being collected; hands it over when it is whole. */
+  /** Copies bytes into the frame being reassembled and delivers it once complete. */
   #collect(frame: Buffer, chunk: Buffer, batch: FrameBatch): void {
     const count = Math.min(this.#frameBytes - this.#arrivedBytes, chunk.length - this.#at);
     const buffer = this.#reserve(frame, this.#arrivedBytes + count);

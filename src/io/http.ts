@@ -1,37 +1,35 @@
 import type { BrokerError } from '../base/broker-error.ts';
 
-/** The HTTP port: a small server for operators (metrics, health). Not for clients of the broker. */
+/** The HTTP port: a small server for operational endpoints such as metrics and health checks. */
 
-/** What was asked. A body is not read. */
+/** The request body is ignored. */
 export interface HttpRequest {
   /** Upper case: `GET`, `HEAD`, … */
   readonly method: string;
-  /** Without the query, such as `/metrics`. */
+  /** Path without the query string, such as `/metrics`. */
   readonly path: string;
 }
 
-/** What is answered. */
 export interface HttpResponse {
   readonly status: number;
   readonly contentType: string;
   readonly body: string;
 }
 
-/** Answers one request: calls `respond` exactly once, now or later. */
+/** Handles one request. Must call `respond` exactly once, synchronously or asynchronously. */
 export type HttpHandler = (request: HttpRequest, respond: (response: HttpResponse) => void) => void;
 
 /** A listening HTTP server. */
 export interface HttpListener {
   readonly host: string;
-  /** The port really bound (when 0 was asked for). */
+  /** The bound port, which is chosen by the OS if port 0 was requested. */
   readonly port: number;
-  /** Stops listening and ends all connections; `done` when they are gone. */
+  /** Stops listening, closes all connections and then calls `done`. */
   close(done: () => void): void;
 }
 
-/** Makes HTTP servers. */
 export interface HttpServer {
-  /** Listens. `done` is called once, in a later turn, with `LISTEN_FAILED` or the listener. */
+  /** Starts listening. Calls `done` once, asynchronously, with the listener or a `LISTEN_FAILED` error. */
   listen(
     options: { readonly host: string; readonly port: number; readonly handler: HttpHandler },
     done: (error: BrokerError | null, listener: HttpListener | null) => void,

@@ -1,13 +1,10 @@
-/**
- * Tasks that end by a call: those of one key run one after the other in the order they were asked for, those
- * of different keys side by side.
- */
+/** Runs callback-style tasks in FIFO order per key. Tasks with different keys run concurrently. */
 export class KeyedQueue {
-  /** Keys with a task under way, and the tasks that wait behind it. */
+  /** Queued tasks for each key that has a running task. */
   readonly #waiting = new Map<string, (() => void)[]>();
   #whenIdle: (() => void)[] = [];
 
-  /** Starts the task now or when its turn comes; the task calls `ended` once. */
+  /** Starts the task once all earlier tasks for the key have finished. The task must call `done` once. */
   run(key: string, task: (ended: () => void) => void): void {
     const start = (): void => task(() => this.#ended(key));
     const waiting = this.#waiting.get(key);
@@ -19,13 +16,13 @@ export class KeyedQueue {
     start();
   }
 
-  /** Calls back when no task is under way; at once when that is so now. */
+  /** Calls `callback` once no task is running, immediately if the queue is already idle. */
   whenIdle(callback: () => void): void {
     if (this.#waiting.size === 0) callback();
     else this.#whenIdle.push(callback);
   }
 
-  /** Forgets all tasks; those under way must not end any more. */
+  /** Drops all tasks. Running tasks must not call `done` afterward. */
   reset(): void {
     this.#waiting.clear();
     this.#whenIdle = [];
@@ -42,7 +39,7 @@ export class KeyedQueue {
   }
 }
 
-/** A callback that calls `first` with its argument, then `second`. */
+/** Returns a callback that calls `first` with its argument and then calls `second`. */
 export function callThen<T>(first: (value: T) => void, second: () => void): (value: T) => void {
   return (value) => {
     first(value);

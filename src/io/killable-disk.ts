@@ -10,11 +10,11 @@ import {
   type OpenMode,
 } from './disk.ts';
 
-/** Whether a node is alive. */
+/** Tracks whether a node has been killed. */
 export class Pulse {
   isAlive = true;
 
-  /** Makes a callback that does nothing once the node is dead. */
+  /** Wraps a callback so that it does nothing after the node is killed. */
   guard<Args extends unknown[]>(callback: (...args: Args) => void): (...args: Args) => void {
     return (...args) => {
       if (this.isAlive) callback(...args);
@@ -22,9 +22,7 @@ export class Pulse {
   }
 }
 
-/**
- * The disk of `KillablePorts`: writes and callbacks end with the node, and its locks can be taken from it.
- */
+/** The disk of `KillablePorts`. Killing the node suppresses further writes and callbacks. */
 export class KillableDisk implements Disk {
   readonly #disk: Disk;
   readonly #pulse: Pulse;
@@ -35,7 +33,7 @@ export class KillableDisk implements Disk {
     this.#pulse = pulse;
   }
 
-  /** Releases what the dead node holds. */
+  /** Releases the locks held by the killed node. */
   releaseLocks(): void {
     for (const lock of this.#locks) lock.release();
     this.#locks.clear();

@@ -1,7 +1,3 @@
-/**
- * Ports that can be taken from a node as its process is in a crash: from one moment on no callback reaches
- * it, its sockets are closed and its locks released. What it wrote stays, as in the system's page cache.
- */
 import { BrokerError } from '../base/broker-error.ts';
 import type { Clock, TimerHandle } from './clock.ts';
 import type { Compute } from './compute.ts';
@@ -12,7 +8,7 @@ import type { Network, NetworkHandler } from './network.ts';
 import type { Resources } from './resources.ts';
 import type { Secrets } from './secrets.ts';
 
-/** The ports of one node alone. */
+/** The ports owned by a single node. */
 export interface NodePorts {
   readonly clock: Clock;
   readonly disk: Disk;
@@ -23,7 +19,10 @@ export interface NodePorts {
   readonly resources: Resources;
 }
 
-/** See the head of the file. */
+/**
+ * Wraps a node's ports so that a process crash can be simulated. After `kill`, no callback reaches the node,
+ * its sockets are closed and its locks are released. Written data survives, as it would in the page cache.
+ */
 export class KillablePorts implements NodePorts {
   readonly clock: Clock;
   readonly disk: KillableDisk;
@@ -37,7 +36,7 @@ export class KillablePorts implements NodePorts {
   readonly #httpListeners = new Set<HttpListener>();
   readonly #pulse = new Pulse();
 
-  /** @param ports are closed by `kill`, else by their owner */
+  /** @param ports closed by `kill`; if the node is not killed, their owner must close them */
   constructor(ports: NodePorts) {
     this.#ports = ports;
     this.clock = this.#guardedClock();
@@ -49,7 +48,7 @@ export class KillablePorts implements NodePorts {
     this.resources = this.#guardedResources();
   }
 
-  /** Kills the node. `done` when another may take its place. */
+  /** Kills the node and calls `done` once a replacement can be started. */
   kill(done: () => void): void {
     const { clock, network, disk } = this.#ports;
     this.#pulse.isAlive = false;
@@ -89,7 +88,7 @@ export class KillablePorts implements NodePorts {
 
   #guardedNetwork(): Network {
     const { network } = this.#ports;
-    // Promise continuations of a startup still run after the kill.
+    // Promise continuations from startup can still run after the kill.
     const living = (): Network => {
       if (!this.#pulse.isAlive) throw new BrokerError('KILLED', 'the node was killed');
       return network;

@@ -2,16 +2,16 @@ import { assert } from '../base/assert.ts';
 import type { Clock, TimerHandle } from './clock.ts';
 import { DiskError, type FileRange } from './disk.ts';
 
-/** What a lease needs of the file behind it; implemented by each disk. */
+/** The file operations that a lease needs. Each disk provides an implementation. */
 export interface LeasedFile {
-  /** Current path. */
   readonly path: string;
   /**
-   * Positional read, also after the file was unlinked or its handle closed; returns the bytes read, 0 at the
-   * end. @throws DiskError
+   * Positional read that works even after the file is unlinked or its handle is closed. Returns the number of
+   * bytes read, or 0 at end of file.
+   * @throws DiskError
    */
   readLeased(position: number, target: Buffer, targetStart: number, lengthBytes: number): number;
-  /** The last reference of `lease` was dropped. */
+  /** Called when the last reference to `lease` is released. */
   leaseEnded(lease: Lease): void;
 }
 
@@ -27,7 +27,7 @@ export class Lease implements FileRange {
   readonly lengthBytes: number;
   readonly file: LeasedFile;
   zerosBehind = 0;
-  /** Links of the table's list, oldest lease first; only the table touches them. */
+  /** Links in the `LeaseTable` list, which is ordered by age. Only the table may modify them. */
   older: Lease | null = null;
   newer: Lease | null = null;
   expiresMs = 0;
@@ -87,7 +87,7 @@ export class Lease implements FileRange {
     }
   }
 
-  /** The bytes may no longer be sent. Called by the disk, before it changes them. */
+  /** Marks the bytes as no longer safe to send. The disk calls this before modifying them. */
   revoke(): void {
     if (this.#revoked) return;
     this.#revoked = true;
@@ -98,9 +98,7 @@ export class Lease implements FileRange {
   }
 }
 
-/**
- * All live leases of a disk by age. One timer, armed while there are any, revokes those past the maximum age.
- */
+/** Tracks a disk's live leases in order of age. A single timer revokes those that exceed the maximum age. */
 export class LeaseTable {
   readonly #clock: Clock;
   readonly #maxAgeMs: number;
@@ -109,18 +107,18 @@ export class LeaseTable {
   #timer: TimerHandle | null = null;
   #count = 0;
 
-  /** @param maxAgeMs how long a lease may live; Infinity for no bound, which needs no timer */
+  /** @param maxAgeMs maximum lease lifetime; Infinity disables expiration and the timer */
   constructor(clock: Clock, maxAgeMs: number) {
     this.#clock = clock;
     this.#maxAgeMs = maxAgeMs;
   }
 
-  /** Leases that live and are not revoked. */
+  /** Number of leases that are neither released nor revoked. */
   get count(): number {
     return this.#count;
   }
 
-  /** Called once by a new lease. */
+  /** Called once by the `Lease` constructor. */
   add(lease: Lease): void {
     lease.expiresMs = this.#clock.monotonicMs() + this.#maxAgeMs;
     lease.older = this.#newest;
@@ -131,7 +129,7 @@ export class LeaseTable {
     if (this.#timer === null) this.#arm();
   }
 
-  /** Called by a lease that is revoked or ended; nothing happens the second time. */
+  /** Called when a lease is revoked or released. Idempotent. */
   remove(lease: Lease): void {
     if (lease.older === null && this.#oldest !== lease) return;
     if (lease.older === null) this.#oldest = lease.newer;
@@ -143,7 +141,7 @@ export class LeaseTable {
     this.#count--;
   }
 
-  /** Forgets the timer; for a disk that closes. */
+  /** Cancels the expiration timer. Called when the disk closes. */
   close(): void {
     if (this.#timer !== null) this.#clock.cancel(this.#timer);
     this.#timer = null;

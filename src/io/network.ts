@@ -2,56 +2,59 @@ import type { FileRange } from './disk.ts';
 import type { TlsClient, TlsServer } from './tls.ts';
 
 /**
- * The network port: connections of Kafka frames (int32 big-endian size, then that many bytes), in and out.
- * All calls back happen on the JS thread. Connections are named by numbers so that one wake-up can hand over
- * a flat table.
+ * The network port: inbound and outbound connections that carry Kafka frames (a big-endian int32 size
+ * followed by that many bytes). All callbacks run on the main thread. Connections are identified by numbers
+ * so that each wakeup can deliver its frames as a flat table.
  */
 
-/** Names a connection within one `Network`; never used again within the process. A safe integer > 0. */
+/**
+ * Identifies a connection within a `Network`. A positive safe integer that is never reused within the
+ * process.
+ */
 export type ConnectionId = number;
 
 /**
- * What is sent: bytes (owned by the network until sent) or a leased file range. Of a range one reference and
- * the `onRevoked` callback are taken over, so one range is given to one connection at a time.
+ * A buffer, which the network owns until it is sent, or a leased file range. The network takes over one
+ * reference to a range and its `onRevoked` callback, so a range can be queued on only one connection at a
+ * time.
  */
 export type SendPart = Buffer | FileRange;
 
-/** Why a connection ended. */
 export type CloseReason =
   | 'peer' // the other side closed
   | 'local' // close() was called
-  | 'reset' // a system error on the socket
-  | 'frame-size' // a size prefix below 0 or over the limit
-  | 'frame-timeout' // a frame did not get on while others waited for the memory it held
-  | 'range' // a file range could not be sent whole: revoked, short or unreadable
-  | 'connect'; // an outgoing connection could not be made
+  | 'reset' // socket error
+  | 'frame-size' // the size prefix was negative or over the limit
+  | 'frame-timeout' // a partial frame stalled while other connections were waiting for its memory
+  | 'range' // a file range was revoked, truncated or unreadable
+  | 'connect'; // an outgoing connection could not be established
 
 /**
- * The whole frames of one wake-up, in order of arrival per connection. Valid during `onFrames` only: frames
- * are views into buffers that are overwritten afterwards; `retain(i)` gives one that lasts.
+ * The complete frames received in one wakeup, in arrival order per connection. Only valid during `onFrames`,
+ * because frames are views into reused buffers; call `retain(i)` to keep one.
  */
 export interface FrameTable {
   readonly count: number;
-  /** The connection frame `i` came on. */
+  /** The connection on which frame `i` arrived. */
   connection(i: number): ConnectionId;
-  /** The buffer frame `i` lies in, at `[start(i), end(i))`, without the size prefix. */
+  /** The buffer that holds frame `i` at `[start(i), end(i))`, excluding the size prefix. */
   buffer(i: number): Buffer;
   start(i: number): number;
   end(i: number): number;
   /**
-   * The frame's bytes as a buffer the caller owns: taken over without a copy if the frame has a buffer of its
-   * own, else copied. Once per frame; the view must be fetched anew after it.
+   * Returns the frame as a buffer owned by the caller, copying it unless it has a dedicated buffer. May be
+   * called once per frame, and invalidates earlier results of `buffer`, `start` and `end`.
    */
   retain(i: number): Buffer;
 }
 
-/** The other side of a connection. */
+/** The remote end of a connection. */
 export interface Peer {
   readonly host: string;
   readonly port: number;
-  /** Distinguished name in its certificate (RFC 2253); left out if it has shown none. */
+  /** Distinguished name (RFC 2253) from the peer's certificate, if it presented one. */
   readonly subject?: string;
-  /** The handshake that this connection comes from, if the handler has `onHandshake`. */
+  /** The handshake that established this connection, if the handler implements `onHandshake`. */
   readonly handshake?: Handshake;
 }
 
@@ -66,101 +69,95 @@ export interface Handshake {
 }
 
 /**
- * Who is told about connections: one object per listener or outgoing connection. No method is called from
- * inside a call into the network.
+ * Receives the connection events of one listener or outgoing connection. Its methods are never called
+ * synchronously from a `Network` method.
  */
 export interface NetworkHandler {
-  /** A connection was accepted, or the outgoing one is established. It has no credits yet. */
+  /** Called when a connection is accepted or established. The connection starts with no credits. */
   onOpen(connection: ConnectionId, peer: Peer): void;
-  /** Frames arrived; never more per connection than its credits. */
+  /** Delivers received frames, at most one per credit of each connection. */
   onFrames(frames: FrameTable): void;
-  /**
-   * The connection is gone; called once for each `onOpen`, and for a failed `connect` without one. `detail`
-   * is for the log line.
-   */
+  /** Called once for each `onOpen`, and for each failed `connect`. `detail` is intended for logging. */
   onClose(connection: ConnectionId, reason: CloseReason, detail: string): void;
-  /**
-   * All that was given to `send` has left for the kernel (called when the unsent bytes come down to 0 after
-   * `send` reported more than it could take).
-   */
+  /** Called when all queued data has been written to the kernel after `send` reported unsent bytes. */
   onDrain(connection: ConnectionId): void;
   /**
-   * Connections cannot be accepted for want of descriptors or memory. They wait; it is tried again soon.
-   * `detail` has the system's error.
+   * Called when `accept` fails for lack of file descriptors or memory. Connections stay in the backlog and
+   * are retried shortly. `detail` contains the system error.
    */
   onAcceptFailed?(detail: string): void;
   /**
-   * A TLS connection was accepted and waits for `start` or `abort`. Without this method it starts by itself.
+   * Called when a TLS connection is accepted; the handler must then call `start` or `abort`. If this method
+   * is omitted, handshakes start automatically.
    */
   onHandshake?(handshake: Handshake): void;
-  /** The socket of a handshake is closed, before or after `onOpen`; called once for each `onHandshake`. */
+  /** Called once for each `onHandshake` when its socket closes, whether before or after `onOpen`. */
   onHandshakeClosed?(handshake: Handshake): void;
 }
 
-/** Bounds of a listener or an outgoing connection. */
+/** Limits for a listener or an outgoing connection. */
 export interface ConnectionLimits {
-  /** Largest frame in bytes (`socket.request.max.bytes`); the size prefix is not counted. */
+  /** Maximum frame size, excluding the size prefix (`socket.request.max.bytes`). */
   readonly maxFrameBytes: number;
-  /** Bounds the memory of unfinished frames over all connections that share it. */
+  /** Limits the memory used by partial frames across all connections that share the budget. */
   readonly budget: ReceiveBudget;
-  /** `SO_SNDBUF` in bytes; undefined leaves it to the system, which then tunes it. */
+  /** `SO_SNDBUF`; undefined leaves kernel autotuning enabled. */
   readonly sendBufferBytes?: number | undefined;
-  /** `SO_RCVBUF` in bytes; undefined leaves it to the system, which then tunes it. */
+  /** `SO_RCVBUF`; undefined leaves kernel autotuning enabled. */
   readonly receiveBufferBytes?: number | undefined;
 }
 
-/** Frames up to this size never wait for a budget. */
+/** Frames up to this size are never delayed by a `ReceiveBudget`. */
 export const SMALL_FRAME_BYTES = 64 * 1024;
 /** See `ReceiveBudget.stallMs`. */
 export const DEFAULT_STALL_MS = 10_000;
 
 /**
- * A bound on the memory of unfinished frames, shared by listeners (data listeners share one, controller
- * listeners have their own). Past it a frame over `SMALL_FRAME_BYTES` is given no
- * more memory until some is free, except for one connection at a time, so that there is always progress.
- * Smaller frames always get through.
+ * Limits the memory used by partial frames. Data listeners share one budget, and controller listeners have a
+ * separate one. When it is exhausted, frames larger than `SMALL_FRAME_BYTES` cannot grow until memory is
+ * freed, except on one connection at a time, which guarantees progress. Smaller frames are always accepted.
  */
 export interface ReceiveBudget {
   readonly maxBytes: number;
   /**
-   * While others wait for memory, a connection that does not continue its large frame for this long is
-   * closed.
+   * A connection whose large frame makes no progress for this long is closed if others are waiting for
+   * memory.
    */
   readonly stallMs?: number;
   /**
-   * True if connections that share it go before others when several wake at a time (controller listeners), as
-   * far as the implementation can tell.
+   * Whether these connections are served first when several are ready (best effort). Set for controller
+   * listeners.
    */
   readonly first?: boolean;
   /**
-   * Frames that are handed over before the answers to them leave, at least one; all that have arrived when
-   * left out. An implementation that hands over the frames of one connection at a time may pass over it.
+   * Maximum number of frames (at least 1) to deliver before their responses are sent; unlimited by default.
+   * Implementations that deliver frames for one connection at a time may ignore it.
    */
   readonly maxFrames?: number;
-  /** Bytes taken now; kept by the network. */
+  /** Bytes currently in use, maintained by the network. */
   usedBytes: number;
 }
 
 /** A listening socket. */
 export interface Listener {
   readonly host: string;
-  /** The port really bound (when 0 was asked for). */
+  /** The bound port, which is chosen by the OS if port 0 was requested. */
   readonly port: number;
   /**
-   * With false, new connections wait in the system's queue or are closed at once; some that were under way
-   * may still be told.
+   * While false, new connections wait in the backlog or are closed immediately. Connections that were already
+   * being accepted may still be reported.
    */
   setAccepting(accepting: boolean): void;
-  /** Stops accepting; connections stay. */
+  /** Stops accepting. Existing connections stay open. */
   close(): void;
 }
 
-/** Sockets as the broker sees them. */
+/** The broker's interface to sockets. */
 export interface Network {
   /**
-   * Binds and listens at once; an empty host stands for all addresses. `backlog` is the length of the
-   * system's queue of connections that wait to be accepted, 511 when left out.
-   * @throws BrokerError `LISTEN_FAILED` naming address and system error.
+   * Binds and listens synchronously. An empty host means all interfaces. `backlog` is the length of the
+   * kernel's accept queue and defaults to 511.
+   * @throws BrokerError `LISTEN_FAILED` with the address and the system error
    */
   listen(options: {
     host: string;
@@ -170,7 +167,7 @@ export interface Network {
     backlog?: number;
     tls?: TlsServer | null;
   }): Listener;
-  /** Starts an outgoing connection; `onOpen` or `onClose` follows in a later turn. */
+  /** Starts an outgoing connection. `onOpen` or `onClose` follows asynchronously. */
   connect(options: {
     host: string;
     port: number;
@@ -179,47 +176,46 @@ export interface Network {
     tls?: TlsClient | null;
   }): ConnectionId;
   /**
-   * Queues parts in order; they leave as one stream. Returns the bytes still unsent of this connection, for
-   * back-pressure. After the connection has ended this releases the ranges and does nothing else.
+   * Queues parts to be sent in order. Returns the connection's unsent bytes, for backpressure. If the
+   * connection is closed, only releases the ranges.
    */
   send(connection: ConnectionId, parts: readonly SendPart[]): number;
   /**
-   * Sets how many more frames may be handed over (0 mutes). Frames already received wait in the connection's
-   * buffer, the rest in the kernel.
+   * Sets how many more frames may be delivered; 0 mutes the connection. Data already received waits in the
+   * connection's buffer, and the rest waits in the kernel.
    */
   setCredits(connection: ConnectionId, credits: number): void;
   /**
-   * From now on an open connection is held to other bounds; a frame whose size was read before may exceed
-   * them. The system's socket buffers stay as they are. An implementation that bounds nothing leaves it out.
+   * Changes the limits of an open connection. A frame whose size prefix was already read may exceed them, and
+   * socket buffer sizes are not affected. Omitted by implementations that enforce no limits.
    */
   setLimits?(connection: ConnectionId, limits: ConnectionLimits): void;
   /**
-   * Others wait for what this peer receives: large answers to it leave as soon as small ones. An
-   * implementation that makes no difference leaves it out.
+   * Marks a connection as latency-sensitive, so that large responses on it are sent as promptly as small
+   * ones. Omitted by implementations that treat all responses alike.
    */
   favour?(connection: ConnectionId): void;
   /**
-   * Gives back a buffer that `FrameTable.retain` gave: its memory takes later frames, so neither it nor a
-   * view of it may be touched again. Nobody has to; what is not given back is garbage like anything else.
+   * Returns a buffer obtained from `FrameTable.retain` for reuse. Neither the buffer nor any view of it may
+   * be used afterward. Optional: buffers that are not recycled are garbage collected.
    */
   recycle(frame: Buffer): void;
-  /** Bytes given to `send` that have not yet left for the kernel. */
+  /** Bytes passed to `send` that have not yet been written to the kernel. */
   unsentBytes(connection: ConnectionId): number;
   /**
-   * Calls `done` in a later turn with the address that peers on this host show in `onOpen`; null when there
-   * is no such host.
+   * Asynchronously resolves a host to the address that `onOpen` reports for its connections, or null if the
+   * host is unknown.
    */
   addressOf(host: string, done: (address: string | null) => void): void;
   /**
-   * Milliseconds since bytes were last received from the peer or taken by it; 0 when the connection has
-   * ended.
+   * Milliseconds since data was last received from or accepted by the peer; 0 if the connection is closed.
    */
   idleMs(connection: ConnectionId): number;
   /**
-   * Ends the connection: after what is queued was sent (`drain`), or at once, also after a `drain`.
-   * `onClose('local')` follows in a later turn.
+   * Closes the connection after sending queued data (`drain`) or immediately (`now`, which also aborts a
+   * drain). `onClose('local')` follows asynchronously.
    */
   close(connection: ConnectionId, how: 'drain' | 'now'): void;
-  /** Closes listeners and connections at once, then the network itself. */
+  /** Immediately closes all listeners and connections, then the network itself. */
   shutdown(done: () => void): void;
 }

@@ -1,22 +1,22 @@
-/** The functions of the native addon, as the files beside this one call them. Nobody else does. */
+/** Type declarations for the functions exported by the native addon. */
 
-/** Names an object of the native side; opaque. */
+/** Opaque handle to a native object. */
 export type NativeHandle = { readonly native: unique symbol };
 
-/** `native/network.c`. A negative number is a system error. */
+/** See `native/network.c`. Negative return values are system errors. */
 export interface NetworkBinding {
   /**
-   * Opens a reactor that calls `turn` once for each wake-up; `shared` are the values of `SharedMemory`. With
-   * `background` 1 its sockets do not keep the process alive.
+   * Opens a reactor that calls `onWakeup` once per wakeup. `shared` holds the values of `SharedMemory`. If
+   * `background` is 1, its sockets do not keep the process alive.
    */
   networkOpen(
     turn: (frames: number, events: number, receivedBytes: number) => void,
     shared: readonly unknown[],
     background: number,
   ): NativeHandle;
-  /** Registers the cell of a receive budget; returns its index. */
+  /** Registers the shared cell of a receive budget and returns its index. */
   networkAddBudget(handle: NativeHandle, cell: Float64Array): number;
-  /** Listens; returns `index * 65536 + port`. */
+  /** Starts listening and returns `index * 65536 + port`. */
   networkListen(
     handle: NativeHandle,
     host: string,
@@ -28,9 +28,9 @@ export interface NetworkBinding {
     budget: number,
   ): number;
   networkUnlisten(handle: NativeHandle, index: number): void;
-  /** Whether a listener accepts (1) or leaves connections to the kernel (0). */
+  /** Resumes (1) or pauses (0) accepting. While paused, connections wait in the kernel's backlog. */
   networkAccept(handle: NativeHandle, index: number, accepting: number): void;
-  /** Starts a connection to a numeric address; slot and generation are the first two results. */
+  /** Connects to a numeric address. Writes the slot and generation to the first two result entries. */
   networkConnect(
     handle: NativeHandle,
     host: string,
@@ -40,7 +40,7 @@ export interface NetworkBinding {
     receiveBufferBytes: number,
     budget: number,
   ): number;
-  /** Address of the other side: `host port`. */
+  /** Returns the peer address as `host port`. */
   networkPeer(handle: NativeHandle, slot: number, generation: number): string;
   /** See `Network.idleMs`. */
   networkIdle(handle: NativeHandle, slot: number, generation: number): number;
@@ -52,26 +52,26 @@ export interface NetworkBinding {
     maxFrameBytes: number,
     budget: number,
   ): void;
-  /** Carries out the first `count` numbers of the operations; returns the number of results. */
+  /** Executes the first `count` entries of the operations array and returns the number of results. */
   networkFlush(handle: NativeHandle, count: number, arenaBytes: number): number;
   /**
-   * Offers a large frame's buffer that was taken over; returns the place in the pool where it is to be put,
-   * -1 when it is not wanted.
+   * Offers a retained large-frame buffer to the pool. Returns the pool index at which to store it, or -1 if
+   * the pool does not need it.
    */
   networkAdopt(handle: NativeHandle, buffer: Buffer): number;
   networkClose(handle: NativeHandle): void;
 }
 
-/** `native/crc32c.c`. */
+/** See `native/crc32c.c`. */
 export interface ChecksumBinding {
   crc32c(buffer: Buffer, start: number, end: number, seed: number): number;
-  /** Without the processor's instruction; for tests. */
+  /** Table-driven implementation that avoids the CPU's CRC instruction; for tests. */
   crc32cByTables(buffer: Buffer, start: number, end: number, seed: number): number;
 }
 
-/** `native/records.c`. */
+/** See `native/records.c`. */
 export interface RecordsBinding {
-  /** Walks records; the result's numbers are in the order of `WalkField`. */
+  /** Validates records and fills `result` in the order of `WalkField`. */
   walkRecords(
     buffer: Buffer,
     start: number,
@@ -82,12 +82,15 @@ export interface RecordsBinding {
   ): void;
 }
 
-/** `native/files.c`, `native/listing.c` and `native/file-threads.c`. A negative number is a system error. */
+/**
+ * See `native/files.c`, `native/listing.c` and `native/file-threads.c`. Negative return values are system
+ * errors.
+ */
 export interface FilesBinding {
   /** Returns a descriptor. */
   fileOpen(path: string, mode: number): number;
   fileClose(descriptor: number): void;
-  /** Writes the buffer from `start` on; returns the bytes written. */
+  /** Writes the buffer from index `start` and returns the number of bytes written. */
   fileWrite(descriptor: number, data: Buffer, start: number, position: number): number;
   fileWriteParts(descriptor: number, parts: readonly Buffer[], position: number): number;
   fileRead(
@@ -97,7 +100,7 @@ export interface FilesBinding {
     lengthBytes: number,
     position: number,
   ): number;
-  /** Like `fileRead`, but the error `EAGAIN` where it would have to wait for the device. */
+  /** Like `fileRead`, but fails with `EAGAIN` instead of blocking. */
   fileReadCached(
     descriptor: number,
     target: Buffer,
@@ -106,23 +109,26 @@ export interface FilesBinding {
     position: number,
   ): number;
   fileTruncate(descriptor: number, sizeBytes: number): number;
-  /** The kernel reads nothing ahead of what is read through this descriptor. */
+  /** Disables kernel read-ahead for the descriptor. */
   fileNoReadAhead(descriptor: number): void;
-  /** What is in a directory, for `directory-text.ts`. */
+  /** Lists a directory in the format parsed by `directory-listing.ts`. */
   fileList(path: string): string | number;
   /**
-   * Has a thread list the directories in a directory and itself; `done` gets the text for `directoriesIn`. It
-   * leaves out directories once it is longer than `maxBytes`.
+   * Lists a directory and its subdirectories on a worker thread. `done` receives the text for
+   * `parseSubdirectoryListing`. Omits further subdirectories once the text exceeds `maxBytes`.
    */
   fileListInside(path: string, maxBytes: number, done: (text: string) => void): number;
-  /** Makes room in the table of descriptors, in a thread. */
+  /** Grows the process's descriptor table on a worker thread. */
   fileReserve(descriptors: number): void;
-  /** Returns a descriptor that holds the lock, or the error `EAGAIN` when another process does. */
+  /** Returns a descriptor that holds the lock, or `EAGAIN` if another process holds it. */
   fileLock(path: string): number;
-  /** Whether a range is in the page cache: 0 no, 1 yes, 2 unknown. `probe`: without `cachestat`. */
+  /**
+   * Whether a range is in the page cache: 0 no, 1 yes, 2 unknown. `probe` forces the fallback that avoids
+   * `cachestat`.
+   */
   fileWarmth(descriptor: number, position: number, lengthBytes: number, probe: boolean): number;
   /**
-   * Opens a set of threads, which put ids and results into `results` and have `completed` called with the
+   * Starts a thread pool. Job IDs and results are written to `results`, and `completed` is called with the
    * number of rows.
    */
   fileThreadsOpen(completed: (rows: number) => void, results: Float64Array): NativeHandle;
@@ -146,22 +152,21 @@ export interface FilesBinding {
   ): number;
 }
 
-/** `native/memory.c`. */
+/** See `native/memory.c`. */
 export interface MemoryBinding {
-  /** Gives free memory of all threads back to the system; takes about a millisecond. */
+  /** Returns the free heap memory of all threads to the OS. Takes about a millisecond. */
   memoryTrim(): void;
 }
 
-/** `native/scheduling.c`. A negative number is a system error. */
+/** See `native/scheduling.c`. Negative return values are system errors. */
 export interface SchedulingBinding {
   /**
-   * Has a thread of this process yield to the others: by so much niceness, and without taking the processor
-   * from who is running when it wakes.
+   * Lowers a thread's priority by setting its niceness and preventing it from preempting other threads on
+   * wakeup.
    */
   threadYields(thread: number, niceness: number): number;
 }
 
-/** All of it. */
 export interface AddonBinding
   extends NetworkBinding,
     ChecksumBinding,

@@ -6,13 +6,13 @@ interface Entry {
   readonly index: number;
   readonly cell: Float64Array;
   users: number;
-  /** Bytes that the native side had taken when last looked at. */
+  /** The native side's usage as of the last update. */
   usedBytes: number;
 }
 
 /**
- * The budgets in use, each with a cell that the native side counts in. Another network may count in the same
- * budget.
+ * Tracks the receive budgets in use. Each has a shared cell in which the native side records its usage. A
+ * budget may also be shared with another network.
  */
 export class Budgets {
   readonly #cells: Float64Array[];
@@ -26,7 +26,10 @@ export class Budgets {
     this.#cells = memory.budgets;
   }
 
-  /** Index of the budget's cell; it stays that until `release` was called as often. */
+  /**
+   * Returns the index of the budget's cell, which stays valid until every `acquire` is matched by a
+   * `release`.
+   */
   acquire(budget: ReceiveBudget): number {
     let entry = this.#entries.get(budget);
     if (entry === undefined) {
@@ -44,7 +47,7 @@ export class Budgets {
     return entry.index;
   }
 
-  /** Index of a budget that is in use. */
+  /** Returns the cell index of an acquired budget. */
   indexOf(budget: ReceiveBudget): number {
     const entry = this.#entries.get(budget);
     assert(entry !== undefined, 'the budget is in use');
@@ -61,7 +64,7 @@ export class Budgets {
     this.#free.push(entry.index);
   }
 
-  /** Carries the counts of the native side over, and tells it what others have taken. */
+  /** Copies native usage into each budget, and reduces the native limit by what other networks are using. */
   update(): void {
     for (const [budget, entry] of this.#entries) this.#update(budget, entry);
   }

@@ -5,14 +5,14 @@ import { RecordWalker } from '../portable/record-walk.ts';
 import type { ChecksumBinding, RecordsBinding } from './binding.ts';
 
 /**
- * Below this many bytes the tables in JavaScript are quicker than the call into the addon, which takes about
- * 90 ns (measured).
+ * Below this size, the JavaScript implementation is faster than a call into the addon, which costs about 90
+ * ns.
  */
 const NATIVE_CRC_BYTES = 96;
-/** The same for a walk over records. */
+/** The corresponding threshold for `walkRecords`. */
 const NATIVE_WALK_BYTES = 160;
 
-/** Fields of the result in the order of native/records.c. */
+/** Result fields, in the order used by native/records.c. */
 const WalkField = {
   STATUS: 0,
   COUNT: 1,
@@ -25,7 +25,10 @@ const WalkField = {
 } as const;
 const STATUSES = ['ok', 'corrupt', 'overflow'] as const;
 
-/** Checksums by the processor's instruction and record walks in C; compression as everywhere. */
+/**
+ * Uses the addon for hardware-accelerated checksums and record validation. Compression is the same as in the
+ * portable implementation.
+ */
 export class AddonCompute implements Compute {
   readonly #binding: ChecksumBinding & RecordsBinding;
   readonly #walker = new RecordWalker();
