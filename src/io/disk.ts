@@ -30,7 +30,7 @@ export class ColdRead extends Error {
   readonly #warm: (done: () => void) => void;
 
   constructor(path: string, warm: (done: () => void) => void) {
-    super(`${path} is not in memory`);
+    super(`${path} is not in the page cache`);
     this.#warm = warm;
   }
 

@@ -77,7 +77,7 @@ export class FileWriter {
 
   /** Records a size change made outside the writer, such as a truncation. No append may be in flight. */
   resized(sizeBytes: number): void {
-    assert(!this.appending, 'a file is not resized with appends in flight');
+    assert(!this.appending, 'cannot resize a file with appends in flight');
     this.#sizeBytes = sizeBytes;
   }
 
@@ -131,7 +131,7 @@ export class FileWriter {
 
   readonly #onWritten = (code: string | null, writtenBytes: number): void => {
     const append = this.#appends[0];
-    assert(this.#writing && append !== undefined, 'a write ends once');
+    assert(this.#writing && append !== undefined, 'write completed more than once');
     this.#writing = false;
     const inline = this.#pumping;
     // Appends issued from a callback are queued instead of being written reentrantly.
@@ -146,7 +146,7 @@ export class FileWriter {
   };
 
   #written(append: Append, writtenBytes: number): void {
-    assert(writtenBytes <= append.remainingBytes, 'no more is written than was asked for');
+    assert(writtenBytes <= append.remainingBytes, 'wrote more bytes than requested');
     this.#headBytes += writtenBytes;
     append.remainingBytes -= writtenBytes;
     if (append.remainingBytes === 0) this.#completeHead(append);
@@ -174,7 +174,7 @@ export class FileWriter {
     let own = new DiskError(code, path, 'append to');
     if (this.#broken === null && this.#target.cut(this.#sizeBytes) !== null) this.#broken = own;
     if (this.#broken !== null) {
-      const detail = `${this.#broken.code}, and what was written cannot be taken back`;
+      const detail = `${this.#broken.code}, and the partial write could not be rolled back`;
       own = new DiskError('ECUT', path, 'append to', { cause: this.#broken, detail });
     }
     this.#appendsEnded += failed.length;
@@ -203,7 +203,7 @@ export class FileWriter {
     this.#flushesWaiting = [];
     this.#syncing = true;
     const ended = (code: string | null): void => {
-      assert(this.#syncing, 'a sync ends once');
+      assert(this.#syncing, 'sync completed more than once');
       this.#syncing = false;
       this.#syncCode = code;
       const error = code === null ? null : new DiskError(code, this.#target.path, 'flush');

@@ -43,7 +43,7 @@ export class FrameBatch implements FrameTable {
 
   retain(i: number): Buffer {
     this.#check(i);
-    assert(!this.#retained[i], 'a frame is retained once');
+    assert(!this.#retained[i], 'frame already retained');
     this.#retained[i] = true;
     const view = (this.#buffers[i] as Buffer).subarray(this.#starts[i], this.#ends[i]);
     const kept = this.#alone[i] ? view : Buffer.from(view);
@@ -89,6 +89,6 @@ export class FrameBatch implements FrameTable {
   #poisonRange: ((view: Buffer) => void) | null = null;
 
   #check(i: number): void {
-    assert(i >= 0 && i < this.#count, 'a frame is looked at inside onFrames only');
+    assert(i >= 0 && i < this.#count, 'frame accessed outside onFrames');
   }
 }

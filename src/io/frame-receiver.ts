@@ -42,7 +42,7 @@ export class FrameReceiver {
   }
 
   set credits(credits: number) {
-    assert(Number.isSafeInteger(credits) && credits >= 0, 'credits are a whole number');
+    assert(Number.isSafeInteger(credits) && credits >= 0, 'credits must be a non-negative integer');
     this.#credits = credits;
   }
 

@@ -37,7 +37,7 @@ export class Lease implements FileRange {
   #callback: (() => void) | null = null;
 
   constructor(table: LeaseTable, file: LeasedFile, position: number, lengthBytes: number) {
-    assert(position >= 0 && lengthBytes > 0, 'a lease is on at least one byte');
+    assert(position >= 0 && lengthBytes > 0, 'a lease must cover at least one byte');
     this.path = file.path;
     this.position = position;
     this.lengthBytes = lengthBytes;
@@ -51,12 +51,12 @@ export class Lease implements FileRange {
   }
 
   retain(): void {
-    assert(this.#references > 0, 'a lease that has ended cannot be retained');
+    assert(this.#references > 0, 'cannot retain a released lease');
     this.#references++;
   }
 
   release(): void {
-    assert(this.#references > 0, 'a lease was released more often than retained');
+    assert(this.#references > 0, 'lease released more often than retained');
     if (--this.#references > 0) return;
     this.#callback = null;
     this.#table.remove(this);
@@ -72,7 +72,7 @@ export class Lease implements FileRange {
   }
 
   read(target: Buffer, targetStart: number, offset: number, lengthBytes: number): void {
-    assert(this.#references > 0, 'a lease that has ended cannot be read');
+    assert(this.#references > 0, 'cannot read a released lease');
     assert(
       offset >= 0 && lengthBytes >= 0 && offset + lengthBytes <= this.lengthBytes,
       'read past the end of a lease',

@@ -50,13 +50,13 @@ export class Budgets {
   /** Returns the cell index of an acquired budget. */
   indexOf(budget: ReceiveBudget): number {
     const entry = this.#entries.get(budget);
-    assert(entry !== undefined, 'the budget is in use');
+    assert(entry !== undefined, 'budget has not been acquired');
     return entry.index;
   }
 
   release(budget: ReceiveBudget): void {
     const entry = this.#entries.get(budget);
-    assert(entry !== undefined, 'a budget is released as often as it was acquired');
+    assert(entry !== undefined, 'budget released more often than acquired');
     this.#update(budget, entry);
     if (--entry.users > 0) return;
     budget.usedBytes -= entry.usedBytes;
