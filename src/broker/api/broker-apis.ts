@@ -58,7 +58,7 @@ import { listTransactionsApi } from './transactions/list-transactions.ts';
 import { txnOffsetCommitApi } from './transactions/txn-offset-commit.ts';
 import { writeTxnMarkersApi } from './transactions/write-txn-markers.ts';
 
-/** The components that only some handlers use; `Services` has the shared ones. */
+/** Components used by only some handlers. The shared ones are in `Services`. */
 export interface BrokerApisOptions {
   readonly config: BrokerConfig;
   readonly dynamicConfigs: DynamicBrokerConfigs;
@@ -73,11 +73,11 @@ export interface BrokerApisOptions {
     readonly producerIds: ProducerIds;
     readonly verification: ProduceVerification;
   };
-  /** For ApiVersions: includes the handlers that the server adds itself. */
+  /** The handlers that ApiVersions advertises, including those the server adds itself. */
   readonly servedHandlers: DispatchTable['handlers'];
 }
 
-/** The handlers of all APIs that a broker serves. */
+/** Creates the handlers for all APIs that a broker serves. */
 export function brokerApis(services: Services, options: BrokerApisOptions): ApiHandler[] {
   return [
     ...recordApis(services, options),

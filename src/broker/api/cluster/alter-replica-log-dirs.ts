@@ -12,7 +12,6 @@ import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/
 import type { ReplicaMoves } from '../../replicas/replica-moves.ts';
 import type { Services } from '../services.ts';
 
-/** The handler of AlterReplicaLogDirs. */
 export function alterReplicaLogDirsApi(services: Services, moves: ReplicaMoves): ApiHandler {
   return api({
     apiKey: ApiKey.ALTER_REPLICA_LOG_DIRS,
@@ -27,7 +26,7 @@ export function alterReplicaLogDirsApi(services: Services, moves: ReplicaMoves):
         ResourceType.CLUSTER,
         CLUSTER_RESOURCE,
       );
-      // A replica that is named twice goes where it is named last, and is answered once.
+      // If a replica is listed twice, the last directory wins and the response has a single entry for it.
       const wanted = new Map<string, Map<number, string>>();
       for (const { path, topics } of request.dirs) {
         for (const { name, partitions } of topics) {

@@ -1,4 +1,4 @@
-/** What DescribeCluster tells on a broker's listeners. */
+/** The broker's view of the cluster for DescribeCluster. */
 import {
   type ClusterDescription,
   type ClusterNode,
@@ -7,7 +7,7 @@ import {
 import type { Services } from '../services.ts';
 import { controllerIdFor } from '../topics/topic-description.ts';
 
-/** The brokers of a listener, by id. */
+/** Describes the brokers that have an endpoint on the client's listener, sorted by id. */
 export function describeBrokers(services: Services): ClusterDescription {
   const { authorizer, clusterId, view } = services;
   return {

@@ -1,6 +1,6 @@
 /**
- * DescribeLogDirs, versions 1–4: the log directories of this broker, what lies in each, and how much room
- * there is (KIP-113, KIP-827).
+ * DescribeLogDirs, versions 1–4: lists this broker's log directories with their replicas and disk space
+ * (KIP-113, KIP-827).
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import { DiskError } from '../../../io/disk.ts';
@@ -19,10 +19,8 @@ import type { Services } from '../services.ts';
 
 type Result = InputOf<typeof DescribeLogDirsResponse>['results'][number];
 
-/** "Not known". */
 const UNKNOWN_BYTES = -1;
 
-/** The handler of DescribeLogDirs. */
 export function describeLogDirsApi(services: Services, logs: LogManager): ApiHandler {
   return api({
     apiKey: ApiKey.DESCRIBE_LOG_DIRS,
@@ -52,7 +50,7 @@ export function describeLogDirsApi(services: Services, logs: LogManager): ApiHan
           errorCode: ErrorCode.NONE,
           results: logs.directories.map((directory) => describe(directory, logs, isWanted)),
         });
-      // Soon after a start many logs are not open yet.
+      // Shortly after startup many logs are not open yet.
       services.partitions.whenSettled(() => {
         if (!context.cancelled) context.guard(answer);
       });
@@ -60,7 +58,7 @@ export function describeLogDirsApi(services: Services, logs: LogManager): ApiHan
   });
 }
 
-/** Tells which logs a request asks for: all, or those it names. */
+/** Returns a predicate that matches the requested logs. A null topic list matches all logs. */
 function wantedBy({ topics }: DescribeLogDirsRequest): (log: PartitionLog) => boolean {
   if (topics === null) return () => true;
   const wanted = new Map(topics.map(({ topic, partitions }) => [topic, new Set(partitions)]));

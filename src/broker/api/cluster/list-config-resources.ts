@@ -1,8 +1,7 @@
 /**
- * ListConfigResources, versions 0–1 (KIP-1142): names of what has configs. Version 0 asks for subscriptions
- * to client metrics only.
- *
- * Omitted: loggers (8), which Odradek does not have.
+ * ListConfigResources, versions 0–1 (KIP-1142): lists the resources that have configs. Version 0 lists only
+ * client metrics subscriptions.
+ * Not supported: broker loggers (resource type 8).
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import { ConfigResourceType, parseConfigResourceKey } from '../../../metadata/configurations-image.ts';
@@ -17,10 +16,9 @@ import { type ApiHandler, api } from '../../../server/dispatch.ts';
 import type { Services } from '../services.ts';
 
 const { TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP } = ConfigResourceType;
-/** In the order of the answer. */
+/** In response order. */
 const ALL_TYPES: readonly number[] = [GROUP, CLIENT_METRICS, BROKER_LOGGER, BROKER, TOPIC];
 
-/** The handler of ListConfigResources. */
 export function listConfigResourcesApi({ authorizer, view }: Services): ApiHandler {
   return api({
     apiKey: ApiKey.LIST_CONFIG_RESOURCES,
@@ -51,7 +49,10 @@ export function listConfigResourcesApi({ authorizer, view }: Services): ApiHandl
   });
 }
 
-/** Every topic and broker, and the groups and subscriptions for which a config is set. */
+/**
+ * Lists all topics or brokers. Groups and client metrics subscriptions are listed only if they have a config
+ * set.
+ */
 function namesOf({ topics, cluster, configs }: MetadataImage, type: number): string[] {
   if (type === TOPIC) return [...topics.all()].map(({ name }) => name);
   if (type === BROKER) return [...cluster.brokers.keys()].map(String);

@@ -1,4 +1,4 @@
-/** ConsumerGroupDescribe, versions 0–1 (KIP-848): kinds of members from v1. */
+/** ConsumerGroupDescribe, versions 0–1 (KIP-848). Version 1 adds the member type. */
 import { ErrorCode } from '../../../base/errors.ts';
 import {
   type DescribedConsumerGroup,
@@ -15,7 +15,6 @@ import { type ApiHandler, api } from '../../../server/dispatch.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { Services } from '../services.ts';
 
-/** The handler of ConsumerGroupDescribe. */
 export function consumerGroupDescribeApi(services: Services, groups: GroupCoordinator): ApiHandler {
   return api({
     apiKey: ApiKey.CONSUMER_GROUP_DESCRIBE,
@@ -60,7 +59,10 @@ export function consumerGroupDescribeApi(services: Services, groups: GroupCoordi
   });
 }
 
-/** A group whose members have topics that the client may not see is not told at all. */
+/**
+ * Replaces the description with an error if a member's assignment includes a topic that the client may not
+ * describe.
+ */
 function hideTopics(
   group: DescribedConsumerGroup,
   mayDescribe: (topic: string) => boolean,

@@ -1,4 +1,4 @@
-/** ConsumerGroupHeartbeat, versions 0–1 (KIP-848): patterns from v1. */
+/** ConsumerGroupHeartbeat, versions 0–1 (KIP-848). Version 1 adds regex subscriptions. */
 import { ErrorCode } from '../../../base/errors.ts';
 import type { ConsumerHeartbeatAnswer } from '../../../coordinator/group/consumer/consumer-heartbeat.ts';
 import { checkHeartbeat } from '../../../coordinator/group/consumer/heartbeat-check.ts';
@@ -14,7 +14,6 @@ import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { Services } from '../services.ts';
 import { replyOnce } from './group-reply.ts';
 
-/** The handler of ConsumerGroupHeartbeat. */
 export function consumerGroupHeartbeatApi(services: Services, groups: GroupCoordinator): ApiHandler {
   return api({
     apiKey: ApiKey.CONSUMER_GROUP_HEARTBEAT,
@@ -34,7 +33,7 @@ export function consumerGroupHeartbeatApi(services: Services, groups: GroupCoord
         return fail(ErrorCode.GROUP_AUTHORIZATION_FAILED);
       }
       const { DESCRIBE } = AclOperation;
-      // Of the topics that fit a pattern, those that the client may not see are left out.
+      // A regex subscription matches only topics that the client may describe.
       const mayDescribe = (topics: readonly string[]): readonly string[] =>
         topics.filter((topic) => authorizer.permits(plain, DESCRIBE, ResourceType.TOPIC, topic));
       const names = request.subscribedTopicNames ?? [];

@@ -13,10 +13,9 @@ import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';
 import { replyOnce } from './group-reply.ts';
 
-/** Groups that are looked at without a break. */
+/** Number of groups to process before yielding. */
 const GROUPS_AT_ONCE = 256;
 
-/** The handler of DeleteGroups. */
 export function deleteGroupsApi(services: Services, groups: GroupCoordinator): ApiHandler {
   const runner = new StepRunner(services.clock);
   return api({
@@ -45,7 +44,7 @@ interface Sorted {
   readonly byPartition: ReadonlyMap<number, readonly string[]>;
 }
 
-/** Finds out which groups may be deleted, and where each is. */
+/** Authorizes the groups and buckets the permitted ones by offsets topic partition. */
 function* sort(
   { authorizer }: Services,
   groups: GroupCoordinator,
@@ -69,10 +68,7 @@ function* sort(
   return { refused, byPartition };
 }
 
-/**
- * Deletes groups, those of one partition after those of another, so that there is one step of the work in a
- * turn.
- */
+/** Deletes the groups partition by partition, one step per event loop iteration. */
 function deleteAll(
   { clock }: Services,
   groups: GroupCoordinator,

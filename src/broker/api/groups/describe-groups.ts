@@ -1,4 +1,4 @@
-/** DescribeGroups, versions 0–6: classic groups. */
+/** DescribeGroups, versions 0–6: describes classic groups. */
 import { ErrorCode } from '../../../base/errors.ts';
 import type { DescribedGroup } from '../../../coordinator/group/group-administration.ts';
 import { appendErrorToAnswer } from '../../../coordinator/runtime/append-error.ts';
@@ -16,11 +16,10 @@ import { respondInSteps, SteppedEncoding } from '../../../server/large-answer.ts
 
 type Response = InputOf<typeof DescribeGroupsResponse>;
 
-/** Groups that are described without a break. */
+/** Number of groups to describe before yielding. */
 const GROUPS_AT_ONCE = 256;
 const ENCODING = new SteppedEncoding(DescribeGroupsResponse, ['groups']);
 
-/** The handler of DescribeGroups. */
 export function describeGroupsApi(services: Services, groups: GroupCoordinator): ApiHandler {
   const runner = new StepRunner(services.clock);
   return api({

@@ -1,10 +1,9 @@
 /**
- * FindCoordinator, versions 0–6, one key or (from v4) many.
+ * FindCoordinator, versions 0–6. Version 4 adds batched keys.
  *
- * The topic behind it is made when it is first asked for; the answer waits for that. While there are fewer
- * brokers than it is to have replicas the controller refuses, and clients ask again.
- *
- * Omitted: coordinators of share groups (COORDINATOR_NOT_AVAILABLE).
+ * The coordinator's internal topic is created on first use, and the response waits for that. While there are
+ * fewer brokers than the topic's replication factor, the controller rejects the creation and clients retry.
+ * Not supported: share group coordinators (COORDINATOR_NOT_AVAILABLE).
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import { limitRepeats } from '../../../base/repeat-limiter.ts';
@@ -27,11 +26,11 @@ import type { Services } from '../services.ts';
 const KeyType = { GROUP: 0, TRANSACTION: 1, SHARE: 2 } as const;
 const FIRST_VERSION_WITH_MANY_KEYS = 4;
 const FIRST_VERSION_WITH_SHARE_GROUPS = 6;
-/** How often the log tells that the topic cannot be made yet. */
+/** Minimum interval between log messages saying that the internal topic cannot be created yet. */
 const REFUSAL_LOG_INTERVAL_MS = 60_000;
 const NOWHERE = { nodeId: -1, host: '', port: -1 } as const;
 
-/** Kafka's messages for the errors that are told here. */
+/** Kafka's default messages for the errors this API returns. */
 const MESSAGES: ReadonlyMap<ErrorCode, string> = new Map([
   [ErrorCode.COORDINATOR_NOT_AVAILABLE, 'The coordinator is not available.'],
   [ErrorCode.GROUP_AUTHORIZATION_FAILED, 'Group authorization failed.'],
@@ -51,7 +50,6 @@ interface Found {
   readonly errorMessage?: string;
 }
 
-/** The handler of FindCoordinator. */
 export function findCoordinatorApi(
   services: Services,
   coordinators: { readonly groups: GroupCoordinator; readonly transactions: TransactionCoordinator },
@@ -73,7 +71,7 @@ export function findCoordinatorApi(
     }
     return failed(ErrorCode.COORDINATOR_NOT_AVAILABLE);
   };
-  // Clients that wait for further brokers ask several times a second.
+  // Rate-limit the log: clients retry several times a second until enough brokers have registered.
   const { logger } = limitRepeats(services.logger, {
     maxPerInterval: 1,
     intervalMs: REFUSAL_LOG_INTERVAL_MS,
@@ -120,7 +118,7 @@ export function findCoordinatorApi(
   });
 }
 
-/** Why a client is not told the coordinator of a key, or `NONE`. */
+/** Validates and authorizes a key. Returns `NONE` if the client may look up its coordinator. */
 function refusalOf(
   { authorizer }: Services,
   context: RequestContext,
@@ -143,7 +141,7 @@ function refusalOf(
     : ErrorCode.CLUSTER_AUTHORIZATION_FAILED;
 }
 
-/** A broker as the client's listener has it. */
+/** Returns the broker's endpoint on the client's listener. */
 function locate({ view }: Services, context: RequestContext, brokerId: number): Found {
   const node = brokerId < 0 ? null : view.node(brokerId, context.connection.listener);
   if (node === null) return failed(ErrorCode.COORDINATOR_NOT_AVAILABLE);

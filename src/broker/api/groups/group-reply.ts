@@ -1,8 +1,8 @@
 import type { RequestContext } from '../../../server/request-context.ts';
 
 /**
- * Gives a request that may have been parked its answer: at most once, and only while its connection is there.
- * What the answer's making throws costs this connection and nothing else.
+ * Returns a function that sends a possibly delayed response at most once, and only if the request has not
+ * been cancelled. An exception while responding affects only this connection.
  */
 export function replyOnce<R extends object>(context: RequestContext<R>): (response: R) => void {
   let replied = false;
@@ -13,7 +13,10 @@ export function replyOnce<R extends object>(context: RequestContext<R>): (respon
   };
 }
 
-/** Calls back once a number of parts have reported. */
+/**
+ * Returns a countdown function that invokes `done` on its `count`-th call. If `count` is 0, `done` runs
+ * immediately.
+ */
 export function whenAll(count: number, done: () => void): () => void {
   let left = count;
   if (left === 0) done();
@@ -22,7 +25,7 @@ export function whenAll(count: number, done: () => void): () => void {
   };
 }
 
-/** Partitions of a request that there are, and the others, each in their order. */
+/** Splits a request's partitions into existing and missing ones, preserving their order. */
 export function partsOf<P>(
   partitions: readonly P[],
   isThere: (partition: P) => boolean,

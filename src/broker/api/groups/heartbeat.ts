@@ -9,7 +9,6 @@ import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { Services } from '../services.ts';
 import { replyOnce } from './group-reply.ts';
 
-/** The handler of Heartbeat. */
 export function heartbeatApi(services: Services, groups: GroupCoordinator): ApiHandler {
   return api({
     apiKey: ApiKey.HEARTBEAT,
@@ -27,7 +26,7 @@ export function heartbeatApi(services: Services, groups: GroupCoordinator): ApiH
         request.groupId,
         (shard) => shard.heartbeat(request),
         (errorCode, response) => {
-          // A member of a group that is still being loaded is to stay as it is.
+          // Report success while the coordinator is loading so that the member does not rejoin.
           const loading = errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
           reply(response ?? { errorCode: loading ? ErrorCode.NONE : appendErrorToAnswer(errorCode) });
         },

@@ -12,7 +12,6 @@ import { replyOnce } from './group-reply.ts';
 
 const FIRST_VERSION_WITH_NULL_PROTOCOL = 7;
 
-/** The handler of JoinGroup. */
 export function joinGroupApi(services: Services, groups: GroupCoordinator): ApiHandler {
   return api({
     apiKey: ApiKey.JOIN_GROUP,

@@ -1,4 +1,4 @@
-/** LeaveGroup, versions 0–5; from v3 many members at once. */
+/** LeaveGroup, versions 0–5. Version 3 adds batched members. */
 import { ErrorCode } from '../../../base/errors.ts';
 import type { LeaveAnswer } from '../../../coordinator/group/classic/classic-leave.ts';
 import { appendErrorToAnswer } from '../../../coordinator/runtime/append-error.ts';
@@ -12,7 +12,6 @@ import { replyOnce } from './group-reply.ts';
 
 const FIRST_VERSION_WITH_MEMBERS = 3;
 
-/** The handler of LeaveGroup. */
 export function leaveGroupApi(services: Services, groups: GroupCoordinator): ApiHandler {
   return api({
     apiKey: ApiKey.LEAVE_GROUP,
@@ -42,7 +41,7 @@ export function leaveGroupApi(services: Services, groups: GroupCoordinator): Api
   });
 }
 
-/** Before there were many members, the error of the one stood for the whole. */
+/** Before version 3 a request has a single member, whose error is returned as the top-level error. */
 function inForm(apiVersion: number, response: LeaveAnswer): LeaveAnswer {
   if (apiVersion >= FIRST_VERSION_WITH_MEMBERS) return response;
   const { errorCode, members } = response;

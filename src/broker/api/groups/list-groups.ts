@@ -1,4 +1,7 @@
-/** ListGroups, versions 0–5: those that this broker coordinates; filters by state (v4) and type (v5). */
+/**
+ * ListGroups, versions 0–5: lists the groups that this broker coordinates, optionally filtered by state (v4)
+ * and type (v5).
+ */
 import { ErrorCode } from '../../../base/errors.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import { ListGroupsRequest, ListGroupsResponse } from '../../../protocol/messages/list-groups.ts';
@@ -16,7 +19,6 @@ type Response = InputOf<typeof ListGroupsResponse>;
 
 const ENCODING = new SteppedEncoding(ListGroupsResponse, ['groups']);
 
-/** The handler of ListGroups. */
 export function listGroupsApi(services: Services, groups: GroupCoordinator): ApiHandler {
   const runner = new StepRunner(services.clock);
   return api({

@@ -1,4 +1,4 @@
-/** OffsetCommit, versions 2–10; from v10 topics are named by their ids. */
+/** OffsetCommit, versions 2–10. Version 10 identifies topics by id. */
 import { ErrorCode } from '../../../base/errors.ts';
 import { appendErrorToAnswer } from '../../../coordinator/runtime/append-error.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
@@ -16,7 +16,6 @@ const FIRST_VERSION_WITH_TOPIC_IDS = 10;
 type Topic = OffsetCommitRequest['topics'][number];
 type TopicAnswer = InputOf<typeof OffsetCommitResponse>['topics'][number];
 
-/** The handler of OffsetCommit. */
 export function offsetCommitApi(services: Services, groups: GroupCoordinator): ApiHandler {
   return api({
     apiKey: ApiKey.OFFSET_COMMIT,
@@ -49,7 +48,10 @@ export function offsetCommitApi(services: Services, groups: GroupCoordinator): A
   });
 }
 
-/** Topics and partitions that may be committed, with their names; and the answers for all others. */
+/**
+ * Resolves topic names and splits the request into partitions that may be committed and error responses for
+ * the rest.
+ */
 function sort(services: Services, context: RequestContext, topics: readonly Topic[]) {
   const { view, authorizer } = services;
   const allowed: Topic[] = [];
@@ -82,7 +84,7 @@ function refuse({ name, topicId, partitions }: Topic, errorCode: ErrorCode): Top
   };
 }
 
-/** A topic that is in both has one entry, with the partitions that exist behind those that do not. */
+/** Merges the two lists into one entry per topic, with the rejected partitions first. */
 function merge(refused: readonly TopicAnswer[], answers: readonly TopicAnswer[]): TopicAnswer[] {
   if (refused.length === 0) return [...answers];
   const merged = new Map<string, TopicAnswer>();

@@ -14,7 +14,6 @@ import { partsOf, replyOnce } from './group-reply.ts';
 type Topic = OffsetDeleteRequest['topics'][number];
 type TopicAnswer = InputOf<typeof OffsetDeleteResponse>['topics'][number];
 
-/** The handler of OffsetDelete. */
 export function offsetDeleteApi(services: Services, groups: GroupCoordinator): ApiHandler {
   return api({
     apiKey: ApiKey.OFFSET_DELETE,

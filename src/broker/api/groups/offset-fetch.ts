@@ -1,6 +1,6 @@
 /**
- * OffsetFetch, versions 1–10: from v2 all offsets of a group, from v8 many groups, from v10 topics by their
- * ids.
+ * OffsetFetch, versions 1–10. Version 2 can fetch all offsets of a group, version 8 adds batched groups, and
+ * version 10 identifies topics by id.
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import type { Steps } from '../../../base/steps.ts';
@@ -25,18 +25,18 @@ import { respondLarge, SteppedEncoding } from '../../../server/large-answer.ts';
 
 const FIRST_VERSION_WITH_GROUPS = 8;
 const FIRST_VERSION_WITH_TOPIC_IDS = 10;
-/** Before, an error of the group stands at each partition. */
+/** Earlier versions report a group error on every partition. */
 const FIRST_VERSION_WITH_GROUP_ERROR = 2;
 
 type Response = InputOf<typeof OffsetFetchResponse>;
 type Topic = NonNullable<FetchedGroup['topics']>[number];
 type TopicAnswer = FetchedTopicAnswer;
 
-/** Offsets of an answer that is encoded without a break. */
+/** Responses with more offsets than this are encoded incrementally. */
 const MAX_OFFSETS_AT_ONCE = 2_000;
 /**
- * Offsets of a topic, on the average, from which on a topic is encoded in several pieces; splitting many
- * small ones costs more than it is worth.
+ * Average number of offsets per topic at which encoding also splits within topics. For many small topics the
+ * overhead outweighs the benefit.
  */
 const MIN_SPLIT_OFFSETS = 100;
 const GROUPS = new SteppedEncoding(OffsetFetchResponse, ['groups', 'topics']);
@@ -44,7 +44,6 @@ const GROUPS_OF_LARGE_TOPICS = new SteppedEncoding(OffsetFetchResponse, ['groups
 const ONE_GROUP = new SteppedEncoding(OffsetFetchResponse, ['topics']);
 const ONE_GROUP_OF_LARGE_TOPICS = new SteppedEncoding(OffsetFetchResponse, ['topics', 'partitions']);
 
-/** The handler of OffsetFetch. */
 export function offsetFetchApi(services: Services, groups: GroupCoordinator): ApiHandler {
   const runner = new StepRunner(services.clock);
   return api({
@@ -80,7 +79,10 @@ export function offsetFetchApi(services: Services, groups: GroupCoordinator): Ap
   });
 }
 
-/** How an answer is encoded in steps; null for one that is small. */
+/**
+ * Chooses the incremental encoding for a response, or returns null if the response is small enough to encode
+ * in one step.
+ */
 function encodingOf(apiVersion: number, answers: readonly FetchedGroupAnswer[]): SteppedEncoding | null {
   let topicCount = 0;
   let offsetCount = 0;
@@ -100,7 +102,7 @@ function wantedGroups(apiVersion: number, request: OffsetFetchRequest): readonly
   return [{ groupId: request.groupId, memberId: null, memberEpoch: -1, topics }];
 }
 
-/** The answers in the form of the version: before 8 there is just one group. */
+/** Builds the response for the API version. Before version 8 it holds a single group. */
 function response(apiVersion: number, answers: readonly FetchedGroupAnswer[]): Response {
   if (apiVersion >= FIRST_VERSION_WITH_GROUPS) return { groups: answers, topics: [] };
   const [answer] = answers;
@@ -108,7 +110,7 @@ function response(apiVersion: number, answers: readonly FetchedGroupAnswer[]): R
   return { topics, errorCode: answer?.errorCode ?? ErrorCode.NONE, groups: [] };
 }
 
-/** One request on its way. */
+/** An OffsetFetch request in progress. */
 class OffsetFetchCall {
   readonly #services: Services;
   readonly #groups: GroupCoordinator;
@@ -171,7 +173,7 @@ class OffsetFetchCall {
     );
   }
 
-  /** Takes as many turns as the answer needs. */
+  /** Builds the group's result, across several event loop iterations if necessary. */
   #tell(
     slices: Steps<FetchedGroupAnswer>,
     done: (errorCode: ErrorCode, answer: FetchedGroupAnswer | null) => void,
@@ -182,7 +184,7 @@ class OffsetFetchCall {
     });
   }
 
-  /** Topics with their names, and the answers for those that are not known or not to be seen. */
+  /** Resolves topic names and builds error responses for unknown or unauthorized topics. */
   #sort(group: FetchedGroup): { readonly topics: Topic[] | null; readonly refused: TopicAnswer[] } {
     if (group.topics === null) return { topics: null, refused: [] };
     const byId = this.#context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS;
@@ -197,7 +199,10 @@ class OffsetFetchCall {
     return { topics, refused };
   }
 
-  /** Of all offsets, those of topics that the client may see; by id, those that have one. */
+  /**
+   * Filters the result of a fetch for all offsets to the topics that the client may describe. Versions that
+   * use topic ids also omit topics that no longer exist.
+   */
   #visible(topics: readonly TopicAnswer[]): TopicAnswer[] {
     const byId = this.#context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS;
     const visible: TopicAnswer[] = [];
@@ -231,7 +236,10 @@ class OffsetFetchCall {
   }
 }
 
-/** Clients of before 3.9 retry on no other error than this one. */
+/**
+ * Maps COORDINATOR_NOT_AVAILABLE to NOT_COORDINATOR, because clients before Kafka 3.9 do not retry on the
+ * former.
+ */
 function unstableError(errorCode: ErrorCode): ErrorCode {
   const told = appendErrorToAnswer(errorCode);
   return told === ErrorCode.COORDINATOR_NOT_AVAILABLE ? ErrorCode.NOT_COORDINATOR : told;

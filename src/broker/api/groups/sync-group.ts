@@ -12,7 +12,6 @@ import { replyOnce } from './group-reply.ts';
 
 const FIRST_VERSION_WITH_PROTOCOL = 5;
 
-/** The handler of SyncGroup. */
 export function syncGroupApi(services: Services, groups: GroupCoordinator): ApiHandler {
   return api({
     apiKey: ApiKey.SYNC_GROUP,

@@ -1,6 +1,7 @@
 /**
- * DeleteRecords, versions 0–2: raises the log start of partitions (KIP-107). Answered when the new log start
- * is in its checkpoint, so that what was deleted does not come back, and the followers have it, too.
+ * DeleteRecords, versions 0–2: advances the log start offset of partitions (KIP-107). The response waits
+ * until the new offset is checkpointed, so that deleted records cannot reappear, and until the followers have
+ * reached it.
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import { Timer } from '../../../base/timer-wheel.ts';
@@ -18,7 +19,6 @@ type Response = InputOf<typeof DeleteRecordsResponse>;
 type Results = Response['topics'][number]['partitions'][number];
 type Result = { -readonly [K in keyof Results]: Results[K] };
 
-/** The handler of DeleteRecords. */
 export function deleteRecordsApi(services: Services): ApiHandler {
   return api({
     apiKey: ApiKey.DELETE_RECORDS,
@@ -32,12 +32,12 @@ export function deleteRecordsApi(services: Services): ApiHandler {
   });
 }
 
-/** One request on its way. */
+/** A DeleteRecords request in progress. */
 class DeleteRecordsCall extends Timer {
   readonly #services: Services;
   readonly #context: RequestContext<Response>;
   #topics: { readonly name: string; readonly partitions: Result[] }[] = [];
-  /** Partitions that are waited for, and one for `start`; 0 once it is answered. */
+  /** Number of pending partitions, plus one while `start` runs. 0 once the response has been sent. */
   #open = 1;
 
   constructor(services: Services, context: RequestContext<Response>) {
@@ -56,8 +56,8 @@ class DeleteRecordsCall extends Timer {
     this.#settled();
     if (this.#open === 0) return;
     context.onCancelled = () => wheel.cancel(this);
-    // The time-out of a request is for other replicas. What only this broker's disk has to do is never cut
-    // short.
+    // The request timeout is meant for replication; a short one must not interrupt the wait for the local
+    // disk.
     wheel.schedule(this, Math.max(context.deadlineMs, clock.monotonicMs() + request.timeoutMs));
   }
 
@@ -65,7 +65,7 @@ class DeleteRecordsCall extends Timer {
     const { partitionIndex, offset } = wanted;
     const result: Result = { partitionIndex, lowWatermark: -1, errorCode: problem };
     if (problem !== ErrorCode.NONE) return result;
-    // What the answer says if the time is over before.
+    // Reported if the deadline passes before the deletion completes.
     result.errorCode = ErrorCode.REQUEST_TIMED_OUT;
     this.#open++;
     deleteBelow(this.#services, topic, partitionIndex, offset, (errorCode, lowWatermark) => {
@@ -81,7 +81,7 @@ class DeleteRecordsCall extends Timer {
     if (--this.#open === 0) this.#answer();
   }
 
-  /** The records are gone for readers, but it is not known yet whether they stay so. */
+  /** On timeout the records are already hidden from consumers, but the deletion may not be durable yet. */
   override onDeadline(): void {
     this.#open = 0;
     this.#answer();

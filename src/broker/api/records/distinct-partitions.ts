@@ -1,16 +1,13 @@
-/** A topic of a request with each of its partitions once. */
+/** A request topic with duplicate partitions removed. */
 export interface DistinctPartitions<P> {
   readonly name: string;
-  /** Of a partition that is named more than once, what came last. */
+  /** For a duplicated partition, the last entry wins. */
   readonly partitions: readonly P[];
-  /** Partitions that are named more than once. */
+  /** Indexes of the partitions that were listed more than once. */
   readonly repeated: ReadonlySet<number>;
 }
 
-/**
- * Sorts out a request that names a topic or a partition more than once; otherwise everything stays in its
- * order.
- */
+/** Merges duplicate topics and partitions in a request, preserving order. */
 export function distinctPartitions<P extends { readonly partitionIndex: number }>(
   topics: readonly { readonly name: string; readonly partitions: readonly P[] }[],
 ): DistinctPartitions<P>[] {

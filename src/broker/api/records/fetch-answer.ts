@@ -1,4 +1,4 @@
-/** What a fetch tells of its partitions. */
+/** Builds the topic and partition entries of a Fetch response. */
 import { ErrorCode } from '../../../base/errors.ts';
 import type { AbortedTransaction } from '../../../log/transaction-index.ts';
 import type { FetchResponse } from '../../../protocol/messages/fetch.ts';
@@ -9,12 +9,11 @@ import type { FetchPartition } from './fetch-session.ts';
 /** Clients before this version do not know KAFKA_STORAGE_ERROR. */
 const FIRST_VERSION_WITH_STORAGE_ERROR = 6;
 const NO_RECORDS = Buffer.alloc(0);
-/** None, for all who read none. */
+/** Shared empty list of aborted transactions. */
 export const NO_TRANSACTIONS: readonly AbortedTransaction[] = [];
 /**
- * Errors of a partition that do not end the wait for the others; the answer names them when it comes.
- * Otherwise a client that goes on asking for a deleted topic would be answered at once each time, and ask
- * again.
+ * Partition errors that do not complete a delayed fetch early. They are reported when the fetch completes;
+ * otherwise a client that keeps fetching a deleted topic would busy-loop.
  */
 export const ERRORS_THAT_WAIT: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.UNKNOWN_TOPIC_ID,
@@ -22,21 +21,23 @@ export const ERRORS_THAT_WAIT: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.TOPIC_AUTHORIZATION_FAILED,
 ]);
 
-/** A whole answer. */
 export type Response = InputOf<typeof FetchResponse>;
 type TopicResponse = Response['responses'][number];
 type PartitionData = TopicResponse['partitions'][number];
 
-/** Who is answered. */
+/** Properties of the client that determine the form of the response. */
 export interface Asker {
   readonly apiVersion: number;
-  /** Wants to know of aborted transactions. */
+  /** Whether the client uses read_committed and therefore needs the aborted transactions. */
   readonly committed: boolean;
-  /** Tells where leaders are; null for those who would not understand. */
+  /** Source of current leader hints, or null if the request version does not support them. */
   readonly hints: LeaderHints | null;
 }
 
-/** Groups neighbours of one topic; each partition's lease goes into the answer. */
+/**
+ * Groups consecutive partitions by topic. Ownership of each partition's leased file range moves to the
+ * response.
+ */
 export function topicsOf(partitions: readonly FetchPartition[], asker: Asker): TopicResponse[] {
   let topics: TopicResponse[] | null = null;
   let data: PartitionData[] = [];
@@ -47,7 +48,7 @@ export function topicsOf(partitions: readonly FetchPartition[], asker: Asker): T
     if (last !== null && last.topic === topic && last.topicId === topicId) {
       data.push(found);
     } else {
-      // Most answers have one partition: an array that begins empty makes room for many.
+      // Most responses have one partition, and pushing to an empty array would over-allocate.
       data = [found];
       const next = { topic, topicId, partitions: data };
       if (topics === null) topics = [next];

@@ -1,13 +1,13 @@
 /**
- * Fetch sessions (KIP-227): the broker remembers which partitions a client reads, so that a request names
- * only what changed and an answer holds only what is new. formats §24.
+ * Fetch sessions (KIP-227). The broker caches the partitions a client fetches, so that requests and responses
+ * only need to carry changes.
  *
- *     sessionId  epoch  plan
- *     0          -1     all partitions of the request, no session
- *     0           0     all partitions of the request; a session is made with the answer if the cache admits it
- *     id         -1     as 0/-1, and the session ends
- *     id          0     as 0/0, and the session ends
- *     id        n > 0   the session's partitions, with the request's added, updated and forgotten; n must be the expected epoch
+ *     sessionId  epoch  behavior
+ *     0          -1     full fetch without a session
+ *     0           0     full fetch; creates a session on completion if the cache has space
+ *     id         -1     closes the session, then same as 0/-1
+ *     id          0     closes the session, then same as 0/0
+ *     id        n > 0   incremental fetch: adds, updates and removes partitions; n must be the expected epoch
  */
 import { assert } from '../../../base/assert.ts';
 import { ErrorCode } from '../../../base/errors.ts';
@@ -24,10 +24,10 @@ import type { Counters } from '../../../server/counters.ts';
 const FINAL_EPOCH = -1;
 const INITIAL_EPOCH = 0;
 const MAX_EPOCH = 0x7fffffff;
-/** The first version that names topics by id. */
+/** The first version that identifies topics by id. */
 const TOPIC_ID_VERSION = 13;
 /**
- * A session that was not used for this long may be replaced by any other
+ * A session idle for this long may be evicted by any new session
  * (`MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS`).
  */
 const EVICTION_MS = 120_000;
@@ -36,11 +36,11 @@ type RequestTopic = FetchRequest['topics'][number];
 type RequestPartition = RequestTopic['partitions'][number];
 
 /**
- * One partition of a fetch: what the client wants, what the last read found, and, in a session, what the
- * client was last told.
+ * Per-partition fetch state: the request parameters, the result of the last read and, in a session, the
+ * values last sent to the client.
  */
 export class FetchPartition implements PartitionRead {
-  /** Empty while a topic id is unknown. */
+  /** Empty while the topic id is unresolved. */
   topic: string;
   readonly topicId: Uuid;
   readonly partition: number;
@@ -48,9 +48,9 @@ export class FetchPartition implements PartitionRead {
   maxBytes = 0;
   currentLeaderEpoch = -1;
   lastFetchedEpoch = -1;
-  /** Log start of the follower that fetches. */
+  /** Log start offset of the fetching follower. */
   followerStartOffset = -1;
-  /** The replica here, as far as it was found; looked up again when it has stopped. */
+  /** The cached local replica. Looked up again once it has stopped. */
   target: Partition | null = null;
 
   errorCode: ErrorCode = ErrorCode.NONE;
@@ -61,9 +61,9 @@ export class FetchPartition implements PartitionRead {
   lengthBytes = 0;
   cold: ColdRead | null = null;
   divergingEpoch: EpochEnd | null = null;
-  /** The follower that the client is sent to, -1 in general. */
+  /** The preferred read replica to redirect the client to, or -1 for none. */
   preferredReplica = -1;
-  /** Those among the records, for a reader of committed ones. */
+  /** Aborted transactions that overlap the fetched records (read_committed only). */
   aborted: readonly AbortedTransaction[] = [];
 
   toldHighWatermark = -1;
@@ -77,7 +77,7 @@ export class FetchPartition implements PartitionRead {
     this.update(request);
   }
 
-  /** Takes what a request says of this partition. */
+  /** Updates the fetch parameters from a request. */
   update(request: RequestPartition): void {
     this.fetchOffset = request.fetchOffset;
     this.maxBytes = request.partitionMaxBytes;
@@ -86,13 +86,13 @@ export class FetchPartition implements PartitionRead {
     this.followerStartOffset = request.logStartOffset;
   }
 
-  /** Gives up the lease of the last read, if it was not handed on. */
+  /** Releases the file range of the last read unless a response has taken ownership of it. */
   releaseRange(): void {
     this.range?.release();
     this.range = null;
   }
 
-  /** True if an incremental answer must name this partition. */
+  /** Whether an incremental response must include this partition. */
   get hasNews(): boolean {
     return (
       this.lengthBytes > 0 ||
@@ -105,8 +105,8 @@ export class FetchPartition implements PartitionRead {
   }
 
   /**
-   * Notes that the client has been told what the last read found; after an error it is told again once that
-   * is over.
+   * Records the values sent to the client. After an error, the partition is included again once the error
+   * clears.
    */
   told(): void {
     this.toldHighWatermark = this.errorCode === ErrorCode.NONE ? this.highWatermark : -1;
@@ -115,17 +115,16 @@ export class FetchPartition implements PartitionRead {
   }
 }
 
-/** A client's session. */
 class FetchSession {
   readonly id: number;
   readonly usesTopicIds: boolean;
-  /** Sessions of followers stay before those of consumers. */
+  /** True for follower sessions, which take priority over consumer sessions in the cache. */
   readonly privileged: boolean;
   readonly createdMs: number;
   lastUsedMs: number;
-  /** Epoch the next request must have. */
+  /** Expected epoch of the next request. */
   epoch = 1;
-  /** In the order in which they are read; those that gave records go to the end. */
+  /** Partitions in read order. A partition that returns records moves to the end. */
   order: FetchPartition[] = [];
   readonly #byTopic = new Map<string, Map<number, FetchPartition>>();
 
@@ -137,7 +136,7 @@ class FetchSession {
     this.lastUsedMs = init.nowMs;
   }
 
-  /** Adds a partition that the session does not have; returns false when it does. */
+  /** Adds a partition. Returns false if it is already in the session. */
   add(partition: FetchPartition): boolean {
     const key = this.usesTopicIds ? partition.topicId : partition.topic;
     let partitions = this.#byTopic.get(key);
@@ -151,7 +150,7 @@ class FetchSession {
     return true;
   }
 
-  /** Applies the changes that an incremental request names. */
+  /** Applies the changes in an incremental request. */
   update(request: FetchRequest): void {
     for (const topic of request.topics) {
       const known = this.#byTopic.get(this.usesTopicIds ? topic.topicId : topic.topic);
@@ -181,9 +180,7 @@ class FetchSession {
     this.order = this.order.filter((partition) => !forgotten.has(partition));
   }
 
-  /**
-   * Moves partitions that gave records behind the others, so that each gets its turn within the byte limits.
-   */
+  /** Moves partitions that returned records to the end, so that the byte limits do not starve the others. */
   rotate(): void {
     const quiet = this.order.filter((partition) => partition.lengthBytes === 0);
     if (quiet.length === 0 || quiet.length === this.order.length) return;
@@ -191,36 +188,35 @@ class FetchSession {
   }
 }
 
-/** What one request is to read, and how it is to be answered. */
+/** The partitions to read for a request, and the session state needed to build the response. */
 export interface FetchPlan {
-  /** Not `NONE`: a session error; the answer has nothing else. */
+  /** A session error. If it is not `NONE`, the response contains no partitions. */
   readonly errorCode: ErrorCode;
   readonly partitions: readonly FetchPartition[];
-  /** The session whose incremental request this is; null for full requests. */
+  /** The session of an incremental fetch, or null for a full fetch. */
   readonly session: FetchSession | null;
-  /** Epoch that the session has while this is its last request. */
+  /** The session's epoch after this request. A different value means that a newer request has arrived. */
   readonly sessionEpoch: number;
-  /** True if a session is to be made with the answer. */
+  /** Whether to create a session when the fetch completes. */
   readonly wantsSession: boolean;
   readonly usesTopicIds: boolean;
   readonly privileged: boolean;
 }
 
-/** What the answer to a plan says. */
+/** The contents of the response to a completed fetch. */
 export interface FinishedFetch {
-  /** Of the whole answer. */
+  /** Top-level error. */
   readonly errorCode: ErrorCode;
   readonly sessionId: number;
   readonly partitions: readonly FetchPartition[];
 }
 
-/** Bounds of the cache. */
 export interface FetchSessionLimits {
   /** `max.incremental.fetch.session.cache.slots`. */
   readonly maxSessions: number;
 }
 
-/** All sessions of a broker. */
+/** The broker's fetch session cache. */
 export class FetchSessions {
   readonly #limits: FetchSessionLimits;
   readonly #random: Random;
@@ -233,19 +229,22 @@ export class FetchSessions {
     this.#counters = counters;
   }
 
-  /** Sessions open now. */
   get size(): number {
     return this.#byId.size;
   }
 
-  /** Partitions remembered over all sessions. */
+  /** Total number of cached partitions across all sessions. */
   get partitionCount(): number {
     let count = 0;
     for (const session of this.#byId.values()) count += session.order.length;
     return count;
   }
 
-  /** Resolves a request's session fields. @param privileged true for a replica. @param nowMs monotonic. */
+  /**
+   * Resolves the session id and epoch of a request into a fetch plan.
+   * @param privileged true if the request comes from a follower.
+   * @param nowMs monotonic time.
+   */
   begin(request: FetchRequest, version: number, privileged: boolean, nowMs: number): FetchPlan {
     const usesTopicIds = version >= TOPIC_ID_VERSION;
     if (request.sessionEpoch === FINAL_EPOCH || request.sessionEpoch === INITIAL_EPOCH) {
@@ -273,9 +272,9 @@ export class FetchSessions {
   }
 
   /**
-   * Ends a plan whose partitions have been read: returns the partitions to put into the answer and the
-   * session id to name, and notes what the client is told. A request whose session went on meanwhile, on
-   * another connection, gets an error and notes nothing.
+   * Completes a plan after its partitions have been read. Returns the session id and the partitions to
+   * include in the response, and marks them as sent. If the session has meanwhile advanced on another
+   * connection, returns an error and leaves the session unchanged.
    */
   finish(fetchPlan: FetchPlan, nowMs: number): FinishedFetch {
     const { session } = fetchPlan;
@@ -304,7 +303,7 @@ export class FetchSessions {
     const { usesTopicIds, privileged } = fetchPlan;
     const session = new FetchSession({ id, usesTopicIds, privileged, nowMs });
     for (const partition of fetchPlan.partitions) {
-      // A partition named twice is answered once, as it was named first.
+      // If a partition is listed twice, the first entry wins.
       if (session.add(partition)) partition.told();
       else partition.releaseRange();
     }
@@ -313,7 +312,7 @@ export class FetchSessions {
     return session;
   }
 
-  /** True if there is room for a session of this plan, after evicting another if the rules allow it. */
+  /** Returns whether the cache has a slot for a new session, evicting an eligible session if necessary. */
   #makeRoom(fetchPlan: FetchPlan, nowMs: number): boolean {
     if (this.#limits.maxSessions <= 0) return false;
     if (this.#byId.size < this.#limits.maxSessions) return true;
@@ -340,7 +339,7 @@ export class FetchSessions {
     return smallest;
   }
 
-  /** Asserts what must hold between two requests. */
+  /** Checks the invariants that hold between requests. */
   checkInvariants(): void {
     assert(this.#byId.size <= Math.max(0, this.#limits.maxSessions), 'the cache has a bound');
     for (const [id, session] of this.#byId) {

@@ -1,39 +1,36 @@
 import { LastAnswers } from './last-answers.ts';
 
-/** A fetch that waits for records. */
+/** A fetch that is waiting for records. */
 export interface WaitingFetch {
-  /** Its time is over. */
+  /** Completes the fetch with the data available so far. */
   onDeadline(): void;
 }
 
-/** The fetches that wait now. */
+/** Tracks the broker's delayed fetches. */
 export class FetchWaiters {
-  /** What consumers were given last. */
+  /** The most recent fetch responses sent to consumers. */
   readonly answers: LastAnswers = new LastAnswers();
   readonly #calls = new Set<WaitingFetch>();
   #stopped = false;
 
-  /** Number of fetches that wait. */
   get size(): number {
     return this.#calls.size;
   }
 
-  /** True once nothing may wait any more. */
+  /** Whether fetches must complete immediately because the broker is shutting down. */
   get stopped(): boolean {
     return this.#stopped;
   }
 
-  /** A fetch begins to wait. */
   add(call: WaitingFetch): void {
     this.#calls.add(call);
   }
 
-  /** A fetch has ended. */
   delete(call: WaitingFetch): void {
     this.#calls.delete(call);
   }
 
-  /** Answers all that wait with what is there, and lets none wait from now on. */
+  /** Completes all delayed fetches with the data available, and prevents new fetches from waiting. */
   stopWaiting(): void {
     this.#stopped = true;
     for (const call of this.#calls) call.onDeadline();
