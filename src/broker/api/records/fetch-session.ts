@@ -341,11 +341,14 @@ export class FetchSessions {
 
   /** Checks the invariants that hold between requests. */
   checkInvariants(): void {
-    assert(this.#byId.size <= Math.max(0, this.#limits.maxSessions), 'the cache has a bound');
+    assert(
+      this.#byId.size <= Math.max(0, this.#limits.maxSessions),
+      'session cache must not exceed its limit',
+    );
     for (const [id, session] of this.#byId) {
-      assert(id === session.id && id > 0, 'a session is found by its id');
+      assert(id === session.id && id > 0, 'session must be cached under its own positive id');
       for (const partition of session.order)
-        assert(partition.range === null, 'a session at rest holds no lease');
+        assert(partition.range === null, 'idle session must not hold a file range');
     }
   }
 }
