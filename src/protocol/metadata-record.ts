@@ -32,18 +32,19 @@ import { ZkMigrationStateRecord } from './records/zk-migration-state-record.ts';
 import type { InputOf, MessageOf, MessageSpec } from './schema.ts';
 
 /**
- * The framing of the records in `__cluster_metadata-0` and its snapshots. The key is null; the value is
+ * Serialization of the records in `__cluster_metadata-0` and its snapshots. The key is null, and the value
+ * consists of:
  *
- *     frame version  unsigned varint, 1
- *     type           unsigned varint, the schema's `apiKey`
- *     version        unsigned varint
- *     message        at that version; nothing follows it
+ * - frame version: unsigned varint, always 1
+ * - type: unsigned varint, the schema's `apiKey`
+ * - version: unsigned varint
+ * - message: encoded at that version, with no trailing bytes
  *
- * Source: `AbstractApiMessageSerde.java`.
+ * See `AbstractApiMessageSerde.java`.
  */
 const FRAME_VERSION = 1;
 
-/** Every type of metadata record by its name. */
+/** All metadata record schemas by name. */
 export const METADATA_RECORDS = {
   RegisterBrokerRecord,
   UnregisterBrokerRecord,
@@ -77,21 +78,20 @@ const BY_TYPE: ReadonlyMap<number, MessageSpec> = new Map(
   Object.values(METADATA_RECORDS).map((schema: MessageSpec) => [schema.apiKey ?? -1, schema]),
 );
 
-/** A record as it was read. */
 export interface DecodedMetadataRecord<S extends MessageSpec = MessageSpec> {
   readonly schema: S;
   readonly version: number;
   readonly value: MessageOf<S>;
 }
 
-/** The type of metadata record with this number, or null when there is none. */
+/** Returns the schema for a record type ID, or null if the type is unknown. */
 export function metadataRecordSchema(type: number): MessageSpec | null {
   return BY_TYPE.get(type) ?? null;
 }
 
 /**
- * The value of a record: frame and message in one buffer.
- * @throws ProtocolError when this version of the record cannot carry the value.
+ * Encodes a record value, including its frame header.
+ * @throws ProtocolError if this version cannot represent the value.
  */
 export function encodeMetadataRecord<S extends MessageSpec>(
   schema: S,
@@ -110,9 +110,9 @@ export function encodeMetadataRecord<S extends MessageSpec>(
 }
 
 /**
- * Reads the value of a record in `[start, end)`.
- * @throws ProtocolError for another frame version, a type or version that is not known, a damaged message, or
- * bytes after it.
+ * Decodes the record value in `[start, end)`.
+ * @throws ProtocolError if the frame version, type or version is unknown, the message is malformed, or there
+ * are trailing bytes.
  */
 export function decodeMetadataRecord(
   buffer: Buffer,

@@ -1,8 +1,8 @@
 import { ErrorCode } from '../base/errors.ts';
 
 /**
- * True for an answer of a controller that does not lead. It refuses all parts of a request, so the first one
- * tells.
+ * Whether a response came from a controller that is not the leader. Such a controller rejects every element
+ * of a request, so only the first element of each array is checked.
  */
 export function isMisdirected(answer: unknown): boolean {
   if (typeof answer !== 'object' || answer === null || Buffer.isBuffer(answer)) return false;

@@ -1,8 +1,8 @@
 import type { MessageLayout } from './layout.ts';
 
 /**
- * The places that the errors of one generated function name; generated code refers to them by index, as
- * `W[i]`.
+ * Field paths for the error messages of one generated codec. Generated code refers to them by index, as
+ * `PATHS[i]`.
  */
 export class PathTable {
   readonly texts: string[] = [];
@@ -12,7 +12,7 @@ export class PathTable {
     this.#prefix = `${layout.name} v${layout.version}`;
   }
 
-  /** The expression that stands for `path`. */
+  /** Registers `path` and returns the expression that evaluates to it. */
   of(path: string): string {
     return `W[${this.texts.push(`${this.#prefix} ${path}`) - 1}]`;
   }

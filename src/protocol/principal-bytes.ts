@@ -1,4 +1,4 @@
-/** A client's principal and address as an Envelope carries them (formats §23). */
+/** Encodes a client's principal and address for Envelope requests. */
 import { codecOf } from './codec.ts';
 import { DefaultPrincipalData } from './messages/default-principal-data.ts';
 import { ProtocolError } from './protocol-error.ts';
@@ -7,21 +7,21 @@ const VERSION = 0;
 const IPV4_BYTES = 4;
 const IPV6_BYTES = 16;
 
-/** Type and name of a principal such as `User:anna`. */
+/** Splits a principal such as `User:anna` into type and name. */
 export function principalParts(principal: string): [type: string, name: string] {
   const at = principal.indexOf(':');
   return [principal.slice(0, at), principal.slice(at + 1)];
 }
 
-/** Who a client is, as one node tells another. */
+/** The identity of the client whose request was forwarded. */
 export interface ForwardedPrincipal {
-  /** Such as `User:anna`. */
+  /** For example, `User:anna`. */
   readonly principal: string;
-  /** True if the client logged in with a delegation token. */
+  /** Whether the client authenticated with a delegation token. */
   readonly isTokenAuthenticated: boolean;
 }
 
-/** Bytes of a principal such as `User:anna`. */
+/** Encodes a principal such as `User:anna` as `DefaultPrincipalData` with a version prefix. */
 export function encodePrincipal(principal: string, isTokenAuthenticated = false): Buffer {
   const [type, name] = principalParts(principal);
   const data = { type, name, tokenAuthenticated: isTokenAuthenticated };
@@ -30,7 +30,7 @@ export function encodePrincipal(principal: string, isTokenAuthenticated = false)
   return Buffer.concat([version, codecOf(DefaultPrincipalData, VERSION).encode(data) as Buffer]);
 }
 
-/** The principal in such bytes; null when they are none. */
+/** Returns null if the bytes are not a valid principal. */
 export function decodePrincipal(bytes: Buffer | null): ForwardedPrincipal | null {
   if (bytes === null || bytes.length < 2 || bytes.readInt16BE(0) !== VERSION) return null;
   try {
@@ -42,7 +42,7 @@ export function decodePrincipal(bytes: Buffer | null): ForwardedPrincipal | null
   }
 }
 
-/** The 4 or 16 bytes of an address; those of 0.0.0.0 when the text is none. */
+/** Encodes an IP address as 4 or 16 bytes. Falls back to 0.0.0.0 if `host` is not an IP address. */
 export function encodeAddress(host: string): Buffer {
   const none = Buffer.alloc(IPV4_BYTES);
   if (/^\d{1,3}(\.\d{1,3}){3}$/.test(host)) return Buffer.from(host.split('.').map(Number));
@@ -55,7 +55,7 @@ export function encodeAddress(host: string): Buffer {
   return isWhole ? Buffer.from([...head, ...Array.from({ length: missing }, () => 0), ...tail]) : none;
 }
 
-/** The address in 4 or 16 bytes as text; null for any other length. */
+/** Formats a 4- or 16-byte address. Returns null for any other length. */
 export function decodeAddress(bytes: Buffer): string | null {
   if (bytes.length === IPV4_BYTES) return [...bytes].join('.');
   if (bytes.length !== IPV6_BYTES) return null;
@@ -63,7 +63,7 @@ export function decodeAddress(bytes: Buffer): string | null {
   return new URL(`http://[${groups.join(':')}]`).hostname.slice(1, -1);
 }
 
-/** The bytes of one side of an IPv6 address, whose last group may be an IPv4 address. */
+/** Parses the IPv6 groups on one side of `::` into bytes. The last group may be an IPv4 address. */
 function groupsOf(text: string): number[] {
   if (text === '') return [];
   return text.split(':').flatMap((group) => {

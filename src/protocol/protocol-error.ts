@@ -1,17 +1,17 @@
-/** What is wrong with bytes that were read, or with a value that was to be written. */
+/** Why a message could not be decoded or encoded. */
 export type ProtocolErrorReason =
-  | 'truncated' // the bytes end before the message does
-  | 'length' // a length or count that cannot be, or is over its limit
-  | 'int64' // an int64 that a number cannot hold
-  | 'null' // null where the schema has none
-  | 'varint' // a varint longer than its type
-  | 'tag' // a tagged field whose size does not fit its content, or that may not be written
-  | 'version' // a version the schema does not have, or a value that the version cannot carry
-  | 'value'; // a value that the type cannot hold
+  | 'truncated' // the input ends before the message does
+  | 'length' // a length or count is invalid or exceeds its limit
+  | 'int64' // an int64 is outside the safe integer range
+  | 'null' // a non-nullable field is null
+  | 'varint' // a varint is too long for its type
+  | 'tag' // a tagged field has the wrong size, or its tag is not allowed
+  | 'version' // the version is unsupported or cannot represent the value
+  | 'value'; // a value is out of range for its type
 
 /**
- * Bytes that are not the message they should be, or a value that cannot be written as one. For a request it
- * means that the connection is closed; the message names the field.
+ * Thrown for malformed input and for values that cannot be encoded. The message names the offending field. A
+ * malformed request causes its connection to be closed.
  */
 export class ProtocolError extends Error {
   override readonly name = 'ProtocolError';

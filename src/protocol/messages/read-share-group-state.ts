@@ -1,6 +1,6 @@
 import { int16, int32, int64, int8, message, string, structs, uuid, type MessageOf } from '../schema.ts';
 
-/** ReadShareGroupState: reads the persisted state of a share group's partitions (KIP-932). */
+/** Reads the persisted state of a share group's partitions (KIP-932). */
 export const ReadShareGroupStateRequest = message(
   {
     name: 'ReadShareGroupStateRequest',
@@ -23,7 +23,6 @@ export const ReadShareGroupStateRequest = message(
 );
 export type ReadShareGroupStateRequest = MessageOf<typeof ReadShareGroupStateRequest>;
 
-/** Answer to `ReadShareGroupStateRequest`. */
 export const ReadShareGroupStateResponse = message(
   { name: 'ReadShareGroupStateResponse', kind: 'response', apiKey: 84, versions: '0', flexible: '0+' },
   () => ({

@@ -1,6 +1,6 @@
 import { int16, int32, message, string, uuid, type MessageOf } from '../schema.ts';
 
-/** RemoveRaftVoter: removes a voter from the KRaft quorum (KIP-853). */
+/** Removes a voter from the KRaft quorum (KIP-853). */
 export const RemoveRaftVoterRequest = message(
   {
     name: 'RemoveRaftVoterRequest',
@@ -18,7 +18,6 @@ export const RemoveRaftVoterRequest = message(
 );
 export type RemoveRaftVoterRequest = MessageOf<typeof RemoveRaftVoterRequest>;
 
-/** Answer to `RemoveRaftVoterRequest`. */
 export const RemoveRaftVoterResponse = message(
   { name: 'RemoveRaftVoterResponse', kind: 'response', apiKey: 81, versions: '0', flexible: '0+' },
   () => ({

@@ -1,6 +1,6 @@
 import { bytes, int16, int32, int64, message, type MessageOf } from '../schema.ts';
 
-/** RenewDelegationToken: puts off the expiry of a delegation token. */
+/** Extends the expiry time of a delegation token. */
 export const RenewDelegationTokenRequest = message(
   {
     name: 'RenewDelegationTokenRequest',
@@ -17,7 +17,6 @@ export const RenewDelegationTokenRequest = message(
 );
 export type RenewDelegationTokenRequest = MessageOf<typeof RenewDelegationTokenRequest>;
 
-/** Answer to `RenewDelegationTokenRequest`. */
 export const RenewDelegationTokenResponse = message(
   { name: 'RenewDelegationTokenResponse', kind: 'response', apiKey: 39, versions: '1-2', flexible: '2+' },
   () => ({

@@ -1,6 +1,6 @@
 import { bytes, int16, int64, message, string, type MessageOf } from '../schema.ts';
 
-/** SaslAuthenticate: carries one SASL token. */
+/** Exchanges SASL authentication tokens. */
 export const SaslAuthenticateRequest = message(
   {
     name: 'SaslAuthenticateRequest',
@@ -16,7 +16,6 @@ export const SaslAuthenticateRequest = message(
 );
 export type SaslAuthenticateRequest = MessageOf<typeof SaslAuthenticateRequest>;
 
-/** Answer to `SaslAuthenticateRequest`. */
 export const SaslAuthenticateResponse = message(
   { name: 'SaslAuthenticateResponse', kind: 'response', apiKey: 36, versions: '0-2', flexible: '2+' },
   () => ({

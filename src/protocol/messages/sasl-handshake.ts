@@ -1,6 +1,6 @@
 import { array, int16, message, string, type MessageOf } from '../schema.ts';
 
-/** SaslHandshake: chooses the SASL mechanism of a connection. */
+/** Negotiates the SASL mechanism for a connection. */
 export const SaslHandshakeRequest = message(
   {
     name: 'SaslHandshakeRequest',
@@ -16,7 +16,6 @@ export const SaslHandshakeRequest = message(
 );
 export type SaslHandshakeRequest = MessageOf<typeof SaslHandshakeRequest>;
 
-/** Answer to `SaslHandshakeRequest`. */
 export const SaslHandshakeResponse = message(
   { name: 'SaslHandshakeResponse', kind: 'response', apiKey: 17, versions: '0-1', flexible: 'none' },
   () => ({

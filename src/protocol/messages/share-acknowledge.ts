@@ -12,7 +12,7 @@ import {
   type MessageOf,
 } from '../schema.ts';
 
-/** ShareAcknowledge: acknowledges records that a member of a share group acquired (KIP-932). */
+/** Acknowledges records that a member of a share group acquired (KIP-932). */
 export const ShareAcknowledgeRequest = message(
   {
     name: 'ShareAcknowledgeRequest',
@@ -42,7 +42,6 @@ export const ShareAcknowledgeRequest = message(
 );
 export type ShareAcknowledgeRequest = MessageOf<typeof ShareAcknowledgeRequest>;
 
-/** Answer to `ShareAcknowledgeRequest`. */
 export const ShareAcknowledgeResponse = message(
   { name: 'ShareAcknowledgeResponse', kind: 'response', apiKey: 79, versions: '1-2', flexible: '0+' },
   () => ({

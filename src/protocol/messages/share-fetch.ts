@@ -14,7 +14,7 @@ import {
   type MessageOf,
 } from '../schema.ts';
 
-/** ShareFetch: acquires records for a member of a share group, and acknowledges earlier ones (KIP-932). */
+/** Acquires records for a member of a share group, and acknowledges earlier ones (KIP-932). */
 export const ShareFetchRequest = message(
   {
     name: 'ShareFetchRequest',
@@ -55,7 +55,6 @@ export const ShareFetchRequest = message(
 );
 export type ShareFetchRequest = MessageOf<typeof ShareFetchRequest>;
 
-/** Answer to `ShareFetchRequest`. */
 export const ShareFetchResponse = message(
   { name: 'ShareFetchResponse', kind: 'response', apiKey: 78, versions: '1-2', flexible: '0+' },
   () => ({

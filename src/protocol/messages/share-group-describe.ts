@@ -12,7 +12,7 @@ import {
   type MessageOf,
 } from '../schema.ts';
 
-/** ShareGroupDescribe: describes share groups (KIP-932). */
+/** Describes share groups (KIP-932). */
 export const ShareGroupDescribeRequest = message(
   {
     name: 'ShareGroupDescribeRequest',
@@ -37,7 +37,6 @@ const TopicPartitions = commonStruct('TopicPartitions', '0+', {
 
 const Assignment = commonStruct('Assignment', '0+', { topicPartitions: array('0+', TopicPartitions) });
 
-/** Answer to `ShareGroupDescribeRequest`. */
 export const ShareGroupDescribeResponse = message(
   { name: 'ShareGroupDescribeResponse', kind: 'response', apiKey: 77, versions: '1', flexible: '0+' },
   () => ({

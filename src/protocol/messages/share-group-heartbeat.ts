@@ -10,7 +10,7 @@ import {
   type MessageOf,
 } from '../schema.ts';
 
-/** ShareGroupHeartbeat: joins, leaves and keeps alive a member of a share group (KIP-932). */
+/** Used by a share group member to join, stay in or leave the group (KIP-932). */
 export const ShareGroupHeartbeatRequest = message(
   {
     name: 'ShareGroupHeartbeatRequest',
@@ -35,7 +35,6 @@ const TopicPartitions = commonStruct('TopicPartitions', '0+', {
   partitions: array('0+', 'int32'),
 });
 
-/** Answer to `ShareGroupHeartbeatRequest`. */
 export const ShareGroupHeartbeatResponse = message(
   { name: 'ShareGroupHeartbeatResponse', kind: 'response', apiKey: 76, versions: '1', flexible: '0+' },
   () => ({

@@ -14,7 +14,7 @@ import {
   type MessageOf,
 } from '../schema.ts';
 
-/** StreamsGroupDescribe: describes streams groups (KIP-1071). */
+/** Describes streams groups (KIP-1071). */
 export const StreamsGroupDescribeRequest = message(
   {
     name: 'StreamsGroupDescribeRequest',
@@ -65,7 +65,6 @@ const TopicInfo = commonStruct('TopicInfo', '0+', {
   topicConfigs: array('0+', KeyValue),
 });
 
-/** Answer to `StreamsGroupDescribeRequest`. */
 export const StreamsGroupDescribeResponse = message(
   { name: 'StreamsGroupDescribeResponse', kind: 'response', apiKey: 89, versions: '0', flexible: '0+' },
   () => ({

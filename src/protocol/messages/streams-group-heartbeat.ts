@@ -43,7 +43,7 @@ const TaskIds = commonStruct('TaskIds', '0+', {
   partitions: array('0+', 'int32'),
 });
 
-/** StreamsGroupHeartbeat: joins, leaves and keeps alive a member of a streams group (KIP-1071). */
+/** Used by a streams group member to join, stay in or leave the group (KIP-1071). */
 export const StreamsGroupHeartbeatRequest = message(
   {
     name: 'StreamsGroupHeartbeatRequest',
@@ -105,7 +105,6 @@ const TopicPartition = commonStruct('TopicPartition', '0+', {
   partitions: array('0+', 'int32'),
 });
 
-/** Answer to `StreamsGroupHeartbeatRequest`. */
 export const StreamsGroupHeartbeatResponse = message(
   { name: 'StreamsGroupHeartbeatResponse', kind: 'response', apiKey: 88, versions: '0', flexible: '0+' },
   () => ({

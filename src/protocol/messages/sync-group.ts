@@ -1,6 +1,6 @@
 import { bytes, int16, int32, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** SyncGroup: brings the leader's assignment into a classic group and takes the own part out of it. */
+/** Distributes the leader's assignment to the members of a classic group. */
 export const SyncGroupRequest = message(
   {
     name: 'SyncGroupRequest',
@@ -25,7 +25,6 @@ export const SyncGroupRequest = message(
 );
 export type SyncGroupRequest = MessageOf<typeof SyncGroupRequest>;
 
-/** Answer to `SyncGroupRequest`. */
 export const SyncGroupResponse = message(
   { name: 'SyncGroupResponse', kind: 'response', apiKey: 14, versions: '0-5', flexible: '4+' },
   () => ({

@@ -1,6 +1,6 @@
 import { int16, int32, int64, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** TxnOffsetCommit: stores a group's offsets as part of a transaction. */
+/** Commits a group's offsets as part of a transaction. */
 export const TxnOffsetCommitRequest = message(
   {
     name: 'TxnOffsetCommitRequest',
@@ -31,7 +31,6 @@ export const TxnOffsetCommitRequest = message(
 );
 export type TxnOffsetCommitRequest = MessageOf<typeof TxnOffsetCommitRequest>;
 
-/** Answer to `TxnOffsetCommitRequest`. */
 export const TxnOffsetCommitResponse = message(
   { name: 'TxnOffsetCommitResponse', kind: 'response', apiKey: 28, versions: '0-5', flexible: '3+' },
   () => ({

@@ -1,6 +1,6 @@
 import { int16, int32, message, string, type MessageOf } from '../schema.ts';
 
-/** UnregisterBroker: removes a broker's registration. */
+/** Removes a broker's registration. */
 export const UnregisterBrokerRequest = message(
   {
     name: 'UnregisterBrokerRequest',
@@ -16,7 +16,6 @@ export const UnregisterBrokerRequest = message(
 );
 export type UnregisterBrokerRequest = MessageOf<typeof UnregisterBrokerRequest>;
 
-/** Answer to `UnregisterBrokerRequest`. */
 export const UnregisterBrokerResponse = message(
   { name: 'UnregisterBrokerResponse', kind: 'response', apiKey: 64, versions: '0', flexible: '0+' },
   () => ({

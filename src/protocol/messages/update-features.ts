@@ -1,6 +1,6 @@
 import { bool, int16, int32, int8, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** UpdateFeatures: changes finalized feature levels (KIP-584). */
+/** Changes finalized feature levels (KIP-584). */
 export const UpdateFeaturesRequest = message(
   {
     name: 'UpdateFeaturesRequest',
@@ -23,7 +23,6 @@ export const UpdateFeaturesRequest = message(
 );
 export type UpdateFeaturesRequest = MessageOf<typeof UpdateFeaturesRequest>;
 
-/** Answer to `UpdateFeaturesRequest`. */
 export const UpdateFeaturesResponse = message(
   { name: 'UpdateFeaturesResponse', kind: 'response', apiKey: 57, versions: '0-2', flexible: '0+' },
   () => ({

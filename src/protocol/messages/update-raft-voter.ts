@@ -1,6 +1,6 @@
 import { int16, int32, message, nested, string, structs, uint16, uuid, type MessageOf } from '../schema.ts';
 
-/** UpdateRaftVoter: updates endpoints and versions of a voter (KIP-853). */
+/** Updates a voter's endpoints and supported versions (KIP-853). */
 export const UpdateRaftVoterRequest = message(
   {
     name: 'UpdateRaftVoterRequest',
@@ -28,7 +28,6 @@ export const UpdateRaftVoterRequest = message(
 );
 export type UpdateRaftVoterRequest = MessageOf<typeof UpdateRaftVoterRequest>;
 
-/** Answer to `UpdateRaftVoterRequest`. */
 export const UpdateRaftVoterResponse = message(
   { name: 'UpdateRaftVoterResponse', kind: 'response', apiKey: 82, versions: '0', flexible: '0+' },
   () => ({

@@ -11,7 +11,7 @@ import {
   type MessageOf,
 } from '../schema.ts';
 
-/** Vote: asks a voter of the KRaft quorum for its vote or pre-vote (KIP-595, KIP-996). */
+/** Requests a vote or pre-vote from a KRaft voter (KIP-595, KIP-996). */
 export const VoteRequest = message(
   {
     name: 'VoteRequest',
@@ -41,7 +41,6 @@ export const VoteRequest = message(
 );
 export type VoteRequest = MessageOf<typeof VoteRequest>;
 
-/** Answer to `VoteRequest`. */
 export const VoteResponse = message(
   { name: 'VoteResponse', kind: 'response', apiKey: 52, versions: '0-2', flexible: '0+' },
   () => ({

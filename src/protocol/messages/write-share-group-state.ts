@@ -1,6 +1,6 @@
 import { int16, int32, int64, int8, message, string, structs, uuid, type MessageOf } from '../schema.ts';
 
-/** WriteShareGroupState: writes the persisted state of a share group's partitions (KIP-932). */
+/** Writes the persisted state of a share group's partitions (KIP-932). */
 export const WriteShareGroupStateRequest = message(
   {
     name: 'WriteShareGroupStateRequest',
@@ -32,7 +32,6 @@ export const WriteShareGroupStateRequest = message(
 );
 export type WriteShareGroupStateRequest = MessageOf<typeof WriteShareGroupStateRequest>;
 
-/** Answer to `WriteShareGroupStateRequest`. */
 export const WriteShareGroupStateResponse = message(
   { name: 'WriteShareGroupStateResponse', kind: 'response', apiKey: 85, versions: '0-1', flexible: '0+' },
   () => ({

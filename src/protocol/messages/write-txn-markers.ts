@@ -11,7 +11,7 @@ import {
   type MessageOf,
 } from '../schema.ts';
 
-/** WriteTxnMarkers: writes the markers that end a transaction into the partitions it touched. */
+/** Writes commit or abort markers to the partitions of a transaction. */
 export const WriteTxnMarkersRequest = message(
   {
     name: 'WriteTxnMarkersRequest',
@@ -37,7 +37,6 @@ export const WriteTxnMarkersRequest = message(
 );
 export type WriteTxnMarkersRequest = MessageOf<typeof WriteTxnMarkersRequest>;
 
-/** Answer to `WriteTxnMarkersRequest`. */
 export const WriteTxnMarkersResponse = message(
   { name: 'WriteTxnMarkersResponse', kind: 'response', apiKey: 27, versions: '1-2', flexible: '1+' },
   () => ({

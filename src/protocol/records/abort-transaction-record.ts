@@ -1,6 +1,6 @@
 import { message, string, type MessageOf } from '../schema.ts';
 
-/** The metadata transaction does not count. */
+/** Aborts the current metadata transaction (KIP-868). */
 export const AbortTransactionRecord = message(
   { name: 'AbortTransactionRecord', kind: 'metadata', apiKey: 25, versions: '0', flexible: '0+' },
   () => ({

@@ -1,6 +1,6 @@
 import { int8, message, string, uuid, type MessageOf } from '../schema.ts';
 
-/** An access control entry was added. */
+/** Adds an ACL. */
 export const AccessControlEntryRecord = message(
   { name: 'AccessControlEntryRecord', kind: 'metadata', apiKey: 18, versions: '0', flexible: '0+' },
   () => ({

@@ -1,7 +1,8 @@
 import { message, string, type MessageOf } from '../schema.ts';
 
 /**
- * The records up to EndTransactionRecord or AbortTransactionRecord count together or not at all (KIP-868).
+ * Begins a metadata transaction. The records up to the next EndTransactionRecord or AbortTransactionRecord
+ * are applied or discarded atomically (KIP-868).
  */
 export const BeginTransactionRecord = message(
   { name: 'BeginTransactionRecord', kind: 'metadata', apiKey: 23, versions: '0', flexible: '0+' },

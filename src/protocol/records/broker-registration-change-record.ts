@@ -1,6 +1,6 @@
 import { array, int32, int64, int8, message, type MessageOf } from '../schema.ts';
 
-/** What changed of a broker's registration: fenced, in controlled shutdown, log directories. */
+/** Updates a broker's fencing state, controlled shutdown state or log directories. */
 export const BrokerRegistrationChangeRecord = message(
   { name: 'BrokerRegistrationChangeRecord', kind: 'metadata', apiKey: 17, versions: '0-2', flexible: '0+' },
   () => ({

@@ -1,6 +1,6 @@
 import { message, string, type MessageOf } from '../schema.ts';
 
-/** The eligible leader replicas of one topic, or of all, were dropped. */
+/** Clears the eligible leader replicas of one topic or of all topics. */
 export const ClearElrRecord = message(
   { name: 'ClearElrRecord', kind: 'metadata', apiKey: 28, versions: '0', flexible: '0+' },
   () => ({

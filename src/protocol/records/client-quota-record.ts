@@ -1,6 +1,6 @@
 import { bool, float64, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** A client quota was set or removed. */
+/** Sets or removes a client quota. */
 export const ClientQuotaRecord = message(
   { name: 'ClientQuotaRecord', kind: 'metadata', apiKey: 14, versions: '0', flexible: '0+' },
   () => ({

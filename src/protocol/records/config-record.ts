@@ -1,6 +1,6 @@
 import { int8, message, string, type MessageOf } from '../schema.ts';
 
-/** A config of a resource was set (value) or removed (null). */
+/** Sets a resource's config, or removes it if the value is null. */
 export const ConfigRecord = message(
   { name: 'ConfigRecord', kind: 'metadata', apiKey: 4, versions: '0', flexible: '0+' },
   () => ({

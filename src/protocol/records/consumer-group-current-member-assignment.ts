@@ -1,6 +1,6 @@
 import { array, commonStruct, int32, int8, message, string, uuid, type MessageOf } from '../schema.ts';
 
-/** Key in `__consumer_offsets`, type 8: the current assignment of a member. */
+/** Stores the current assignment of a member. Record type 8 in `__consumer_offsets`. */
 export const ConsumerGroupCurrentMemberAssignmentKey = message(
   {
     name: 'ConsumerGroupCurrentMemberAssignmentKey',
@@ -23,7 +23,6 @@ const TopicPartitions = commonStruct('TopicPartitions', '0+', {
   partitions: array('0+', 'int32'),
 });
 
-/** Value for a `ConsumerGroupCurrentMemberAssignmentKey`. */
 export const ConsumerGroupCurrentMemberAssignmentValue = message(
   {
     name: 'ConsumerGroupCurrentMemberAssignmentValue',

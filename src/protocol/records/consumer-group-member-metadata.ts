@@ -1,6 +1,6 @@
 import { array, bytes, int32, message, nested, string, structs, type MessageOf } from '../schema.ts';
 
-/** Key in `__consumer_offsets`, type 5: a member of a consumer group and its subscription. */
+/** Stores a member of a consumer group and its subscription. Record type 5 in `__consumer_offsets`. */
 export const ConsumerGroupMemberMetadataKey = message(
   {
     name: 'ConsumerGroupMemberMetadataKey',
@@ -16,7 +16,6 @@ export const ConsumerGroupMemberMetadataKey = message(
 );
 export type ConsumerGroupMemberMetadataKey = MessageOf<typeof ConsumerGroupMemberMetadataKey>;
 
-/** Value for a `ConsumerGroupMemberMetadataKey`. */
 export const ConsumerGroupMemberMetadataValue = message(
   {
     name: 'ConsumerGroupMemberMetadataValue',

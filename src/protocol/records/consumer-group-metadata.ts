@@ -1,6 +1,6 @@
 import { int32, message, string, wideInt64, type MessageOf } from '../schema.ts';
 
-/** Key in `__consumer_offsets`, type 3: a consumer group and its epoch. */
+/** Stores a consumer group and its epoch. Record type 3 in `__consumer_offsets`. */
 export const ConsumerGroupMetadataKey = message(
   { name: 'ConsumerGroupMetadataKey', kind: 'coordinator-key', apiKey: 3, versions: '0', flexible: 'none' },
   () => ({
@@ -9,7 +9,6 @@ export const ConsumerGroupMetadataKey = message(
 );
 export type ConsumerGroupMetadataKey = MessageOf<typeof ConsumerGroupMetadataKey>;
 
-/** Value for a `ConsumerGroupMetadataKey`. */
 export const ConsumerGroupMetadataValue = message(
   { name: 'ConsumerGroupMetadataValue', kind: 'coordinator-value', apiKey: 3, versions: '0', flexible: '0+' },
   () => ({

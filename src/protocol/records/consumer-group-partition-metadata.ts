@@ -1,6 +1,6 @@
 import { array, int32, message, string, structs, uuid, type MessageOf } from '../schema.ts';
 
-/** Key in `__consumer_offsets`, type 4: no longer written except as a tombstone. */
+/** Record type 4 in `__consumer_offsets`. Obsolete; only tombstones are written. */
 export const ConsumerGroupPartitionMetadataKey = message(
   {
     name: 'ConsumerGroupPartitionMetadataKey',
@@ -15,7 +15,6 @@ export const ConsumerGroupPartitionMetadataKey = message(
 );
 export type ConsumerGroupPartitionMetadataKey = MessageOf<typeof ConsumerGroupPartitionMetadataKey>;
 
-/** Value for a `ConsumerGroupPartitionMetadataKey`. */
 export const ConsumerGroupPartitionMetadataValue = message(
   {
     name: 'ConsumerGroupPartitionMetadataValue',

@@ -1,6 +1,8 @@
 import { array, int64, message, string, type MessageOf } from '../schema.ts';
 
-/** Key in `__consumer_offsets`, type 16: the topics that a subscribed regular expression resolved to. */
+/**
+ * Stores the topics that a subscribed regular expression resolved to. Record type 16 in `__consumer_offsets`.
+ */
 export const ConsumerGroupRegularExpressionKey = message(
   {
     name: 'ConsumerGroupRegularExpressionKey',
@@ -16,7 +18,6 @@ export const ConsumerGroupRegularExpressionKey = message(
 );
 export type ConsumerGroupRegularExpressionKey = MessageOf<typeof ConsumerGroupRegularExpressionKey>;
 
-/** Value for a `ConsumerGroupRegularExpressionKey`. */
 export const ConsumerGroupRegularExpressionValue = message(
   {
     name: 'ConsumerGroupRegularExpressionValue',

@@ -1,6 +1,6 @@
 import { array, message, string, structs, uuid, type MessageOf } from '../schema.ts';
 
-/** Key in `__consumer_offsets`, type 7: the target assignment of a member. */
+/** Stores the target assignment of a member. Record type 7 in `__consumer_offsets`. */
 export const ConsumerGroupTargetAssignmentMemberKey = message(
   {
     name: 'ConsumerGroupTargetAssignmentMemberKey',
@@ -16,7 +16,6 @@ export const ConsumerGroupTargetAssignmentMemberKey = message(
 );
 export type ConsumerGroupTargetAssignmentMemberKey = MessageOf<typeof ConsumerGroupTargetAssignmentMemberKey>;
 
-/** Value for a `ConsumerGroupTargetAssignmentMemberKey`. */
 export const ConsumerGroupTargetAssignmentMemberValue = message(
   {
     name: 'ConsumerGroupTargetAssignmentMemberValue',

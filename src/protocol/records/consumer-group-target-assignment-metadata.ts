@@ -1,6 +1,6 @@
 import { int32, message, string, type MessageOf } from '../schema.ts';
 
-/** Key in `__consumer_offsets`, type 6: the epoch of a consumer group's target assignment. */
+/** Stores the epoch of a consumer group's target assignment. Record type 6 in `__consumer_offsets`. */
 export const ConsumerGroupTargetAssignmentMetadataKey = message(
   {
     name: 'ConsumerGroupTargetAssignmentMetadataKey',
@@ -17,7 +17,6 @@ export type ConsumerGroupTargetAssignmentMetadataKey = MessageOf<
   typeof ConsumerGroupTargetAssignmentMetadataKey
 >;
 
-/** Value for a `ConsumerGroupTargetAssignmentMetadataKey`. */
 export const ConsumerGroupTargetAssignmentMetadataValue = message(
   {
     name: 'ConsumerGroupTargetAssignmentMetadataValue',

@@ -1,6 +1,6 @@
 import { array, int64, message, string, type MessageOf } from '../schema.ts';
 
-/** A delegation token was created or renewed. */
+/** Creates or renews a delegation token. */
 export const DelegationTokenRecord = message(
   { name: 'DelegationTokenRecord', kind: 'metadata', apiKey: 10, versions: '0', flexible: '0+' },
   () => ({

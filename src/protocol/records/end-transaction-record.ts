@@ -1,6 +1,6 @@
 import { message, type MessageOf } from '../schema.ts';
 
-/** The metadata transaction counts. */
+/** Commits the current metadata transaction (KIP-868). */
 export const EndTransactionRecord = message(
   { name: 'EndTransactionRecord', kind: 'metadata', apiKey: 24, versions: '0', flexible: '0+' },
   () => ({}),

@@ -1,6 +1,6 @@
 import { int32, message, type MessageOf } from '../schema.ts';
 
-/** Value of a transaction's ABORT or COMMIT control record. A version prefix int16 stands before it. */
+/** Value of an ABORT or COMMIT control record, serialized with an int16 version prefix. */
 export const EndTxnMarker = message(
   { name: 'EndTxnMarker', kind: 'data', versions: '0', flexible: 'none' },
   () => ({

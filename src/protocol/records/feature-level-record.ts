@@ -1,6 +1,6 @@
 import { int16, message, string, type MessageOf } from '../schema.ts';
 
-/** A feature's finalized level; 0 removes it. */
+/** Sets a feature's finalized level. Level 0 removes the feature. */
 export const FeatureLevelRecord = message(
   { name: 'FeatureLevelRecord', kind: 'metadata', apiKey: 12, versions: '0', flexible: '0+' },
   () => ({

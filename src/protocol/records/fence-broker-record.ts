@@ -1,6 +1,6 @@
 import { int32, int64, message, type MessageOf } from '../schema.ts';
 
-/** A broker was fenced (older form of BrokerRegistrationChangeRecord). */
+/** Fences a broker. Superseded by BrokerRegistrationChangeRecord. */
 export const FenceBrokerRecord = message(
   { name: 'FenceBrokerRecord', kind: 'metadata', apiKey: 7, versions: '0', flexible: '0+' },
   () => ({

@@ -1,6 +1,6 @@
 import { array, bytes, commonStruct, int32, int64, message, string, type MessageOf } from '../schema.ts';
 
-/** Key in `__consumer_offsets`, type 2: a classic group with its members. */
+/** Stores a classic group with its members. Record type 2 in `__consumer_offsets`. */
 export const GroupMetadataKey = message(
   { name: 'GroupMetadataKey', kind: 'coordinator-key', apiKey: 2, versions: '0', flexible: 'none' },
   () => ({
@@ -20,7 +20,6 @@ const MemberMetadata = commonStruct('MemberMetadata', '0+', {
   assignment: bytes('0+'),
 });
 
-/** Value for a `GroupMetadataKey`. */
 export const GroupMetadataValue = message(
   { name: 'GroupMetadataValue', kind: 'coordinator-value', apiKey: 2, versions: '0-4', flexible: '4+' },
   () => ({

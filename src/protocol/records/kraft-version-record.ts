@@ -1,6 +1,6 @@
 import { int16, message, type MessageOf } from '../schema.ts';
 
-/** Value of the control record KRAFT_VERSION: the finalized `kraft.version`. */
+/** Value of the KRAFT_VERSION control record, which holds the finalized `kraft.version`. */
 export const KRaftVersionRecord = message(
   { name: 'KRaftVersionRecord', kind: 'data', versions: '0', flexible: '0+' },
   () => ({

@@ -5,7 +5,7 @@ const Voter = commonStruct('Voter', '0+', {
   voterDirectoryId: uuid('1+'),
 });
 
-/** Value of the control record LEADER_CHANGE, the first of every epoch. */
+/** Value of the LEADER_CHANGE control record, the first record of every epoch. */
 export const LeaderChangeMessage = message(
   { name: 'LeaderChangeMessage', kind: 'data', versions: '0-1', flexible: '0+' },
   () => ({

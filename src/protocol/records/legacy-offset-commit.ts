@@ -1,6 +1,9 @@
 import { int32, int64, message, string, type MessageOf } from '../schema.ts';
 
-/** Key in `__consumer_offsets`, type 0: an offset committed by a very old broker; read only. */
+/**
+ * Stores a committed offset in the legacy format, which is read but never written. Record type 0 in
+ * `__consumer_offsets`.
+ */
 export const LegacyOffsetCommitKey = message(
   { name: 'LegacyOffsetCommitKey', kind: 'coordinator-key', apiKey: 0, versions: '0', flexible: 'none' },
   () => ({
@@ -11,7 +14,6 @@ export const LegacyOffsetCommitKey = message(
 );
 export type LegacyOffsetCommitKey = MessageOf<typeof LegacyOffsetCommitKey>;
 
-/** Value for a `LegacyOffsetCommitKey`. */
 export const LegacyOffsetCommitValue = message(
   { name: 'LegacyOffsetCommitValue', kind: 'coordinator-value', apiKey: 0, versions: '0', flexible: 'none' },
   () => ({

@@ -1,6 +1,6 @@
 import { message, type MessageOf } from '../schema.ts';
 
-/** Nothing; written at intervals so that the metadata log advances. */
+/** Written periodically to advance the metadata log. Has no other effect. */
 export const NoOpRecord = message(
   { name: 'NoOpRecord', kind: 'metadata', apiKey: 20, versions: '0', flexible: '0+' },
   () => ({}),

@@ -1,6 +1,6 @@
 import { int32, int64, message, string, uuid, wideInt64, type MessageOf } from '../schema.ts';
 
-/** Key in `__consumer_offsets`, type 1: an offset that a group committed. */
+/** Stores a group's committed offset. Record type 1 in `__consumer_offsets`. */
 export const OffsetCommitKey = message(
   { name: 'OffsetCommitKey', kind: 'coordinator-key', apiKey: 1, versions: '0', flexible: 'none' },
   () => ({
@@ -11,7 +11,6 @@ export const OffsetCommitKey = message(
 );
 export type OffsetCommitKey = MessageOf<typeof OffsetCommitKey>;
 
-/** Value for a `OffsetCommitKey`. */
 export const OffsetCommitValue = message(
   { name: 'OffsetCommitValue', kind: 'coordinator-value', apiKey: 1, versions: '0-4', flexible: '4+' },
   () => ({

@@ -1,6 +1,6 @@
 import { array, int32, int8, message, uuid, type MessageOf } from '../schema.ts';
 
-/** What changed of a partition; a field at its default did not change. */
+/** Updates a partition. Fields left at their default are unchanged. */
 export const PartitionChangeRecord = message(
   { name: 'PartitionChangeRecord', kind: 'metadata', apiKey: 5, versions: '0-2', flexible: '0+' },
   () => ({

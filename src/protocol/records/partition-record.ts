@@ -1,6 +1,6 @@
 import { array, int32, int8, message, uuid, type MessageOf } from '../schema.ts';
 
-/** A partition was created; also its whole state in a snapshot. */
+/** Creates a partition. In a snapshot, holds the partition's complete state. */
 export const PartitionRecord = message(
   { name: 'PartitionRecord', kind: 'metadata', apiKey: 3, versions: '0-2', flexible: '0+' },
   () => ({

@@ -1,6 +1,6 @@
 import { int32, int64, message, type MessageOf } from '../schema.ts';
 
-/** A block of producer ids was given to a broker. */
+/** Allocates a block of producer IDs to a broker. */
 export const ProducerIdsRecord = message(
   { name: 'ProducerIdsRecord', kind: 'metadata', apiKey: 15, versions: '0', flexible: '0+' },
   () => ({

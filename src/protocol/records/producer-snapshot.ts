@@ -1,6 +1,6 @@
 import { int16, int32, int64, message, structs, uint32, wideInt64, type MessageOf } from '../schema.ts';
 
-/** The file `{offset}.snapshot`: producers with their last batch. */
+/** Contents of an `{offset}.snapshot` file, which records each producer's last batch. */
 export const ProducerSnapshot = message(
   { name: 'ProducerSnapshot', kind: 'data', versions: '1', flexible: 'none' },
   () => ({

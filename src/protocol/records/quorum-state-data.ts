@@ -1,6 +1,9 @@
 import { int32, int64, message, string, structs, uuid, type MessageOf } from '../schema.ts';
 
-/** The file `quorum-state`, which is JSON with these fields; version 0 without and 1 with dynamic voters. */
+/**
+ * Contents of the `quorum-state` file, stored as JSON. Version 0 is for static quorums and version 1 for
+ * dynamic quorums.
+ */
 export const QuorumStateData = message(
   { name: 'QuorumStateData', kind: 'data', versions: '0-1', flexible: '0+' },
   () => ({

@@ -12,7 +12,7 @@ import {
   type MessageOf,
 } from '../schema.ts';
 
-/** A broker incarnation registered; it begins fenced. */
+/** Registers a broker incarnation, which starts out fenced. */
 export const RegisterBrokerRecord = message(
   { name: 'RegisterBrokerRecord', kind: 'metadata', apiKey: 0, versions: '0-3', flexible: '0+' },
   () => ({

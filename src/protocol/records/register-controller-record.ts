@@ -1,6 +1,6 @@
 import { bool, int16, int32, message, string, structs, uint16, uuid, type MessageOf } from '../schema.ts';
 
-/** A controller incarnation registered. */
+/** Registers a controller incarnation. */
 export const RegisterControllerRecord = message(
   { name: 'RegisterControllerRecord', kind: 'metadata', apiKey: 27, versions: '0', flexible: '0+' },
   () => ({

@@ -13,7 +13,7 @@ import {
   type MessageOf,
 } from '../schema.ts';
 
-/** A segment began to be copied to remote storage. */
+/** Marks the start of copying a segment to remote storage. */
 export const RemoteLogSegmentMetadataRecord = message(
   { name: 'RemoteLogSegmentMetadataRecord', kind: 'metadata', apiKey: 0, versions: '0', flexible: '0+' },
   () => ({

@@ -11,7 +11,7 @@ import {
   type MessageOf,
 } from '../schema.ts';
 
-/** A remote segment within the snapshot file of a partition's remote metadata. */
+/** Describes one segment in a partition's remote log metadata snapshot. */
 export const RemoteLogSegmentMetadataSnapshotRecord = message(
   {
     name: 'RemoteLogSegmentMetadataSnapshotRecord',

@@ -1,6 +1,6 @@
 import { bytes, int32, int64, int8, message, nested, string, uuid, type MessageOf } from '../schema.ts';
 
-/** A remote segment changed its state. */
+/** Updates the state of a remote segment. */
 export const RemoteLogSegmentMetadataUpdateRecord = message(
   {
     name: 'RemoteLogSegmentMetadataUpdateRecord',

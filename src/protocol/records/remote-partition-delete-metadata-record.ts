@@ -1,6 +1,6 @@
 import { int32, int64, int8, message, nested, string, uuid, type MessageOf } from '../schema.ts';
 
-/** A partition's remote segments are being deleted. */
+/** Tracks the deletion of a partition's remote segments. */
 export const RemotePartitionDeleteMetadataRecord = message(
   { name: 'RemotePartitionDeleteMetadataRecord', kind: 'metadata', apiKey: 2, versions: '0', flexible: '0+' },
   () => ({

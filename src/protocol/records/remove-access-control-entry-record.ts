@@ -1,6 +1,6 @@
 import { message, uuid, type MessageOf } from '../schema.ts';
 
-/** An access control entry was deleted. */
+/** Removes an ACL. */
 export const RemoveAccessControlEntryRecord = message(
   { name: 'RemoveAccessControlEntryRecord', kind: 'metadata', apiKey: 19, versions: '0', flexible: '0+' },
   () => ({

@@ -1,6 +1,6 @@
 import { message, string, type MessageOf } from '../schema.ts';
 
-/** A delegation token was deleted. */
+/** Removes a delegation token. */
 export const RemoveDelegationTokenRecord = message(
   { name: 'RemoveDelegationTokenRecord', kind: 'metadata', apiKey: 26, versions: '0', flexible: '0+' },
   () => ({

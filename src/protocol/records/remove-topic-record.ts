@@ -1,6 +1,6 @@
 import { message, uuid, type MessageOf } from '../schema.ts';
 
-/** A topic was deleted with its partitions. */
+/** Deletes a topic and its partitions. */
 export const RemoveTopicRecord = message(
   { name: 'RemoveTopicRecord', kind: 'metadata', apiKey: 9, versions: '0', flexible: '0+' },
   () => ({

@@ -1,6 +1,6 @@
 import { int8, message, string, type MessageOf } from '../schema.ts';
 
-/** A SCRAM credential was deleted. */
+/** Removes a SCRAM credential. */
 export const RemoveUserScramCredentialRecord = message(
   { name: 'RemoveUserScramCredentialRecord', kind: 'metadata', apiKey: 22, versions: '0', flexible: '0+' },
   () => ({

@@ -1,6 +1,6 @@
 import { array, commonStruct, int32, int8, message, string, uuid, type MessageOf } from '../schema.ts';
 
-/** Key in `__consumer_offsets`, type 14: the current assignment of a member. */
+/** Stores the current assignment of a member. Record type 14 in `__consumer_offsets`. */
 export const ShareGroupCurrentMemberAssignmentKey = message(
   {
     name: 'ShareGroupCurrentMemberAssignmentKey',
@@ -21,7 +21,6 @@ const TopicPartitions = commonStruct('TopicPartitions', '0+', {
   partitions: array('0+', 'int32'),
 });
 
-/** Value for a `ShareGroupCurrentMemberAssignmentKey`. */
 export const ShareGroupCurrentMemberAssignmentValue = message(
   {
     name: 'ShareGroupCurrentMemberAssignmentValue',

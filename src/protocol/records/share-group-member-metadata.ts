@@ -1,6 +1,6 @@
 import { array, message, string, type MessageOf } from '../schema.ts';
 
-/** Key in `__consumer_offsets`, type 10: a member of a share group and its subscription. */
+/** Stores a member of a share group and its subscription. Record type 10 in `__consumer_offsets`. */
 export const ShareGroupMemberMetadataKey = message(
   {
     name: 'ShareGroupMemberMetadataKey',
@@ -16,7 +16,6 @@ export const ShareGroupMemberMetadataKey = message(
 );
 export type ShareGroupMemberMetadataKey = MessageOf<typeof ShareGroupMemberMetadataKey>;
 
-/** Value for a `ShareGroupMemberMetadataKey`. */
 export const ShareGroupMemberMetadataValue = message(
   {
     name: 'ShareGroupMemberMetadataValue',

@@ -1,6 +1,6 @@
 import { int32, message, string, wideInt64, type MessageOf } from '../schema.ts';
 
-/** Key in `__consumer_offsets`, type 11: a share group and its epoch. */
+/** Stores a share group and its epoch. Record type 11 in `__consumer_offsets`. */
 export const ShareGroupMetadataKey = message(
   { name: 'ShareGroupMetadataKey', kind: 'coordinator-key', apiKey: 11, versions: '0', flexible: 'none' },
   () => ({
@@ -9,7 +9,6 @@ export const ShareGroupMetadataKey = message(
 );
 export type ShareGroupMetadataKey = MessageOf<typeof ShareGroupMetadataKey>;
 
-/** Value for a `ShareGroupMetadataKey`. */
 export const ShareGroupMetadataValue = message(
   { name: 'ShareGroupMetadataValue', kind: 'coordinator-value', apiKey: 11, versions: '0', flexible: '0+' },
   () => ({

@@ -1,6 +1,6 @@
 import { array, commonStruct, message, string, uuid, type MessageOf } from '../schema.ts';
 
-/** Key in `__consumer_offsets`, type 15: which partitions of a share group have persisted state. */
+/** Stores which partitions of a share group have persisted state. Record type 15 in `__consumer_offsets`. */
 export const ShareGroupStatePartitionMetadataKey = message(
   {
     name: 'ShareGroupStatePartitionMetadataKey',
@@ -26,7 +26,6 @@ const TopicInfo = commonStruct('TopicInfo', '0+', {
   topicName: string('0+'),
 });
 
-/** Value for a `ShareGroupStatePartitionMetadataKey`. */
 export const ShareGroupStatePartitionMetadataValue = message(
   {
     name: 'ShareGroupStatePartitionMetadataValue',
