@@ -99,13 +99,13 @@ export function encodeMetadataRecord<S extends MessageSpec>(
   value: InputOf<S>,
 ): Buffer {
   const type = schema.apiKey;
-  assert(type !== undefined && schema.kind === 'metadata', `${schema.name} is no metadata record`);
+  assert(type !== undefined && schema.kind === 'metadata', `${schema.name} is not a metadata record`);
   const headroomBytes = 1 + unsignedVarintSize(type) + unsignedVarintSize(version);
   const buffer = codecOf(schema, version).encode(value, headroomBytes);
   let position = writeUnsignedVarint(buffer, 0, FRAME_VERSION);
   position = writeUnsignedVarint(buffer, position, type);
   position = writeUnsignedVarint(buffer, position, version);
-  assert(position === headroomBytes, 'the frame does not fit its headroom');
+  assert(position === headroomBytes, 'the frame header does not match the reserved headroom');
   return buffer;
 }
 
@@ -119,22 +119,22 @@ export function decodeMetadataRecord(
   start = 0,
   end: number = buffer.length,
 ): DecodedMetadataRecord {
-  const frameVersion = readLength(buffer, start, end, 'frame version of a metadata record');
+  const frameVersion = readLength(buffer, start, end, 'metadata record frame version');
   if (frameVersion !== FRAME_VERSION) {
     throw new ProtocolError(
       'version',
-      `metadata record with frame version ${frameVersion}, not ${FRAME_VERSION}`,
+      `unsupported metadata record frame version ${frameVersion}, expected ${FRAME_VERSION}`,
     );
   }
-  const type = readLength(buffer, varintEnd(), end, 'type of a metadata record');
-  const version = readLength(buffer, varintEnd(), end, 'version of a metadata record');
+  const type = readLength(buffer, varintEnd(), end, 'metadata record type');
+  const version = readLength(buffer, varintEnd(), end, 'metadata record version');
   const bodyStart = varintEnd();
   const schema = metadataRecordSchema(type);
-  if (schema === null) throw new ProtocolError('version', `no metadata record has type ${type}`);
+  if (schema === null) throw new ProtocolError('version', `unknown metadata record type ${type}`);
   const codec = codecOf(schema, version);
   const value = codec.decode(buffer, bodyStart, end);
   if (codec.lastEnd !== end) {
-    throw new ProtocolError('length', `${schema.name} v${version}: ${end - codec.lastEnd} bytes follow it`);
+    throw new ProtocolError('length', `${schema.name} v${version}: ${end - codec.lastEnd} trailing bytes`);
   }
   return { schema, version, value };
 }
