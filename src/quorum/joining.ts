@@ -15,27 +15,27 @@ import {
 } from './raft-start.ts';
 import { WriteOutage } from './write-outage.ts';
 
-/** What a node joins its quorum with. */
 export interface JoiningOptions {
   readonly options: QuorumOptions;
   readonly log: PartitionLog;
   readonly snapshots: MetadataSnapshots;
-  /** Knows nothing yet; has the newest snapshot afterwards. */
+  /** Must be empty. Holds the latest snapshot after joining. */
   readonly state: MetadataReplayer;
   readonly listener: RaftClientListener;
-  /** True once the node has stopped. */
+  /** Whether the node has been stopped. */
   readonly isOver: () => boolean;
 }
 
-/** A member of the quorum that has not begun to take part, and the snapshot that was loaded. */
+/** A Raft client that has not been started yet, and the snapshot that was loaded, if any. */
 export interface Joined {
   readonly node: RaftClient;
   readonly loaded: MetadataPublication | null;
 }
 
 /**
- * Looks at what the node's files say, and makes a member of the quorum of it; null if it was stopped
- * meanwhile. @throws BrokerError, DiskError
+ * Recovers the election state, snapshot and voter history from disk and creates the Raft client. Returns null
+ * if the node is stopped in the meantime.
+ * @throws BrokerError, DiskError
  */
 export function* joinQuorum(joining: JoiningOptions): Steps<Joined | null> {
   const { options, log, snapshots, state, listener, isOver } = joining;
@@ -70,7 +70,9 @@ export function* joinQuorum(joining: JoiningOptions): Steps<Joined | null> {
   return { node, loaded };
 }
 
-/** What a snapshot of the published metadata has; null while there can be none. */
+/**
+ * Returns the content for a snapshot of the published metadata, or null if a snapshot cannot be taken now.
+ */
 export function snapshotContent(
   published: MetadataPublication | null,
   node: RaftClient | null,

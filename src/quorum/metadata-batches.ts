@@ -4,33 +4,32 @@ import { type MetadataRecord, encodeRecord } from '../metadata/metadata-record.t
 import { BATCH_HEADER_BYTES } from '../records/batch.ts';
 import { buildBatch } from '../records/builder.ts';
 
-/** Largest batch of the metadata log; followers fetch no more at a time. */
+/** Maximum size of a metadata batch, which is also the follower fetch size. */
 export const MAX_METADATA_BATCH_BYTES = 8_388_608;
-/** Most records in a batch, where it may end anywhere. */
+/** Maximum records in a non-atomic batch. */
 export const MAX_RECORDS_A_BATCH = 1000;
-/** Records encoded between two points where the loop may have its turn. */
+/** Number of records to encode before yielding to the event loop. */
 const RECORDS_A_SLICE = 32;
-/** Record overhead, at most, besides key and value. */
+/** Upper bound on the size of a record, excluding its key and value. */
 const RECORD_OVERHEAD_BYTES = 21;
 
-/** One batch and what is in it. */
+/** An encoded batch and the records it contains. */
 export interface MetadataBatch {
-  /** The batch, with its offsets counted from the base offset given. */
+  /** The encoded batch, with its base offset already assigned. */
   readonly buffer: Buffer;
   readonly records: readonly MetadataRecord[];
-  /** Of all of them. */
+  /** Shared by all records in the batch. */
   readonly timestampMs: number;
 }
 
-/** Where batches go. */
 export interface BatchPlace {
   readonly baseOffset: number;
   readonly epoch: number;
-  /** Wall clock. */
+  /** Wall-clock time. */
   readonly timestampMs: number;
 }
 
-/** Collects metadata records for one batch after the other. */
+/** Accumulates metadata records into batches. Reusable after `build`. */
 export class MetadataBatchBuilder {
   readonly #compute: Compute;
   #values: Buffer[] = [];
@@ -45,7 +44,7 @@ export class MetadataBatchBuilder {
     return this.#values.length;
   }
 
-  /** Adds a record; false, and nothing happened, if the batch would become too large. */
+  /** Returns false without adding the record if the batch would exceed the maximum size. */
   add(record: MetadataRecord): boolean {
     const value = encodeRecord(record);
     const addedBytes = value.length + RECORD_OVERHEAD_BYTES;
@@ -55,7 +54,7 @@ export class MetadataBatchBuilder {
     return true;
   }
 
-  /** The batch of what was added, at least one record; begins anew. */
+  /** Builds a batch from the added records and resets the builder. Requires at least one record. */
   build(place: BatchPlace): Buffer {
     const { baseOffset, epoch, timestampMs } = place;
     const records = this.#values.map((value) => ({ key: null, value, timestampMs }));
@@ -66,8 +65,8 @@ export class MetadataBatchBuilder {
 }
 
 /**
- * The records as batches, in order: one if `isAtomic`, else as many as the bounds ask for. Null when they may
- * not be split and are more than a batch holds.
+ * Encodes the records in order, as a single batch if `isAtomic` and otherwise as many as the limits require.
+ * Returns null if an atomic operation or a single record does not fit in a batch.
  */
 export function* buildMetadataBatches(
   records: readonly MetadataRecord[],

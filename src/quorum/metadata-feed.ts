@@ -2,14 +2,19 @@ import { MetadataDelta } from '../metadata/metadata-delta.ts';
 import type { MetadataPublication } from '../metadata/metadata-loader.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 
-/** So many first publications are kept for those who subscribe a little later than the start. */
+/**
+ * The first few publications are retained and replayed to publishers that subscribe shortly after startup.
+ */
 const MAX_KEPT = 8;
 
-/** Gives committed metadata to its subscribers. */
+/** Delivers committed metadata to subscribers. */
 export class MetadataFeed {
   readonly #subscribers: MetadataPublisher[] = [];
   #newest: MetadataPublication | null = null;
-  /** All publications since the empty image, null once they have become too many. */
+  /**
+   * All publications since the empty image, or null once there have been more than
+   * `MAX_RETAINED_PUBLICATIONS`.
+   */
   #kept: MetadataPublication[] | null = [];
 
   /** See `MetadataSource.subscribe`. */
@@ -26,11 +31,12 @@ export class MetadataFeed {
     publisher.onMetadata(delta, image);
   }
 
-  /** Tells all subscribers, in the order of their subscription. */
+  /** Notifies subscribers in subscription order. */
   publish(publication: MetadataPublication): void {
     this.#newest = publication;
     if (this.#kept !== null && this.#kept.push(publication) > MAX_KEPT) this.#kept = null;
-    // Who subscribes meanwhile has been given this publication by that.
+    // Iterate over a copy: a subscriber added by a callback already receives this publication from
+    // `subscribe`.
     const subscribers = this.#subscribers.slice();
     for (const subscriber of subscribers) {
       subscriber.onMetadata(publication.delta, publication.image);

@@ -7,35 +7,33 @@ import { type FollowingState, MetadataReplica } from './metadata-replica.ts';
 import type { MetadataSnapshots } from './metadata-snapshots.ts';
 import type { RaftClient } from './raft-client.ts';
 
-/** What following works on, and whom it tells. */
 export interface FollowingOptions {
   readonly clock: Clock;
   readonly log: PartitionLog;
   readonly snapshots: MetadataSnapshots;
   readonly state: FollowingState;
-  /** End of what is published (exclusive). */
+  /** Exclusive end offset of the published metadata. */
   readonly committedEndOffset: () => number;
   /** Publishes committed metadata. */
   readonly commit: (publication: MetadataPublication) => void;
-  /** All that was committed when this node came to the quorum is published, and a leader is known. */
+  /** Called when a leader is known and everything committed before this node joined has been published. */
   readonly onCaughtUp: () => void;
-  /** A replay is over; there may be more. */
+  /** Called after each replay. More records may have been committed in the meantime. */
   readonly onReplayed: () => void;
   readonly onFailed: (error: unknown) => void;
-  /** True once the node has stopped. */
+  /** Whether the node has been stopped. */
   readonly isOver: () => boolean;
 }
 
-/** Replays and publishes what is committed while another node leads, or none does. */
+/** Replays and publishes committed metadata while this node is not the leader. */
 export class MetadataFollowing {
   readonly #options: FollowingOptions;
-  /** The snapshot loaded at the start, to be published with what follows it. */
+  /** The snapshot loaded at startup. It is published together with the records that follow it. */
   loaded: MetadataPublication | null = null;
-  /** True while the state is being changed in steps. */
+  /** Whether a replay is in progress. */
   isReplaying = false;
   /**
-   * High watermark that the quorum had when this node came to it; -1 until it is known. Nothing older is
-   * published.
+   * The first high watermark learned after joining the quorum, or -1 if unknown. No older image is published.
    */
   #firstHighWatermark = -1;
 
@@ -44,8 +42,8 @@ export class MetadataFollowing {
   }
 
   /**
-   * Looks for what is new. The first publication has all that was committed when this node came to the
-   * quorum: an older image would have its broker remove or lead live replicas.
+   * Replays newly committed records. The first publication includes everything that was committed when this
+   * node joined, because a stale image could make the broker delete live replicas or become their leader.
    */
   follow(node: RaftClient): void {
     const { clock, log, committedEndOffset, isOver, onCaughtUp, onFailed, onReplayed } = this.#options;
@@ -64,14 +62,14 @@ export class MetadataFollowing {
       if (isOver()) return;
       if (error !== null) {
         this.forgetUncommitted();
-        // Unless the leader gave a snapshot in place of the log while that was read.
+        // A read error is expected if a snapshot from the leader replaced the log during the replay.
         if (log.logStartOffset === logStartOffset) return onFailed(error);
       }
       onReplayed();
     });
   }
 
-  /** What is not published may never be committed. */
+  /** Rolls back unpublished records, which may never be committed. */
   forgetUncommitted(): void {
     this.#options.state.rollbackTo(this.#options.committedEndOffset() - 1);
   }
@@ -87,7 +85,8 @@ export class MetadataFollowing {
   }
 
   /**
-   * Where the leader gave a snapshot in place of the log, goes to its state. @throws BrokerError, DiskError
+   * Loads the latest snapshot if a snapshot from the leader has replaced the records still to be replayed.
+   * @throws BrokerError, DiskError
    */
   *catchUpBySnapshot(): Steps<void> {
     const { log, state, commit, committedEndOffset, isOver } = this.#options;
@@ -95,7 +94,7 @@ export class MetadataFollowing {
     this.loaded = null;
     const installed = yield* this.#loadInstalled();
     if (installed === null || isOver()) return;
-    // The first image has what follows the snapshot, too.
+    // The first publication must also include the records after the snapshot.
     if (committedEndOffset() === 0) {
       this.loaded = installed;
       return;
@@ -103,7 +102,10 @@ export class MetadataFollowing {
     commit(installed);
   }
 
-  /** Goes to the state of the newest snapshot. @throws BrokerError, DiskError */
+  /**
+   * Replaces the state with that of the latest snapshot.
+   * @throws BrokerError, DiskError
+   */
   *#loadInstalled(): Steps<MetadataPublication | null> {
     const { log, snapshots, state } = this.#options;
     const loaded = yield* replaySnapshot(log, snapshots, new MetadataReplica());

@@ -19,8 +19,8 @@ import type { RaftClient, RaftClientListener } from './raft-client.ts';
 import { metadataLogConfig, metadataLogFailure, type QuorumOptions } from './raft-start.ts';
 
 /**
- * The metadata log on a broker that is no controller: fetches log and snapshots from the leader, and
- * publishes what is committed. It never votes or leads.
+ * Maintains the metadata log on a broker-only node. It fetches records and snapshots from the leader and
+ * publishes committed metadata, but never votes or becomes leader.
  */
 export class MetadataObserver implements MetadataSource {
   readonly #options: QuorumOptions;
@@ -31,17 +31,17 @@ export class MetadataObserver implements MetadataSource {
   readonly #following: MetadataFollowing;
   readonly #feed = new MetadataFeed();
   readonly #leaveDirectory: () => void;
-  /** Failures to read or write the metadata log. */
+  /** Number of failures to read or write the metadata log. */
   metadataErrors = 0;
-  /** The quorum as this node knows it. */
+  /** This node's view of the quorum. */
   readonly quorum: QuorumAccess;
-  /** Null until the log was looked at. */
+  /** Null until local state has been recovered. */
   #node: RaftClient | null = null;
   #published: MetadataPublication | null = null;
   #isOver = false;
   #isClosed = false;
   #isScheduled = false;
-  /** Told once that the first metadata is there, or why there is none; null afterwards. */
+  /** Called once, when the first image is published or startup fails. Null afterward. */
   #opened: ((error: BrokerError | null) => void) | null = null;
 
   private constructor(options: QuorumOptions, log: PartitionLog) {
@@ -74,9 +74,9 @@ export class MetadataObserver implements MetadataSource {
   }
 
   /**
-   * Opens the metadata log and follows the quorum. `done` is called once, in a later turn: when the first
-   * metadata is there, or with why there is none; nothing stays open then. `created` gets the observer before
-   * that.
+   * Opens the metadata log and starts following the quorum. `onCreated` receives the observer first. `done`
+   * is then called once, asynchronously, when the first image is published or startup fails. On failure, all
+   * resources have been released.
    */
   static open(
     options: QuorumOptions,
@@ -108,17 +108,17 @@ export class MetadataObserver implements MetadataSource {
     this.#feed.subscribe(publisher);
   }
 
-  /** For a stop in good order, before `close`: see `MetadataSnapshots.writeLast`. */
+  /** Call before `close` during a clean shutdown. See `MetadataSnapshots.writeFinalSnapshot`. */
   writeLastSnapshot(done: () => void): void {
     this.#snapshots.writeLast(done);
   }
 
-  /** Asserts what must hold between two events. */
+  /** Asserts the invariants that hold between events. */
   checkInvariants(): void {
     if (!this.#isOver) this.#node?.machine.checkInvariants();
   }
 
-  /** Leaves the quorum and closes the log; what is written is flushed. */
+  /** Leaves the quorum, then flushes and closes the log. */
   close(done: () => void): void {
     assert(!this.#isClosed, 'an observer is closed once');
     this.#isClosed = true;
@@ -163,7 +163,7 @@ export class MetadataObserver implements MetadataSource {
     };
   }
 
-  /** Follows in a later turn: nobody is told of anything within a call of his own. */
+  /** Defers `#follow`, so that subscribers are never called reentrantly. */
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
@@ -185,7 +185,7 @@ export class MetadataObserver implements MetadataSource {
     this.#snapshots.committed();
   }
 
-  /** A start that cannot write is none. */
+  /** Fails startup if it is still in progress. */
   #cannotWrite(why: string): void {
     const { path } = this.#options.directory;
     this.#reportOpened(
@@ -193,11 +193,11 @@ export class MetadataObserver implements MetadataSource {
     );
   }
 
-  /** The log cannot be opened or replayed. */
+  /** Handles a failure to open or replay the log. */
   #failed(error: unknown): void {
     this.metadataErrors++;
     if (error instanceof DiskError) {
-      // A full disk or table of open files may have room again.
+      // A full disk or file descriptor exhaustion may be temporary, so the directory stays online.
       if (isShortage(error)) return this.#cannotWrite(error.message);
       return this.#options.directory.fail(error);
     }

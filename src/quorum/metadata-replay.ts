@@ -12,32 +12,30 @@ import { BATCH_HEADER_BYTES, BatchView } from '../records/batch.ts';
 import { decodeControlRecord } from '../records/control-records.ts';
 import { readRecords, RecordFormatError, recordsOf } from '../records/reader.ts';
 
-/** Bytes read at a time. */
 const READ_BYTES = 256 * 1024;
-/** Records replayed between two points where the loop may have its turn. */
+/** Number of records to replay before yielding to the event loop. */
 const RECORDS_A_STEP = 64;
 
-/**
- * What the log is replayed into: a controller. Its state can be rolled back to the end of an earlier batch.
- */
+/** A state machine that the metadata log is replayed into. It can roll back to an earlier batch boundary. */
 export interface MetadataReplayer {
   /** Offset of the next record to replay. */
   readonly nextOffset: number;
   replay(record: MetadataRecord, offset: number): void;
-  /** Forgets all records after `offset`. */
+  /** Discards all records after `offset`. */
   rollbackTo(offset: number): void;
   /**
-   * Ends the batches replayed since the last call; returns what is to be published when they are committed.
+   * Completes the batches replayed since the last call and returns the update to publish once they are
+   * committed.
    */
   completeBatches(provenance: MetadataProvenance): Steps<MetadataPublication>;
 }
 
 /**
- * Brings a controller that knows nothing to where the newest snapshot is. Returns what is to be published
- * with what follows; null if there is no snapshot and the log has everything. On an error the controller must
- * be rolled back.
- * @param isStart see `MetadataSnapshots.load`
- * @throws BrokerError, DiskError as `MetadataSnapshots.load`
+ * Loads the latest snapshot into an empty `target`. Returns the update to publish together with the following
+ * records, or null if there is no snapshot and the log is complete. On error, the caller must roll `target`
+ * back.
+ * @param isStartup see `MetadataSnapshots.load`
+ * @throws BrokerError, DiskError as for `MetadataSnapshots.load`
  */
 export function* replaySnapshot(
   log: PartitionLog,
@@ -62,10 +60,7 @@ export function* replaySnapshot(
   });
 }
 
-/**
- * What a snapshot and the log after it gave, as one step from nothing: subscribers begin with all that there
- * is.
- */
+/** Merges a loaded snapshot and the records replayed after it into a single delta from the empty image. */
 export function* joinPublications(
   loaded: MetadataPublication | null,
   replayed: MetadataPublication | null,
@@ -77,10 +72,10 @@ export function* joinPublications(
 }
 
 /**
- * Replays the log from where the controller is up to `endOffset`, the end of a batch, or the log's present
- * end, in steps. Returns what is to be published when that is committed; null when there was nothing. On an
- * error the controller must be rolled back. `replayed` is told the size of each batch.
- * @throws BrokerError when the log cannot be read or holds what this version cannot apply
+ * Replays the log from `target.nextOffset` up to `endOffset`, which must be a batch boundary. Returns the
+ * update to publish once it is committed, or null if there was nothing to replay. On error, the caller must
+ * roll `target` back.
+ * @throws BrokerError if the log cannot be read or contains records that this version cannot apply
  */
 export function* replayLog(
   log: PartitionLog,
@@ -128,7 +123,7 @@ function* replayBatch(log: PartitionLog, target: MetadataReplayer, buffer: Buffe
   }
 }
 
-/** Whole batches from the one that holds `offset` on, and perhaps a part of one more. */
+/** Reads batches starting with the one that contains `offset`. The last batch may be incomplete. */
 function readChunk(log: PartitionLog, offset: number, endOffset: number): Buffer {
   const { errorCode, range, lengthBytes } = log.read(offset, {
     maxBytes: READ_BYTES,
@@ -148,8 +143,8 @@ function readChunk(log: PartitionLog, offset: number, endOffset: number): Buffer
 }
 
 /**
- * Control batches change no metadata; the Raft machine has read them. A kraft.version to come means a quorum
- * we cannot be a part of.
+ * Control batches are handled by the Raft machine and do not change metadata. Only checks that the
+ * kraft.version is supported, since this node cannot participate in a quorum with a newer one.
  */
 function checkControlBatch(log: PartitionLog, buffer: Buffer, at: number): void {
   for (const { key, value, offset } of wellFormed(log, () => readRecords(buffer, at))) {
@@ -167,7 +162,7 @@ function unknownVersion(log: PartitionLog, kraftVersion: number, offset: number)
   );
 }
 
-/** What `read` returns. @throws BrokerError where the bytes are not what they should be */
+/** Calls `read`, converting record format errors to `METADATA_CORRUPT`. */
 function wellFormed<T>(log: PartitionLog, read: () => T): T {
   try {
     return read();

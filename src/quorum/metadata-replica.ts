@@ -5,46 +5,45 @@ import { type LoaderState, MetadataLoader, type MetadataPublication } from '../m
 import type { MetadataRecord } from '../metadata/metadata-record.ts';
 import type { MetadataReplayer } from './metadata-replay.ts';
 
-/** What the log is replayed into on a node that follows: it may also go to the state of a snapshot. */
+/** The replay target of a follower, which must also be able to jump to a snapshot. */
 export interface FollowingState extends MetadataReplayer {
-  /** Goes to `image`, which is above all that was released; what was not is forgotten. */
+  /**
+   * Replaces the state with `image`, which must be newer than the last released state. Discards unreleased
+   * changes.
+   */
   loadSnapshot(image: MetadataImage): Steps<MetadataPublication>;
 }
 
-/** The metadata of a node that never decides anything: the image, and nothing to find things in it by. */
+/** The metadata state of an observer: only the image, without the indexes that a controller needs. */
 export class MetadataReplica implements FollowingState {
   readonly #loader = new MetadataLoader();
-  /** As of the last `release`; nothing goes back further. */
+  /** The state at the last `release`, which is the only rollback target. */
   #released: LoaderState = this.#loader.state;
 
-  /** See `MetadataReplayer`. */
   get nextOffset(): number {
     return this.#loader.image.provenance.offset + 1;
   }
 
-  /** See `MetadataReplayer`. */
   replay(record: MetadataRecord, offset: number): void {
     this.#loader.replay(record, offset);
   }
 
-  /** See `MetadataReplayer`. */
   *completeBatches(provenance: MetadataProvenance): Steps<MetadataPublication> {
     return yield* this.#loader.completeInSteps(provenance);
   }
 
-  /** See `FollowingState`. */
   *loadSnapshot(image: MetadataImage): Steps<MetadataPublication> {
     this.#loader.restore(this.#released);
     yield* this.#loader.goTo(image);
     return yield* this.completeBatches(image.provenance);
   }
 
-  /** All that was completed is published, and stays. */
+  /** Marks all completed batches as published. They can no longer be rolled back. */
   release(): void {
     this.#released = this.#loader.state;
   }
 
-  /** See `MetadataReplayer`: only to what was released last. */
+  /** Only supports rolling back to the last released state. */
   rollbackTo(offset: number): void {
     assert(offset === this.#released.image.provenance.offset, 'a replica goes back to what is published');
     this.#loader.restore(this.#released);

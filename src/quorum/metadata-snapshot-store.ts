@@ -4,14 +4,14 @@ import { type Disk, type DiskCallback, DiskError, type DiskFile } from '../io/di
 import { DELETED_SUFFIX } from '../log/file-names.ts';
 
 /**
- * The files of the metadata log's snapshots (formats §16), which lie beside its segments:
+ * Snapshot files of the metadata log. They are stored in the same directory as its segments:
  *
- *     {end offset, 20 digits}-{epoch, 10 digits}.checkpoint              whole
- *     {end offset}-{epoch}-{random}.checkpoint.part                      being written
- *     {end offset}-{epoch}.checkpoint.deleted                            on its way out
+ *     {end offset, 20 digits}-{epoch, 10 digits}.checkpoint    complete
+ *     {end offset}-{epoch}-{random}.checkpoint.part            being written
+ *     {end offset}-{epoch}.checkpoint.deleted                  pending deletion
  */
 
-/** Names a snapshot: the state before `endOffset` (exclusive), whose last record is of `epoch`. */
+/** Identifies a snapshot by its exclusive end offset and the epoch of its last record. */
 export interface SnapshotId {
   readonly endOffset: number;
   readonly epoch: number;
@@ -23,12 +23,11 @@ const OFFSET_DIGITS = 20;
 const EPOCH_DIGITS = 10;
 const NAME = /^(\d{20})-(\d{10})\.checkpoint$/;
 
-/** File name of a snapshot. */
 export function snapshotFileName(id: SnapshotId): string {
   return `${stem(id)}${SUFFIX}`;
 }
 
-/** The snapshot with this file name; null if it is no snapshot's. */
+/** Returns null if `name` is not a snapshot file name. */
 export function parseSnapshotFileName(name: string): SnapshotId | null {
   const match = NAME.exec(name);
   if (match === null) return null;
@@ -41,38 +40,36 @@ export function compareSnapshotIds(a: SnapshotId, b: SnapshotId): number {
   return a.endOffset - b.endOffset || a.epoch - b.epoch;
 }
 
-/** A snapshot that is being written. Nothing of it counts before it is frozen. */
+/** Writes a new snapshot, which is not visible in the store until it is frozen. */
 export interface SnapshotWriter {
   readonly id: SnapshotId;
-  /** Bytes appended so far, also those in flight. */
+  /** Bytes appended so far, including writes in flight. */
   readonly sizeBytes: number;
-  /**
-   * Writes `bytes` at the end; they belong to the writer until `done`. After an error only `abort` may
-   * follow.
-   */
+  /** The writer owns `bytes` until `done` is called. After an error, only `abort` may be called. */
   append(bytes: Buffer, done: DiskCallback): void;
   /**
-   * Makes the file durable and gives it its name; from then on it is one of the store's. If that fails it is
-   * removed. No append may be in flight.
+   * Flushes and renames the file and adds it to the store, or deletes it on failure. No append may be in
+   * flight.
    */
   freeze(done: DiskCallback): void;
-  /** Closes and removes the file; nothing may be in flight. */
+  /** Closes and deletes the file. No operation may be in flight. */
   abort(): void;
 }
 
-/** A snapshot open for reading; stays readable after it was removed from the store. */
+/** An open snapshot. It remains readable after the snapshot is removed from the store. */
 export interface SnapshotReader {
   readonly id: SnapshotId;
   readonly sizeBytes: number;
   /**
-   * Reads up to `lengthBytes` from `position` into the start of `target`; returns how many, 0 at the end.
+   * Reads up to `lengthBytes` at `position` into `target`. Returns the number of bytes read, or 0 at end of
+   * file.
    * @throws DiskError
    */
   read(position: number, target: Buffer, lengthBytes: number): number;
   close(): void;
 }
 
-/** The snapshots of one metadata log: which there are, reading, writing and removing them. */
+/** Lists, reads, writes and deletes the snapshot files of a metadata log. */
 export class MetadataSnapshotStore {
   readonly #disk: Disk;
   readonly #directory: string;
@@ -87,7 +84,7 @@ export class MetadataSnapshotStore {
   }
 
   /**
-   * Finds the snapshots in the log's directory and removes what was never finished, or was being deleted.
+   * Scans the log directory for snapshots, and removes files left by interrupted writes and deletions.
    * @throws DiskError
    */
   static open(disk: Disk, directory: string, random: Random): MetadataSnapshotStore {
@@ -102,34 +99,33 @@ export class MetadataSnapshotStore {
     return new MetadataSnapshotStore(disk, directory, random, ids.sort(compareSnapshotIds));
   }
 
-  /** All whole snapshots, oldest first; that of a formatted directory (0-0) among them. */
+  /**
+   * All complete snapshots, oldest first, including the bootstrap snapshot (0-0) of a formatted directory.
+   */
   get ids(): readonly SnapshotId[] {
     return this.#ids;
   }
 
-  /** The newest, or null. */
   get latest(): SnapshotId | null {
     return this.#ids.at(-1) ?? null;
   }
 
-  /** True if there is such a snapshot. */
   has(id: SnapshotId): boolean {
     return this.#ids.some((one) => compareSnapshotIds(one, id) === 0);
   }
 
-  /** Path of a snapshot's file, for messages. */
   pathOf(id: SnapshotId): string {
     return `${this.#directory}/${snapshotFileName(id)}`;
   }
 
-  /** Size of a snapshot's file. @throws DiskError */
+  /** @throws DiskError */
   sizeOf(id: SnapshotId): number {
     const reader = this.openReader(id);
     reader.close();
     return reader.sizeBytes;
   }
 
-  /** Opens a snapshot. @throws DiskError */
+  /** @throws DiskError */
   openReader(id: SnapshotId): SnapshotReader {
     const file = this.#disk.open(this.pathOf(id), 'read');
     return {
@@ -140,7 +136,7 @@ export class MetadataSnapshotStore {
     };
   }
 
-  /** Begins a snapshot. @throws DiskError */
+  /** @throws DiskError */
   createWriter(id: SnapshotId): SnapshotWriter {
     const unique = this.#random.bytes(8).toString('hex');
     const path = `${this.#directory}/${stem(id)}-${unique}${PART_SUFFIX}`;
@@ -163,7 +159,8 @@ export class MetadataSnapshotStore {
   }
 
   /**
-   * Takes a snapshot out of use and gives its file the name of one that is deleted; returns what unlinks it.
+   * Removes a snapshot from the store and adds the `.deleted` suffix to its file. Returns a function that
+   * unlinks the file.
    * @throws DiskError
    */
   retire(id: SnapshotId): () => void {
@@ -203,7 +200,10 @@ class PartFile implements SnapshotWriter {
   }
 }
 
-/** Does what a disk may refuse. @returns its error; what is left over then is found at the next start */
+/**
+ * Runs a disk operation and returns its error instead of throwing. Leftover files are removed at the next
+ * startup.
+ */
 function attempt(act: () => void): DiskError | null {
   try {
     act();

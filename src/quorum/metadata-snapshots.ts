@@ -23,21 +23,20 @@ import {
   type SnapshotPreamble,
 } from './snapshot-format.ts';
 
-/** When snapshots are written and how long they are kept. */
+/** Snapshot generation and retention settings. */
 export interface SnapshotLimits {
   /** `metadata.log.max.record.bytes.between.snapshots`. */
   readonly maxBytesBetween: number;
-  /** `metadata.log.max.snapshot.interval.ms`; 0 for never. */
+  /** `metadata.log.max.snapshot.interval.ms`; 0 disables time-based snapshots. */
   readonly maxIntervalMs: number;
-  /** `metadata.max.retention.bytes`, of log and snapshots together; negative for no bound. */
+  /** `metadata.max.retention.bytes`, covering both the log and the snapshots; negative for unlimited. */
   readonly retentionBytes: number;
-  /** `metadata.max.retention.ms`; negative for ever. */
+  /** `metadata.max.retention.ms`; negative for unlimited. */
   readonly retentionMs: number;
   /** `internal.metadata.delete.delay.millis`. */
   readonly deleteDelayMs: number;
 }
 
-/** The limits that a node's configuration sets. */
 export function snapshotLimits(config: BrokerConfig): SnapshotLimits {
   return {
     maxBytesBetween: config.get('metadata.log.max.record.bytes.between.snapshots'),
@@ -48,46 +47,47 @@ export function snapshotLimits(config: BrokerConfig): SnapshotLimits {
   };
 }
 
-/** A snapshot that was read. */
 export interface LoadedSnapshot {
   readonly id: SnapshotId;
   readonly preamble: SnapshotPreamble;
 }
 
-/** Who takes the records of a snapshot. */
+/** Receives the records of a snapshot as it is loaded. */
 export interface SnapshotTarget {
-  /** Takes one record, in order; `offset` is its place in the file. */
+  /** Called for each record in order. `offset` is the record's offset within the snapshot file. */
   take(record: MetadataRecord, offset: number): void;
-  /** Forgets what was taken: the snapshot turned out to be damaged, and another is tried. */
+  /**
+   * Discards the records received so far. Called when a snapshot is corrupt, before an older one is tried.
+   */
   reset(): void;
 }
 
-/** What a snapshot that is due is made of; asked for when it is begun. */
+/** The state to write to a snapshot, captured when the write starts. */
 export interface SnapshotContent {
-  /** A committed image, of an offset at which no metadata transaction is open. */
+  /** A committed image at an offset where no metadata transaction is open. */
   readonly image: MetadataImage;
   readonly kraftVersion: number;
   readonly voters: SnapshotPreamble['voters'];
 }
 
-/** How often old snapshots are looked for, and a snapshot that failed is tried again. */
+/** Interval between retention checks, and the delay before a failed snapshot is retried. */
 const CLEAN_INTERVAL_MS = 60_000;
 
 /**
- * A stop writes a snapshot if the next start has so many records less to replay by it: fewer are replayed
- * sooner than a snapshot is flushed.
+ * A shutdown snapshot must save the next startup at least this many records. Replaying fewer is faster than
+ * flushing a snapshot.
  */
 const LAST_SPARED_RECORDS = 500;
-/** Longest time for which a stop writes a snapshot before it gives that up. */
+/** A shutdown snapshot is abandoned if it takes longer than this. */
 const LAST_MOST_MS = 1000;
 
-/** Told how many records a snapshot has so far; false gives it up. */
+/** Called with the number of records written so far. Returns false to abort the snapshot. */
 type GoesOn = (records: number) => boolean;
 
 /**
- * The snapshots of a metadata log: loads the newest at the start, writes one when enough is new, and deletes
- * the oldest together with the part of the log that it stands for. A snapshot is made of an immutable image,
- * in steps, while everything goes on.
+ * Manages the snapshots of a metadata log. Loads the latest one at startup, writes a new one when enough
+ * records have accumulated, and deletes old ones along with the log prefix they cover. Snapshots are written
+ * incrementally from an immutable image, so they do not block other work.
  */
 export class MetadataSnapshots {
   readonly store: MetadataSnapshotStore;
@@ -109,10 +109,10 @@ export class MetadataSnapshots {
   #closed = false;
 
   /**
-   * @param content what a snapshot is made of now; null if none can be made at the moment. It may be of no
-   * newer offset than the last one.
-   * @param onChanged told when a snapshot was written, or old ones and the log before them were dropped
-   * @throws DiskError when the directory cannot be read
+   * @param content returns the state to snapshot, or null if none is available; it may be no newer than the
+   * latest snapshot
+   * @param onChanged called after a snapshot is written, or old snapshots and their log prefix are deleted
+   * @throws DiskError if the directory cannot be read
    */
   constructor(options: {
     readonly environment: LogEnvironment;
@@ -134,13 +134,15 @@ export class MetadataSnapshots {
   }
 
   /**
-   * Reads the newest snapshot that is whole and that the log goes on from. One that is damaged is removed,
-   * with a warning, if an older one or the log itself has all of it; null if there is none and the log begins
-   * at 0. A snapshot that the log does not reach stands for it at the start, and the log begins anew after
-   * it; later it is one that was fetched and that the quorum has yet to take, and is passed by.
-   * @param isStart whether the quorum has yet to begin
-   * @throws BrokerError `METADATA_CORRUPT` and others of `readSnapshot`, `METADATA_UNREADABLE` when the
-   * beginning is nowhere; DiskError
+   * Loads the latest valid snapshot that the log continues from. Returns null if there is none and the log
+   * starts at offset 0. A corrupt snapshot is deleted with a warning if an older snapshot or the log can
+   * replace it.
+   *
+   * If a snapshot is ahead of the log at startup, the log is reset to start after it. After startup such a
+   * snapshot is skipped, because it has been fetched but not yet installed by the Raft client.
+   * @param isStartup whether the Raft client has yet to be started
+   * @throws BrokerError as for `readSnapshot`, or `METADATA_UNREADABLE` if no snapshot covers the log prefix
+   * @throws DiskError
    */
   *load(target: SnapshotTarget, isStart: boolean): Steps<LoadedSnapshot | null> {
     const start = this.#log.logStartOffset;
@@ -180,8 +182,8 @@ export class MetadataSnapshots {
   }
 
   /**
-   * Snapshots that cannot be read, and that nothing needs: a follower must not be given one either. @throws
-   * DiskError
+   * Deletes corrupt snapshots that are no longer needed, so that they are never served to a follower.
+   * @throws DiskError
    */
   #drop(damaged: readonly SnapshotId[]): void {
     for (const id of damaged) this.#unlinkLater(this.store.retire(id));
@@ -212,8 +214,7 @@ export class MetadataSnapshots {
   }
 
   /**
-   * False when the log was lost, or the node stopped between fetching the snapshot and replacing the log by
-   * it.
+   * False if the log was lost, or if the node stopped after fetching the snapshot but before installing it.
    */
   #isReached(id: SnapshotId): boolean {
     const { logStartOffset, logEndOffset } = this.#log;
@@ -231,12 +232,12 @@ export class MetadataSnapshots {
     if (error !== null) throw error;
   }
 
-  /** So many bytes of records were appended, or replayed after the newest snapshot. */
+  /** Accounts for record bytes appended or replayed since the latest snapshot. */
   addBytes(bytes: number): void {
     this.#newBytes += bytes;
   }
 
-  /** Something was committed: begins a snapshot if one is due. */
+  /** Called after each commit. Starts a snapshot if one is due. */
   committed(): void {
     if (this.#closed || this.#newBytes === 0) return;
     const { maxBytesBetween, maxIntervalMs } = this.#limits;
@@ -247,7 +248,7 @@ export class MetadataSnapshots {
     else if (maxIntervalMs > 0) this.#armTimer(this.#lastMs + maxIntervalMs);
   }
 
-  /** Stops; a snapshot that is being written is given up. */
+  /** Cancels all timers and aborts any snapshot being written. */
   close(): void {
     this.#closed = true;
     const { clock } = this.#environment;
@@ -257,7 +258,7 @@ export class MetadataSnapshots {
     this.#unlinks.clear();
   }
 
-  /** Looks again at `atMs`, or before. */
+  /** Schedules the next check for no later than `atMs`. */
   #armTimer(atMs: number): void {
     const { clock } = this.#environment;
     if (this.#timer !== null && this.#timer.atMs <= atMs) return;
@@ -270,9 +271,9 @@ export class MetadataSnapshots {
   }
 
   /**
-   * For a stop in good order, before `close`: writes a snapshot if clearly more records came since the last
-   * one than it holds, so that the next start has less to replay. `done` is called once, when it is there or
-   * was given up: with too many records, or after too much time, it would cost more than it saves.
+   * Call before `close` during a clean shutdown. Writes a snapshot to speed up the next startup, provided
+   * that it would hold significantly fewer records than the log since the last snapshot. The write is
+   * abandoned if it grows too large or takes too long. `done` is called once in every case.
    */
   writeLast(done: () => void): void {
     const { clock } = this.#environment;
@@ -360,7 +361,7 @@ export class MetadataSnapshots {
     });
   }
 
-  // Deletion.
+  // Retention.
 
   #armCleaning(): void {
     const { clock } = this.#environment;
@@ -371,14 +372,14 @@ export class MetadataSnapshots {
   }
 
   /**
-   * Deletes the oldest snapshots, and the log up to the one that is then the oldest, while there is more than
-   * is to be kept. The newest stays.
+   * Deletes the oldest snapshots while retention limits are exceeded, advancing the log start offset to the
+   * oldest remaining snapshot. The latest snapshot is always kept.
    */
   #clean(): void {
     if (this.#closed || this.#log.offline) return;
     try {
       for (;;) {
-        // One that is further was fetched, and the log is not replaced by it yet.
+        // A snapshot beyond the high watermark has been fetched but not yet installed.
         const [oldest, next] = this.store.ids.filter(({ endOffset }) => endOffset <= this.#log.highWatermark);
         if (oldest === undefined || next === undefined || !this.#isPastRetention(oldest)) return;
         this.#unlinkLater(this.store.retire(oldest));
@@ -405,8 +406,9 @@ export class MetadataSnapshots {
   }
 
   /**
-   * Timestamp of the last record in a snapshot; of one that cannot be read the age is not known, and it
-   * counts as new. @throws DiskError
+   * Returns the timestamp of the snapshot's last record, or infinity if it is unreadable, so that it never
+   * expires by age.
+   * @throws DiskError
    */
   #timestampOf(id: SnapshotId): number {
     const name = snapshotFileName(id);

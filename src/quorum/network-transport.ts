@@ -18,7 +18,7 @@ import type { RaftApis, RequestToSend } from '../raft/raft-api.ts';
 import type { PeerWatch } from './peer-watch.ts';
 import type { PeerAnswer, PeerRequest, RaftReply, RaftTransport } from './raft-transport.ts';
 
-/** What members of a quorum ask each other. */
+/** The APIs that quorum members send to each other. */
 const CALLS: Readonly<Record<RequestToSend['apiKey'], Call<object, object>>> = {
   [ApiKey.FETCH]: FETCH,
   [ApiKey.API_VERSIONS]: API_VERSIONS,
@@ -32,19 +32,19 @@ const CALLS: Readonly<Record<RequestToSend['apiKey'], Call<object, object>>> = {
 };
 
 /**
- * A link gives a request up before the Raft machine does, in this part of its time: the next request then
- * finds a connection that is not blocked by the one before.
+ * The connection times out at this fraction of the Raft request timeout, so that the Raft machine's retry is
+ * not queued behind the stalled request.
  */
 const LINK_TIMEOUT_SHARE = 0.9;
 
-/** Responses that an operator has to resolve. */
+/** Errors that require operator action. */
 const REJECTIONS: Readonly<Partial<Record<number, string>>> = {
   [ErrorCode.CLUSTER_AUTHORIZATION_FAILED]:
     "returns CLUSTER_AUTHORIZATION_FAILED: this node's principal must be in super.users there, or for a broker have ClusterAction",
   [ErrorCode.INCONSISTENT_CLUSTER_ID]: 'returns INCONSISTENT_CLUSTER_ID: it belongs to another cluster',
 };
 
-/** The members of a quorum over the network: requests leave here, those of others come in by `receive`. */
+/** Sends Raft requests over the network. Inbound requests are passed in through `receive`. */
 export class NetworkTransport implements RaftTransport {
   readonly #links: PeerLinks;
   readonly #timeoutMs: number;
@@ -58,7 +58,6 @@ export class NetworkTransport implements RaftTransport {
     this.#timeoutMs = Math.max(1, Math.floor(requestTimeoutMs * LINK_TIMEOUT_SHARE));
   }
 
-  /** See `RaftTransport`. */
   send({ apiKey, body, destination, minVersion }: RequestToSend, done: (reply: RaftReply) => void): void {
     const known = CALLS[apiKey];
     const call = { ...known, minVersion: Math.max(known.minVersion, minVersion) };
@@ -77,17 +76,15 @@ export class NetworkTransport implements RaftTransport {
     });
   }
 
-  /** See `RaftTransport`. */
   serve(handle: (request: PeerRequest, done: PeerAnswer) => void): void {
     this.#handle = handle;
   }
 
-  /** See `RaftTransport`. */
   isFailing(host: string, port: number): boolean {
     return this.#watch.isFailing(`${host}:${port}`);
   }
 
-  /** Has this node answer another member. @returns false while it takes no part in the quorum yet */
+  /** Dispatches a request from another member. Returns false if this node has not joined the quorum yet. */
   receive(request: PeerRequest, done: PeerAnswer): boolean {
     this.#handle?.(request, done);
     return this.#handle !== null;

@@ -12,12 +12,14 @@ import type { PartitionLog } from '../log/partition-log.ts';
 import { runSteps } from '../base/steps.ts';
 
 /**
- * Opens `__cluster_metadata-0` in a directory, or makes it. It is not known to the log manager, which passes
- * it by. All of it is checked at every start, clean stop or not: it is small, and everything hangs on it.
- * After a crash it is cut where its batches end to be whole, as nothing from there on was acknowledged; after
- * a clean stop such a place means that the disk has lost what was committed, and the node does not go on with
- * less than it knew: it would lead, or vote, as if that had never been. Errors: `DISK_FAILED`,
- * `METADATA_CORRUPT`.
+ * Opens or creates `__cluster_metadata-0` in a directory. The log manager does not manage this log.
+ *
+ * The entire log is validated at every startup, because it is small and critical. After a crash it is
+ * truncated at the first invalid batch, since nothing beyond that point was acknowledged. After a clean
+ * shutdown an invalid batch means that the disk lost committed data, so startup fails rather than let the
+ * node vote or lead with an incomplete log.
+ *
+ * Fails with `DISK_FAILED` or `METADATA_CORRUPT`.
  */
 export function openMetadataLog(
   environment: LogEnvironment,
@@ -64,7 +66,8 @@ export function openMetadataLog(
 }
 
 /**
- * The marker of the clean stop was taken; nothing has changed since, and the next start must know that, too.
+ * Restores the clean shutdown marker that startup consumed. The log is unchanged, so the next startup must
+ * not treat the corruption as a crash and truncate it.
  */
 function keepMarker(environment: LogEnvironment, directory: LogDirectory, done: () => void): void {
   const path = `${directory.path}/${CLEAN_SHUTDOWN_FILE}`;

@@ -1,25 +1,25 @@
 import type { Logger } from '../base/logger.ts';
 
-/** Peers that do not answer for so long are told: others are only starting. */
+/** Failures are logged only after they persist this long, since a peer may still be starting. */
 const TELL_AFTER_MS = 5_000;
 
-/** A refused connection says that a peer is down for this long; a peer that is needed is retried sooner. */
+/** How long a peer is considered down after a connection failure. A peer that is needed is retried sooner. */
 const DOWN_MS = 1000;
 
 interface Trouble {
   readonly sinceMs: number;
-  /** When its last request failed because there was no connection. */
+  /** When the last request failed to connect, or -Infinity if it failed for another reason. */
   refusedMs: number;
-  /** The last failure. */
+  /** Describes the last failure. */
   why: string;
   isTold: boolean;
 }
 
-/** Tells which other members of the quorum do not answer, once each, and when they do again. */
+/** Tracks failing quorum members, and logs once when each becomes unreachable and once when it recovers. */
 export class PeerWatch {
   readonly #logger: Logger;
   readonly #monotonicMs: () => number;
-  /** By address. */
+  /** Keyed by address. */
   readonly #troubles = new Map<string, Trouble>();
 
   constructor(logger: Logger, monotonicMs: () => number) {
@@ -43,17 +43,17 @@ export class PeerWatch {
     return [...this.#troubles.values()].map(({ why }) => why);
   }
 
-  /** True from a failure until the next answer. */
+  /** Whether the last request to the peer failed. */
   isFailing(address: string): boolean {
     return this.#troubles.has(address);
   }
 
-  /** True if connecting to it has just failed. */
+  /** Whether a recent attempt to connect to the peer failed. */
   isDown(address: string): boolean {
     return this.#monotonicMs() - (this.#troubles.get(address)?.refusedMs ?? -Infinity) < DOWN_MS;
   }
 
-  /** @param why the last failure, for people */
+  /** @param reason a human-readable description of the failure */
   failed(address: string, why: string, isRefused: boolean): void {
     const nowMs = this.#monotonicMs();
     const trouble = this.#troubles.get(address) ?? {

@@ -10,38 +10,36 @@ import type { UpgradeOutcome } from '../raft/raft-api.ts';
 import type { Voter } from '../raft/voter-set.ts';
 import type { RaftClient } from './raft-client.ts';
 
-/** A member of the quorum at one moment. */
+/** A point-in-time view of this node's Raft state. */
 export interface RaftState {
-  /** A role of the Raft machine, or `observer`. */
+  /** The Raft role, or `observer` for a follower that is not a voter. */
   readonly role: string;
   readonly epoch: number;
-  /** -1 while it is not known. */
+  /** -1 if unknown. */
   readonly highWatermark: number;
   readonly logEndOffset: number;
 }
 
-/** The quorum of this very process. */
+/** A `QuorumChannel` backed by the Raft client in this process. */
 export class QuorumAccess implements QuorumChannel {
   readonly #clock: Clock;
   readonly #node: () => RaftClient | null;
 
-  /** @param node the member of the quorum; null before it takes part and after it has stopped */
+  /** @param raftClient returns null before the node has joined the quorum and after it has stopped */
   constructor(clock: Clock, node: () => RaftClient | null) {
     this.#clock = clock;
     this.#node = node;
   }
 
-  /** See `QuorumChannel`. */
   get level(): number {
     return this.#node()?.machine.kraftVersion ?? 0;
   }
 
-  /** See `QuorumChannel`. */
   get leaderId(): number {
     return this.#node()?.machine.leaderId ?? -1;
   }
 
-  /** What the Raft machine says of itself; null while this node takes no part. */
+  /** Null if this node is not participating in the quorum. */
   get state(): RaftState | null {
     const machine = this.#node()?.machine;
     if (machine === undefined) return null;
@@ -55,24 +53,23 @@ export class QuorumAccess implements QuorumChannel {
     return this.#node()?.machine.hasLeaderContact(this.#clock.monotonicMs()) === true;
   }
 
-  /** The voters as this node knows them, committed or not. */
+  /** The latest voter set known to this node, which may be uncommitted. */
   get voters(): readonly Voter[] {
     return this.#node()?.machine.voters.voters ?? [];
   }
 
-  /** Where the leader listens for other members; null while that is not known. */
+  /** The leader's controller listener, or null if unknown. */
   get leaderAddress(): { readonly host: string; readonly port: number } | null {
     return this.#node()?.machine.leaderAddress ?? null;
   }
 
-  /** Why the quorum cannot go up to this kraft.version now; null when it can. */
+  /** Returns the error that an upgrade to this kraft.version would fail with, or null if it would succeed. */
   refusal(level: number): UpgradeOutcome | null {
     const outcome = this.#node()?.upgradeKraftVersion(level, true);
     if (outcome === undefined) return { errorCode: ErrorCode.NOT_CONTROLLER, errorMessage: null };
     return outcome.errorCode === ErrorCode.NONE ? null : outcome;
   }
 
-  /** See `QuorumChannel`. */
   ask<K extends ClientQuorumApiKey>(
     apiKey: K,
     apiVersion: number,

@@ -2,15 +2,14 @@ import { BrokerError } from '../base/broker-error.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
 import type { ElectionState } from '../raft/election-state.ts';
 
-/** Name of the file beside the metadata log. */
+/** Stored in the metadata log directory. */
 export const QUORUM_STATE_FILE = 'quorum-state';
 
-/** A uuid in Kafka's text form. */
 const UUID_TEXT = /^[\w-]{22}$/;
 
 /**
- * The content of `quorum-state` (formats §17): one line of JSON, fields in Kafka's order. Data version 1 with
- * voters in the log (kraft.version 1), else 0, which names the fixed voters.
+ * Serializes `quorum-state` as one line of JSON with the fields in Kafka's order. Uses data version 1 for a
+ * dynamic quorum (kraft.version 1), and otherwise version 0, which lists the static voters.
  */
 export function formatQuorumState(state: ElectionState): string {
   if (state.kraftVersion > 0) {
@@ -34,8 +33,8 @@ export function formatQuorumState(state: ElectionState): string {
 }
 
 /**
- * Reads the file's content, of either data version; `path` is for messages.
- * @throws BrokerError `METADATA_CORRUPT`, or `METADATA_UNSUPPORTED` for a data version to come
+ * Parses either data version. `path` is used only in error messages.
+ * @throws BrokerError `METADATA_CORRUPT`, or `METADATA_UNSUPPORTED` for a newer data version
  */
 export function parseQuorumState(text: string, path: string): ElectionState {
   const corrupt = (): BrokerError =>

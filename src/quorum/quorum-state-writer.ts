@@ -4,10 +4,11 @@ import { isShortage } from '../log/shortage.ts';
 import type { ElectionState } from '../raft/election-state.ts';
 import { formatQuorumState } from './quorum-state-file.ts';
 
-/** How long it waits before it tries again on a disk that was full. */
 const RETRY_DELAY_MS = 1000;
 
-/** Writes `quorum-state`, one at a time, the newest last; a full disk is tried again. */
+/**
+ * Serializes writes to `quorum-state` so that the latest state is written last. Retries if the disk is full.
+ */
 export class QuorumStateWriter {
   readonly #disk: Disk;
   readonly #clock: Clock;
@@ -19,7 +20,7 @@ export class QuorumStateWriter {
   #retry: TimerHandle | null = null;
   #closed = false;
 
-  /** `failed` is told of every failure; one that is no shortage is not tried again. */
+  /** `onError` is called for every failure. Only transient failures, such as a full disk, are retried. */
   constructor(options: {
     readonly disk: Disk;
     readonly clock: Clock;
@@ -34,7 +35,7 @@ export class QuorumStateWriter {
     this.#failed = options.failed;
   }
 
-  /** Has a state written; one that waits is replaced by it. */
+  /** Queues a write, replacing any state that is still waiting to be written. */
   write(state: ElectionState, ticket: number): void {
     this.#next = { state, ticket };
     this.#begin();
