@@ -120,7 +120,7 @@ export class MetadataObserver implements MetadataSource {
 
   /** Leaves the quorum, then flushes and closes the log. */
   close(done: () => void): void {
-    assert(!this.#isClosed, 'an observer is closed once');
+    assert(!this.#isClosed, 'the observer is already closed');
     this.#isClosed = true;
     this.#stop();
     this.#snapshots.close();
@@ -151,7 +151,7 @@ export class MetadataObserver implements MetadataSource {
   }
 
   #listener(): RaftClientListener {
-    const never = (): void => assert(false, 'an observer does not lead');
+    const never = (): void => assert(false, 'an observer cannot be the leader');
     return {
       onLead: never,
       onStopLeading: never,
@@ -188,9 +188,7 @@ export class MetadataObserver implements MetadataSource {
   /** Fails startup if it is still in progress. */
   #cannotWrite(why: string): void {
     const { path } = this.#options.directory;
-    this.#reportOpened(
-      new BrokerError('DISK_FAILED', `the metadata log in ${path} cannot be written: ${why}`),
-    );
+    this.#reportOpened(new BrokerError('DISK_FAILED', `cannot write the metadata log in ${path}: ${why}`));
   }
 
   /** Handles a failure to open or replay the log. */

@@ -87,7 +87,7 @@ export function* replayLog(
   if (offset < log.logStartOffset) {
     throw new BrokerError(
       'METADATA_UNREADABLE',
-      `${log.path} begins at offset ${log.logStartOffset}, after what was replayed (${offset})`,
+      `Cannot replay ${log.path} from offset ${offset}: the log starts at offset ${log.logStartOffset}`,
     );
   }
   let last: MetadataProvenance | null = null;
@@ -131,7 +131,7 @@ function readChunk(log: PartitionLog, offset: number, endOffset: number): Buffer
     minOneBatch: true,
   });
   if (errorCode !== ErrorCode.NONE || range === null) {
-    throw new BrokerError('METADATA_UNREADABLE', `${log.path} cannot be read at offset ${offset}`);
+    throw new BrokerError('METADATA_UNREADABLE', `Cannot read ${log.path} at offset ${offset}`);
   }
   try {
     const buffer = Buffer.allocUnsafe(lengthBytes);
@@ -158,7 +158,7 @@ function checkControlBatch(log: PartitionLog, buffer: Buffer, at: number): void 
 function unknownVersion(log: PartitionLog, kraftVersion: number, offset: number): BrokerError {
   return new BrokerError(
     'METADATA_UNSUPPORTED',
-    `${log.path} has kraft.version ${kraftVersion} at offset ${offset}, which this version does not know`,
+    `${log.path} has unsupported kraft.version ${kraftVersion} at offset ${offset}`,
   );
 }
 
@@ -173,5 +173,5 @@ function wellFormed<T>(log: PartitionLog, read: () => T): T {
 }
 
 function corrupt(log: PartitionLog, what: string): BrokerError {
-  return new BrokerError('METADATA_CORRUPT', `${log.path} is damaged: ${what}`);
+  return new BrokerError('METADATA_CORRUPT', `${log.path} is corrupt: ${what}`);
 }

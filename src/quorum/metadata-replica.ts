@@ -45,7 +45,10 @@ export class MetadataReplica implements FollowingState {
 
   /** Only supports rolling back to the last released state. */
   rollbackTo(offset: number): void {
-    assert(offset === this.#released.image.provenance.offset, 'a replica goes back to what is published');
+    assert(
+      offset === this.#released.image.provenance.offset,
+      'a metadata replica can only roll back to the published offset',
+    );
     this.#loader.restore(this.#released);
   }
 }

@@ -164,7 +164,7 @@ export class MetadataSnapshotStore {
    * @throws DiskError
    */
   retire(id: SnapshotId): () => void {
-    assert(this.has(id), 'a snapshot is retired once');
+    assert(this.has(id), 'the snapshot to delete must be in the store');
     const path = this.pathOf(id);
     this.#disk.rename(path, path + DELETED_SUFFIX);
     this.#ids = this.#ids.filter((one) => compareSnapshotIds(one, id) !== 0);

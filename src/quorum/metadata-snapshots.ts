@@ -176,7 +176,8 @@ export class MetadataSnapshots {
       damage ??
       new BrokerError(
         'METADATA_UNREADABLE',
-        `${this.#log.path} begins at offset ${start} and has no snapshot of what was before: restore the newest *.checkpoint file`,
+        `${this.#log.path} starts at offset ${start} and no snapshot covers the earlier records: ` +
+          'restore the latest *.checkpoint file',
       )
     );
   }

@@ -40,8 +40,9 @@ const LINK_TIMEOUT_SHARE = 0.9;
 /** Errors that require operator action. */
 const REJECTIONS: Readonly<Partial<Record<number, string>>> = {
   [ErrorCode.CLUSTER_AUTHORIZATION_FAILED]:
-    "returns CLUSTER_AUTHORIZATION_FAILED: this node's principal must be in super.users there, or for a broker have ClusterAction",
-  [ErrorCode.INCONSISTENT_CLUSTER_ID]: 'returns INCONSISTENT_CLUSTER_ID: it belongs to another cluster',
+    "returned CLUSTER_AUTHORIZATION_FAILED: add this node's principal to super.users on that node or, " +
+    'for a broker, grant it ClusterAction',
+  [ErrorCode.INCONSISTENT_CLUSTER_ID]: 'returned INCONSISTENT_CLUSTER_ID: it belongs to another cluster',
 };
 
 /** Sends Raft requests over the network. Inbound requests are passed in through `receive`. */

@@ -59,7 +59,7 @@ export function openMetadataLog(
   function failed(error: unknown): void {
     if (!(error instanceof DiskError)) throw error;
     done(
-      new BrokerError('DISK_FAILED', `The metadata log cannot be opened: ${error.message}`, { cause: error }),
+      new BrokerError('DISK_FAILED', `Cannot open the metadata log: ${error.message}`, { cause: error }),
       null,
     );
   }

@@ -38,7 +38,7 @@ export function formatQuorumState(state: ElectionState): string {
  */
 export function parseQuorumState(text: string, path: string): ElectionState {
   const corrupt = (): BrokerError =>
-    new BrokerError('METADATA_CORRUPT', `${path} is not a quorum state that Kafka or Odradek wrote`);
+    new BrokerError('METADATA_CORRUPT', `${path} is not a valid quorum state file`);
   let parsed: unknown;
   try {
     parsed = JSON.parse(text);
@@ -54,7 +54,7 @@ export function parseQuorumState(text: string, path: string): ElectionState {
   const version = integer(fields['data_version']);
   if (version < 0) throw corrupt();
   if (version > 1) {
-    throw new BrokerError('METADATA_UNSUPPORTED', `${path} has data version ${version}, which is not known`);
+    throw new BrokerError('METADATA_UNSUPPORTED', `${path} has unsupported data version ${version}`);
   }
   const epoch = integer(fields['leaderEpoch']);
   const leaderId = integer(fields['leaderId']);
