@@ -4,50 +4,47 @@ import { LIST_OFFSETS } from './apis.ts';
 import { brokerAnswer, ClientError } from './client-error.ts';
 import type { Cluster } from './cluster.ts';
 
-/** Timestamps that stand for places in the log. Source: ListOffsets (KIP-79, KIP-734). */
+/** Special ListOffsets timestamps (KIP-79, KIP-734). */
 export const OffsetSpec = {
-  /** Log end: the offset of the next record. */
+  /** The offset of the next record to be appended. */
   LATEST: -1,
-  /** Log start. */
+  /** The log start offset. */
   EARLIEST: -2,
   /** The record with the largest timestamp. */
   MAX_TIMESTAMP: -3,
 } as const;
 
-/** Up to where a consumer reads (KIP-98). */
+/** Controls which transactional records a consumer sees (KIP-98). */
 export const IsolationLevel = {
-  /** To the high watermark. */
+  /** Read up to the high watermark. */
   READ_UNCOMMITTED: 0,
-  /** To the last stable offset, aborted transactions left out. */
+  /** Read up to the last stable offset, skipping aborted transactions. */
   READ_COMMITTED: 1,
 } as const;
 
-/** A value of the table `IsolationLevel`. */
 export type IsolationLevel = (typeof IsolationLevel)[keyof typeof IsolationLevel];
 
-/** What is looked for in one partition. */
 export interface OffsetQuery {
   readonly topic: string;
   readonly partition: number;
-  /** First record with this timestamp (ms) or a later one, or a value of `OffsetSpec`. */
+  /** Finds the first record with this timestamp or a later one. May also be an `OffsetSpec` value. */
   readonly timestampMs: number;
 }
 
-/** What was found. */
 export interface FoundOffset {
   readonly topic: string;
   readonly partition: number;
-  /** -1 when there is no such record, or on an error. */
+  /** -1 if no record matches or the lookup failed. */
   readonly offset: number;
-  /** Timestamp of that record, -1 when none was asked for. */
+  /** The record's timestamp, or -1 if the query was not by timestamp. */
   readonly timestampMs: number;
   readonly leaderEpoch: number;
   readonly error: ClientError | null;
 }
 
 /**
- * Asks the leader of each partition once; the metadata must name them. `LATEST` is where a reader of
- * `isolationLevel` stops. `done` is called once with an outcome for each query, in their order.
+ * Sends ListOffsets to the partition leaders in the cached metadata, without retrying. The meaning of
+ * `LATEST` depends on `isolationLevel`. `done` is called once with the results in query order.
  */
 export function listOffsets(
   cluster: Cluster,
@@ -80,7 +77,10 @@ interface Group {
   readonly queries: OffsetQuery[];
 }
 
-/** One group per request: a broker refuses one that names a partition twice. */
+/**
+ * Splits the queries into requests by leader. Brokers reject duplicate partitions in a request, so repeated
+ * queries for a partition go into separate requests.
+ */
 function groupsOf(cluster: Cluster, queries: readonly OffsetQuery[]): Group[] {
   const groups = new Map<string, Group>();
   const times = new Map<string, number>();
@@ -138,7 +138,7 @@ function noLeader({ topic, partition }: OffsetQuery): ClientError {
   return brokerAnswer(`offset of ${topic}-${partition}`, ErrorCode.LEADER_NOT_AVAILABLE);
 }
 
-/** True if a failed lookup may succeed after the metadata was asked for again. */
+/** Whether a failed lookup may succeed after a metadata refresh. */
 export function needsMetadata(error: ClientError): boolean {
   return error.reason === 'BROKER_ANSWER' ? invalidatesMetadata(error.errorCode) : error.retriable;
 }

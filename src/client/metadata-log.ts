@@ -1,4 +1,4 @@
-/** Reads the metadata log from the active controller, as a client that is not a replica. */
+/** Reads the metadata log from the active controller without acting as a replica. */
 import { ErrorCode } from '../base/errors.ts';
 import { METADATA_TOPIC_ID } from '../base/uuid.ts';
 import { FetchSnapshotRequest, FetchSnapshotResponse } from '../protocol/messages/fetch-snapshot.ts';
@@ -10,22 +10,22 @@ import { describeQuorum, METADATA_TOPIC } from './quorum-admin.ts';
 
 const FETCH_SNAPSHOT = callOf(FetchSnapshotRequest, FetchSnapshotResponse, { keepsFrame: true });
 
-/** The leader tracks no progress for this replica id. */
+/** The leader does not track progress for this replica ID. */
 const NOT_A_REPLICA = -1;
 const MAX_FETCH_BYTES = 8 << 20;
 const WHAT = 'read the metadata log';
 
-/** An offset in the log, with the epoch of the record before it. Also identifies a snapshot. */
+/** An offset and the epoch of the preceding record. Also serves as a snapshot ID. */
 interface Position {
   readonly endOffset: number;
   readonly epoch: number;
 }
 
 /**
- * The batches of the latest snapshot, if there is one, and then those of the log up to the high watermark.
- * Requires ClusterAction on the cluster.
- * @param admin connected to controllers
- * @throws ClientError also if the leader changes or deletes the snapshot meanwhile
+ * Yields the batches of the latest snapshot, if any, followed by the log's batches up to the high watermark.
+ * Requires the ClusterAction permission on the cluster.
+ * @param admin must be bootstrapped from controllers.
+ * @throws ClientError including when the leader changes or deletes the snapshot during the read.
  */
 export async function* metadataBatches(admin: Admin): AsyncGenerator<Buffer> {
   const { leaderEpoch, highWatermark } = await describeQuorum(admin);
@@ -93,12 +93,12 @@ async function fetchSnapshot(
   }
 }
 
-/** Requests name a leader epoch and a snapshot, so an error would only be repeated. */
+/** Requests are tied to a leader epoch and a snapshot, so a retry would fail with the same error. */
 function noRetry(): null {
   return null;
 }
 
-/** @throws ClientError for an error of the response or of its partition */
+/** @throws ClientError if the response or its partition has an error. */
 function checked<P extends { readonly errorCode: ErrorCode }>(
   errorCode: ErrorCode,
   partition: P | undefined,
@@ -110,7 +110,7 @@ function checked<P extends { readonly errorCode: ErrorCode }>(
   return partition;
 }
 
-/** The complete batches; a Fetch response may end with a partial one. */
+/** Yields only complete batches, since a Fetch response may end with a partial one. */
 function* splitBatches(bytes: Buffer): Generator<Buffer> {
   const view = new BatchView();
   for (let at = 0; bytes.length - at >= BATCH_HEADER_BYTES; ) {

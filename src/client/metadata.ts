@@ -2,7 +2,6 @@ import { ErrorCode } from '../base/errors.ts';
 import { type Uuid, ZERO_UUID } from '../base/uuid.ts';
 import type { MetadataResponse } from '../protocol/messages/metadata.ts';
 
-/** A broker's address. */
 export interface BrokerAddress {
   readonly nodeId: number;
   readonly host: string;
@@ -10,26 +9,26 @@ export interface BrokerAddress {
   readonly rack: string | null;
 }
 
-/** A partition as the last answer described it. */
+/** A partition as of the latest Metadata response. */
 export interface PartitionInfo {
   readonly partition: number;
   readonly errorCode: ErrorCode;
-  /** Broker id, -1 while there is none. */
+  /** The leader's broker ID, or -1 if there is no leader. */
   readonly leader: number;
-  /** -1 when the broker did not say. */
+  /** -1 if the broker did not report it. */
   readonly leaderEpoch: number;
   readonly replicas: readonly number[];
   readonly isr: readonly number[];
 }
 
-/** A topic as the last answer described it. */
+/** A topic as of the latest Metadata response. */
 export interface TopicInfo {
   readonly name: string;
-  /** Zero uuid when the broker did not say. */
+  /** The zero UUID if the broker did not report an ID. */
   readonly topicId: Uuid;
   readonly errorCode: ErrorCode;
   readonly isInternal: boolean;
-  /** By partition number. */
+  /** Indexed by partition. */
   readonly partitions: readonly PartitionInfo[];
 }
 
@@ -37,18 +36,18 @@ type AnsweredNodes = Pick<MetadataResponse, 'clusterId' | 'controllerId'> & {
   readonly brokers: readonly BrokerAddress[];
 };
 
-/** What a client knows of brokers and topics; filled by answers, never by guesses. */
+/** The client's cache of broker and topic metadata. It is populated only from responses. */
 export class MetadataCache {
-  /** Empty until the first answer. */
+  /** Null until the first response. */
   clusterId: string | null = null;
-  /** Broker that takes controller requests, -1 if unknown. */
+  /** The broker that accepts controller requests, or -1 if unknown. */
   controllerId = -1;
   readonly brokers = new Map<number, BrokerAddress>();
   readonly #topics = new Map<string, TopicInfo>();
-  /** Name by id, of topics whose id is known. */
+  /** Topic names by topic ID. */
   readonly #names = new Map<Uuid, string>();
 
-  /** Takes over an answer: all brokers, and the topics in it. */
+  /** Replaces the broker list and updates the topics in the response. */
   apply(answer: MetadataResponse): void {
     this.applyNodes(answer);
     for (const topic of answer.topics) {
@@ -73,7 +72,7 @@ export class MetadataCache {
     }
   }
 
-  /** Takes over the nodes of an answer. */
+  /** Replaces the broker list, the cluster ID and the controller ID. */
   applyNodes({ clusterId, controllerId, brokers }: AnsweredNodes): void {
     this.clusterId = clusterId;
     this.controllerId = controllerId;
@@ -82,40 +81,41 @@ export class MetadataCache {
       this.brokers.set(nodeId, { nodeId, host, port, rack });
   }
 
-  /** The topic with its error, undefined when it was never asked for. */
+  /** Returns the cached topic, which may carry an error code, or undefined if it was never requested. */
   topic(name: string): TopicInfo | undefined {
     return this.#topics.get(name);
   }
 
-  /** Id of a topic, the zero uuid while it is not known. */
+  /** Returns the topic's ID, or the zero UUID if it is unknown. */
   topicId(name: string): Uuid {
     return this.#topics.get(name)?.topicId ?? ZERO_UUID;
   }
 
-  /** True if the broker said which id the topic has. */
   hasTopicId(name: string): boolean {
     return this.topicId(name) !== ZERO_UUID;
   }
 
   /**
-   * Name of the topic with this id, also of one that has been created anew since; undefined when no answer
-   * named it.
+   * Returns the name for a topic ID, even if the topic has since been recreated, or undefined if the ID is
+   * unknown.
    */
   nameOf(topicId: Uuid): string | undefined {
     return this.#names.get(topicId);
   }
 
-  /** Every topic that was asked for. */
   topics(): Iterable<TopicInfo> {
     return this.#topics.values();
   }
 
-  /** Drops what is known of a topic, so that nothing is sent on the strength of it. */
+  /** Evicts a topic so that no request is routed using its stale metadata. */
   forget(name: string): void {
     this.#topics.delete(name);
   }
 
-  /** Broker id of a partition's leader; -1 when it is not known, has none, or its broker is not known. */
+  /**
+   * Returns the leader's broker ID, or -1 if the partition is unknown, leaderless or led by an unknown
+   * broker.
+   */
   leader(topic: string, partition: number): number {
     const info = this.#topics.get(topic);
     if (info === undefined || info.errorCode !== ErrorCode.NONE) return -1;
@@ -123,13 +123,16 @@ export class MetadataCache {
     return this.brokers.has(leader) ? leader : -1;
   }
 
-  /** Leader epoch of a partition, -1 when it is not known. */
+  /** Returns the partition's leader epoch, or -1 if it is unknown. */
   leaderEpoch(topic: string, partition: number): number {
     return this.#topics.get(topic)?.partitions[partition]?.leaderEpoch ?? -1;
   }
 }
 
-/** A broker that is behind, or cut off, still names the leader of an epoch that is over (KIP-320). */
+/**
+ * Keeps the entry with the higher leader epoch, since a lagging or partitioned broker may report a stale
+ * leader (KIP-320).
+ */
 function newest(known: PartitionInfo | undefined, told: PartitionInfo): PartitionInfo {
   return known !== undefined && told.leaderEpoch >= 0 && told.leaderEpoch < known.leaderEpoch ? known : told;
 }

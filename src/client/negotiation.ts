@@ -1,14 +1,14 @@
 import type { Call } from './call.ts';
 
-/** One row of an ApiVersions answer. */
+/** One entry of an ApiVersions response. */
 export interface ApiVersionRange {
   readonly apiKey: number;
-  /** Both inclusive. */
+  /** Both bounds are inclusive. */
   readonly minVersion: number;
   readonly maxVersion: number;
 }
 
-/** What a broker speaks, as it said itself when the connection was made. */
+/** The API versions that a broker reported when the connection was opened. */
 export class ApiVersionTable {
   readonly #ranges = new Map<number, ApiVersionRange>();
 
@@ -16,7 +16,7 @@ export class ApiVersionTable {
     for (const range of ranges) this.#ranges.set(range.apiKey, range);
   }
 
-  /** The highest version of an API that both sides speak, at most `atMost`; -1 when there is none. */
+  /** Returns the highest version up to `maxAllowed` that both sides support, or -1 if there is none. */
   pick(call: Call<never, unknown>, atMost = Number.POSITIVE_INFINITY): number {
     const range = this.#ranges.get(call.key);
     if (range === undefined) return -1;
@@ -24,7 +24,7 @@ export class ApiVersionTable {
     return version >= Math.max(call.minVersion, range.minVersion) ? version : -1;
   }
 
-  /** The broker's range as text for messages: `0..4`, or `not at all`. */
+  /** Formats the broker's version range for error messages. */
   describe(apiKey: number): string {
     const range = this.#ranges.get(apiKey);
     return range === undefined ? 'not at all' : `in versions ${range.minVersion}..${range.maxVersion}`;

@@ -1,46 +1,46 @@
 /**
- * The batches of one partition on their way out, and their sequence numbers. Pure: no clock, no network.
+ * The producer's queue of batches for one partition, including their sequence numbers. It has no clock or
+ * I/O.
  *
- * A batch is open (takes records), then waits, then is in flight, and ends acknowledged or failed. Batches
- * leave in the order they were opened. What has to be sent again goes back to its place in that order, and
- * then nothing leaves until all that is in flight is answered (`draining`), so that the broker never sees a
- * later sequence before an earlier one succeeds. A batch that the broker may hold already travels alone: the
- * broker knows only the last five batches again, and later ones must not push it out of them before its
- * answer arrives. So does the first batch of a producer id: a broker that knows nothing of the id takes any
- * sequence, also that of the second batch where it has refused the first.
+ * A batch is open, then queued, then in flight, and finally acknowledged or failed. Batches are sent in
+ * creation order. A batch to be retried returns to its original position, and nothing is sent until all
+ * in-flight batches have completed (`#draining`). This keeps a later sequence from succeeding before an
+ * earlier one.
  *
- * Sequences belong to a batch from its first sending on and stay the same however often it is sent; only when
- * the broker has refused a batch for good do the later ones move down, because nothing of them can have been
- * appended past the gap.
+ * Two kinds of batch block further sends while they are in flight:
+ * - A batch that the broker may already have. The broker detects duplicates only among a producer's last five
+ *   batches, and later batches could evict it from that window.
+ * - The first batch of a producer ID. A broker with no state for the ID accepts any sequence, so it could
+ *   accept the second batch after rejecting the first.
+ *
+ * A batch gets its sequence on the first send and keeps it across retries. Only when a batch is permanently
+ * rejected are the later ones renumbered, which is safe because the broker cannot have appended past the gap.
  */
 import { assert } from '../base/assert.ts';
 import { addToSequence } from '../records/batch.ts';
 import type { RecordInput } from '../records/builder.ts';
 
-/**
- * Called once per record. `offset` is -1 when the broker did not say (acks 0, or a duplicate it no longer
- * remembers).
- */
+/** Called once per record. `offset` is -1 if the broker did not report it (acks=0, or an old duplicate). */
 export type RecordDone<E> = (error: E | null, offset: number, timestampMs: number) => void;
 
 /** Records that are sent as one record batch. */
 export class ProducerBatch<E> {
-  /** Place in the order of the partition. */
+  /** The batch's position in the partition's creation order. */
   readonly ordinal: number;
-  /** Monotonic time at which the first record was added. */
+  /** When the first record was added, on the monotonic clock. */
   readonly createdMs: number;
   readonly records: RecordInput[] = [];
   readonly dones: RecordDone<E>[] = [];
-  /** Upper bound of the encoded size. */
+  /** Upper bound on the encoded size. */
   sizeBytes = 0;
-  /** The encoded batch; null while it is not built, or must be built anew. */
+  /** The encoded batch, or null if it needs to be built or rebuilt. */
   bytes: Buffer | null = null;
-  /** -1 while it has none. */
+  /** -1 until a sequence is assigned. */
   baseSequence = -1;
   attempts = 0;
-  /** Not sent again before this monotonic time. */
+  /** End of the retry backoff, on the monotonic clock. */
   retryAtMs = 0;
-  /** True if an attempt ended without an answer: the broker may hold it. */
+  /** Whether an earlier attempt may have been appended by the broker. */
   outcomeUnknown = false;
 
   constructor(ordinal: number, createdMs: number) {
@@ -49,30 +49,28 @@ export class ProducerBatch<E> {
   }
 }
 
-/** What a queue is told once. */
 export interface QueueLimits {
-  /** A batch takes no record that would bring it past this. */
+  /** A batch is closed when the next record would make it exceed this size. */
   readonly batchBytes: number;
-  /** An open batch is held back this long for more records. */
+  /** How long an open batch waits for more records. */
   readonly lingerMs: number;
-  /** Batches in flight at once. */
+  /** Maximum number of batches in flight. */
   readonly maxInFlight: number;
 }
 
-/** See the head of the file. */
 export class PartitionQueue<E> {
   readonly topic: string;
   readonly partition: number;
   readonly #limits: QueueLimits;
-  /** In order; only the last may be open. */
+  /** In creation order. Only the last batch may be open. */
   #waiting: ProducerBatch<E>[] = [];
-  /** In the order they were sent, which is their order. */
+  /** In send order, which is also creation order. */
   #inFlight: ProducerBatch<E>[] = [];
   #open: ProducerBatch<E> | null = null;
   #nextOrdinal = 0;
   #nextSequence = 0;
   #draining = false;
-  /** The first batch refused for good since the last drain: its place and its sequence. */
+  /** The earliest batch that was permanently rejected since the last drain. */
   #refused: { readonly ordinal: number; readonly baseSequence: number } | null = null;
 
   constructor(topic: string, partition: number, limits: QueueLimits) {
@@ -81,7 +79,7 @@ export class PartitionQueue<E> {
     this.#limits = limits;
   }
 
-  /** Batches that are neither acknowledged nor failed. */
+  /** The number of queued and in-flight batches. */
   get size(): number {
     return this.#waiting.length + this.#inFlight.length;
   }
@@ -92,8 +90,8 @@ export class PartitionQueue<E> {
   }
 
   /**
-   * Adds a record of at most `sizeBytes` to the open batch, or to a new one.
-   * @returns true if an earlier batch was closed for it.
+   * Appends a record of at most `sizeBytes` to the open batch, starting a new batch if necessary.
+   * @returns whether the previous batch was closed to make room.
    */
   append(record: RecordInput, sizeBytes: number, nowMs: number, done: RecordDone<E>): boolean {
     let batch = this.#open;
@@ -110,8 +108,8 @@ export class PartitionQueue<E> {
   }
 
   /**
-   * The batch that may be sent now, left where it is; null if none may. `flushing`: an open batch does not
-   * linger.
+   * Returns the head batch without removing it if it can be sent now, otherwise null.
+   * @param flushing whether to ignore `lingerMs`.
    */
   sendable(nowMs: number, flushing: boolean): ProducerBatch<E> | null {
     const batch = this.#waiting[0];
@@ -121,13 +119,16 @@ export class PartitionQueue<E> {
     return this.readyAtMs(batch, flushing) <= nowMs ? batch : null;
   }
 
-  /** Monotonic time from which a waiting batch may be sent. */
+  /** Returns the earliest monotonic time at which a queued batch may be sent. */
   readyAtMs(batch: ProducerBatch<E>, flushing: boolean): number {
     const lingers = batch === this.#open && !flushing && batch.sizeBytes < this.#limits.batchBytes;
     return Math.max(batch.retryAtMs, lingers ? batch.createdMs + this.#limits.lingerMs : 0);
   }
 
-  /** Closes the head and, for an idempotent producer, gives it its sequence; before it is built. */
+  /**
+   * Closes the head batch and, for an idempotent producer, assigns its sequence. Must be called before
+   * building it.
+   */
   prepareHead(batch: ProducerBatch<E>, withSequence: boolean): void {
     assert(batch === this.#waiting[0], 'batches leave in order');
     if (this.#open === batch) this.#open = null;
@@ -136,7 +137,7 @@ export class PartitionQueue<E> {
     this.#nextSequence = addToSequence(this.#nextSequence, batch.records.length);
   }
 
-  /** Takes the head, which is prepared and built, into flight. */
+  /** Moves the head batch, which must be prepared and built, to the in-flight list. */
   takeHead(): ProducerBatch<E> {
     const batch = this.#waiting.shift();
     assert(batch !== undefined && batch.bytes !== null, 'a batch is built before it is sent');
@@ -145,13 +146,13 @@ export class PartitionQueue<E> {
     return batch;
   }
 
-  /** A batch in flight was acknowledged. */
+  /** Removes an acknowledged batch. */
   complete(batch: ProducerBatch<E>): void {
     this.#land(batch);
     this.#afterLanding();
   }
 
-  /** A batch in flight has to be sent again, not before `retryAtMs`. */
+  /** Requeues an in-flight batch for a retry no earlier than `retryAtMs`. */
   giveBack(batch: ProducerBatch<E>, retryAtMs: number, outcomeUnknown: boolean): void {
     this.#land(batch);
     batch.retryAtMs = retryAtMs;
@@ -163,8 +164,8 @@ export class PartitionQueue<E> {
   }
 
   /**
-   * Drops a batch that will not be sent again, in flight or waiting. Its sequence is free if the broker
-   * cannot hold it.
+   * Removes a queued or in-flight batch that will not be retried. Its sequence is reused unless the broker
+   * may have appended it.
    */
   drop(batch: ProducerBatch<E>): void {
     if (this.#inFlight.includes(batch)) this.#land(batch);
@@ -178,8 +179,8 @@ export class PartitionQueue<E> {
   }
 
   /**
-   * True if the broker does not hold all that comes before this batch: something earlier is on its way, or
-   * was refused just now.
+   * Whether an earlier batch is still pending or was just rejected, which explains a sequence gap at the
+   * broker.
    */
   hasGapBefore(batch: ProducerBatch<E>): boolean {
     const earlier = (other: { readonly ordinal: number }) => other.ordinal < batch.ordinal;
@@ -187,22 +188,21 @@ export class PartitionQueue<E> {
     return this.#inFlight.some(earlier) || this.#waiting.some(earlier);
   }
 
-  /** True while an answer for the batch is awaited. */
   isInFlight(batch: ProducerBatch<E>): boolean {
     return this.#inFlight.includes(batch);
   }
 
-  /** Waiting batches that the broker may hold already. */
+  /** Returns the queued batches that the broker may already have appended. */
   uncertain(): ProducerBatch<E>[] {
     return this.#waiting.filter((batch) => batch.outcomeUnknown);
   }
 
-  /** Every batch, in flight ones first. */
+  /** Returns all batches, starting with those in flight. */
   all(): ProducerBatch<E>[] {
     return [...this.#inFlight, ...this.#waiting];
   }
 
-  /** A new producer id starts at sequence 0. Nothing may be in flight. */
+  /** Resets the sequence to 0 for a new producer ID. No batch may be in flight. */
   restartSequences(): void {
     assert(this.#inFlight.length === 0, 'sequences restart when nothing is in flight');
     for (const batch of this.#waiting) {
@@ -221,8 +221,7 @@ export class PartitionQueue<E> {
   }
 
   /**
-   * With nothing in flight any more the queue may send again; batches behind a refused one move down into its
-   * sequences.
+   * Ends draining once nothing is in flight, and renumbers the batches after a rejected one to close the gap.
    */
   #afterLanding(): void {
     if (!this.#draining || this.#inFlight.length > 0) return;

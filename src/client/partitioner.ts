@@ -3,7 +3,7 @@ import type { Random } from '../base/random.ts';
 const SEED = 0x9747b28c;
 const M = 0x5bd1e995;
 
-/** murmur2 as Kafka's clients compute it for keys; signed 32-bit. Source: formats §18. */
+/** The murmur2 variant that Kafka clients use to hash keys. Returns a signed 32-bit integer. */
 export function murmur2(data: Buffer): number {
   const wholeBytes = data.length & ~3;
   let hash = SEED ^ data.length;
@@ -22,14 +22,14 @@ export function murmur2(data: Buffer): number {
   return hash ^ (hash >>> 15);
 }
 
-/** The partition that every Kafka client gives a key. */
+/** Returns the partition that Kafka's default partitioner chooses for a key. */
 export function partitionOfKey(key: Buffer, partitionCount: number): number {
   return (murmur2(key) & 0x7fffffff) % partitionCount;
 }
 
 /**
- * Partitions for records without a key: all go to one partition until its batch is closed, then to another,
- * so that batches fill up and the partitions even out.
+ * Partitions records without a key. It sticks to one partition until that batch is closed and then switches,
+ * which fills batches while still spreading the load evenly.
  */
 export class StickyPartitioner {
   readonly #random: Random;
@@ -39,7 +39,6 @@ export class StickyPartitioner {
     this.#random = random;
   }
 
-  /** Partition of the next record without a key. */
   partition(topic: string, partitionCount: number): number {
     let partition = this.#current.get(topic);
     if (partition === undefined || partition >= partitionCount) {
@@ -49,7 +48,7 @@ export class StickyPartitioner {
     return partition;
   }
 
-  /** A batch was closed: the topic moves on to another partition when it stood on this one. */
+  /** Switches the topic to another random partition if the closed batch belongs to the current one. */
   onBatchClosed(topic: string, partition: number, partitionCount: number): void {
     if (this.#current.get(topic) !== partition || partitionCount < 2) return;
     const step = 1 + this.#random.below(partitionCount - 1);

@@ -6,45 +6,42 @@ import { ClientError, type Done } from './client-error.ts';
 import { Connection, type SendOptions } from './connection.ts';
 import type { PeerSecurity } from '../security/peer-security.ts';
 
-/** Answers that are being received, over all links of one purpose, unless one alone may be larger. */
+/** Receive budget shared by one instance's connections. It is raised if a single response may be larger. */
 const MAX_BYTES_IN_FLIGHT = 64 << 20;
-/** A snapshot or metadata log is fetched in pieces of 8 MB, of which one batch may be larger. */
+/** Snapshots and the metadata log are fetched in 8 MB chunks, but a single batch may exceed that. */
 const MAX_RESPONSE_BYTES = 32 << 20;
 const MAX_DOUBLINGS = 32;
 
-/** Where another node listens. */
 export interface PeerAddress {
   readonly host: string;
   readonly port: number;
 }
 
-/** True if `other` is the same host and port. */
 export function isSameAddress(one: PeerAddress, other: PeerAddress | null): boolean {
   return one.host === other?.host && one.port === other.port;
 }
 
-/** What links are made with. */
 export interface PeerLinksOptions {
   readonly network: Network;
   readonly clock: Clock;
-  /** As the other node sees it in its log. */
+  /** Appears in the peer's logs. */
   readonly clientId: string;
   readonly requestTimeoutMs: number;
   readonly security: PeerSecurity;
-  /** Largest answer that is taken; 32 MB if left out. */
+  /** Defaults to 32 MB. */
   readonly maxResponseBytes?: number;
 }
 
 /**
- * The way from this node to others for one purpose: a connection for each address, made when something is
- * sent there and made anew after it was lost.
+ * A node's outbound connections for one purpose, such as Raft or replica fetching. There is one connection
+ * per address, opened on first use and reopened after a disconnect.
  */
 export class PeerLinks {
   readonly #options: PeerLinksOptions;
   readonly #maxResponseBytes: number;
   readonly #budget: ReceiveBudget;
   readonly #connections = new Map<string, Connection>();
-  /** Consecutive failures to connect, by address. */
+  /** Consecutive connection failures by address. */
   readonly #connectFailures = new Map<string, number>();
   #closed = false;
 
@@ -54,7 +51,7 @@ export class PeerLinks {
     this.#budget = { maxBytes: Math.max(MAX_BYTES_IN_FLIGHT, this.#maxResponseBytes), usedBytes: 0 };
   }
 
-  /** See `Connection.send`; `done` is called in a later turn. */
+  /** Like `Connection.send`, but `done` is always called in a later event loop iteration. */
   send<Request, Response>(
     to: PeerAddress,
     call: Call<Request, Response>,
@@ -76,8 +73,7 @@ export class PeerLinks {
   }
 
   /**
-   * Takes back the memory of an answer with records, of which `bytes` are a part: nothing may refer to any of
-   * it.
+   * Releases the response buffer that contains `bytes` for reuse. No references to any part of it may remain.
    */
   recycle(bytes: Buffer): void {
     this.#options.network.recycle(bytes);
@@ -91,7 +87,7 @@ export class PeerLinks {
       ?.close(new ClientError('CONNECTION_CLOSED', `the connection to ${address} was abandoned`));
   }
 
-  /** Ends all connections; what waits for an answer gets an error. */
+  /** Closes all connections and fails their pending requests. */
   close(): void {
     this.#closed = true;
     for (const connection of this.#connections.values())

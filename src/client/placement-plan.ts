@@ -1,29 +1,28 @@
 /**
- * Plans which brokers the partitions of topics are on, with as few copies as possible: a replica stays where
- * it is unless its broker is not wanted or has more than its share.
+ * Plans replica placement with minimal data movement. A replica stays on its broker unless that broker is
+ * excluded or has more than its share.
  */
 import type { TopicPartition } from './consumer-protocol.ts';
 
-/** A broker that may have replicas. */
+/** A broker that is eligible to host replicas. */
 export interface PlannedBroker {
   readonly id: number;
   readonly rack: string | null;
 }
 
-/** The replicas of a partition, the preferred leader first. */
+/** A partition and its replicas, preferred leader first. */
 export interface PlacedPartition extends TopicPartition {
   readonly replicas: readonly number[];
 }
 
-/** What is wanted. */
 export interface PlacementGoal {
-  /** Brokers that the partitions may be on; not fewer than the replicas of each. */
+  /** The eligible brokers. There must be at least as many as the replication factor. */
   readonly brokers: readonly PlannedBroker[];
-  /** Replicas of each partition; null for as many as it has. */
+  /** The target replication factor, or null to keep each partition's current one. */
   readonly replicationFactor: number | null;
 }
 
-/** The partitions that change, with their replicas from then on. */
+/** Returns the new replica assignment of each partition that changes. */
 export function planPlacement(
   partitions: readonly PlacedPartition[],
   goal: PlacementGoal,
@@ -35,7 +34,7 @@ export function planPlacement(
   return plan.changed();
 }
 
-/** One partition while the plan is made. */
+/** A partition's assignment while the plan is being computed. */
 interface Draft {
   readonly before: PlacedPartition;
   replicas: number[];
@@ -45,7 +44,7 @@ class PlacementPlan {
   readonly #goal: PlacementGoal;
   readonly #drafts: readonly Draft[];
   readonly #racks: ReadonlyMap<number, string | null>;
-  /** Partitions by the brokers that have them. */
+  /** The partitions hosted by each broker. */
   readonly #held: ReadonlyMap<number, Set<Draft>>;
 
   constructor(partitions: readonly PlacedPartition[], goal: PlacementGoal) {
@@ -59,7 +58,7 @@ class PlacementPlan {
     for (const draft of this.#drafts) for (const id of draft.replicas) this.#heldBy(id).add(draft);
   }
 
-  /** Gives each partition as many replicas as it is to have. */
+  /** Adds or removes replicas until each partition has the target replication factor. */
   fill(): void {
     for (const draft of this.#drafts) {
       const factor = this.#goal.replicationFactor ?? draft.before.replicas.length;
@@ -68,9 +67,7 @@ class PlacementPlan {
     }
   }
 
-  /**
-   * Moves replicas from the brokers with the most to those with the fewest, while that makes a difference.
-   */
+  /** Moves replicas from the most loaded to the least loaded brokers until no move improves the balance. */
   level(): void {
     for (;;) {
       const byLoad = [...this.#held].sort(([a, ofA], [b, ofB]) => ofB.size - ofA.size || a - b);
@@ -78,12 +75,12 @@ class PlacementPlan {
     }
   }
 
-  /** Each broker is to be the preferred leader as often as the others, as far as an exchange does it. */
+  /** Evens out preferred leadership across brokers by reordering each partition's replicas. */
   spreadLeaders(): void {
     const leads = new Map(this.#goal.brokers.map(({ id }) => [id, 0]));
     const countOf = (id: number): number => leads.get(id) ?? 0;
     for (const { replicas } of this.#drafts) leads.set(replicas[0] ?? -1, countOf(replicas[0] ?? -1) + 1);
-    // Each exchange makes the counts more even: there is a last one.
+    // Every swap reduces the imbalance, so the loop terminates.
     for (let isEven = false; !isEven; ) {
       isEven = true;
       for (const { replicas } of this.#drafts) {
@@ -120,7 +117,7 @@ class PlacementPlan {
     return false;
   }
 
-  /** Not where it is already, and not onto a rack that another replica is on, unless it leaves such a one. */
+  /** A move is allowed if `to` has no replica of the partition yet and rack diversity does not decrease. */
   #mayMove({ replicas }: Draft, from: number, to: number): boolean {
     if (replicas.includes(to)) return false;
     const others = replicas.filter((id) => id !== from);
@@ -132,7 +129,7 @@ class PlacementPlan {
     return rack !== null && others.some((other) => this.#racks.get(other) === rack);
   }
 
-  /** The broker for another replica: of a rack without one, with as few as possible. */
+  /** Chooses the broker for a new replica, preferring an unused rack and then the lowest load. */
   #best(draft: Draft, replicas: readonly number[]): number {
     const free = this.#goal.brokers.filter(({ id }) => !draft.replicas.includes(id));
     const cost = (id: number): number =>
@@ -142,7 +139,10 @@ class PlacementPlan {
     return others.reduce((best, id) => (cost(id) < cost(best) ? id : best), first);
   }
 
-  /** The preferred leader stays; of the others one on a rack with another goes first, then the most laden. */
+  /**
+   * Chooses the replica to remove, preferring one that shares a rack and then the highest load. Never chooses
+   * the preferred leader.
+   */
   #leastNeeded({ replicas }: Draft): number {
     const cost = (id: number): number => {
       const others = replicas.filter((other) => other !== id);

@@ -4,17 +4,17 @@ import { brokerAnswer, ClientError } from './client-error.ts';
 import type { Cluster } from './cluster.ts';
 
 /**
- * Producer id and epoch of an idempotent producer: asked for before the first batch, and anew after the old
- * one was lost, which happens when the broker may or may not hold a batch that was given up. With a
- * transactional id the transactions of the producer see to it.
+ * The producer ID and epoch of an idempotent producer. They are requested before the first batch, and again
+ * after they are invalidated, which happens when a batch fails with an unknown outcome. For a transactional
+ * producer, `TransactionManager` requests them instead.
  */
 export class ProducerIdentity {
-  /** False for a producer without an id: nothing is asked for, and batches have no sequences. */
+  /** If false, no producer ID is requested and batches have no sequence numbers. */
   readonly idempotent: boolean;
-  /** -1 while there is none. */
+  /** -1 until an ID is assigned. */
   producerId = -1;
   producerEpoch = -1;
-  /** Why the last one cannot be used any more; null while it can. */
+  /** Why the current ID was invalidated, or null if it is still valid. */
   #lostBecause: string | null = null;
   #asking = false;
   readonly #cluster: Cluster;
@@ -24,29 +24,28 @@ export class ProducerIdentity {
     this.idempotent = idempotent;
   }
 
-  /** True when batches can be built and sent. */
+  /** Whether batches can be built and sent. */
   get usable(): boolean {
     return !this.idempotent || (this.producerId >= 0 && !this.lost);
   }
 
-  /** True when the one it had must not be used any more. */
   get lost(): boolean {
     return this.#lostBecause !== null;
   }
 
-  /** Gives up the id; nothing new is sent until there is another. */
+  /** Invalidates the ID. No new batches are sent until another one is assigned. */
   lose(because: string): void {
     this.#lostBecause ??= because;
   }
 
-  /** Uses this id and epoch from now on; -1 for none. */
+  /** Switches to the given ID and epoch. Pass -1 to clear them. */
   take(producerId: number, producerEpoch: number): void {
     this.producerId = producerId;
     this.producerEpoch = producerEpoch;
     this.#lostBecause = null;
   }
 
-  /** Asks for an id, unless that is under way. `done` gets null when there is one. */
+  /** Requests a new ID unless a request is already in flight. `done` receives null on success. */
   acquire(done: (error: ClientError | null) => void): void {
     if (this.#asking) return;
     this.#asking = true;

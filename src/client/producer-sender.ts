@@ -1,7 +1,7 @@
 /**
- * Brings batches to their leaders: builds them, groups one per partition into a Produce request, keeps a
- * bounded number of requests in flight, and decides from each answer whether a batch is done, sent again or
- * given up.
+ * Sends the producer's batches to the partition leaders. It builds the batches, groups them into Produce
+ * requests with one batch per partition, limits the requests in flight, and completes, retries or fails each
+ * batch based on the response.
  */
 import { assert } from '../base/assert.ts';
 import { ErrorCode, errorName, invalidatesMetadata, isRetriable } from '../base/errors.ts';
@@ -16,37 +16,34 @@ import type { PartitionQueue, ProducerBatch } from './partition-queue.ts';
 import type { ProducerIdentity } from './producer-identity.ts';
 import type { TransactionManager } from './transaction-manager.ts';
 
-/** How the sender behaves. */
 export interface SenderSettings {
-  /** 0: not answered; 1: the leader has it; -1: every in-sync replica has it. */
+  /** 0 for no response, 1 to wait for the leader, -1 to wait for all in-sync replicas. */
   readonly acks: -1 | 0 | 1;
   readonly compression: CompressionCodec;
-  /** Produce requests in flight to one broker. */
+  /** Maximum Produce requests in flight per broker. */
   readonly maxInFlight: number;
-  /** Bytes of batches in one request; a single batch may be larger. */
+  /** Limit on the batch bytes in one request. A single batch may exceed it. */
   readonly maxRequestBytes: number;
-  /** A record that is not acknowledged this long after it was given fails. */
+  /** A record fails if it is not acknowledged within this time after `produce`. */
   readonly deliveryTimeoutMs: number;
 }
 
-/** What the sender tells its producer. */
+/** The sender's callbacks into the producer. */
 export interface SenderOwner {
-  /** True while open batches do not linger. */
+  /** Whether open batches should be sent without lingering. */
   isFlushing(): boolean;
-  /** Something changed: ask again soon whether something can be sent. */
+  /** Schedules another send pass. */
   wake(): void;
-  /** A leader is missing or not what it was. */
+  /** Called when a leader of the topic is unknown or has changed. */
   metadataNeeded(topic: string): void;
   /**
-   * A batch has ended. `offset` is that of its first record, -1 if unknown; `logAppendTimeMs` is -1 when
-   * records keep their own.
+   * Called when a batch is acknowledged or fails. `offset` is its base offset, or -1 if unknown.
+   * `logAppendTimeMs` is -1 unless the topic uses LogAppendTime.
    */
   finished(batch: Batch, error: ClientError | null, offset: number, logAppendTimeMs: number): void;
 }
 
-/** A batch of this client. */
 export type Batch = ProducerBatch<ClientError>;
-/** A partition's queue of this client. */
 export type Queue = PartitionQueue<ClientError>;
 
 interface Sent {
@@ -55,8 +52,8 @@ interface Sent {
 }
 
 /**
- * After these the batch is in no log. After others it may be: a leader that loses its place while it waits
- * for replicas answers NOT_LEADER_OR_FOLLOWER, and its successor has the batch or not.
+ * These errors guarantee that the batch was not appended. Others do not: a leader that is deposed while
+ * waiting for replication returns NOT_LEADER_OR_FOLLOWER, and the new leader may or may not have the batch.
  */
 const REFUSED_BEFORE_APPEND: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.NOT_ENOUGH_REPLICAS,
@@ -66,17 +63,16 @@ const REFUSED_BEFORE_APPEND: ReadonlySet<ErrorCode> = new Set([
 
 type Answer = ProduceResponse['responses'][number]['partitionResponses'][number];
 
-/** See the head of the file. */
 export class ProducerSender {
-  /** Of a producer with a transactional id. */
+  /** Null unless the producer is transactional. */
   transactions: TransactionManager | null = null;
   readonly #cluster: Cluster;
   readonly #identity: ProducerIdentity;
   readonly #settings: SenderSettings;
   readonly #owner: SenderOwner;
-  /** Queues whose head is being compressed. */
+  /** Queues whose head batch is being compressed. */
   readonly #building = new Set<Queue>();
-  /** Requests in flight by broker id. */
+  /** The number of requests in flight, by broker ID. */
   readonly #requests = new Map<number, number>();
 
   constructor(cluster: Cluster, identity: ProducerIdentity, settings: SenderSettings, owner: SenderOwner) {
@@ -86,19 +82,19 @@ export class ProducerSender {
     this.#owner = owner;
   }
 
-  /** Produce requests in flight to all brokers. */
+  /** The total number of Produce requests in flight. */
   get requestCount(): number {
     let count = 0;
     for (const requests of this.#requests.values()) count += requests;
     return count;
   }
 
-  /** Gives up what has waited too long. */
+  /** Fails the queued batches whose delivery timeout has elapsed. */
   expire(queues: Iterable<Queue>, nowMs: number): void {
     for (const queue of queues) this.#expire(queue, nowMs);
   }
 
-  /** Sends all that may be sent now. The identity must be usable. */
+  /** Sends every batch that is ready. The producer identity must be usable. */
   pump(queues: Iterable<Queue>, nowMs: number): void {
     const byLeader = new Map<number, Sent[]>();
     for (const queue of queues) {
@@ -145,7 +141,7 @@ export class ProducerSender {
         this.#giveUp({ queue, batch }, new ClientError('COMPRESSION_FAILED', text, { cause: error }));
         return;
       }
-      // While it was compressed the batch may have got another sequence, or have been given up.
+      // The batch may have been renumbered or dropped during compression.
       if (batch.baseSequence === baseSequence && this.#identity.producerId === producerId)
         batch.bytes = bytes;
       if (!inline) this.#owner.wake();
@@ -160,7 +156,7 @@ export class ProducerSender {
       let sizeBytes = 0;
       while (next < ready.length) {
         const sent = ready[next] as Sent;
-        // An error that is known at once may have made the user close the producer.
+        // A synchronous error callback may have closed the producer.
         if (sent.queue.head !== sent.batch) {
           next++;
           continue;
@@ -172,7 +168,7 @@ export class ProducerSender {
         next++;
       }
       if (group.length > 0) this.#request(leader, group);
-      // One more batch of the same partition may be allowed right now.
+      // The partition's next batch may already be sendable.
       this.#owner.wake();
     }
   }
@@ -199,7 +195,7 @@ export class ProducerSender {
     );
   }
 
-  /** From version 13 on topics go by id; one whose id is not known needs an earlier version. */
+  /** Produce v13 and later identify topics by ID, so a topic without a known ID needs an older version. */
   #highestVersion(group: readonly Sent[]): number {
     const known = group.every(({ queue }) => this.#cluster.metadata.hasTopicId(queue.topic));
     return Math.min(
@@ -228,7 +224,7 @@ export class ProducerSender {
     const answers = answer === undefined || answer instanceof ClientError ? null : this.#byPartition(answer);
     for (const sent of group) {
       const { topic, partition } = sent.queue;
-      // A user who was told of the first batches may have closed the producer.
+      // The callback of an earlier batch may have closed the producer.
       if (!sent.queue.isInFlight(sent.batch)) continue;
       if (answers === null) {
         if (answer instanceof ClientError) this.#onFailedRequest(sent, answer);
@@ -268,7 +264,7 @@ export class ProducerSender {
       return;
     }
     if (invalidatesMetadata(errorCode)) this.#owner.metadataNeeded(queue.topic);
-    // The gap before it is one that we know of; once that is closed, this one fits.
+    // A sequence error caused by a known gap is retriable, because the batch will fit once the gap is closed.
     const knowsGap = queue.hasGapBefore(batch) || this.#identity.lost;
     if ((errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && knowsGap) || isRetriable(errorCode)) {
       this.#tryAgain(sent, !REFUSED_BEFORE_APPEND.has(errorCode));
@@ -292,7 +288,10 @@ export class ProducerSender {
     this.#owner.finished(batch, null, offset, logAppendTimeMs);
   }
 
-  /** A batch that the broker may hold although it failed leaves a hole that only a new producer id closes. */
+  /**
+   * Fails a batch. If the broker may have appended it, the next sequence is unknown and a new producer ID is
+   * needed.
+   */
   #giveUp({ queue, batch }: Sent, error: ClientError): void {
     queue.drop(batch);
     if (batch.outcomeUnknown && this.#identity.idempotent) this.#identity.lose(error.message);

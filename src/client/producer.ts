@@ -1,8 +1,7 @@
 /**
- * Writes records: each goes to a partition, waits there for company until its batch is full or has lingered
- * long enough, and is acknowledged with its offset. Records of one partition are appended in the order they
- * were given, and with `idempotent` (the default) exactly once however often they had to be sent. With a
- * `transactionalId` they belong to transactions, which are visible whole or not at all.
+ * The built-in producer. Records are batched per partition until the batch is full or `lingerMs` elapses.
+ * Each partition's records are appended in order and, with idempotence (the default), exactly once despite
+ * retries. With a `transactionalId`, records are written in transactions and become visible atomically.
  */
 import { assert } from '../base/assert.ts';
 import { ErrorCode, isRetriable } from '../base/errors.ts';
@@ -19,62 +18,56 @@ import { ProducerIdentity } from './producer-identity.ts';
 import { type Batch, ProducerSender, type Queue } from './producer-sender.ts';
 import { TransactionManager } from './transaction-manager.ts';
 
-/** How a producer behaves; what is left out takes the value named here. */
 export interface ProducerOptions extends ClientOptions {
-  /** -1 (default): acknowledged when every in-sync replica has it; 1: when the leader has it; 0: never. */
+  /** -1 (default) waits for all in-sync replicas, 1 for the leader only, and 0 for no acknowledgment. */
   readonly acks?: -1 | 0 | 1;
-  /** Default true with `acks` -1, else impossible. */
+  /** Requires `acks` -1, in which case it defaults to true. */
   readonly idempotent?: boolean;
   readonly compression?: CompressionCodec;
-  /** Size at which a batch is closed, before compression; default 128 KiB. */
+  /** The uncompressed size at which a batch is closed. Defaults to 128 KiB. */
   readonly batchBytes?: number;
-  /** How long a batch waits for more records; default 5 ms. */
+  /** How long a batch waits for more records. Defaults to 5 ms. */
   readonly lingerMs?: number;
   /**
-   * Produce requests in flight to one broker, 1..5; default 5, and 1 without idempotence, which keeps the
-   * order.
+   * Maximum Produce requests in flight per broker, 1 to 5. Defaults to 5, or to 1 without idempotence to
+   * preserve ordering.
    */
   readonly maxInFlight?: number;
-  /** Bytes of one request; default 1 MiB. */
+  /** Defaults to 1 MiB. */
   readonly maxRequestBytes?: number;
-  /** Bytes of records that may be under way in all; default 64 MiB. */
+  /** Limit on the total size of unacknowledged records. Defaults to 64 MiB. */
   readonly maxBufferedBytes?: number;
-  /** Default two minutes. */
+  /** Defaults to two minutes. */
   readonly deliveryTimeoutMs?: number;
-  /** Whether topics that are not there may be created by the broker; default true. */
+  /** Whether the broker may create missing topics. Defaults to true. */
   readonly createTopics?: boolean;
-  /**
-   * Name under which transactions are made, one producer at a time: a later one with the same name fences
-   * this one. Default: none, and records are visible at once.
-   */
+  /** Enables transactions. A newer producer with the same transactional ID fences this one. */
   readonly transactionalId?: string;
-  /** A transaction that is open for longer is aborted by the broker; default one minute, as Kafka's. */
+  /** The broker aborts transactions that stay open longer than this. Defaults to one minute, as in Kafka. */
   readonly transactionTimeoutMs?: number;
 }
 
-/** A record to be written. */
 export interface ProducerRecord {
   readonly topic: string;
-  /** Left out: by the key's hash, or any when there is no key. */
+  /** If omitted, the partition is chosen by key hash, or by the sticky partitioner if there is no key. */
   readonly partition?: number;
   readonly key?: Buffer | string | null;
   readonly value: Buffer | string | null;
   readonly headers?: readonly { readonly key: string; readonly value: Buffer | null }[];
-  /** Default: now. */
+  /** Defaults to the current time. */
   readonly timestampMs?: number;
 }
 
-/** Where an acknowledged record went. */
 export interface RecordAddress {
-  /** -1 when the broker did not say (acks 0, or a duplicate that it no longer remembers). */
+  /** -1 if the broker did not report it (acks=0, or an old duplicate). */
   readonly offset: number;
   /** The record's timestamp in the log. */
   readonly timestampMs: number;
 }
 
 /**
- * Called once per record, in a later turn; `error` null when it was acknowledged. `partition` is -1 when the
- * record did not get to one.
+ * Called asynchronously, once per record. `error` is null on success. `partition` is -1 if the record failed
+ * before it was assigned to one.
  */
 export type DeliveryDone = (
   error: ClientError | null,
@@ -83,7 +76,7 @@ export type DeliveryDone = (
   partition: number,
 ) => void;
 
-/** A record whose topic is not known yet. */
+/** A record that is waiting for its topic's metadata. */
 interface Unplaced {
   readonly record: ProducerRecord;
   readonly input: RecordInput;
@@ -92,10 +85,9 @@ interface Unplaced {
   readonly done: DeliveryDone;
 }
 
-/** Bytes of a record besides key, value and headers, at most (formats §5). */
+/** Maximum encoded size of a record excluding its key, value and headers. */
 const MAX_RECORD_OVERHEAD_BYTES = 21;
 
-/** See the head of the file. */
 export class Producer {
   readonly #cluster: Cluster;
   readonly #identity: ProducerIdentity;
@@ -106,13 +98,13 @@ export class Producer {
   readonly #maxBufferedBytes: number;
   readonly #deliveryTimeoutMs: number;
   readonly #createTopics: boolean;
-  /** By `topic-partition`, every one that a record went to: they hold the sequences. */
+  /** Keyed by `topic-partition`. Queues are never removed, because they track the sequence numbers. */
   readonly #queues = new Map<string, Queue>();
-  /** By topic. */
+  /** Keyed by topic. */
   readonly #unplaced = new Map<string, Unplaced[]>();
   readonly #staleTopics = new Set<string>();
   #refreshing = false;
-  /** No metadata and no producer id is asked for before this monotonic time. */
+  /** End of the backoff for metadata and producer ID requests, on the monotonic clock. */
   #nextAskMs = 0;
   #bufferedBytes = 0;
   #outstanding = 0;
@@ -130,7 +122,7 @@ export class Producer {
     const maxInFlight = options.maxInFlight ?? (idempotent ? 5 : 1);
     assert(maxInFlight >= 1 && maxInFlight <= 5, 'a broker remembers five batches of a producer');
     this.#cluster = new Cluster(ports, options);
-    // A leader that is none any more has no other way to say so.
+    // With acks=0, closing the connection is the only way a broker can signal that it lost leadership.
     if (acks === 0) this.#cluster.onDisconnected = () => this.#forgetLeaders();
     this.#identity = new ProducerIdentity(this.#cluster, idempotent);
     this.#sticky = new StickyPartitioner(ports.random);
@@ -163,24 +155,24 @@ export class Producer {
     this.#sender.transactions = this.#transactions;
   }
 
-  /** Records that are neither acknowledged nor failed. */
+  /** The number of records that have not yet been acknowledged or failed. */
   get outstandingCount(): number {
     return this.#outstanding;
   }
 
-  /** Bytes that may still be given before `produce` refuses. */
+  /** The buffer space left before `produce` rejects records. */
   get roomBytes(): number {
     return this.#maxBufferedBytes - this.#bufferedBytes;
   }
 
-  /** Producer id in use, -1 for none. */
+  /** The current producer ID, or -1 if there is none. */
   get producerId(): number {
     return this.#identity.producerId;
   }
 
   /**
-   * Gives a record on its way; its bytes belong to the producer until `done`. A record past
-   * `maxBufferedBytes` is refused (`BUFFER_FULL`).
+   * Queues a record. The caller must not modify its buffers until `done` is called. A record that would
+   * exceed `maxBufferedBytes` is rejected with `BUFFER_FULL`.
    */
   produce(record: ProducerRecord, done: DeliveryDone): void {
     const input = toInput(record, this.#cluster.ports.clock.wallMs());
@@ -207,7 +199,10 @@ export class Producer {
     this.#wake();
   }
 
-  /** As `produce`. @throws ClientError when the record was not acknowledged. */
+  /**
+   * Promise version of `produce`.
+   * @throws ClientError if the record is not acknowledged.
+   */
   send(record: ProducerRecord): Promise<RecordAddress> {
     return new Promise((resolve, reject) => {
       this.produce(record, (error, offset, timestampMs) => {
@@ -217,7 +212,7 @@ export class Producer {
     });
   }
 
-  /** Sends without lingering; `done` is called once nothing is outstanding any more. */
+  /** Sends all batches without lingering and calls `done` once no records are outstanding. */
   flush(done: () => void): void {
     if (this.#outstanding === 0) {
       this.#cluster.ports.clock.defer(done);
@@ -227,7 +222,7 @@ export class Producer {
     this.#wake();
   }
 
-  /** As `flush`. */
+  /** Promise version of `flush`. */
   flushed(): Promise<void> {
     return new Promise((resolve) => {
       this.flush(resolve);
@@ -235,16 +230,17 @@ export class Producer {
   }
 
   /**
-   * Begins a transaction: what is given to the producer from now on belongs to it. The first time this waits
-   * for the end of what another producer with the same transactional id has left open. @throws ClientError
+   * Begins a transaction. The first call waits for the completion of any transaction that a previous producer
+   * with the same transactional ID left open.
+   * @throws ClientError
    */
   async begin(): Promise<void> {
     await this.#transactional().begin();
   }
 
   /**
-   * Has the offsets of a group committed with the transaction: those behind the last records that it was made
-   * of. @param group `metadata` of the `GroupMember`, which is refused when its generation has passed.
+   * Commits a group's offsets as part of the transaction. Each offset is that of the next record to consume.
+   * @param group `GroupMember.metadata`. The commit is rejected if that generation has ended.
    * @throws ClientError
    */
   async sendOffsets(offsets: readonly OffsetToCommit[], group: GroupMetadata): Promise<void> {
@@ -252,20 +248,27 @@ export class Producer {
   }
 
   /**
-   * Commits the transaction once all its records are acknowledged. If one is not, this fails with
-   * `TRANSACTION_FAILED`, and the transaction is to be aborted. After an error that is `retriable` nobody
-   * knows whether it is committed: call `commit` again. @throws ClientError
+   * Commits the transaction once all its records are acknowledged. If any record failed, this throws
+   * `TRANSACTION_FAILED` and the transaction must be aborted. After a `retriable` error the outcome is
+   * unknown, and `commit` should be called again.
+   * @throws ClientError
    */
   async commit(): Promise<void> {
     await this.#transactional().commit();
   }
 
-  /** Aborts the transaction. Its records that are not acknowledged yet fail. @throws ClientError */
+  /**
+   * Aborts the transaction and fails its unacknowledged records.
+   * @throws ClientError
+   */
   async abort(): Promise<void> {
     await this.#transactional().abort();
   }
 
-  /** Closes at once; what is outstanding fails. An open transaction is aborted at its time-out. */
+  /**
+   * Closes the producer immediately and fails all outstanding records. The broker aborts an open transaction
+   * when it times out.
+   */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
@@ -366,7 +369,7 @@ export class Producer {
     for (const { sizeBytes, done } of records) this.#recordFinished(sizeBytes, done, error);
   }
 
-  /** Has `#run` called in a later turn, once. */
+  /** Schedules `#run` for a later event loop iteration, unless it is already scheduled. */
   #wake(): void {
     if (this.#woken || this.#closed) return;
     this.#woken = true;
@@ -388,7 +391,7 @@ export class Producer {
     this.#arm(nowMs);
   }
 
-  /** What is not in flight has no place in a transaction that will not be committed. */
+  /** Fails all unsent records once the transaction can no longer be committed. */
   #dropIfAborted(): void {
     const reason = this.#transactions?.dropReason ?? null;
     if (reason === null) return;
@@ -450,8 +453,7 @@ export class Producer {
   }
 
   /**
-   * Asks for a producer id when there is none, or when the old one is lost and nothing sent under it is in
-   * flight any more.
+   * Requests a producer ID if there is none, or if it was invalidated and no requests are still in flight.
    */
   #renewIdentity(nowMs: number): void {
     if (this.#transactions !== null) return;
@@ -467,8 +469,8 @@ export class Producer {
   }
 
   /**
-   * What the broker may hold under the old id cannot be sent under the new one without the risk of a
-   * duplicate.
+   * Switches to a new producer ID. Batches that may have been appended under the old ID fail, because
+   * resending them could create duplicates.
    */
   #startOver(): void {
     for (const queue of this.#queues.values()) {
@@ -494,21 +496,21 @@ export class Producer {
     this.#nextAskMs = this.#cluster.ports.clock.monotonicMs() + this.#cluster.retryBackoffMs;
   }
 
-  /** Has `#run` called when the next deadline passes. */
+  /** Schedules `#run` for the earliest deadline. */
   #arm(nowMs: number): void {
     let nextMs = Number.POSITIVE_INFINITY;
     for (const queue of this.#queues.values()) {
       const head = queue.head;
       if (head === undefined) continue;
       const readyMs = queue.readyAtMs(head, this.#flushWaiters.length > 0);
-      // A head that is ready waits for an answer, which wakes us, or for metadata.
+      // A batch that is already ready needs no timer: a Produce or Metadata response triggers the next run.
       if (readyMs > nowMs) nextMs = Math.min(nextMs, readyMs);
       nextMs = Math.min(nextMs, head.createdMs + this.#deliveryTimeoutMs);
     }
     for (const records of this.#unplaced.values()) {
       nextMs = Math.min(nextMs, (records[0]?.givenMs ?? nowMs) + this.#deliveryTimeoutMs);
     }
-    // A leader that was found missing in this run is asked for in the next one.
+    // Leaders found missing in this run are requested in the next one.
     if (this.#staleTopics.size > 0 && !this.#refreshing) nextMs = Math.min(nextMs, this.#nextAskMs);
     if (!this.#identity.usable && this.#nextAskMs > nowMs) nextMs = Math.min(nextMs, this.#nextAskMs);
     if (nextMs === this.#timerMs && this.#timer !== null) return;
