@@ -119,9 +119,12 @@ function outcomeOf(query: OffsetQuery, answer: ListOffsetsResponse | ClientError
   const found = answer.topics
     .find(({ name }) => name === query.topic)
     ?.partitions.find(({ partitionIndex }) => partitionIndex === query.partition);
-  const what = `offset of ${query.topic}-${query.partition}`;
+  const what = `list offsets for ${query.topic}-${query.partition}`;
   if (found === undefined) {
-    return failed(query, new ClientError('MALFORMED_RESPONSE', `no answer for the ${what}`));
+    return failed(
+      query,
+      new ClientError('MALFORMED_RESPONSE', `${what}: the partition is missing from the response`),
+    );
   }
   if (found.errorCode !== ErrorCode.NONE) return failed(query, brokerAnswer(what, found.errorCode));
   const { topic, partition } = query;
@@ -135,7 +138,7 @@ function failed(query: OffsetQuery, error: ClientError): FoundOffset {
 }
 
 function noLeader({ topic, partition }: OffsetQuery): ClientError {
-  return brokerAnswer(`offset of ${topic}-${partition}`, ErrorCode.LEADER_NOT_AVAILABLE);
+  return brokerAnswer(`list offsets for ${topic}-${partition}`, ErrorCode.LEADER_NOT_AVAILABLE);
 }
 
 /** Whether a failed lookup may succeed after a metadata refresh. */

@@ -105,7 +105,7 @@ function checked<P extends { readonly errorCode: ErrorCode }>(
 ): P {
   if (errorCode !== ErrorCode.NONE) throw brokerAnswer(WHAT, errorCode);
   if (partition === undefined)
-    throw new ClientError('MALFORMED_RESPONSE', `${WHAT}: the partition is missing`);
+    throw new ClientError('MALFORMED_RESPONSE', `${WHAT}: the partition is missing from the response`);
   if (partition.errorCode !== ErrorCode.NONE) throw brokerAnswer(WHAT, partition.errorCode);
   return partition;
 }

@@ -27,6 +27,6 @@ export class ApiVersionTable {
   /** Formats the broker's version range for error messages. */
   describe(apiKey: number): string {
     const range = this.#ranges.get(apiKey);
-    return range === undefined ? 'not at all' : `in versions ${range.minVersion}..${range.maxVersion}`;
+    return range === undefined ? 'no version' : `versions ${range.minVersion}..${range.maxVersion}`;
   }
 }

@@ -130,7 +130,7 @@ export class PartitionQueue<E> {
    * building it.
    */
   prepareHead(batch: ProducerBatch<E>, withSequence: boolean): void {
-    assert(batch === this.#waiting[0], 'batches leave in order');
+    assert(batch === this.#waiting[0], 'batches must be sent in order');
     if (this.#open === batch) this.#open = null;
     if (!withSequence || batch.baseSequence >= 0) return;
     batch.baseSequence = this.#nextSequence;
@@ -140,7 +140,7 @@ export class PartitionQueue<E> {
   /** Moves the head batch, which must be prepared and built, to the in-flight list. */
   takeHead(): ProducerBatch<E> {
     const batch = this.#waiting.shift();
-    assert(batch !== undefined && batch.bytes !== null, 'a batch is built before it is sent');
+    assert(batch !== undefined && batch.bytes !== null, 'a batch must be built before it is sent');
     batch.attempts++;
     this.#inFlight.push(batch);
     return batch;
@@ -204,7 +204,7 @@ export class PartitionQueue<E> {
 
   /** Resets the sequence to 0 for a new producer ID. No batch may be in flight. */
   restartSequences(): void {
-    assert(this.#inFlight.length === 0, 'sequences restart when nothing is in flight');
+    assert(this.#inFlight.length === 0, 'cannot reset sequences while batches are in flight');
     for (const batch of this.#waiting) {
       batch.baseSequence = -1;
       batch.bytes = null;
@@ -216,7 +216,7 @@ export class PartitionQueue<E> {
 
   #land(batch: ProducerBatch<E>): void {
     const place = this.#inFlight.indexOf(batch);
-    assert(place >= 0, 'only a batch in flight lands');
+    assert(place >= 0, 'batch is not in flight');
     this.#inFlight.splice(place, 1);
   }
 

@@ -61,7 +61,7 @@ export class PeerLinks {
   ): void {
     const { clock } = this.#options;
     if (this.#closed) {
-      clock.defer(() => done(new ClientError('CONNECTION_CLOSED', 'this node stops')));
+      clock.defer(() => done(new ClientError('CONNECTION_CLOSED', 'this node is shutting down')));
       return;
     }
     this.#connectionTo(to).send(
@@ -91,7 +91,7 @@ export class PeerLinks {
   close(): void {
     this.#closed = true;
     for (const connection of this.#connections.values())
-      connection.close(new ClientError('CONNECTION_CLOSED', 'this node stops'));
+      connection.close(new ClientError('CONNECTION_CLOSED', 'this node is shutting down'));
   }
 
   #setupTimeoutMs(address: string): number | undefined {

@@ -207,7 +207,7 @@ export class ProducerSender {
   #topicData(group: readonly Sent[]) {
     const topics = new Map<string, { index: number; records: Buffer }[]>();
     for (const { queue, batch } of group) {
-      assert(batch.bytes !== null, 'a batch in flight is built');
+      assert(batch.bytes !== null, 'an in-flight batch must be built');
       const data = { index: queue.partition, records: batch.bytes };
       const partitions = topics.get(queue.topic);
       if (partitions === undefined) topics.set(queue.topic, [data]);
@@ -233,7 +233,11 @@ export class ProducerSender {
       }
       const partitionAnswer = answers.get(`${topic}-${partition}`);
       if (partitionAnswer !== undefined) this.#onPartitionAnswer(sent, partitionAnswer);
-      else this.#giveUp(sent, new ClientError('MALFORMED_RESPONSE', `no answer for ${topic}-${partition}`));
+      else
+        this.#giveUp(
+          sent,
+          new ClientError('MALFORMED_RESPONSE', `${topic}-${partition} is missing from the Produce response`),
+        );
     }
   }
 
@@ -312,5 +316,5 @@ function textOf(error: {
   readonly batchIndex: number;
   readonly batchIndexErrorMessage: string | null;
 }): string {
-  return `record ${error.batchIndex}: ${error.batchIndexErrorMessage ?? 'refused'}`;
+  return `record ${error.batchIndex}: ${error.batchIndexErrorMessage ?? 'rejected'}`;
 }

@@ -117,10 +117,16 @@ export class Producer {
   constructor(ports: ClientPorts, options: ProducerOptions) {
     const acks = options.acks ?? -1;
     const idempotent = options.idempotent ?? acks === -1;
-    assert(!idempotent || acks === -1, 'an idempotent producer needs acks -1');
-    assert(idempotent || options.transactionalId === undefined, 'transactions need an idempotent producer');
+    assert(!idempotent || acks === -1, 'an idempotent producer requires acks=-1');
+    assert(
+      idempotent || options.transactionalId === undefined,
+      'transactions require an idempotent producer',
+    );
     const maxInFlight = options.maxInFlight ?? (idempotent ? 5 : 1);
-    assert(maxInFlight >= 1 && maxInFlight <= 5, 'a broker remembers five batches of a producer');
+    assert(
+      maxInFlight >= 1 && maxInFlight <= 5,
+      "maxInFlight must be between 1 and 5, the size of the broker's deduplication window",
+    );
     this.#cluster = new Cluster(ports, options);
     // With acks=0, closing the connection is the only way a broker can signal that it lost leadership.
     if (acks === 0) this.#cluster.onDisconnected = () => this.#forgetLeaders();
@@ -301,7 +307,7 @@ export class Producer {
   #transactional(): TransactionManager {
     if (this.#closed) throw new ClientError('CLOSED', 'the producer is closed');
     if (this.#transactions !== null) return this.#transactions;
-    throw new ClientError('TRANSACTION_STATE', 'transactions need a producer with a transactionalId');
+    throw new ClientError('TRANSACTION_STATE', 'transactions require a producer with a transactionalId');
   }
 
   #refusal(sizeBytes: number): ClientError | null {
@@ -309,7 +315,7 @@ export class Producer {
     const refusal = this.#transactions?.refusal ?? null;
     if (refusal !== null) return refusal;
     if (this.#outstanding === 0 || this.#bufferedBytes + sizeBytes <= this.#maxBufferedBytes) return null;
-    const text = `${this.#bufferedBytes} bytes wait to be acknowledged already`;
+    const text = `the producer buffer is full: ${this.#bufferedBytes} bytes are awaiting acknowledgment`;
     const error = new ClientError('BUFFER_FULL', text);
     this.#transactions?.recordFailed(error);
     return error;
@@ -325,7 +331,7 @@ export class Producer {
         input.key === null ? this.#sticky.partition(topic.name, count) : partitionOfKey(input.key, count);
     }
     if (partition < 0 || partition >= count) {
-      const text = `${topic.name} has partitions 0..${count - 1}, not ${partition}`;
+      const text = `partition ${partition} does not exist: ${topic.name} has partitions 0..${count - 1}`;
       const error = new ClientError('BROKER_ANSWER', text, {
         errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
       });
