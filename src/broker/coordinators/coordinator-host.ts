@@ -10,25 +10,23 @@ import type { MetadataCache } from '../cluster/metadata-cache.ts';
 import type { Partitions } from '../replicas/partitions.ts';
 import { HostedShard, type ShardHostOptions } from './hosted-shard.ts';
 
-/** What a host follows, besides what its shards are driven with. */
 export interface CoordinatorHostOptions<C extends Coordinator> extends ShardHostOptions<C> {
-  /** The internal topic. */
+  /** Name of the internal topic. */
   readonly topic: string;
   readonly view: MetadataCache;
   readonly partitions: Partitions;
 }
 
 /**
- * The shards of one internal topic that this broker leads. It follows the metadata: a partition that this
- * broker begins to lead is loaded, one that it no longer leads is unloaded; a shard lives for one leader
- * epoch.
+ * Manages the shards of one internal topic. A shard is loaded when this broker becomes the leader of its
+ * partition and unloaded when the leader epoch ends.
  */
 export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
   readonly #options: CoordinatorHostOptions<C>;
   readonly #shards = new Map<number, HostedShard<C>>();
-  /** Partitions that this broker is about to lead, by index. */
+  /** Partitions that this broker is about to lead, by partition index. */
   readonly #awaited = new Map<number, ProgressLink>();
-  /** Shards that are still to be loaded: one after the other, so that a turn holds the steps of one. */
+  /** Shards load sequentially, so that an event loop iteration runs the load steps of at most one shard. */
   #toLoad: HostedShard<C>[] = [];
   #loading = false;
   #closed = false;
@@ -42,26 +40,24 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
     });
   }
 
-  /** Partitions that keys are spread over; 0 while the topic is not there. */
+  /** Number of partitions that keys are hashed to; 0 until the topic exists. */
   get partitionCount(): number {
     return this.#partitionCount.of(this.#options.view.image.topics.byName(this.#options.topic));
   }
 
-  /** Coordinators that serve. */
+  /** Yields the coordinators that have finished loading. */
   *active(): IterableIterator<C> {
     for (const { shard } of this.#shards.values()) {
       if (shard.state === 'active') yield shard.coordinator;
     }
   }
 
-  /** Partitions that this broker leads, in order. */
+  /** Returns the indexes of the partitions that this broker leads, in ascending order. */
   led(): number[] {
     return [...this.#shards.keys()].sort((a, b) => a - b);
   }
 
-  /**
-   * Runs an operation; see `Shard.write`. `NOT_COORDINATOR` where this broker does not lead the partition.
-   */
+  /** See `Shard.write`. Fails with `NOT_COORDINATOR` if this broker does not lead the partition. */
   write<R>(
     partition: number,
     operation: (coordinator: C) => CoordinatorResult<R>,
@@ -77,21 +73,21 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
     return this.#shards.get(partition)?.shard.hasUnwrittenMarker(producerId) === true;
   }
 
-  /** Ends a transaction on a partition; see `Shard.endTransaction`. */
+  /** See `Shard.endTransaction`. */
   endTransaction(partition: number, end: TransactionEnd, done: OperationCallback<null>): void {
     const hosted = this.#shards.get(partition);
     if (hosted === undefined) return done(ErrorCode.NOT_COORDINATOR, null);
     return hosted.shard.endTransaction(end, hosted.now(), done);
   }
 
-  /** Looks at what is committed; see `Shard.read`. */
+  /** Reads committed state; see `Shard.read`. */
   read<R>(partition: number, look: (coordinator: C) => R, done: OperationCallback<R>): void {
     const hosted = this.#shards.get(partition);
     if (hosted === undefined) return done(ErrorCode.NOT_COORDINATOR, null);
     return hosted.shard.read(look, hosted.now(), done);
   }
 
-  /** Unloads everything, for good. */
+  /** Unloads all shards and stops following the metadata. */
   close(): void {
     this.#closed = true;
     for (const hosted of this.#shards.values()) hosted.close();
@@ -100,7 +96,6 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
     this.#awaited.clear();
   }
 
-  /** Asserts what must hold between two events. */
   checkInvariants(): void {
     for (const { shard } of this.#shards.values()) shard.checkInvariants();
   }
@@ -118,7 +113,7 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
     }
   }
 
-  /** See `ProgressWatcher`: of a partition that this broker is about to lead. */
+  /** Retries loading a partition that this broker is about to lead. */
   onProgress(link: ProgressLink): void {
     this.#options.clock.defer(() => {
       if (this.#awaited.get(link.index) !== link) return;
@@ -129,8 +124,8 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
   }
 
   /**
-   * A follower leads once all that it has begun to copy is in its log, which may be later than the metadata
-   * says so.
+   * A follower becomes the leader only after its in-flight appends complete, which may be later than the
+   * metadata change.
    */
   #awaitLead(index: number, partition: Partition): void {
     if (partition.leaderId !== partition.localId || this.#awaited.has(index)) return;

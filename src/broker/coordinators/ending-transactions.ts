@@ -1,19 +1,22 @@
 import type { Clock, TimerHandle } from '../../io/clock.ts';
 
-/** Who waits for the end of a transaction longer than this is told that it goes on. */
+/** Maximum time a request waits for the previous transaction to complete. */
 const PATIENCE_MS = 50;
 
-/** Requests that came while the last transaction of their producer was ending, which takes milliseconds. */
+/**
+ * Holds requests that arrive while their producer's previous transaction is completing, which usually takes a
+ * few milliseconds.
+ */
 export class EndingTransactions {
   readonly #clock: Clock;
-  /** By transactional id. */
+  /** Waiters by transactional id. */
   readonly #waiting = new Map<string, Set<() => void>>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Calls `then` once, when the transaction has ended or after a moment. */
+  /** Calls `callback` once, when the transaction completes or after `MAX_WAIT_MS`. */
   wait(transactionalId: string, then: () => void): void {
     const waiting = this.#waiting.get(transactionalId) ?? new Set();
     this.#waiting.set(transactionalId, waiting);
@@ -28,7 +31,7 @@ export class EndingTransactions {
     waiting.add(go);
   }
 
-  /** The transaction has ended. */
+  /** Resumes the requests that are waiting for the transaction. */
   ended(transactionalId: string): void {
     for (const go of this.#waiting.get(transactionalId) ?? []) go();
   }

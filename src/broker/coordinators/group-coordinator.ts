@@ -18,27 +18,26 @@ import type { MetadataCache } from '../cluster/metadata-cache.ts';
 import { CoordinatorHost, type CoordinatorHostOptions } from './coordinator-host.ts';
 
 const MINUTE_MS = 60_000;
-/** Record keys hold the group id with an int16 length. */
+/** Record keys encode the group id with an int16 length prefix. */
 const MAX_GROUP_ID_BYTES = 0x7fff;
 
-/** Services of the broker that coordinators run on. */
+/** Broker services shared by all coordinators. */
 export type GroupCoordinatorServices = Pick<
   CoordinatorHostOptions<GroupShard>,
   'clock' | 'wheel' | 'wakes' | 'logger' | 'view' | 'partitions'
 >;
 
-/** What group coordinators need beside the services that all have. */
 export interface GroupCoordinatorOptions {
   readonly config: BrokerConfig;
   readonly compute: Compute;
   readonly random: Random;
-  /** False once others may lead the partitions of this broker without its knowledge. */
+  /** Returns false once leadership may have moved to another broker without this broker knowing. */
   readonly isInTouch: () => boolean;
   /** See `ConsumerGroupConfig`. */
   readonly assignmentWork: number | undefined;
 }
 
-/** Finds the shard of a group, and runs operations on it. */
+/** Routes group operations to the shard that owns the group. */
 export class GroupCoordinator implements MetadataPublisher {
   readonly #host: CoordinatorHost<GroupShard>;
   /** Names of the assignors that consumer groups may choose from. */
@@ -70,18 +69,17 @@ export class GroupCoordinator implements MetadataPublisher {
     });
   }
 
-  /** True if the cluster's features and `group.coordinator.rebalance.protocols` allow consumer groups. */
+  /** Whether both `group.version` and `group.coordinator.rebalance.protocols` allow consumer groups. */
   get isConsumerProtocolEnabled(): boolean {
     return this.#isConsumerProtocolServed && this.#view.image.features.level('group.version') >= 1;
   }
 
-  /** The partition of `__consumer_offsets` that a group belongs to; -1 while the topic is not there. */
+  /** Returns the `__consumer_offsets` partition that owns a group, or -1 if the topic does not exist yet. */
   partitionFor(groupId: string): number {
     const { partitionCount } = this.#host;
     return partitionCount === 0 ? -1 : partitionFor(groupId, partitionCount);
   }
 
-  /** Runs an operation on the shard of a group. */
   write<R>(
     groupId: string,
     operation: (shard: GroupShard) => CoordinatorResult<R>,
@@ -97,26 +95,26 @@ export class GroupCoordinator implements MetadataPublisher {
     return this.#host.hasUnwrittenMarker(partition, producerId);
   }
 
-  /** Ends a transaction in which offsets were committed; see `Shard.endTransaction`. */
+  /** Ends a transaction that committed offsets; see `Shard.endTransaction`. */
   endTransaction(partition: number, end: TransactionEnd, done: OperationCallback<null>): void {
     this.#host.endTransaction(partition, end, done);
   }
 
-  /** Looks at what is committed of a group. */
+  /** Reads the committed state of a group's shard. */
   read<R>(groupId: string, look: (shard: GroupShard) => R, done: OperationCallback<R>): void {
     this.#host.read(this.partitionFor(groupId), look, done);
   }
 
   /**
-   * Calls `done` with `NONE` when this broker is the coordinator of a group beyond doubt, so that what it
-   * knows is the newest. Out of touch with the controller, it has all in-sync replicas take a record first.
+   * Calls `done` with `NONE` once this broker is certain to be the group's coordinator, so that its state is
+   * not stale. Without a recent controller heartbeat, it first replicates a no-op record to the ISR.
    */
   confirm(groupId: string, done: (errorCode: ErrorCode) => void): void {
     if (this.#isInTouch()) return done(ErrorCode.NONE);
     return this.write(groupId, (shard) => shard.writeNothing(), done);
   }
 
-  /** Runs an operation on a shard by its partition. */
+  /** Like `write`, but addresses the shard by partition index. */
   writeTo<R>(
     partition: number,
     operation: (shard: GroupShard) => CoordinatorResult<R>,
@@ -126,8 +124,8 @@ export class GroupCoordinator implements MetadataPublisher {
   }
 
   /**
-   * Looks at what is committed on each shard that this broker leads; `done` gets what was found, and the
-   * first error that is not `NOT_COORDINATOR`.
+   * Reads the committed state of every shard on this broker. Returns the results and the first error other
+   * than `NOT_COORDINATOR`.
    */
   readAll<R>(look: (shard: GroupShard) => R): { readonly errorCode: ErrorCode; readonly found: R[] } {
     let failed: ErrorCode = ErrorCode.NONE;
@@ -141,7 +139,7 @@ export class GroupCoordinator implements MetadataPublisher {
     return { errorCode: failed, found };
   }
 
-  /** See `MetadataPublisher`: offsets of deleted topics go with them. */
+  /** Propagates topic changes to the shards and removes the offsets of deleted topics. */
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
     this.#followTopics(delta, image);
     const deleted = [...(delta.topics?.deletedTopics.values() ?? [])].map(({ name }) => name);
@@ -155,7 +153,9 @@ export class GroupCoordinator implements MetadataPublisher {
     }
   }
 
-  /** Consumer groups look at their topics anew; a shard that is loading will anyway. */
+  /**
+   * Makes consumer groups refresh their topic metadata. A shard that is still loading refreshes it anyway.
+   */
   #followTopics(delta: MetadataDelta, image: MetadataImage): void {
     if (delta.topics === null) return;
     const isNew = [...delta.topics.changedTopics.values()].some(({ before }) => before === null);
@@ -163,7 +163,7 @@ export class GroupCoordinator implements MetadataPublisher {
     for (const shard of this.#host.active()) shard.topicsChanged(version);
   }
 
-  /** What metrics tell. */
+  /** Returns totals for the metrics. */
   counts(): { readonly groups: number; readonly offsets: number; readonly shards: number } {
     let groups = 0;
     let offsets = 0;
@@ -176,12 +176,11 @@ export class GroupCoordinator implements MetadataPublisher {
     return { groups, offsets, shards };
   }
 
-  /** Ends it: parked requests are answered. */
+  /** Unloads all shards and fails their pending requests. */
   close(): void {
     this.#host.close();
   }
 
-  /** Asserts what must hold between two events. */
   checkInvariants(): void {
     this.#host.checkInvariants();
   }

@@ -18,10 +18,10 @@ import { ProgressLink, type ProgressWatcher } from '../../replication/progress.t
 import type { DelayedOperation, WakeQueue } from '../replicas/wake-queue.ts';
 import { type LoadProgress, loadShard } from './shard-loader.ts';
 
-/** What every shard of an internal topic is driven with. */
+/** Settings and services shared by all shards of an internal topic. */
 export interface ShardHostOptions<C extends Coordinator> {
   readonly types: RecordTypes;
-  /** Makes the coordinator on a partition that this broker leads. */
+  /** Creates the coordinator for a partition that this broker leads. */
   readonly create: (context: ShardContext, partition: Partition) => C;
   readonly lingerMs: number;
   readonly writeTimeoutMs: number;
@@ -38,13 +38,13 @@ export interface ShardHostOptions<C extends Coordinator> {
 const KEEP_ATTRIBUTES = null;
 /** Backoff before a shard is reloaded after an internal error. */
 const RELOAD_BACKOFF_MS = 1_000;
-/** Backoff before a load that failed with a read error is repeated. */
+/** Backoff before a load is retried after a read error. */
 const READ_RETRY_BACKOFF_MS = 3_000;
 
 /**
- * One shard and the partition under it, for one leader epoch: loads it, appends its batches, tells it the
- * high watermark and the time. Work that an event makes is done at the end of the turn, so that all requests
- * of a wake-up share a batch.
+ * Connects a shard to its partition for one leader epoch: loads the shard, appends its batches, and forwards
+ * the high watermark and timer ticks. Work is deferred to the end of the event loop iteration so that
+ * concurrent requests share a batch.
  */
 export class HostedShard<C extends Coordinator> implements DelayedOperation, ProgressWatcher {
   readonly partition: Partition;
@@ -81,30 +81,28 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
     partition.watch(this.#link);
   }
 
-  /** Both clocks. */
   now(): Now {
     const { clock } = this.#options;
     return { monotonicMs: clock.monotonicMs(), wallMs: clock.wallMs() };
   }
 
-  /** True while this broker leads the partition in the epoch the shard was loaded for. */
+  /** Whether this broker still leads the partition in the epoch that the shard was loaded for. */
   get isCurrent(): boolean {
     return this.partition.isLeader && this.partition.leaderEpoch === this.leaderEpoch;
   }
 
-  /** Ends it; whoever waits is sent to the new coordinator. */
+  /** Unloads the shard and fails its pending operations with `NOT_COORDINATOR`. */
   close(): void {
     this.#link.unlink();
     this.#options.wheel.cancel(this.#timer);
     this.shard.close(ErrorCode.NOT_COORDINATOR);
   }
 
-  /** See `ProgressWatcher`. */
   onProgress(): void {
     this.#options.wakes.wake(this);
   }
 
-  /** Looks what there is to do. */
+  /** Forwards the high watermark, appends the pending batch and schedules the next deadline. */
   onWake(): void {
     if (this.shard.state === 'closed') return;
     if (!this.isCurrent) {
@@ -118,7 +116,7 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
     });
   }
 
-  /** A bug outside any one operation leaves the state unknown: the shard is reloaded. */
+  /** An exception outside an operation leaves the state undefined, so the shard is reloaded. */
   #guard(work: () => void): void {
     try {
       work();
@@ -138,7 +136,9 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
     return { topic, partition, error };
   }
 
-  /** Replays the partition; `done` is called once, also when that fails or the shard is closed meanwhile. */
+  /**
+   * Replays the partition. `done` is called exactly once, even if loading fails or the shard is closed first.
+   */
   load(done: () => void): void {
     const { types, compute, clock, loadBufferBytes, logger } = this.#options;
     const { log, topic, partition } = this.partition;
@@ -188,8 +188,6 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
       return done();
     });
   }
-
-  // Appending.
 
   #flush(): void {
     const batch = this.shard.takeBatch(this.#options.clock.monotonicMs());
@@ -271,9 +269,7 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
     this.#options.wakes.wake(this);
   }
 
-  // Time.
-
-  /** Deadlines mostly move on, which is noticed when the timer runs. */
+  /** Deadlines usually move later, so an earlier timer is kept and rescheduled when it fires. */
   #armTimer(): void {
     const { wheel } = this.#options;
     const deadlineMs = this.shard.nextDeadlineMs();

@@ -1,8 +1,3 @@
-/**
- * Has the markers of ended transactions written by the leaders of their partitions (WriteTxnMarkers): all
- * that wait for one broker in one request, again and again until each is there. A broker that hangs delays
- * its own.
- */
 import { ErrorCode, errorName } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { ClientError } from '../../client/client-error.ts';
@@ -17,18 +12,22 @@ import type {
 import type { InputOf, MessageOf } from '../../protocol/schema.ts';
 import type { MetadataCache } from '../cluster/metadata-cache.ts';
 
-/** Most partitions in one request. */
+/** Maximum number of partitions per request. */
 const MAX_MARKERS = 10_000;
 const RETRY_MS = 50;
 /**
- * A later transaction of the producer has begun, or another coordinator has taken over: nothing more is due.
+ * The producer has started a later transaction or another coordinator has taken over, so the remaining
+ * markers are obsolete.
  */
 const FINAL: ReadonlySet<number> = new Set([
   ErrorCode.INVALID_PRODUCER_EPOCH,
   ErrorCode.TRANSACTION_COORDINATOR_FENCED,
 ]);
 
-/** Errors that a leader change or a lagging follower explains. Others are retried too, but logged. */
+/**
+ * Errors expected after a leader change or with a lagging follower. Other errors are also retried, but
+ * logged.
+ */
 const RETRIABLE: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.NOT_LEADER_OR_FOLLOWER,
@@ -41,7 +40,7 @@ const RETRIABLE: ReadonlySet<number> = new Set([
 type Marker = InputOf<typeof WriteTxnMarkersRequest>['markers'][number];
 type Answer = MessageOf<typeof WriteTxnMarkersResponse>;
 
-/** The end of one transaction, until all its markers are written. */
+/** A transaction whose markers have not all been written yet. */
 interface Ending {
   readonly statePartition: number;
   readonly coordinatorEpoch: number;
@@ -51,38 +50,38 @@ interface Ending {
   hasWarned: boolean;
 }
 
-/** A marker that is due. */
 interface Due {
   readonly ending: Ending;
   readonly topic: string;
   readonly partition: number;
 }
 
-/** A request in flight, with the markers that still depend on its response. */
+/** An in-flight request and the markers that still depend on its response. */
 interface Request {
   readonly address: PeerAddress;
   due: readonly Due[];
 }
 
-/** What waits for one broker. */
 interface Queue {
   due: Due[];
   inFlight: Request | null;
 }
 
-/** What the sender works with. */
 export interface MarkerSenderOptions {
   readonly view: MetadataCache;
   readonly addressOf: (brokerId: number) => PeerAddress | null;
-  /** Used by no one else. Their request timeout is the deadline of a WriteTxnMarkers request. */
+  /** Dedicated connections. Their request timeout bounds each WriteTxnMarkers request. */
   readonly links: PeerLinks;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** All markers of a transaction are written. */
+  /** Called when all markers of a transaction have been written. */
   readonly onWritten: (statePartition: number, ended: EndedTransaction) => void;
 }
 
-/** See the head of the file. */
+/**
+ * Sends the markers of ended transactions to the partition leaders (WriteTxnMarkers) and retries until they
+ * are written. Markers are batched per broker, so an unresponsive broker delays only its own markers.
+ */
 export class MarkerSender {
   readonly #options: MarkerSenderOptions;
   readonly #queues = new Map<number, Queue>();
@@ -97,7 +96,7 @@ export class MarkerSender {
     });
   }
 
-  /** Transactions that lack markers. */
+  /** Number of transactions with unwritten markers. */
   get size(): number {
     return this.#endings.size;
   }
@@ -121,12 +120,14 @@ export class MarkerSender {
     this.#written(ending);
   }
 
-  /** This broker is no longer the coordinator of these transactions: the next one sees to them. */
+  /**
+   * Cancels the markers of a `__transaction_state` partition that has moved. The new coordinator resends
+   * them.
+   */
   forget(statePartition: number): void {
     for (const ending of this.#endings) if (ending.statePartition === statePartition) this.#cancel(ending);
   }
 
-  /** Sends nothing any more. */
   close(): void {
     this.#closed = true;
     for (const ending of this.#endings) this.#cancel(ending);
@@ -148,7 +149,8 @@ export class MarkerSender {
   #route(due: Due): void {
     const { view, clock } = this.#options;
     if (due.ending.cancelled || this.#closed) return undefined;
-    // A partition joins a transaction only if its coordinator knows it, so an unknown one has been deleted.
+    // A partition can join a transaction only if the coordinator's metadata has it, so an unknown partition
+    // has been deleted.
     if (!view.hasPartition(due.topic, due.partition)) return this.#written(due.ending);
     const { leaderId } = view.leader(due.topic, due.partition);
     if (leaderId < 0) return this.#retry([due]);
@@ -183,8 +185,8 @@ export class MarkerSender {
   }
 
   /**
-   * Reroutes the markers of partitions whose leader has changed: the previous one may never respond. The
-   * others stay in flight, because a duplicate marker could end the producer's next transaction.
+   * Reroutes the markers of partitions whose leader has changed, since the previous leader may never respond.
+   * Other markers stay in flight, because a duplicate marker could end the producer's next transaction.
    */
   #followLeaders(): void {
     const { view, addressOf, links } = this.#options;
@@ -253,7 +255,7 @@ export class MarkerSender {
   }
 }
 
-/** One marker for each transaction, with all its partitions. */
+/** Builds one request entry per transaction, listing all of its partitions. */
 function markersOf(due: readonly Due[]): Marker[] {
   const byEnding = new Map<Ending, Map<string, number[]>>();
   for (const { ending, topic, partition } of due) {

@@ -11,7 +11,7 @@ export class PartitionVerification {
   readonly #producer: ProducerIdentity;
   readonly #leaderEpoch: number;
 
-  /** @param partition led by this broker */
+  /** @param partition must be led by this broker */
   constructor(partition: Partition, producer: ProducerIdentity, bumpsEpoch: boolean) {
     const { log } = partition;
     this.partition = partition;
@@ -21,7 +21,7 @@ export class PartitionVerification {
     this.guard = { verifiedAtOffset: isOpen ? NONE : (log?.logEndOffset ?? NONE), bumpsEpoch };
   }
 
-  /** False if the transaction is already open in the partition. */
+  /** Whether the coordinator must be consulted. False if the transaction is already open in the partition. */
   get needsCoordinator(): boolean {
     return this.guard.verifiedAtOffset !== NONE;
   }
@@ -32,8 +32,8 @@ export class PartitionVerification {
   }
 
   /**
-   * Checks the guard against the published state of the log. Only for the sole writer of a partition, while
-   * it has no marker of this producer in flight; other writers pass `guard` to the append.
+   * Checks the guard against the published state of the log. Valid only for the sole writer of a partition,
+   * and only while it has no marker for this producer in flight. Other writers pass `guard` to the append.
    */
   check(): ErrorCode {
     if (!this.isCurrent) return ErrorCode.NOT_LEADER_OR_FOLLOWER;

@@ -16,30 +16,28 @@ import {
 } from '../../records/reader.ts';
 import { damagedLog, ShardLogReader } from './shard-log-reader.ts';
 
-/** Records replayed between two points where the loop may have its turn. */
+/** Number of records replayed before yielding to the event loop. */
 const RECORDS_A_STEP = 128;
 
-/** What a load needs. */
 export interface ShardLoad<C extends Coordinator> {
   readonly shard: Shard<C>;
   readonly log: PartitionLog;
   readonly types: RecordTypes;
   readonly compute: Compute;
-  /** Bytes read at a time: `offsets.load.buffer.size`. */
+  /** Bytes per read, e.g. `offsets.load.buffer.size`. */
   readonly readBytes: number;
 }
 
-/** How far a load got. */
 export interface LoadProgress {
   records: number;
-  /** Kinds that this version does not know; skipped. */
+  /** Records that were skipped because this version does not know their type. */
   unknownRecords: number;
 }
 
 /**
- * Replays a partition's log into a shard, in steps, up to its end. Returns the offset it got to. It stops
- * early when the shard is closed.
- * @throws BrokerError when the log cannot be read or holds what this version cannot apply
+ * Replays a partition's log into a shard in steps and returns the offset reached. Stops early if the shard is
+ * closed.
+ * @throws BrokerError if the log cannot be read or contains a record that this version cannot apply
  */
 export function* loadShard<C extends Coordinator>(load: ShardLoad<C>, progress: LoadProgress): Steps<number> {
   const { shard, log, compute, readBytes } = load;
@@ -74,7 +72,10 @@ function* loadBatch<C extends Coordinator>(
   }
 }
 
-/** What a coordinator cannot take up was written by none; an administrator may write there too. */
+/**
+ * Treats a record that the coordinator cannot apply as corruption. No coordinator writes such a record, but
+ * an administrator can produce to the topic.
+ */
 function replay(file: string, run: () => void): void {
   try {
     run();
@@ -106,7 +107,7 @@ function* open(file: string, compute: Compute, buffer: Buffer, at: number): Step
   return opened;
 }
 
-/** Bytes that do not have the form they should are the log's damage. */
+/** Converts decoding errors into log corruption errors. */
 function attempt<T>(file: string, read: () => T): T {
   try {
     return read();

@@ -7,17 +7,17 @@ import type { Segment } from '../../log/segment.ts';
 import { BATCH_HEADER_BYTES, BatchView, isCrcValid } from '../../records/batch.ts';
 
 /**
- * The batches of a shard's log, one after the other. After a clean stop nobody else has looked at them, and a
- * wrong byte would be somebody's committed offset: their crc is checked, and since that does not cover a
- * batch's offset and length, that each begins where the one before it ends.
+ * Iterates over the batches of a shard's log. Nothing else validates them after a clean shutdown, and a
+ * flipped byte could change a committed offset, so the reader checks each CRC. The CRC does not cover a
+ * batch's offset and length, so the reader also checks that batches are contiguous.
  */
 export class ShardLogReader {
-  /** Where the next batch is looked for: behind the current one. */
+  /** End offset of the current batch, where the search for the next batch starts. */
   offset: number;
-  /** Holds the current batch, at `position`. */
+  /** Contains the current batch at `position`. */
   buffer: Buffer = Buffer.alloc(0);
   position = 0;
-  /** Path of the segment that it is from. */
+  /** Path of the segment that contains the current batch. */
   file = '';
   readonly #log: PartitionLog;
   readonly #compute: Compute;
@@ -25,10 +25,10 @@ export class ShardLogReader {
   readonly #view = new BatchView();
   #following = 0;
   #segment: Segment | null = null;
-  /** Of the buffer in the segment. */
+  /** Position in the segment at which `buffer` starts. */
   #start = 0;
 
-  /** @param readBytes read at a time */
+  /** @param readBytes bytes per read */
   constructor(log: PartitionLog, compute: Compute, readBytes: number) {
     this.#log = log;
     this.#compute = compute;
@@ -37,8 +37,8 @@ export class ShardLogReader {
   }
 
   /**
-   * Moves to the next batch; false at the end of the log. @throws BrokerError when the log cannot be read or
-   * is damaged
+   * Advances to the next batch. Returns false at the end of the log.
+   * @throws BrokerError if the log is unreadable or corrupt
    */
   next(): boolean {
     const log = this.#log;
@@ -61,7 +61,7 @@ export class ShardLogReader {
     return true;
   }
 
-  /** Looks at the header of what follows in the buffer. */
+  /** Whether the buffer contains the entire next batch. Also moves `#view` to its header. */
   #hasWhole(): boolean {
     const leftBytes = this.buffer.length - this.#following;
     return (
@@ -70,8 +70,8 @@ export class ShardLogReader {
   }
 
   /**
-   * Brings whole batches from the one that holds `offset` on, and perhaps a part of one more. False if
-   * compaction has removed everything up to the log end offset.
+   * Fills the buffer, starting with the batch that contains `offset`. The last batch may be partial. Returns
+   * false if compaction has removed everything up to the log end offset.
    */
   #read(offset: number): boolean {
     const log = this.#log;
@@ -101,8 +101,9 @@ export class ShardLogReader {
   }
 
   /**
-   * Nothing is left from `offset` on. That is legal if the active segment is empty and the one before it was
-   * read to its end: older versions of Apache Kafka remove a tombstone that is the last record of a log.
+   * Called when no batch exists at or after `offset`. This is legal if the active segment is empty and the
+   * previous segment was read to its end: older versions of Apache Kafka remove a tombstone that is the last
+   * record of a log.
    */
   #checkEnd(offset: number): false {
     const { segments } = this.#log;
@@ -114,14 +115,17 @@ export class ShardLogReader {
     throw this.#corrupt(unread.file.path, `there is no batch at offset ${offset}`);
   }
 
-  /** A lookup passes over what is no batch. Segments that a cleaner has replaced meanwhile say nothing. */
+  /**
+   * An offset lookup silently skips invalid bytes, so check that this read continues where the previous one
+   * ended. The check does not apply if the cleaner has replaced the previous segment in the meantime.
+   */
   #checkNothingSkipped(path: string, position: number): void {
     const { segments } = this.#log;
     const before = this.#segment;
     const endPosition = this.#start + this.#following;
     this.#segment = segments.find(({ file }) => file.path === path) ?? null;
     if (before === null || !segments.includes(before)) return;
-    // The bare header at the end of a cleaned segment is passed over rightly.
+    // It is legal to skip the empty batch header at the end of a cleaned segment.
     const isSkipped =
       before === this.#segment ? position > endPosition : endPosition + BATCH_HEADER_BYTES < before.sizeBytes;
     if (isSkipped) throw this.#corrupt(before.file.path, `what stands at byte ${endPosition} is no batch`);
@@ -133,8 +137,8 @@ export class ShardLogReader {
   }
 
   /**
-   * Reports bytes that differ from what was written, so that another replica takes over. A valid batch that
-   * cannot be replayed is not reported: every replica has the same one.
+   * Reports on-disk corruption so that another replica takes over. A valid batch that cannot be replayed is
+   * not reported, because every replica has the same batch.
    */
   #corrupt(file: string, what: string): BrokerError {
     const error = damagedLog(file, new Error(what));
@@ -143,7 +147,6 @@ export class ShardLogReader {
   }
 }
 
-/** The error for a shard's segment that holds what cannot be. */
 export function damagedLog(file: string, cause: Error | null): BrokerError {
   return new BrokerError(
     'COORDINATOR_LOG_DAMAGED',

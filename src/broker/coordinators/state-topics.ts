@@ -2,7 +2,7 @@ import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { NewTopicSettings } from '../cluster/topic-creation.ts';
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from '../../metadata/internal-topics.ts';
 
-/** How the topic of groups and offsets is made (formats §18). */
+/** Returns the settings for creating `__consumer_offsets`. */
 export function offsetsTopicSettings(config: BrokerConfig): NewTopicSettings {
   return {
     name: GROUP_METADATA_TOPIC,
@@ -16,7 +16,7 @@ export function offsetsTopicSettings(config: BrokerConfig): NewTopicSettings {
   };
 }
 
-/** How the topic of transactions is made (formats §18). */
+/** Returns the settings for creating `__transaction_state`. */
 export function transactionTopicSettings(config: BrokerConfig): NewTopicSettings {
   return {
     name: TRANSACTION_STATE_TOPIC,

@@ -23,37 +23,36 @@ import { CoordinatorHost, type CoordinatorHostOptions } from './coordinator-host
 import { EndingTransactions } from './ending-transactions.ts';
 import { MarkerSender } from './marker-sender.ts';
 
-/** Pause before the end of a transaction is noted again. */
+/** Backoff before retrying the write that completes a transaction. */
 const COMPLETION_RETRY_MS = 100;
 
-/** Services of the broker that it runs on. */
+/** Broker services shared by all coordinators. */
 export type TransactionCoordinatorServices = Pick<
   CoordinatorHostOptions<TransactionShard>,
   'clock' | 'wheel' | 'wakes' | 'logger' | 'view' | 'partitions'
 >;
 
-/** What it needs beside the services that all coordinators have. */
 export interface TransactionCoordinatorOptions {
   readonly config: BrokerConfig;
   readonly compute: Compute;
   readonly random: Random;
   readonly producerIds: ProducerIds;
-  /** For markers alone, whose responses wait for replication. */
+  /** Dedicated connections for markers, whose responses wait for replication. */
   readonly links: PeerLinks;
   readonly addressOf: (brokerId: number) => PeerAddress | null;
 }
 
-/** What a broker coordinates, for the metrics. */
+/** Totals for the metrics. */
 export interface TransactionCounts {
   /** Transactional ids. */
   readonly ids: number;
-  /** Those with an open transaction. */
+  /** Transactional ids with an open transaction. */
   readonly open: number;
-  /** Ended transactions that still lack markers. */
+  /** Ended transactions with unwritten markers. */
   readonly ending: number;
 }
 
-/** Finds the shard of a transactional id, and runs operations on it. */
+/** Routes transaction operations to the shard that owns the transactional id. */
 export class TransactionCoordinator {
   readonly #host: CoordinatorHost<TransactionShard>;
   readonly #view: MetadataCache;
@@ -99,14 +98,16 @@ export class TransactionCoordinator {
     });
   }
 
-  /** Notes that all markers are written: without that the producer could begin no other transaction. */
+  /**
+   * Records that all markers are written. The producer cannot start another transaction until this succeeds.
+   */
   #complete(statePartition: number, ended: EndedTransaction): void {
     this.#host.write(
       statePartition,
       (shard) => shard.markersWritten(ended),
       (errorCode) => {
         this.#ending.ended(ended.transactionalId);
-        // The next coordinator writes the markers again.
+        // After NOT_COORDINATOR, the new coordinator resends the markers.
         if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.NOT_COORDINATOR) return;
         const atMs = this.#clock.monotonicMs() + COMPLETION_RETRY_MS;
         this.#clock.schedule(atMs, () => this.#complete(statePartition, ended));
@@ -120,15 +121,15 @@ export class TransactionCoordinator {
   }
 
   /**
-   * The partition of `__transaction_state` that a transactional id belongs to; -1 while the topic is not
-   * there.
+   * Returns the `__transaction_state` partition that owns a transactional id, or -1 if the topic does not
+   * exist yet.
    */
   partitionFor(transactionalId: string): number {
     const { partitionCount } = this.#host;
     return partitionCount === 0 ? -1 : partitionFor(transactionalId, partitionCount);
   }
 
-  /** Runs an operation on the shard of a transactional id; `done` gets error codes for clients. */
+  /** Runs an operation on the id's shard. Append errors are translated to client-facing error codes. */
   write<R>(
     transactionalId: string,
     operation: (shard: TransactionShard) => CoordinatorResult<R>,
@@ -145,8 +146,8 @@ export class TransactionCoordinator {
   }
 
   /**
-   * Adds partitions to the transaction of a client. One that begins the next while the markers of the last
-   * are on their way would ask again only after a pause that is longer than the rest of it.
+   * Adds partitions to a client's transaction. If the markers of the previous transaction are still in
+   * flight, waits briefly and retries here, because the client's retry backoff would take longer.
    */
   addPartitions(
     transactionalId: string,
@@ -166,7 +167,7 @@ export class TransactionCoordinator {
     });
   }
 
-  /** As `write`, for an operation that may ask for a new producer id (`NEEDS_PRODUCER_ID`). */
+  /** Like `write`, but allocates a producer id and retries if the operation returns `NEEDS_PRODUCER_ID`. */
   writeWithId(
     transactionalId: string,
     operation: (shard: TransactionShard, newProducerId: number | null) => CoordinatorResult<ProducerAnswer>,
@@ -185,16 +186,13 @@ export class TransactionCoordinator {
     );
   }
 
-  /** What is committed of a transactional id; null if it is not known. */
+  /** Reads the committed state of a transactional id, or null if the id is unknown. */
   read(transactionalId: string, done: OperationCallback<Transaction | null>): void {
     const partition = this.partitionFor(transactionalId);
     this.#host.read(partition, (shard) => shard.committedOf(transactionalId) ?? null, done);
   }
 
-  /**
-   * What is committed of all transactional ids, by shard; the first error that is not `NOT_COORDINATOR` in
-   * place of it.
-   */
+  /** Returns the committed transactions of each shard and the first error other than `NOT_COORDINATOR`. */
   readAll(): { readonly errorCode: ErrorCode; readonly found: Iterable<readonly [string, Transaction]>[] } {
     let failed: ErrorCode = ErrorCode.NONE;
     const found: Iterable<readonly [string, Transaction]>[] = [];
@@ -210,7 +208,6 @@ export class TransactionCoordinator {
     return { errorCode: failed, found };
   }
 
-  /** For the metrics. */
   counts(): TransactionCounts {
     let ids = 0;
     let open = 0;
@@ -221,13 +218,11 @@ export class TransactionCoordinator {
     return { ids, open, ending: this.#markers.size };
   }
 
-  /** Ends it. */
   close(): void {
     this.#host.close();
     this.#markers.close();
   }
 
-  /** Asserts what must hold between two events. */
   checkInvariants(): void {
     this.#host.checkInvariants();
   }

@@ -11,20 +11,20 @@ import type { MetadataCache } from '../cluster/metadata-cache.ts';
 
 const FIRST_VERSION_OF_BROKERS = 4;
 /**
- * The markers of the last transaction are mostly written within a few milliseconds: the first pauses are
- * short, and each is twice as long as the one before.
+ * Initial retry backoff, doubled after each attempt. It is short because the markers of the previous
+ * transaction are usually written within a few milliseconds.
  */
 const FIRST_PAUSE_MS = 1;
-/** A verification blocks its producer's connection, and repeating it is harmless. */
+/** The timeout is short because a verification blocks its producer's connection and is safe to repeat. */
 const MAX_TIMEOUT_MS = 5_000;
-/** Errors that say nothing about the transaction, so that the client should retry. */
+/** Errors that leave the state of the transaction unknown, so the client should retry. */
 const UNDECIDED: ReadonlySet<number> = new Set([
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
   ErrorCode.NOT_COORDINATOR,
-  // The coordinator's metadata lacks this partition, or another one of the request.
+  // The coordinator's metadata lacks this partition or another partition in the request.
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.OPERATION_NOT_ATTEMPTED,
-  // Older versions of this broker pass on the errors of their log.
+  // Older Odradek versions return their log's append errors untranslated.
   ErrorCode.REQUEST_TIMED_OUT,
   ErrorCode.NOT_ENOUGH_REPLICAS,
   ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
@@ -32,27 +32,28 @@ const UNDECIDED: ReadonlySet<number> = new Set([
   ErrorCode.KAFKA_STORAGE_ERROR,
 ]);
 
-/** What is asked of the coordinator of a transactional id. */
 export interface Verification {
   readonly transactionalId: string;
   readonly producer: ProducerIdentity;
   readonly topics: ReadonlyMap<string, readonly number[]>;
-  /** True to have the partitions added, false to ask whether they are in the transaction. */
+  /** True to add the partitions to the transaction, false to only verify that they are in it. */
   readonly adds: boolean;
 }
 
-/** What it works with. */
 export interface TransactionVerifierOptions {
   readonly view: MetadataCache;
   /** See `TransactionCoordinator.partitionFor`. */
   readonly partitionFor: (transactionalId: string) => number;
   readonly addressOf: (brokerId: number) => PeerAddress | null;
-  /** Used by no one else. */
+  /** Dedicated connections. */
   readonly links: PeerLinks;
   /** `request.timeout.ms`. */
   readonly requestTimeoutMs: number;
   readonly clock: Clock;
-  /** `add.partitions.to.txn.retry.backoff.ms`, the longest pause, and `.max.ms`, the time for all. */
+  /**
+   * Maximum backoff between retries (`add.partitions.to.txn.retry.backoff.ms`). `maxRetryMs` limits the total
+   * retry time (`add.partitions.to.txn.retry.backoff.max.ms`).
+   */
   readonly retryMs: number;
   readonly maxRetryMs: number;
 }
@@ -67,15 +68,13 @@ type Response = MessageOf<typeof AddPartitionsToTxnResponse>;
 
 const UNAVAILABLE: VerificationCodes = () => ErrorCode.COORDINATOR_NOT_AVAILABLE;
 
-/**
- * How long a coordinator is asked again while the last transaction of the producer has not ended for good.
- */
+/** Backoff and deadline for retries while the producer's previous transaction is still completing. */
 interface Patience {
   readonly pauseMs: number;
   readonly deadlineMs: number;
 }
 
-/** A request in flight to a coordinator. */
+/** An in-flight request to a coordinator. */
 interface Attempt {
   readonly verification: Verification;
   readonly patience: Patience;
@@ -84,8 +83,8 @@ interface Attempt {
 }
 
 /**
- * Asks coordinators whether partitions are in a transaction, before the first write of a producer there
- * (KIP-890): records that come after its end would never be decided.
+ * Verifies with the coordinator that a partition is part of a transaction before the producer's first write
+ * to it (KIP-890). Records appended after the marker would otherwise start a hanging transaction.
  */
 export class TransactionVerifier {
   readonly #options: TransactionVerifierOptions;
@@ -99,7 +98,7 @@ export class TransactionVerifier {
     });
   }
 
-  /** `done` is called once, in a later turn. */
+  /** `done` is called once, in a later event loop iteration. */
   verify(verification: Verification, done: (codes: VerificationCodes) => void): void {
     const { clock, maxRetryMs } = this.#options;
     this.#send(verification, { pauseMs: FIRST_PAUSE_MS, deadlineMs: clock.monotonicMs() + maxRetryMs }, done);
@@ -159,12 +158,12 @@ export class TransactionVerifier {
     done((topic, partition) => clientCode(codes.get(`${topic}-${partition}`) ?? missing));
   }
 
-  /** Resends the requests whose coordinator has changed: the previous one may never respond. */
+  /** Resends the requests whose coordinator has changed, since the previous coordinator may never respond. */
   #abandonMoved(): void {
     const stale = [...this.#inFlight]
       .filter(({ verification, address }) => !isSameAddress(address, this.#coordinatorOf(verification)))
       .map(({ address }) => address);
-    // Responses come in order, so every request on such a connection would wait for the abandoned one.
+    // Responses arrive in order, so every request on the same connection would wait for the abandoned one.
     const moved = [...this.#inFlight].filter(({ address }) =>
       stale.some((one) => isSameAddress(one, address)),
     );
@@ -176,7 +175,7 @@ export class TransactionVerifier {
 
 function clientCode(code: number): ErrorCode {
   if (code === ErrorCode.PRODUCER_FENCED) return ErrorCode.INVALID_PRODUCER_EPOCH;
-  // This broker is not authorized, not the client.
+  // The authorization failure concerns this broker, not the client.
   if (code === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) return ErrorCode.INVALID_TXN_STATE;
   return UNDECIDED.has(code) ? ErrorCode.COORDINATOR_NOT_AVAILABLE : (code as ErrorCode);
 }

@@ -12,11 +12,10 @@ import type { Partition } from '../../replication/partition.ts';
 import type { Counters } from '../../server/counters.ts';
 import type { ReplicaPlace } from './directory-assignments.ts';
 
-/** What damaged replicas are looked after with. */
 export interface DamagedReplicasOptions {
   readonly brokerId: number;
   readonly image: () => MetadataImage;
-  /** Has the controller told of a replica's directory. */
+  /** Reports a replica's log directory to the controller. */
   readonly assign: (place: ReplicaPlace) => void;
   readonly counters: Counters;
   readonly logger: Logger;
@@ -24,28 +23,26 @@ export interface DamagedReplicasOptions {
 
 interface Damaged {
   readonly task: RepairTask;
-  /** Where damage was met first. */
+  /** Offset at which corruption was first detected. */
   readonly offset: number;
-  /** True once the next start will know of it. */
+  /** Whether the corruption marker has been persisted for the next startup. */
   isRemembered: boolean;
-  /** True once it was said that nobody can repair it. */
+  /** Whether the replica has been logged as unrepairable. */
   isAlarmRaised: boolean;
 }
 
-/**
- * Reports replicas with damaged logs to the controller, has them repaired, and reports them as usable again.
- */
+/** Reports corrupt replicas to the controller, drives their repair, and returns them to service. */
 export class DamagedReplicas {
   readonly #options: DamagedReplicasOptions;
   readonly #damaged = new Map<Partition, Damaged>();
-  /** Damage that no replica can mend, by partition. */
+  /** Offset ranges that no replica can repair, by partition. */
   readonly #givenUp = new WeakMap<Partition, RepairTask['givenUp']>();
 
   constructor(options: DamagedReplicasOptions) {
     this.#options = options;
   }
 
-  /** Replicas whose logs are damaged, and those of them that nobody can repair now. */
+  /** Returns the number of corrupt replicas and how many of them cannot currently be repaired. */
   counts(): { readonly damaged: number; readonly unrepairable: number } {
     let unrepairable = 0;
     for (const [partition, { isAlarmRaised }] of this.#damaged) {
@@ -55,7 +52,7 @@ export class DamagedReplicas {
     return { damaged: this.#damaged.size, unrepairable };
   }
 
-  /** Somebody met a damaged batch in the log of `partition`. */
+  /** Called when a corrupt batch is detected in the log of `partition`. */
   found(partition: Partition | null, { offset, what }: FoundDamage): void {
     if (partition === null) return;
     const { brokerId, counters, image, logger } = this.#options;
@@ -77,7 +74,8 @@ export class DamagedReplicas {
     const damaged = this.#add(partition, offset, false);
     const now = image().topics.byId(topicId)?.partition(index);
     if (now !== undefined && damageStep(damaged.task, brokerId, now) === 'report') partition.withhold(offset);
-    // Before the metadata calls it lost, so that a start between the two knows why it does.
+    // Persist the marker before reporting the replica as lost, so that a restarted broker knows why it was
+    // reported.
     log.damage.remember(offset, (error) => {
       if (error !== null)
         logger.warn('Failed to persist the corruption marker; it will not survive a restart', {
@@ -91,12 +89,12 @@ export class DamagedReplicas {
     });
   }
 
-  /** True from the moment corruption is found until the repaired replica is back in service. */
+  /** Returns true from the detection of corruption until the repaired replica is back in service. */
   has(partition: Partition): boolean {
     return this.#damaged.has(partition);
   }
 
-  /** Handles a change in a replica's metadata. @returns false if the replica is not corrupt */
+  /** Handles a change in a replica's metadata. Returns false if the replica is not corrupt. */
   assigned(partition: Partition, registration: PartitionRegistration): boolean {
     const { log } = partition;
     const isKnown = this.#damaged.has(partition);
@@ -112,7 +110,9 @@ export class DamagedReplicas {
     return true;
   }
 
-  /** The end of the log was lost while the broker was down; the others may have it. */
+  /**
+   * Handles a log that lost its tail while the broker was down. Other replicas may still have the records.
+   */
   #foundShort(partition: Partition, log: PartitionLog, registration: PartitionRegistration): void {
     const canReport = hasDirectoryAssignment(this.#options.image().features.metadataVersion);
     if (!canReport || registration.replicas.length === 1) {
@@ -183,7 +183,7 @@ export class DamagedReplicas {
     if (directoryId !== undefined) this.#options.assign({ topicId, partition, directoryId });
   }
 
-  /** Nobody else has all records: what is intact is served. */
+  /** No other replica has all records, so keep serving the intact ones. */
   #goOnAlone(partition: Partition, damaged: Damaged, registration: PartitionRegistration): void {
     const isPlaced = directoryOf(registration, this.#options.brokerId) === partition.log?.directoryId;
     partition.withhold(null);
@@ -191,7 +191,8 @@ export class DamagedReplicas {
       partition.log.damage.acceptEnd();
       partition.retakeRole();
     }
-    // Apache Kafka's controller elects by the directory that it knew before: it has to be told twice.
+    // Apache Kafka's controller elects a leader based on the previous directory assignment, so the assignment
+    // must be sent twice.
     if (registration.leader === NO_LEADER || !isPlaced) this.#assign(partition, partition.log?.directoryId);
     if (damaged.isAlarmRaised) return;
     damaged.isAlarmRaised = true;

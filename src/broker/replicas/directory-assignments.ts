@@ -5,22 +5,20 @@ import type { Clock, TimerHandle } from '../../io/clock.ts';
 import type { AssignReplicasToDirsRequest } from '../../protocol/messages/assign-replicas-to-dirs.ts';
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
 
-/** Most replicas in one request; Kafka's bound. */
+/** Same limit as in Kafka. */
 const MAX_REPLICAS_A_REQUEST = 2250;
-/** How long after a failure the controller is asked again. */
 const RETRY_MS = 1000;
 
-/** A replica of this broker. */
+/** The log directory that holds a local replica. */
 export interface ReplicaPlace {
   readonly topicId: Uuid;
   readonly partition: number;
   readonly directoryId: Uuid;
 }
 
-/** How the controller is reached, and as whom. */
 export interface DirectoryAssignmentsOptions {
   readonly brokerId: number;
-  /** -1 while the broker is not registered: nothing is sent then. */
+  /** Returns -1 while the broker is unregistered, in which case nothing is sent. */
   readonly brokerEpoch: () => number;
   readonly channel: ControllerChannel;
   readonly clock: Clock;
@@ -28,12 +26,12 @@ export interface DirectoryAssignmentsOptions {
 }
 
 /**
- * Tells the controller in which directories replicas lie, where it does not know (KIP-858): many in one
- * request, one request at a time, again until it is taken.
+ * Reports the log directories of replicas to the controller (KIP-858). Assignments are batched, with one
+ * request in flight at a time, and retried until the controller accepts them.
  */
 export class DirectoryAssignments {
   readonly #options: DirectoryAssignmentsOptions;
-  /** By topic id and partition, the newest place of each. */
+  /** The latest assignment of each replica, by topic id and partition. */
   readonly #pending = new Map<string, ReplicaPlace>();
   #scheduled = false;
   #inFlight = false;
@@ -44,18 +42,18 @@ export class DirectoryAssignments {
     this.#options = options;
   }
 
-  /** Replicas of which the controller has not yet answered that it knows. */
+  /** Number of assignments that the controller has not acknowledged yet. */
   get pendingCount(): number {
     return this.#pending.size;
   }
 
-  /** Has the controller told of a replica's directory. */
+  /** Queues an assignment, replacing any pending assignment of the same replica. */
   assign(place: ReplicaPlace): void {
     this.#pending.set(keyOf(place), place);
     this.flush();
   }
 
-  /** Sends what is pending soon, if the broker is registered; to be called when it is. */
+  /** Schedules a request for the pending assignments. Must also be called once the broker has registered. */
   flush(): void {
     if (this.#scheduled || this.#closed || this.#pending.size === 0) return;
     this.#scheduled = true;
@@ -65,7 +63,6 @@ export class DirectoryAssignments {
     });
   }
 
-  /** Nothing is sent any more. */
   close(): void {
     this.#closed = true;
     this.#pending.clear();
@@ -86,7 +83,8 @@ export class DirectoryAssignments {
         if (this.#closed) return;
         const errorCode = response?.errorCode ?? code;
         if (errorCode !== ErrorCode.NONE) return this.#failed(errorCode);
-        // What was refused one by one is of topics that have gone: the metadata will say so.
+        // Per-partition errors concern deleted topics. They are ignored because a metadata update will
+        // follow.
         for (const place of places)
           if (this.#pending.get(keyOf(place)) === place) this.#pending.delete(keyOf(place));
         return this.flush();

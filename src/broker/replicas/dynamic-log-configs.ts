@@ -8,19 +8,19 @@ import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 
-/** What the log manager goes by besides the configs of topics. */
+/** Broker-level configs of the log manager. */
 interface LogManagerConfigs {
-  /** `num.recovery.threads.per.data.dir`; holds from the next start on. */
+  /** `num.recovery.threads.per.data.dir`; takes effect at the next startup. */
   readonly recoveryThreads: number;
   /** `producer.id.expiration.ms`. */
   readonly producerIdExpirationMs: number;
-  /** How compacted logs are cleaned; left out if `log.cleaner.enable` is false. */
+  /** Omitted if `log.cleaner.enable` is false. */
   readonly cleaner?: CleanerSettings;
 }
 
 /**
- * The configs of the log manager that are in force: set for this broker while it runs, for all, in its file,
- * or the default.
+ * Returns the effective log manager configs. In order of precedence: dynamic per-broker value, dynamic
+ * cluster default, static config, built-in default.
  */
 export function logManagerConfigs(
   dynamic: DynamicBrokerConfigs,
@@ -35,8 +35,8 @@ export function logManagerConfigs(
 }
 
 /**
- * Has the log manager follow what is set while the broker runs. What is set for topics by it
- * (`log.cleaner.min.cleanable.ratio` and such) is a topic's affair, see `TopicSettingsCache`.
+ * Applies dynamic broker config changes to the log manager. Broker configs that are topic defaults, such as
+ * `log.cleaner.min.cleanable.ratio`, are handled by `TopicSettingsCache`.
  */
 export class DynamicLogConfigs implements MetadataPublisher {
   readonly #configs: DynamicBrokerConfigs;
@@ -47,7 +47,6 @@ export class DynamicLogConfigs implements MetadataPublisher {
     this.#logs = logs;
   }
 
-  /** See `MetadataPublisher`. */
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
     if (delta.configs === null) return;
     const { cleaner, producerIdExpirationMs } = logManagerConfigs(this.#configs, image.configs);
