@@ -50,12 +50,12 @@ export class ShardLogReader {
       return false;
     }
     this.position = this.#following;
-    if (!this.#hasWhole() || view.sizeBytes < BATCH_HEADER_BYTES) throw this.#damaged('is no whole batch');
+    if (!this.#hasWhole() || view.sizeBytes < BATCH_HEADER_BYTES) throw this.#damaged('is incomplete');
     const { baseOffset, endOffset, sizeBytes } = view;
     const isNext = endOffset > this.offset && endOffset <= log.logEndOffset;
-    if (!isNext || (!isFirst && baseOffset < this.offset)) throw this.#damaged('has a wrong offset');
+    if (!isNext || (!isFirst && baseOffset < this.offset)) throw this.#damaged('has an invalid offset');
     if (!isCrcValid(this.#compute, this.buffer, this.position, sizeBytes))
-      throw this.#damaged('has a wrong CRC');
+      throw this.#damaged('has an invalid CRC');
     this.#following = this.position + sizeBytes;
     this.offset = endOffset;
     return true;
@@ -80,7 +80,7 @@ export class ShardLogReader {
       upperBoundOffset: log.logEndOffset,
       minOneBatch: true,
     });
-    const what = `${log.path} cannot be read at offset ${offset}`;
+    const what = `Cannot read ${log.path} at offset ${offset}`;
     if (errorCode !== ErrorCode.NONE) throw new BrokerError('COORDINATOR_LOG_UNREADABLE', what);
     if (range === null) return this.#checkEnd(offset);
     try {
@@ -128,12 +128,13 @@ export class ShardLogReader {
     // It is legal to skip the empty batch header at the end of a cleaned segment.
     const isSkipped =
       before === this.#segment ? position > endPosition : endPosition + BATCH_HEADER_BYTES < before.sizeBytes;
-    if (isSkipped) throw this.#corrupt(before.file.path, `what stands at byte ${endPosition} is no batch`);
+    if (isSkipped)
+      throw this.#corrupt(before.file.path, `there is no valid batch at position ${endPosition}`);
   }
 
   #damaged(what: string): BrokerError {
     const position = this.#start + this.position;
-    return this.#corrupt(this.file, `what stands at byte ${position} ${what}`);
+    return this.#corrupt(this.file, `the batch at position ${position} ${what}`);
   }
 
   /**
@@ -150,7 +151,8 @@ export class ShardLogReader {
 export function damagedLog(file: string, cause: Error | null): BrokerError {
   return new BrokerError(
     'COORDINATOR_LOG_DAMAGED',
-    `${file} is damaged: ${cause?.message ?? 'no records'}; restore the file, or remove it while the broker is stopped: what only it holds is lost then`,
+    `${file} is corrupt: ${cause?.message ?? 'no records'}; restore the file, or stop the broker and ` +
+      'delete it, which loses the state stored only in this file',
     { cause },
   );
 }

@@ -120,7 +120,7 @@ export class DamagedReplicas {
       return partition.retakeRole();
     }
     const { topic, partition: index } = partition;
-    const what = 'records are missing at the end';
+    const what = 'records are missing from the end of the log';
     this.found(partition, { topic, partition: index, offset: log.logEndOffset, what });
     const damaged = this.#damaged.get(partition);
     if (damaged !== undefined) damaged.task.mayLackRecords = true;
