@@ -1,15 +1,20 @@
 import { type EndSignal, exit, onEndSignal, SIGNAL_NUMBERS, uptimeMs } from '../io/node/process.ts';
 import { EXIT_SIGNAL_BASE } from './exit-codes.ts';
 
-/** A signal that follows so soon is the same one: npm and `timeout` send it to the process and its group. */
+/**
+ * Signals within this window are duplicates: npm and `timeout` signal both the process and its process group.
+ */
 const SAME_SIGNAL_MS = 300;
 
-/** Tells a command that SIGINT, SIGTERM or SIGHUP asked it to end; the second signal ends it at once. */
+/**
+ * Tracks SIGINT, SIGTERM and SIGHUP. The first signal requests a graceful shutdown; a second one exits
+ * immediately.
+ */
 export class EndRequest {
   readonly #controller = new AbortController();
   #signal: EndSignal | null = null;
 
-  /** @param onSecond called before the second signal ends the process. */
+  /** @param onForcedExit called just before a second signal terminates the process */
   constructor(onSecond: () => void = () => {}) {
     let firstMs = 0;
     onEndSignal((signal) => {
@@ -24,17 +29,15 @@ export class EndRequest {
     });
   }
 
-  /** True once a signal came. */
   get came(): boolean {
     return this.#signal !== null;
   }
 
-  /** Aborted by the first signal. */
   get abort(): AbortSignal {
     return this.#controller.signal;
   }
 
-  /** Exit code of a command whose work the signal cut short. */
+  /** Exit code for a command that was interrupted by the signal. */
   get exitCode(): number {
     return EXIT_SIGNAL_BASE + (this.#signal === null ? 0 : SIGNAL_NUMBERS[this.#signal]);
   }

@@ -1,12 +1,9 @@
-/**
- * Something outside the program was wrong, or the program has a bug; what went wrong was said on standard
- * error.
- */
+/** The command failed because of an operating error or a bug. Details are written to standard error. */
 export const EXIT_FAILURE = 1;
-/** The command line or the configuration was wrong; nothing was started. */
+/** The command line or configuration is invalid; nothing was started. */
 export const EXIT_USAGE = 2;
 /**
- * A process that ends at once because of a signal exits with this plus the signal's number, as shells report
- * it.
+ * A process terminated by a signal exits with this value plus the signal number, following the shell
+ * convention.
  */
 export const EXIT_SIGNAL_BASE = 128;

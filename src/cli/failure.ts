@@ -1,6 +1,6 @@
 import { describeError, isOperatingError, printable } from '../base/printable.ts';
 
-/** How to do on the command line what an error's message advises, by its code. */
+/** CLI-specific hints appended to error messages, by error code. */
 const ADVICE: Readonly<Record<string, string>> = {
   LISTEN_FAILED: 'the option for another port is --port',
   DIRECTORY_NOT_FORMATTED: '"odradek format" does that, or the option --format of a node that runs alone',
@@ -12,8 +12,8 @@ const ADVICE: Readonly<Record<string, string>> = {
 const MAX_LINE_LENGTH = 1000;
 
 /**
- * What a person is told of an error that ends the process: one line, or one for each problem of a
- * configuration. A bug also tells where it is.
+ * Formats a fatal error for the user as one line, or one line per problem for an invalid configuration.
+ * Unexpected errors also include the top stack frame.
  */
 export function failureLines(error: unknown): string[] {
   if (!(error instanceof Error)) return [line(`unexpected error: ${String(error)}`)];

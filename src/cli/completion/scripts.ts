@@ -1,12 +1,12 @@
 /**
- * Scripts that make a shell ask `odradek completion --line` for what can stand at the cursor. They hold no
- * commands themselves, so that they fit every later version.
+ * Shell completion scripts. They delegate to `odradek completion --line` instead of listing commands, so an
+ * installed script keeps working after an upgrade.
  */
 
-/** Stands alone in an answer where the shell should offer files. */
+/** Printed instead of candidates to make the shell complete file names. */
 export const FILES_MARK = ':files';
 
-// Readline parts words also at "=" and ":", and replaces only what is behind the last of them.
+// Readline also splits words at "=" and ":", and replaces only the text after the last separator.
 const BASH = `# bash completion of odradek
 _odradek() {
   local line=\${COMP_LINE:0:COMP_POINT} answer cut word breaks=\${COMP_WORDBREAKS//[^=:]/}
@@ -73,10 +73,9 @@ complete -c odradek -f -a '(__odradek_complete)'
 
 const SCRIPTS: Readonly<Record<string, string>> = { bash: BASH, zsh: ZSH, fish: FISH };
 
-/** Shells that have a script. */
 export const SHELLS: readonly string[] = Object.keys(SCRIPTS);
 
-/** The script for a shell, undefined for a shell that has none. */
+/** Returns undefined for an unsupported shell. */
 export function completionScript(shell: string): string | undefined {
   return SCRIPTS[shell];
 }

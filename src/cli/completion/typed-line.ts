@@ -1,6 +1,6 @@
 /**
- * Splits a command line up to the cursor as a shell does: blanks part words, quotes and backslashes keep them
- * together. The last word is the one that is being typed, empty behind a blank.
+ * Splits a partial command line into words, honoring shell quotes and backslashes. The last element is the
+ * word being completed, and is empty if the line ends in whitespace.
  */
 export function splitTypedLine(line: string): string[] {
   const words: string[] = [];

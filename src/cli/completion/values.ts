@@ -17,10 +17,10 @@ import { CLIENT_ID } from '../session.ts';
 import type { Candidate, ValuePlace } from './candidates.ts';
 import { SHELLS } from './scripts.ts';
 
-/** A person waits: names that come later are of no use. */
+/** Kept short because the user is waiting at the prompt. */
 const LOOK_UP_TIMEOUT_MS = 1500;
 
-/** Values of options that are words of a fixed list. */
+/** Options that accept a fixed set of values. */
 export const FIXED_VALUES: Readonly<Record<string, readonly string[]>> = {
   '--acks': ['all', '1', '0'],
   '--compression': ['none', 'gzip', 'snappy', 'lz4', 'zstd'],
@@ -30,10 +30,12 @@ export const FIXED_VALUES: Readonly<Record<string, readonly string[]>> = {
   '--release-version': supportedReleases(),
 };
 
-/** Commands that take settings of a node. */
+/** Commands whose config options refer to broker configs. */
 const NODE_COMMANDS: readonly string[] = ['start', 'format'];
 
-/** Values for a place on the command line; null where files are. */
+/**
+ * Returns the candidates for an option value or argument, or null if the shell should complete file names.
+ */
 export async function valuesFor(place: ValuePlace): Promise<readonly Candidate[] | null> {
   const { option, placeholder, command } = place;
   if (/file|directory/.test(placeholder)) return null;
@@ -64,7 +66,7 @@ function asCandidates(words: readonly string[]): Candidate[] {
   return words.map((word) => ({ word }));
 }
 
-/** Names of configs, with `=` where a value follows. */
+/** Returns config names, followed by `=` if the option expects a value. */
 function configCandidates({ command, placeholder, args }: ValuePlace): Candidate[] {
   const type =
     command.parent?.name() === 'configs'
@@ -107,7 +109,7 @@ async function groups(place: ValuePlace): Promise<Candidate[]> {
   });
 }
 
-/** Ids that a verb of `odradek cluster` can be about. */
+/** Returns the node IDs that are valid arguments for an `odradek cluster` subcommand. */
 async function nodes(place: ValuePlace): Promise<Candidate[]> {
   const verb = place.command.name();
   return await named(place, async (ports, options) => {
@@ -125,7 +127,10 @@ async function nodes(place: ValuePlace): Promise<Candidate[]> {
   });
 }
 
-/** Names that the broker of the typed line knows, none where it does not answer. The process then ends. */
+/**
+ * Fetches candidates from the cluster that the command line refers to, or returns none if the request fails.
+ * Connections are left open because the process exits right afterwards.
+ */
 async function named(
   { options }: ValuePlace,
   ask: (ports: ClientPorts, options: AdminOptions) => Promise<string[]>,

@@ -6,10 +6,9 @@ import { type ChangeFlags, changesOf, checkDeleted, withNearestConfig } from './
 import { alterQuotas } from './quotas.ts';
 import { checkBrokers, resourcesOf, typeOf } from './resources.ts';
 
-/** Options of `configs alter`. */
 export interface AlterFlags extends ConnectionFlags, ChangeFlags {}
 
-/** `odradek configs alter`. */
+/** Implements `odradek configs alter`. */
 export async function alter(kind: string, names: readonly string[], flags: AlterFlags): Promise<void> {
   const type = typeOf(kind);
   const changes = changesOf(flags);

@@ -1,4 +1,4 @@
-/** Options that change configs, the same for every command that does. */
+/** Options for changing configs, shared by `configs alter` and `topics alter`. */
 import type { Command } from 'commander';
 import { ErrorCode } from '../../base/errors.ts';
 import type { Admin } from '../../client/admin.ts';
@@ -18,7 +18,6 @@ import { topicConfigs } from '../../config/tables/topic.ts';
 import { collected, settingsOf, UsageError } from '../command-options.ts';
 import { withNearest } from '../suggestion.ts';
 
-/** What is to change. */
 export interface ChangeFlags {
   readonly config?: readonly string[];
   readonly deleteConfig?: readonly string[];
@@ -27,7 +26,6 @@ export interface ChangeFlags {
   readonly dryRun?: boolean;
 }
 
-/** Adds the options of `ChangeFlags`. */
 export function withChanges(command: Command): Command {
   return command
     .option(
@@ -45,7 +43,7 @@ export function withChanges(command: Command): Command {
     .option('--dry-run', 'only ask the broker whether it would be possible');
 }
 
-/** The changes that the options name, possibly none. @throws UsageError */
+/** Converts the options to config changes. The result may be empty. @throws UsageError */
 export function changesOf(flags: ChangeFlags): ConfigChange[] {
   const valued = (option: string, texts: readonly string[] | undefined, operation: number) =>
     Object.entries(settingsOf(option, texts ?? [])).map(([name, value]) => ({ name, operation, value }));
@@ -67,7 +65,7 @@ export function changesOf(flags: ChangeFlags): ConfigChange[] {
   return changes;
 }
 
-/** Configs of a type of resource by name, as Apache Kafka 4.2 has them. */
+/** Returns the config names that Apache Kafka 4.2 defines for a resource type. */
 export function configNames(type: number): readonly string[] {
   if (type === ResourceType.TOPIC) return Object.keys(topicConfigs);
   if (type === ResourceType.GROUP) return Object.keys(dynamicGroupConfigs);
@@ -75,7 +73,10 @@ export function configNames(type: number): readonly string[] {
   return type === ResourceType.BROKER ? [...brokerConfigNames()] : [];
 }
 
-/** A refusal of configs with the nearest name to one that there is not; other errors as they are. */
+/**
+ * Adds a "did you mean" suggestion to an INVALID_CONFIG error caused by an unknown name. Other errors are
+ * returned unchanged.
+ */
 export function withNearestConfig(error: ClientError, type: number, names: readonly string[]): ClientError {
   if (error.errorCode !== ErrorCode.INVALID_CONFIG) return error;
   const known = configNames(type);
@@ -84,8 +85,7 @@ export function withNearestConfig(error: ClientError, type: number, names: reado
 }
 
 /**
- * Fails for a config to be deleted that the resource does not have: brokers do nothing then, and say that it
- * was done.
+ * Rejects the deletion of an unknown config, which the broker would ignore and report as successful.
  * @throws ClientError
  */
 export async function checkDeleted(
@@ -96,7 +96,8 @@ export async function checkDeleted(
   const names = changes
     .filter(({ operation }) => operation === ConfigOperation.DELETE)
     .map(({ name }) => name);
-  // Brokers also have configs of listeners and of plugins, which are described only while they are set.
+  // Listener and plugin configs are described only while they are set, so broker config names cannot be
+  // checked.
   if (names.length === 0 || resource.type === ResourceType.BROKER) return;
   const [described] = await describeConfigs(admin, [resource], names);
   if (described === undefined || described.error !== null) return;

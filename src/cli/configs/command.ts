@@ -1,4 +1,4 @@
-/** `odradek configs`: settings of topics, brokers, groups, client metrics and clients. */
+/** Defines `odradek configs` and its subcommands. */
 import { Command } from 'commander';
 import { collected, withConnection } from '../command-options.ts';
 import { alter } from './alter.ts';
@@ -19,7 +19,6 @@ Examples:
   odradek configs alter broker default -c log.retention.ms=86400000
   odradek configs alter client user=alice client-id=app -c producer_byte_rate=1000000`;
 
-/** The command with its verbs. */
 export function configsCommand(): Command {
   const configs = new Command('configs')
     .helpCommand(false)

@@ -15,13 +15,12 @@ import { configNames } from './changes.ts';
 import { describeQuotas } from './quotas.ts';
 import { allResources, checkBrokers, resourcesOf, sourceText, typeOf } from './resources.ts';
 
-/** Options of `configs describe`. */
 export interface DescribeFlags extends ConnectionFlags {
   readonly config?: readonly string[];
   readonly all?: boolean;
 }
 
-/** `odradek configs describe`. */
+/** Implements `odradek configs describe`. */
 export async function describe(kind: string, names: readonly string[], flags: DescribeFlags): Promise<void> {
   const type = typeOf(kind);
   if (type === null) {
@@ -53,7 +52,7 @@ function unknownConfig(name: string, type: number): ClientError {
   return withNearest(error, name, configNames(type));
 }
 
-/** Those that are set somewhere, unless all or some are asked for. */
+/** Omits configs that have their default value unless `--all` or `--config` is set. */
 function shown({ configs }: ResourceConfigs, flags: DescribeFlags): DescribedConfig[] {
   const all = flags.all === true || flags.config !== undefined;
   return configs
@@ -61,7 +60,7 @@ function shown({ configs }: ResourceConfigs, flags: DescribeFlags): DescribedCon
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** @param named a resource without configs is told too. */
+/** @param hasExplicitNames if true, prints a note for each resource that has no overrides */
 function print(session: Session, resources: readonly ResourceConfigs[], named: boolean): void {
   printTold(session, resources);
   const bare = resources.filter(({ configs }) => configs.length === 0);
@@ -93,7 +92,7 @@ function valueText({ value, isSensitive }: DescribedConfig): string {
   return isSensitive ? '(hidden)' : (value ?? '');
 }
 
-/** The value that would be in force otherwise, with its name if that is another one, and its place. */
+/** Formats the value that this config overrides, with its source and, if different, its name. */
 function overridden({ name, source, isSensitive, synonyms }: DescribedConfig): string {
   const next = synonyms.find((synonym) => synonym.source !== source);
   if (next === undefined || isSensitive || !next.value) return '';

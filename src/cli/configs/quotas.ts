@@ -1,4 +1,4 @@
-/** Quotas of clients, which are configs to whoever sets them. */
+/** Client quota operations, shared by `odradek configs` and `odradek quotas`. */
 import { ErrorCode } from '../../base/errors.ts';
 import { ClientError } from '../../client/client-error.ts';
 import { alterClientQuotas, describeClientQuotas, type QuotaEntity } from '../../client/client-quotas.ts';
@@ -11,10 +11,10 @@ import { tableLines } from '../table.ts';
 
 const ENTITY_TYPES = ['user', 'client-id', 'ip'];
 const QUOTA_NAMES = Object.keys({ ...clientQuotaConfigs, ...ipQuotaConfigs });
-/** Stands in a table for all clients without a quota of their own. */
+/** Shown in place of an entity name for a default quota. */
 const DEFAULT_TEXT = '(default)';
 
-/** Quotas of the clients that the words name, of all for none. */
+/** Prints the quotas of the entities that match `args`, or all quotas if `args` is empty. */
 export async function describeQuotas(
   words: readonly string[],
   flags: ConnectionFlags & { readonly config?: readonly string[] },
@@ -37,7 +37,7 @@ export async function describeQuotas(
   });
 }
 
-/** Changes the quotas of the one entity that the words name together. */
+/** Alters the quotas of the entity specified by `args`. */
 export async function alterQuotas(
   words: readonly string[],
   flags: ConnectionFlags & { readonly dryRun?: boolean },
@@ -53,7 +53,7 @@ export async function alterQuotas(
   });
 }
 
-/** Removes all quotas of the one entity that the words name together. */
+/** Removes all quotas of the entity specified by `args`. */
 export async function removeAllQuotas(
   words: readonly string[],
   flags: ConnectionFlags & { readonly dryRun?: boolean },
@@ -73,15 +73,15 @@ export async function removeAllQuotas(
 }
 
 /**
- * True for a word that names a quota, with a value or without, and not a client. What is near to one counts
- * too, so that a slip of the finger is told as such.
+ * Whether an argument names a quota (with or without a value) rather than an entity. Near matches are
+ * included so that a typo is reported as an unknown quota.
  */
 export function isQuotaWord(word: string): boolean {
   const name = word.split('=', 1)[0] ?? '';
   return !ENTITY_TYPES.includes(name) && (name.includes('_') || nearestName(name, QUOTA_NAMES) !== null);
 }
 
-/** `user=alice client-id=app`; a type without a name is all that have no quota of their own. */
+/** Parses arguments such as `user=alice client-id=app`. A type without a name selects the default entity. */
 function entityOf(words: readonly string[]): QuotaEntity {
   const entity: Record<string, string | null> = {};
   for (const word of words) {

@@ -7,7 +7,7 @@ import { UsageError, wholeNumber } from '../command-options.ts';
 import type { Session } from '../session.ts';
 import { visible } from '../topics/matching.ts';
 
-/** What has configs, as the command line names it; a plural is taken too. */
+/** Config resource types by CLI name. Plural forms are also accepted. */
 const KINDS: Readonly<Record<string, number>> = {
   topic: ResourceType.TOPIC,
   broker: ResourceType.BROKER,
@@ -16,19 +16,19 @@ const KINDS: Readonly<Record<string, number>> = {
   'client-metrics': ResourceType.CLIENT_METRICS,
 };
 
-/** The kind whose configs are quotas. */
+/** The kind that selects client quotas instead of a config resource. */
 export const CLIENT_KIND = 'client';
 
-/** Every kind, for help and completion. */
+/** All kinds, for help and completion. */
 export const CONFIG_KINDS: readonly string[] = [...Object.keys(KINDS), CLIENT_KIND];
 
-/** Types whose names are the ids of brokers. */
+/** Resource types whose name is a broker ID. */
 const OF_BROKERS: readonly number[] = [ResourceType.BROKER, ResourceType.BROKER_LOGGER];
 
-/** Names all brokers, where a broker's id is expected. */
+/** Used in place of a broker ID to select the cluster-wide default. */
 const ALL_BROKERS = 'default';
 
-/** The type that a word names, null for clients. @throws UsageError */
+/** Returns the resource type for a kind, or null for client quotas. @throws UsageError */
 export function typeOf(kind: string): number | null {
   const name = CONFIG_KINDS.includes(kind) ? kind : kind.replace(/s$/, '');
   if (name === CLIENT_KIND) return null;
@@ -39,7 +39,7 @@ export function typeOf(kind: string): number | null {
   throw new UsageError(`${kind} is none of ${CONFIG_KINDS.join(', ')}${meant}`);
 }
 
-/** The resources that words of the command line name. @throws UsageError */
+/** Converts name arguments to distinct config resources. @throws UsageError */
 export function resourcesOf(type: number, names: readonly string[]): ConfigResource[] {
   return [...new Set(names)].map((name) => {
     if (!OF_BROKERS.includes(type)) return { type, name };
@@ -50,7 +50,7 @@ export function resourcesOf(type: number, names: readonly string[]): ConfigResou
   });
 }
 
-/** Every resource of a type: all brokers first, then each. @throws ClientError */
+/** Lists every resource of a type. For brokers, the cluster-wide default comes first. @throws ClientError */
 export async function allResources(session: Session, type: number): Promise<ConfigResource[]> {
   const { admin } = session;
   const named = (names: readonly string[]) => names.map((name) => ({ type, name }));
@@ -68,7 +68,7 @@ export async function allResources(session: Session, type: number): Promise<Conf
   }
 }
 
-/** Fails for a broker that is not there. @throws ClientError */
+/** @throws ClientError if a resource refers to a broker that is not in the cluster */
 export async function checkBrokers(session: Session, resources: readonly ConfigResource[]): Promise<void> {
   const wanted = resources.filter(({ type, name }) => OF_BROKERS.includes(type) && name !== '');
   if (wanted.length === 0) return;
@@ -80,10 +80,10 @@ export async function checkBrokers(session: Session, resources: readonly ConfigR
   throw new ClientError('BROKER_ANSWER', text, { errorCode: ErrorCode.BROKER_ID_NOT_REGISTERED });
 }
 
-/** Source of a level that a logger has. */
+/** Config source of a dynamic broker logger level. */
 const LOGGER_SOURCE = 6;
 
-/** Where a config can be set, by the numbers of DescribeConfigs. */
+/** Display names of the DescribeConfigs config sources. */
 const SOURCES: Readonly<Record<number, string>> = {
   [ConfigSource.TOPIC]: 'topic',
   [ConfigSource.DYNAMIC_BROKER]: 'broker',
@@ -95,7 +95,6 @@ const SOURCES: Readonly<Record<number, string>> = {
   [ConfigSource.GROUP]: 'group',
 };
 
-/** The place of a config in a word. */
 export function sourceText(source: number): string {
   return SOURCES[source] ?? `source ${source}`;
 }

@@ -1,11 +1,10 @@
-/** `odradek consume`: records become lines. */
+/** Defines `odradek consume`. */
 import { Command, Option } from 'commander';
 import { joined, withConnection } from '../command-options.ts';
 import { JSON_HELP } from '../produce/json-help.ts';
 import { consume } from './consume.ts';
 import { FORMAT_HELP } from './format.ts';
 
-/** The command. */
 export function consumeCommand(): Command {
   return withConnection(new Command('consume'))
     .description(

@@ -12,7 +12,6 @@ import { beginnings, parseStart, spansOf, type StartFlags } from './places.ts';
 import { Printer } from './printer.ts';
 import { assignSpans, isRead, POLL_MS, type Reading, readOnce } from './reading.ts';
 
-/** Options of `consume`. */
 export interface ConsumeFlags extends ConnectionFlags, StartFlags {
   readonly partition?: string;
   readonly follow?: boolean;
@@ -24,7 +23,7 @@ export interface ConsumeFlags extends ConnectionFlags, StartFlags {
   readonly rack?: string;
 }
 
-/** `odradek consume`. */
+/** Implements `odradek consume`. */
 export async function consume(topics: readonly string[], flags: ConsumeFlags): Promise<void> {
   const start = parseStart(flags);
   const write = flags.json === true ? jsonLine : compileFormat(flags.format);
@@ -84,7 +83,10 @@ async function consumeAlone(
   while (!over() && !isRead(reading, spans)) await readOnce(reading);
 }
 
-/** Partitions of topics, or the named ones of them. @throws ClientError, UsageError */
+/**
+ * Returns the requested partitions of each topic, or all of them if `partitions` is null. @throws
+ * ClientError, UsageError
+ */
 async function placesOf(
   session: Session,
   topics: readonly string[],

@@ -1,7 +1,7 @@
 import type { RecordView } from '../../records/reader.ts';
 import { UsageError } from '../command-options.ts';
 
-/** What can stand in a format, for the help. */
+/** Help text for `--format`. */
 export const FORMAT_HELP = `
 Formats, as kcat's:
   %s value       %S its length in bytes, -1 for none
@@ -10,7 +10,6 @@ Formats, as kcat's:
   %T timestamp in ms              %h headers: name=value,...
   %% a percent sign               \\n \\t \\r \\xNN a character`;
 
-/** A record with where it was. */
 export interface PlacedRecord {
   readonly topic: string;
   readonly partition: number;
@@ -34,7 +33,7 @@ const FIELDS: Readonly<Record<string, (placed: PlacedRecord) => Buffer | string>
     record.headers.map(({ key, value }) => `${key}=${value?.toString('utf8') ?? 'NULL'}`).join(','),
 };
 
-/** Makes the function that prints a record as the format says. @throws UsageError */
+/** Compiles a `--format` string into a function that formats a record. @throws UsageError */
 export function compileFormat(format: string): (placed: PlacedRecord) => Buffer {
   const pieces: Piece[] = [];
   for (const [text, field, escape] of format.matchAll(/%(.?)|\\(x[\da-f]{2}|.?)|[^%\\]+/gisu)) {
@@ -68,8 +67,8 @@ function characterOf(escape: string): Buffer {
 }
 
 /**
- * A record as a line of JSON. What is not UTF-8 stands as base64 under a name of its own (`valueBase64`), so
- * that nothing is lost.
+ * Formats a record as one line of JSON. Bytes that are not valid UTF-8 are base64-encoded under a separate
+ * key, such as `valueBase64`, so the output is lossless.
  */
 export function jsonLine({ topic, partition, record }: PlacedRecord): Buffer {
   const { offset, timestampMs, key, value, headers } = record;

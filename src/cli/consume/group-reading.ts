@@ -6,24 +6,22 @@ import { CLIENT_ID } from '../session.ts';
 import { beginnings, spansOf, type Start } from './places.ts';
 import { assignSpans, isRead, type Reading, readOnce } from './reading.ts';
 
-/** How often what was printed is committed. */
 const COMMIT_INTERVAL_MS = 1000;
 
-/** How soon a topic that is made later is read. */
+/** Metadata refresh interval, which bounds how long it takes to discover a newly created topic. */
 const TOPICS_MAX_AGE_MS = 5000;
 
-/** What is read, as a member of which group. */
 export interface GroupReading {
   readonly groupId: string;
   readonly topics: readonly string[];
-  /** Where to begin in a partition of which the group has committed nothing; null is its beginning. */
+  /** Start position for partitions without a committed offset. Null means the earliest offset. */
   readonly start: Start | null;
   readonly sessionTimeoutMs: number;
 }
 
 /**
- * Reads as a member of a group: what it is given, from where the group is. What was printed is committed
- * every second, before partitions go to others, and at the end.
+ * Consumes as a group member, resuming from the committed offsets. Offsets of printed records are committed
+ * every second, before each rebalance and on exit.
  */
 export async function consumeInGroup(
   reading: Reading,
@@ -70,7 +68,7 @@ interface Given {
   readonly start: Start | null;
 }
 
-/** Where the group is in each partition, or where to begin. */
+/** Returns the committed offset for each partition, falling back to the start position. */
 async function begin(
   { session, follow }: Reading,
   groups: GroupAdmin,

@@ -7,25 +7,24 @@ import { durationMs, UsageError, wholeNumber } from '../command-options.ts';
 import { timeMs } from '../groups/reset-target.ts';
 import type { Session } from '../session.ts';
 
-/** Options that say where reading begins; at most one is given. */
+/** Mutually exclusive options that select the start position. */
 export interface StartFlags {
   readonly offset?: string;
   readonly newest?: string;
   readonly since?: string;
 }
 
-/** Where reading begins. */
 export type Start =
   | { readonly kind: 'earliest' | 'latest' }
   | { readonly kind: 'offset'; readonly offset: number }
-  /** So many records before the end. */
+  /** `count` records before the end of the partition. */
   | { readonly kind: 'newest'; readonly count: number }
-  /** ms since the epoch. */
+  /** An absolute time, in milliseconds since the Unix epoch. */
   | { readonly kind: 'time'; readonly timeMs: number }
-  /** ms before now. */
+  /** `ms` milliseconds before the current time. */
   | { readonly kind: 'ago'; readonly ms: number };
 
-/** What the options say; null where they say nothing. @throws UsageError */
+/** Returns null if no start option is set. @throws UsageError */
 export function parseStart({ offset, newest, since }: StartFlags): Start | null {
   const given = [offset, newest, since].filter((text) => text !== undefined).length;
   if (given > 1) throw new UsageError('say once where to begin: --offset, --newest or --since');
@@ -42,27 +41,27 @@ export function parseStart({ offset, newest, since }: StartFlags): Start | null 
   throw new UsageError(`--offset ${offset} is none of earliest, latest, or a whole number`);
 }
 
-/** What is to be read of a partition. */
+/** The range of offsets to consume from a partition. */
 export interface Span extends Assignment {
-  /** Offset behind the last record wanted; null for no end. */
+  /** Exclusive end offset, or null to consume indefinitely. */
   readonly end: number | null;
 }
 
-/** How partitions are read. */
 export interface SpanOptions {
-  /** Without an end. */
+  /** Keep consuming past the current end offset. */
   readonly follow: boolean;
   readonly readCommitted: boolean;
 }
 
 /**
- * How long a partition may take to get a leader, as after the start of a cluster; it is passed over then.
+ * How long to wait for a partition to get a leader, for example after cluster startup, before skipping it.
  */
 const LEADER_WAIT_MS = 2_000;
 
 /**
- * Where to begin in each partition. One without a leader is left out, and told of, unless it can be read from
- * the moment it has one. @throws ClientError
+ * Resolves the start offset of each partition. A leaderless partition is reported and skipped, unless
+ * `follow` is set and the consumer can resolve the position once there is a leader.
+ * @throws ClientError
  */
 export async function beginnings(
   session: Session,
@@ -81,8 +80,9 @@ export async function beginnings(
 }
 
 /**
- * Where reading ends in each partition, as it is now; one without a leader is left out, and told of. @throws
- * ClientError
+ * Adds each partition's current end offset, or no end with `follow`. Leaderless partitions are reported and
+ * skipped.
+ * @throws ClientError
  */
 export async function spansOf(
   session: Session,
@@ -102,7 +102,7 @@ function passedOver(session: Session, { topic, partition }: TopicPartition): [] 
   return [];
 }
 
-/** Null where there is no leader to ask. */
+/** An entry is null if the partition has no leader. */
 async function startOffsets(
   session: Session,
   places: readonly TopicPartition[],
@@ -124,14 +124,14 @@ async function startOffsets(
     case 'ago': {
       const sinceMs = start.kind === 'time' ? start.timeMs : session.ports.clock.wallMs() - start.ms;
       const found = await lookUp(session, places, sinceMs);
-      // No record is that young: only what comes now is.
+      // If no record is at or after the timestamp, start at the end of the partition.
       const ends = await lookUp(session, places, OffsetSpec.LATEST);
       return found.map((offset, i) => (offset === -1 ? (ends[i] ?? null) : offset));
     }
   }
 }
 
-/** Null where there is no leader to ask, -1 where no record is that young. */
+/** An entry is null if the partition has no leader, and -1 if no record is at or after the timestamp. */
 async function lookUp(
   session: Session,
   places: readonly TopicPartition[],

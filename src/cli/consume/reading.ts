@@ -4,27 +4,27 @@ import type { Session } from '../session.ts';
 import type { Span } from './places.ts';
 import type { Printer } from './printer.ts';
 
-/** How long a poll waits before it looks whether the command is to end. */
+/** Maximum time a poll blocks before the command checks whether it should stop. */
 export const POLL_MS = 200;
 
-/** What reading needs, in a group or not. */
+/** State shared by group and standalone consumption. */
 export interface Reading {
   readonly session: Session;
   readonly consumer: Consumer;
   readonly printer: Printer;
   readonly follow: boolean;
   readonly readCommitted: boolean;
-  /** True once the command is to end: a signal came, the reader went away, enough was printed. */
+  /** Whether a signal was received, the output was closed or the record limit was reached. */
   readonly over: () => boolean;
 }
 
-/** Takes what has been fetched, waiting a little for it, and prints it. @throws ClientError */
+/** Polls once and prints the fetched records. @throws ClientError */
 export async function readOnce({ consumer, printer }: Reading): Promise<void> {
   for (const chunk of await consumer.fetch(POLL_MS)) await printer.print(chunk);
   progress(`${printer.count} records read`, { printing: true });
 }
 
-/** True once every partition is read up to its end; never for reading without end. */
+/** Whether every partition has reached its end offset. Always false with `--follow`. */
 export function isRead({ consumer, follow }: Reading, spans: readonly Span[]): boolean {
   if (follow) return false;
   return spans.every(({ topic, partition, offset, end }) => {
@@ -33,7 +33,7 @@ export function isRead({ consumer, follow }: Reading, spans: readonly Span[]): b
   });
 }
 
-/** Has the consumer read what there is to read of the partitions. */
+/** Assigns the consumer the partitions whose range is not empty. */
 export function assignSpans({ consumer }: Reading, spans: readonly Span[]): void {
   consumer.assign(
     spans.filter(({ offset, end }) => end === null || typeof offset !== 'number' || offset < end),

@@ -1,4 +1,7 @@
-/** What the options of `odradek format` and the configuration come to, by the rules of Kafka's tool. */
+/**
+ * Derives the initial voters and feature levels from the `odradek format` options and the node's config,
+ * following the rules of `kafka-storage.sh`.
+ */
 import { BrokerError } from '../../base/broker-error.ts';
 import type { Random } from '../../base/random.ts';
 import { randomUuid } from '../../base/uuid.ts';
@@ -14,7 +17,7 @@ import { type InitialVoter, parseInitialVoters } from '../../node/format/initial
 import { settingsOf, UsageError, wholeNumber } from '../command-options.ts';
 import type { FormatFlags } from './flags.ts';
 
-/** The part of a `BrokerConfig` that the choices depend on. */
+/** The subset of `BrokerConfig` used here. */
 export interface QuorumConfig {
   readonly nodeId: number;
   readonly isController: boolean;
@@ -26,8 +29,8 @@ export interface QuorumConfig {
 type QuorumFlags = Pick<FormatFlags, 'standalone' | 'initialControllers' | 'noInitialControllers'>;
 
 /**
- * The voters that the metadata log begins with; null where the configuration names them, or where the node
- * joins a quorum. The directory id of `--standalone` is drawn.
+ * Returns the voters to write to the metadata log, or null if the quorum is static or the node will join an
+ * existing quorum. `--standalone` generates a random directory ID.
  * @throws UsageError
  */
 export function votersOf(flags: QuorumFlags, config: QuorumConfig, random: Random): InitialVoter[] | null {
@@ -63,7 +66,7 @@ function ownVoter(config: QuorumConfig, random: Random): InitialVoter {
   return { nodeId: config.nodeId, host, port, directoryId: randomUuid(random) };
 }
 
-/** The levels of all features. @throws UsageError */
+/** Returns the initial level of every feature. @throws UsageError */
 export function levelsOf(
   flags: Pick<FormatFlags, 'feature' | 'releaseVersion'>,
   config: Pick<QuorumConfig, 'quorumVoters'>,

@@ -1,4 +1,4 @@
-/** `odradek format`: prepares the directories of a node that will be part of a cluster. */
+/** Defines `odradek format`, which initializes a node's storage directories. */
 import { Command, Option } from 'commander';
 import { collected } from '../command-options.ts';
 import type { FormatFlags } from './flags.ts';
@@ -14,12 +14,12 @@ Examples:
   odradek format -c server.properties -t CLUSTER_ID -I 1@kafka-1:9093:DIRECTORY_ID,2@kafka-2:9093:DIRECTORY_ID
   odradek format -c server.properties -t CLUSTER_ID -S 'SCRAM-SHA-512=[name=alice,password=secret]'`;
 
-/** The command; its options are those of \`kafka-storage.sh format\`. */
+/** The options match those of `kafka-storage.sh format`. */
 export function formatCommand(): Command {
   const quorum = ['standalone', 'initialControllers', 'noInitialControllers'];
   const exclusive = (option: Option): Option =>
     option.conflicts(quorum.filter((name) => name !== option.attributeName()));
-  // By its name commander would take it for the negation of the one before.
+  // Commander would otherwise treat the `--no-` prefix as negating `--initial-controllers`.
   const joining = new Option('-N, --no-initial-controllers', 'a controller that joins a quorum later');
   joining.negate = false;
   return new Command('format')

@@ -1,4 +1,4 @@
-/** Options of `odradek format` as they were typed. */
+/** Unparsed options of `odradek format`. */
 export interface FormatFlags {
   readonly config?: string;
   readonly clusterId?: string;

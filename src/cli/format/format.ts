@@ -14,9 +14,9 @@ import type { FormatFlags } from './flags.ts';
 import { levelsOf, votersOf } from './choices.ts';
 import { scramRecord } from './scram.ts';
 
-/** Formats the directories of a node and ends the process. */
+/** Formats the node's storage directories and exits. */
 export async function format(flags: FormatFlags): Promise<void> {
-  // Whether a start may format is not asked here; the development profile lets it.
+  // Auto-formatting applies only to startup, and the development profile would otherwise enable it.
   const set = ['odradek.auto.format=false', ...(flags.set ?? [])];
   const config = await readNodeConfig(flags.config, { clusterId: flags.clusterId, set });
   const clusterId = config.clusterId.id;
@@ -50,7 +50,6 @@ export async function format(flags: FormatFlags): Promise<void> {
   exit(0);
 }
 
-/** What was done, line by line. */
 function reportOf(
   { nodeId }: BrokerConfig,
   cluster: {
@@ -74,7 +73,10 @@ function reportOf(
   return lines;
 }
 
-/** What is odd about voters that were given. */
+/**
+ * Returns a warning if `--initial-controllers` omits this controller or lists a different directory ID for
+ * it.
+ */
 function noteOf(
   { nodeId, isController }: BrokerConfig,
   voters: readonly InitialVoter[],

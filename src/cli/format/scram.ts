@@ -13,19 +13,17 @@ import { UsageError, wholeNumber } from '../command-options.ts';
 
 const OPTION = '--add-scram';
 
-/** Mechanisms by name. */
 const MECHANISMS: Readonly<Record<string, ScramMechanism>> = Object.fromEntries(
   SCRAM_MECHANISMS.map((mechanism) => [mechanism.name, mechanism]),
 );
 const BASE64 = /^(?:[A-Za-z\d+/]{4})*(?:[A-Za-z\d+/]{2}(?:==)?|[A-Za-z\d+/]{3}=?)?$/;
-/** What may be in the brackets. */
+/** Field names allowed inside the brackets. */
 const FIELDS = ['name', 'password', 'iterations', 'salt', 'saltedpassword'];
 
 /**
- * The record of a credential written as for Kafka's StorageTool, such as
- * `SCRAM-SHA-256=[name=alice,password=secret]`; a salt is drawn and 4096 iterations are done where none are
- * given.
- * @throws UsageError, which never has a password in it
+ * Builds the metadata record for a credential in `kafka-storage.sh` syntax, such as
+ * `SCRAM-SHA-256=[name=alice,password=secret]`. Defaults to a random salt and 4096 iterations.
+ * @throws UsageError; the message never contains the password
  */
 export async function scramRecord(secrets: Secrets, text: string): Promise<MetadataRecord> {
   const [, name = '', inner] = /^([^=]*)=\[(.*)\]$/s.exec(text.trim()) ?? [];
@@ -55,7 +53,7 @@ export async function scramRecord(secrets: Secrets, text: string): Promise<Metad
   });
 }
 
-/** The fields between the brackets; a value may be in quotes. */
+/** Parses the comma-separated fields inside the brackets. Values may be double-quoted. */
 function fieldsOf(inner: string): ReadonlyMap<string, string> {
   const fields = new Map<string, string>();
   for (const part of inner.split(',')) {
@@ -92,7 +90,7 @@ async function saltedPasswordOf(
   return salted;
 }
 
-/** A field in base64, null where it is not given. */
+/** Decodes a base64 field, or returns null if it is absent. */
 function bytesOf(fields: ReadonlyMap<string, string>, key: string, user: string): Buffer | null {
   const text = fields.get(key);
   if (text === undefined) return null;

@@ -1,4 +1,4 @@
-/** `odradek groups`: who reads what, how far they are, and how to move them. */
+/** Defines `odradek groups` and its subcommands. */
 import { Command } from 'commander';
 import { collected, joined, withConfirmation, withConnection } from '../command-options.ts';
 import { deleteGroups } from './delete.ts';
@@ -9,7 +9,6 @@ import { resetOffsets } from './reset-offsets.ts';
 
 const TOPIC_OPTION = '-t, --topic <topic[:partition,...]>';
 
-/** The command with its verbs. */
 export function groupsCommand(): Command {
   const groups = new Command('groups')
     .helpCommand(false)

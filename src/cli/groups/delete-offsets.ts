@@ -4,12 +4,11 @@ import { tableLines } from '../table.ts';
 import { inGroupSession } from './group-session.ts';
 import { partitionsOf } from './topic-argument.ts';
 
-/** Options of `groups delete-offsets`. */
 export interface DeleteOffsetsFlags extends ConnectionFlags, ConfirmationFlags {
   readonly topic: readonly string[];
 }
 
-/** `odradek groups delete-offsets`. */
+/** Implements `odradek groups delete-offsets`. */
 export async function deleteOffsets(groupId: string, flags: DeleteOffsetsFlags): Promise<void> {
   const what = `Forget what group ${groupId} has committed of ${flags.topic.join(', ')}`;
   if (!(await confirmed(flags, what))) return;

@@ -4,10 +4,9 @@ import type { ConfirmationFlags, ConnectionFlags } from '../command-options.ts';
 import { confirmed } from '../session.ts';
 import { inGroupSession } from './group-session.ts';
 
-/** Options of `groups delete`. */
 export interface DeleteFlags extends ConnectionFlags, ConfirmationFlags {}
 
-/** `odradek groups delete`. */
+/** Implements `odradek groups delete`. */
 export async function deleteGroups(names: readonly string[], flags: DeleteFlags): Promise<void> {
   const what = `Delete ${names.length === 1 ? 'group' : 'groups'} ${names.join(', ')} with what was committed`;
   if (!(await confirmed(flags, what))) return;
