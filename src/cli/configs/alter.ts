@@ -12,7 +12,10 @@ export interface AlterFlags extends ConnectionFlags, ChangeFlags {}
 export async function alter(kind: string, names: readonly string[], flags: AlterFlags): Promise<void> {
   const type = typeOf(kind);
   const changes = changesOf(flags);
-  if (changes.length === 0) throw new UsageError('say what is to change: --config or --delete-config');
+  if (changes.length === 0)
+    throw new UsageError(
+      'no changes specified; use --config, --delete-config, --append-config or --subtract-config',
+    );
   if (type === null) {
     await alterQuotas(names, flags, changes);
     return;
@@ -42,8 +45,8 @@ export async function alter(kind: string, names: readonly string[], flags: Alter
       session.out(JSON.stringify(rows, null, 2));
       return;
     }
-    const done = validateOnly ? 'Could alter' : 'Altered';
+    const done = validateOnly ? 'Would update' : 'Altered';
     for (const { error, ...resource } of outcomes)
-      if (error === null) session.out(`${done} the configs of ${resourceText(resource)}.`);
+      if (error === null) session.out(`${done} configs for ${resourceText(resource)}.`);
   });
 }

@@ -28,19 +28,15 @@ export interface ChangeFlags {
 
 export function withChanges(command: Command): Command {
   return command
-    .option(
-      '-c, --config <name=value>',
-      'set a config, such as retention.ms=3600000; may be repeated',
-      collected,
-    )
+    .option('-c, --config <name=value>', 'set a config, e.g. retention.ms=3600000 (repeatable)', collected)
     .option(
       '-d, --delete-config <name>',
-      'remove what was set, so that the default counts; may be repeated',
+      'delete a config override, reverting to the default (repeatable)',
       collected,
     )
-    .option('--append-config <name=value>', 'add a value to a config that is a list', collected)
-    .option('--subtract-config <name=value>', 'take a value out of a config that is a list', collected)
-    .option('--dry-run', 'only ask the broker whether it would be possible');
+    .option('--append-config <name=value>', 'append a value to a list config (repeatable)', collected)
+    .option('--subtract-config <name=value>', 'remove a value from a list config (repeatable)', collected)
+    .option('--dry-run', 'validate the changes on the broker without applying them');
 }
 
 /** Converts the options to config changes. The result may be empty. @throws UsageError */
@@ -59,7 +55,10 @@ export function changesOf(flags: ChangeFlags): ConfigChange[] {
   ];
   const seen = new Set<string>();
   for (const { name } of changes) {
-    if (seen.has(name)) throw new UsageError(`${name} is changed twice: name each config once`);
+    if (seen.has(name))
+      throw new UsageError(
+        `config ${name} is specified more than once; each config can be changed only once per command`,
+      );
     seen.add(name);
   }
   return changes;
@@ -103,7 +102,7 @@ export async function checkDeleted(
   if (described === undefined || described.error !== null) return;
   const unknown = names.find((name) => !described.configs.some((config) => config.name === name));
   if (unknown === undefined) return;
-  const what = `alter configs of ${resourceText(resource)}: there is no config ${unknown}`;
+  const what = `cannot alter configs for ${resourceText(resource)}: unknown config ${unknown}`;
   const error = new ClientError('BROKER_ANSWER', what, { errorCode: ErrorCode.INVALID_CONFIG });
   throw withNearestConfig(error, resource.type, names);
 }

@@ -6,32 +6,45 @@ import { withChanges } from './changes.ts';
 import { describe } from './describe.ts';
 
 const HELP = `
-Kinds and their names:
-  topic NAME           settings of a topic
-  broker ID            settings of one broker; "broker default" are those of all brokers
-  broker-logger ID     log levels of one broker, where it has loggers (Apache Kafka)
-  group NAME           settings of a consumer group
-  client-metrics NAME  a subscription to metrics of clients
-  client WHO           quotas: user=NAME, client-id=ID, both, or ip=ADDRESS; "user" alone is every other user
+Resource kinds:
+  topic NAME           topic configs
+  broker ID            configs of one broker; use "broker default" for cluster-wide defaults
+  broker-logger ID     log levels of one broker (Apache Kafka brokers only)
+  group NAME           consumer group configs
+  client-metrics NAME  a client metrics subscription
+  client ENTITY        quotas for user=NAME, client-id=ID, both, or ip=ADDRESS;
+                       a type without a name, such as "user", sets the default for that type
 
 Examples:
-  odradek configs describe topic spool
+  # Show the non-default configs of a topic
+  odradek configs describe topic orders
+
+  # Set the default retention time for all brokers
   odradek configs alter broker default -c log.retention.ms=86400000
+
+  # Limit the produce rate of a user and client ID
   odradek configs alter client user=alice client-id=app -c producer_byte_rate=1000000`;
 
 export function configsCommand(): Command {
   const configs = new Command('configs')
     .helpCommand(false)
-    .description('Describe and alter settings of topics, brokers, groups, client metrics and clients.')
+    .description('Describe and alter configs for topics, brokers, groups, client metrics and clients.')
     .addHelpText('after', HELP);
   withConnection(configs.command('describe <kind> [name...]'))
-    .description('What is set, where, and what would count instead; of all of a kind if none is named.')
-    .option('-c, --config <name>', 'only this config, also if it has its default; may be repeated', collected)
-    .option('-a, --all', 'also configs that have their defaults')
+    .description(
+      'Show configs with their values and sources. If no name is given, describes every resource of that ' +
+        'kind.',
+    )
+    .option(
+      '-c, --config <name>',
+      'show only this config, even if it has its default value (repeatable)',
+      collected,
+    )
+    .option('-a, --all', 'include configs that have their default value')
     .addHelpText('after', HELP)
     .action(describe);
   withChanges(withConnection(configs.command('alter <kind> <name...>')))
-    .description('Set configs, or remove what was set.')
+    .description('Set or delete config overrides.')
     .addHelpText('after', HELP)
     .action(alter);
   return configs;

@@ -47,7 +47,7 @@ export async function describe(kind: string, names: readonly string[], flags: De
 }
 
 function unknownConfig(name: string, type: number): ClientError {
-  const text = `there is no config ${name}`;
+  const text = `unknown config ${name}`;
   const error = new ClientError('BROKER_ANSWER', text, { errorCode: ErrorCode.INVALID_CONFIG });
   return withNearest(error, name, configNames(type));
 }
@@ -66,8 +66,9 @@ function print(session: Session, resources: readonly ResourceConfigs[], named: b
   const bare = resources.filter(({ configs }) => configs.length === 0);
   if (named)
     for (const one of bare)
-      session.note(`Nothing is set for ${resourceText(one)}; --all shows the defaults.`);
-  else if (bare.length === resources.length) session.note('Nothing is set; --all shows the defaults.');
+      session.note(`No config overrides for ${resourceText(one)}. Use --all to show the defaults.`);
+  else if (bare.length === resources.length)
+    session.note('No config overrides found. Use --all to show the defaults.');
 }
 
 function printTold(session: Session, resources: readonly ResourceConfigs[]): void {

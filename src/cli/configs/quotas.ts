@@ -32,7 +32,7 @@ export async function describeQuotas(
     if (session.json) {
       const rows = described.map(({ entity, quotas }) => ({ entity, quotas: Object.fromEntries(quotas) }));
       session.out(JSON.stringify(rows, null, 2));
-    } else if (described.length === 0) session.note('No quotas are set.');
+    } else if (described.length === 0) session.note('No quotas found.');
     else printQuotas(session, described);
   });
 }
@@ -49,7 +49,7 @@ export async function alterQuotas(
   await inSession(flags, async (session) => {
     await alterClientQuotas(session.admin, entity, quotas, { validateOnly }).catch(rethrown);
     if (session.json) session.out(JSON.stringify({ entity, altered: !validateOnly }, null, 2));
-    else session.out(`${validateOnly ? 'Could alter' : 'Altered'} the quotas of ${textOf(entity)}.`);
+    else session.out(`${validateOnly ? 'Would update' : 'Updated'} quotas for ${textOf(entity)}.`);
   });
 }
 
@@ -68,7 +68,7 @@ export async function removeAllQuotas(
     if (session.json) session.out(JSON.stringify({ entity, removed: validateOnly ? [] : names }, null, 2));
     else if (names.length === 0) session.note(`No quotas are set for ${textOf(entity)}.`);
     else
-      session.out(`${validateOnly ? 'Could remove' : 'Removed'} ${names.join(', ')} of ${textOf(entity)}.`);
+      session.out(`${validateOnly ? 'Would remove' : 'Removed'} ${names.join(', ')} for ${textOf(entity)}.`);
   });
 }
 
@@ -88,13 +88,16 @@ function entityOf(words: readonly string[]): QuotaEntity {
     const at = word.indexOf('=');
     const type = at < 0 ? word : word.slice(0, at);
     if (!ENTITY_TYPES.includes(type))
-      throw new UsageError(`${word} names no client: write user=name, client-id=id or ip=address`);
-    if (type in entity) throw new UsageError(`${type} is named twice`);
-    if (at === word.length - 1) throw new UsageError(`${word} has no name; ${type} alone is the default`);
+      throw new UsageError(`invalid quota entity "${word}": expected user=NAME, client-id=ID or ip=ADDRESS`);
+    if (type in entity) throw new UsageError(`entity type ${type} is specified more than once`);
+    if (at === word.length - 1)
+      throw new UsageError(
+        `missing name in "${word}"; add a name, or use "${type}" alone for the default quota`,
+      );
     entity[type] = at < 0 ? null : word.slice(at + 1);
   }
   if ('ip' in entity && words.length > 1)
-    throw new UsageError('quotas of an address have no user or client id: name ip alone');
+    throw new UsageError('an ip quota cannot be combined with user or client-id; specify ip alone');
   return entity;
 }
 
@@ -110,15 +113,18 @@ function quotaOf(entity: QuotaEntity, { name, operation, value }: ConfigChange):
     const nearest = nearestName(name, known);
     throw new UsageError(
       nearest === null
-        ? `there is no quota ${name}, but ${known.join(', ')}`
-        : `there is no quota ${name} (did you mean ${nearest}?)`,
+        ? `unknown quota ${name}; expected one of ${known.join(', ')}`
+        : `unknown quota ${name} (did you mean ${nearest}?)`,
     );
   }
   if (operation === ConfigOperation.DELETE) return null;
-  if (operation !== ConfigOperation.SET) throw new UsageError(`the quota ${name} is a number and no list`);
+  if (operation !== ConfigOperation.SET)
+    throw new UsageError(
+      `cannot append to or subtract from quota ${name} because it is not a list; set it with --config`,
+    );
   const number = Number(value);
   if (value !== null && /^\d+(\.\d+)?$/.test(value) && Number.isFinite(number) && number > 0) return number;
-  throw new UsageError(`${name}=${value} is not a number above 0`);
+  throw new UsageError(`invalid value "${value}" for quota ${name}: expected a positive number`);
 }
 
 function printQuotas(
@@ -137,7 +143,7 @@ function printQuotas(
 
 function rethrown(error: unknown): never {
   if (!(error instanceof ClientError) || error.reason !== 'VERSION_UNSUPPORTED') throw error;
-  throw new ClientError('VERSION_UNSUPPORTED', 'this broker has no quotas of clients', {
+  throw new ClientError('VERSION_UNSUPPORTED', 'this broker does not support client quotas', {
     errorCode: ErrorCode.UNSUPPORTED_VERSION,
   });
 }

@@ -36,7 +36,7 @@ export function typeOf(kind: string): number | null {
   if (type !== undefined) return type;
   const nearest = nearestName(kind, CONFIG_KINDS);
   const meant = nearest === null ? '' : ` (did you mean ${nearest}?)`;
-  throw new UsageError(`${kind} is none of ${CONFIG_KINDS.join(', ')}${meant}`);
+  throw new UsageError(`unknown resource kind "${kind}"${meant}; expected one of ${CONFIG_KINDS.join(', ')}`);
 }
 
 /** Converts name arguments to distinct config resources. @throws UsageError */
@@ -64,7 +64,7 @@ export async function allResources(session: Session, type: number): Promise<Conf
     return named((await listConfigResources(admin, type)).sort());
   } catch (error) {
     if (!(error instanceof ClientError) || error.reason !== 'VERSION_UNSUPPORTED') throw error;
-    throw new UsageError('this broker does not list what has such configs: name one');
+    throw new UsageError('this broker cannot list resources of this kind; specify a resource name');
   }
 }
 
@@ -76,7 +76,7 @@ export async function checkBrokers(session: Session, resources: readonly ConfigR
   const ids = brokers.map(({ nodeId }) => String(nodeId));
   const missing = wanted.find(({ name }) => !ids.includes(name));
   if (missing === undefined) return;
-  const text = `there is no broker ${missing.name}: the cluster has ${ids.join(', ')}`;
+  const text = `broker ${missing.name} not found; available brokers: ${ids.join(', ')}`;
   throw new ClientError('BROKER_ANSWER', text, { errorCode: ErrorCode.BROKER_ID_NOT_REGISTERED });
 }
 

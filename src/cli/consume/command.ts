@@ -8,35 +8,28 @@ import { FORMAT_HELP } from './format.ts';
 export function consumeCommand(): Command {
   return withConnection(new Command('consume'))
     .description(
-      'Print the records of topics, from their beginning to their end as it is now; --follow goes on.',
+      'Consume records and print them. By default, reads each partition from the beginning and exits ' +
+        'at its current end offset.',
     )
     .argument('<topic...>')
-    .option('-p, --partition <number,...>', 'only these partitions', joined)
-    .option('-o, --offset <place>', 'where to begin: earliest, latest, or an offset')
-    .option('--newest <count>', 'begin so many records before the end of each partition')
+    .option('-p, --partition <number,...>', 'consume only these partitions', joined)
+    .option('-o, --offset <place>', 'where to start: earliest, latest or an offset (default: earliest)')
+    .option('--newest <count>', 'start this many records before the end of each partition')
     .option(
       '--since <time>',
-      'begin with the first record from a time on: 2026-01-31T12:00:00 (UTC), or so long ago: 90m, 7d',
+      'start at a timestamp (e.g. 2026-01-31T12:00:00, UTC by default) or a duration ago (e.g. 90m, 7d)',
     )
-    .option('-F, --follow', 'go on with what is written from now on, until Ctrl-C')
-    .option('-n, --max-messages <count>', 'end after so many records')
+    .option('-F, --follow', 'keep waiting for new records until interrupted')
+    .option('-n, --max-messages <count>', 'exit after this many records')
     .option(
       '-g, --group <group>',
-      'read as a member of a group: begin where it is (or where --offset says), commit what was printed',
+      'join this consumer group, resume from its committed offsets and commit the printed records; the ' +
+        'start options apply only to partitions without a committed offset',
     )
-    .option(
-      '--session-timeout <duration>',
-      'a member of a group that is not heard of for so long is out',
-      '45s',
-    )
-    .addOption(
-      new Option('-f, --format <format>', 'how a record is printed; see below').default('%s\\n', '%s\\n'),
-    )
-    .option(
-      '--rack <rack>',
-      "where this is: the replica there is read, as with client.rack of Kafka's clients",
-    )
-    .option('--isolation <level>', 'read_uncommitted or read_committed', 'read_uncommitted')
+    .option('--session-timeout <duration>', 'consumer group session timeout', '45s')
+    .addOption(new Option('-f, --format <format>', 'output format (see below)').default('%s\\n', '%s\\n'))
+    .option('--rack <rack>', 'rack of this client (client.rack), to fetch from the closest replica')
+    .option('--isolation <level>', 'isolation level: read_uncommitted or read_committed', 'read_uncommitted')
     .addHelpText('after', `${FORMAT_HELP}\n${JSON_HELP}`)
     .action(consume);
 }

@@ -31,11 +31,11 @@ export async function consume(topics: readonly string[], flags: ConsumeFlags): P
     flags.partition?.split(',').map((text) => wholeNumber('--partition', text.trim())) ?? null;
   const max = flags.maxMessages === undefined ? null : wholeNumber('--max-messages', flags.maxMessages);
   if (flags.isolation !== 'read_uncommitted' && flags.isolation !== 'read_committed')
-    throw new UsageError(`--isolation ${flags.isolation} is none of read_uncommitted, read_committed`);
-  if (flags.group !== undefined && partitions !== null)
     throw new UsageError(
-      'a member of a group reads what the group gives it: leave --partition or --group out',
+      `invalid --isolation "${flags.isolation}": expected read_uncommitted or read_committed`,
     );
+  if (flags.group !== undefined && partitions !== null)
+    throw new UsageError('--partition cannot be used with --group because the group assigns the partitions');
   const isolationLevel = flags.isolation;
   const sessionTimeoutMs = durationMs('--session-timeout', flags.sessionTimeout);
   await inSession(flags, async (session) => {
@@ -67,7 +67,7 @@ export async function consume(topics: readonly string[], flags: ConsumeFlags): P
       consumer.close();
     }
     if (printer.count === 0 && !reading.follow && !session.json && max !== 0)
-      session.note('There were no records to read.');
+      session.note('No records found.');
   });
 }
 
@@ -97,7 +97,9 @@ async function placesOf(
     if (errorCode !== ErrorCode.NONE) throw brokerAnswer(`topic ${name}`, errorCode);
     for (const partition of partitions ?? []) {
       if (partition >= all.length)
-        throw new UsageError(`--partition ${partition}: ${name} has partitions 0 to ${all.length - 1}`);
+        throw new UsageError(
+          `invalid --partition ${partition}: topic ${name} has partitions 0 to ${all.length - 1}`,
+        );
     }
     return (partitions ?? all.map(({ partition }) => partition)).map((partition) => ({
       topic: name,

@@ -3,12 +3,13 @@ import { UsageError } from '../command-options.ts';
 
 /** Help text for `--format`. */
 export const FORMAT_HELP = `
-Formats, as kcat's:
-  %s value       %S its length in bytes, -1 for none
-  %k key         %K its length in bytes, -1 for none
-  %t topic       %p partition     %o offset
-  %T timestamp in ms              %h headers: name=value,...
-  %% a percent sign               \\n \\t \\r \\xNN a character`;
+Format specifiers (compatible with kcat):
+  %s  value                        %S  value size in bytes (-1 if null)
+  %k  key                          %K  key size in bytes (-1 if null)
+  %t  topic                        %p  partition
+  %o  offset                       %T  timestamp in milliseconds
+  %h  headers (name=value,...)     %%  literal percent sign
+  The escape sequences \\n, \\t, \\r and \\xNN are also supported.`;
 
 export interface PlacedRecord {
   readonly topic: string;
@@ -54,7 +55,9 @@ function fieldOf(name: string): Piece {
   if (name === '%') return Buffer.from('%');
   const field = FIELDS[name];
   if (field !== undefined) return field;
-  throw new UsageError(`--format: %${name} is none of %${Object.keys(FIELDS).join(', %')}, %%`);
+  throw new UsageError(
+    `unknown specifier %${name} in --format; expected one of %${Object.keys(FIELDS).join(', %')}, %%`,
+  );
 }
 
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', '0': '\0', '\\': '\\' };
@@ -63,7 +66,9 @@ function characterOf(escape: string): Buffer {
   if (/^x[\da-f]{2}$/i.test(escape)) return Buffer.from(escape.slice(1), 'hex');
   const character = ESCAPES[escape];
   if (character !== undefined) return Buffer.from(character);
-  throw new UsageError(`--format: \\${escape} is none of \\n, \\r, \\t, \\0, \\\\, \\xNN`);
+  throw new UsageError(
+    `unknown escape sequence \\${escape} in --format; expected one of \\n, \\r, \\t, \\0, \\\\, \\xNN`,
+  );
 }
 
 /**

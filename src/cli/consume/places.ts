@@ -27,7 +27,8 @@ export type Start =
 /** Returns null if no start option is set. @throws UsageError */
 export function parseStart({ offset, newest, since }: StartFlags): Start | null {
   const given = [offset, newest, since].filter((text) => text !== undefined).length;
-  if (given > 1) throw new UsageError('say once where to begin: --offset, --newest or --since');
+  if (given > 1)
+    throw new UsageError('--offset, --newest and --since are mutually exclusive; specify only one');
   if (newest !== undefined) return { kind: 'newest', count: wholeNumber('--newest', newest) };
   if (since !== undefined) {
     return /^\d+(\.\d+)?(ms|s|m|h|d)$/.test(since)
@@ -38,7 +39,7 @@ export function parseStart({ offset, newest, since }: StartFlags): Start | null 
   if (offset === 'earliest' || offset === 'latest') return { kind: offset };
   if (/^\d+$/.test(offset))
     return { kind: 'offset', offset: wholeNumber('--offset', offset, 0, Number.MAX_SAFE_INTEGER) };
-  throw new UsageError(`--offset ${offset} is none of earliest, latest, or a whole number`);
+  throw new UsageError(`invalid --offset "${offset}": expected earliest, latest or a non-negative integer`);
 }
 
 /** The range of offsets to consume from a partition. */
@@ -98,7 +99,7 @@ export async function spansOf(
 }
 
 function passedOver(session: Session, { topic, partition }: TopicPartition): [] {
-  session.fail(brokerAnswer(`${topic}-${partition} is not read`, ErrorCode.LEADER_NOT_AVAILABLE));
+  session.fail(brokerAnswer(`skipping partition ${topic}-${partition}`, ErrorCode.LEADER_NOT_AVAILABLE));
   return [];
 }
 

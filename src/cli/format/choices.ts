@@ -38,29 +38,33 @@ export function votersOf(flags: QuorumFlags, config: QuorumConfig, random: Rando
   const isFixed = config.quorumVoters.length > 0;
   if (isFixed && (standalone || initialControllers !== undefined))
     throw new UsageError(
-      `${standalone ? '--standalone' : '--initial-controllers'} keeps the voters in the metadata log, but controller.quorum.voters names them: leave the option out, or remove that setting and set controller.quorum.bootstrap.servers`,
+      `${standalone ? '--standalone' : '--initial-controllers'} creates a dynamic quorum, but ` +
+        'controller.quorum.voters configures a static one; omit the option, or replace that setting with ' +
+        'controller.quorum.bootstrap.servers',
     );
   if (initialControllers !== undefined) {
     const voters = parseInitialVoters(initialControllers);
-    if (typeof voters === 'string') throw new UsageError(`--initial-controllers: ${voters}`);
+    if (typeof voters === 'string') throw new UsageError(`invalid --initial-controllers: ${voters}`);
     return voters;
   }
   if (standalone) return [ownVoter(config, random)];
   if (config.isController && !isFixed && flags.noInitialControllers !== true)
     throw new UsageError(
-      'no option says which controllers vote, and controller.quorum.voters is not set: give --standalone, --initial-controllers or --no-initial-controllers',
+      'no initial voters specified and controller.quorum.voters is not set; use --standalone, ' +
+        '--initial-controllers or --no-initial-controllers',
     );
   return null;
 }
 
 function ownVoter(config: QuorumConfig, random: Random): InitialVoter {
   if (!config.isController)
-    throw new UsageError('--standalone is for controllers, and process.roles does not have that role');
+    throw new UsageError('--standalone requires a controller node; add "controller" to process.roles');
   const [name] = config.controllerListenerNames;
   const listener = config.listeners.advertisedController.find(({ listenerName }) => listenerName === name);
   if (listener === undefined)
     throw new UsageError(
-      `--standalone needs an address for other controllers: add ${name ?? 'CONTROLLER'}://:9093 to listeners${name === undefined ? ' and set controller.listener.names=CONTROLLER' : ''}`,
+      `--standalone requires a controller listener; add ${name ?? 'CONTROLLER'}://:9093 to ` +
+        `listeners${name === undefined ? ' and set controller.listener.names=CONTROLLER' : ''}`,
     );
   const { host, port } = listener;
   return { nodeId: config.nodeId, host, port, directoryId: randomUuid(random) };
@@ -79,7 +83,8 @@ export function levelsOf(
   );
   if (flags.releaseVersion !== undefined && levels.has(METADATA_VERSION_FEATURE))
     throw new UsageError(
-      `--feature ${METADATA_VERSION_FEATURE} and --release-version say the same: give one of them`,
+      `--feature ${METADATA_VERSION_FEATURE} and --release-version both set the metadata version; ` +
+        'specify only one',
     );
   const hasDynamicQuorum = config.quorumVoters.length === 0;
   const release =
@@ -91,7 +96,7 @@ function releaseLevel(release: string): MetadataVersion {
   const level = levelOfRelease(release);
   if (level !== null) return level;
   throw new UsageError(
-    `--release-version ${release} is not supported; allowed: ${supportedReleases().join(', ')}`,
+    `unsupported --release-version "${release}": expected one of ${supportedReleases().join(', ')}`,
   );
 }
 
@@ -100,6 +105,6 @@ function checkedLevels(wishes: FeatureWishes): FeatureLevels {
     return initialFeatureLevels(wishes);
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error;
-    throw new UsageError(`--feature: ${error.message}`);
+    throw new UsageError(`invalid --feature: ${error.message}`);
   }
 }

@@ -4,14 +4,20 @@ import { collected } from '../command-options.ts';
 import type { FormatFlags } from './flags.ts';
 
 const EXAMPLES = `
-Which controllers vote first is said in one of three ways, with the same cluster id on all nodes:
-  controller.quorum.voters   the configuration of every node names them; none of -s, -I and -N is needed
-  --initial-controllers      the metadata log names them, so that they can change; the same value on all nodes
-  --standalone               this node alone; others are formatted with --no-initial-controllers and added
+Format every node with the same cluster ID, and choose the initial voters in one of three ways:
+  controller.quorum.voters  Static quorum. List the voters in every node's config and omit -s, -I and -N.
+  --initial-controllers     Dynamic quorum. Pass the same list on every node.
+  --standalone              Dynamic quorum with this node as its only voter. Format the other controllers
+                            with --no-initial-controllers, then run "odradek cluster add-controller".
 
 Examples:
+  # Format the first controller of a new cluster
   odradek format -c server.properties -t "$(odradek random-uuid)" --standalone
+
+  # Format a member of a dynamic quorum with two initial voters
   odradek format -c server.properties -t CLUSTER_ID -I 1@kafka-1:9093:DIRECTORY_ID,2@kafka-2:9093:DIRECTORY_ID
+
+  # Create a SCRAM user while formatting
   odradek format -c server.properties -t CLUSTER_ID -S 'SCRAM-SHA-512=[name=alice,password=secret]'`;
 
 /** The options match those of `kafka-storage.sh format`. */
@@ -20,35 +26,44 @@ export function formatCommand(): Command {
   const exclusive = (option: Option): Option =>
     option.conflicts(quorum.filter((name) => name !== option.attributeName()));
   // Commander would otherwise treat the `--no-` prefix as negating `--initial-controllers`.
-  const joining = new Option('-N, --no-initial-controllers', 'a controller that joins a quorum later');
+  const joining = new Option(
+    '-N, --no-initial-controllers',
+    'format a controller that will join an existing dynamic quorum',
+  );
   joining.negate = false;
   return new Command('format')
-    .description('Format the directories of a node that will be part of a cluster.')
-    .option('-c, --config <file>', "a properties file with Apache Kafka's names, as for odradek start")
-    .option('-t, --cluster-id <id>', 'the same for all nodes of a cluster; odradek random-uuid makes one')
-    .addOption(exclusive(new Option('-s, --standalone', 'a controller that is the first voter alone')))
+    .description("Format a node's storage directories before it first starts as part of a cluster.")
+    .option('-c, --config <file>', 'Kafka server properties file, as passed to "odradek start"')
+    .option(
+      '-t, --cluster-id <id>',
+      'cluster ID, identical on every node (generate one with "odradek random-uuid")',
+    )
+    .addOption(
+      exclusive(
+        new Option('-s, --standalone', 'make this controller the only initial voter of a dynamic quorum'),
+      ),
+    )
     .addOption(
       exclusive(
         new Option(
           '-I, --initial-controllers <voters>',
-          'the first voters, as id@host:port:directory-id with commas between them',
+          'initial voters of a dynamic quorum, as a comma-separated list of id@host:port:directory-id',
         ),
       ),
     )
     .addOption(exclusive(joining))
+    .option('-f, --feature <name=level>', 'override the initial level of a feature (repeatable)', collected)
     .option(
-      '-f, --feature <name=level>',
-      'level of a feature in place of its default; may be repeated',
-      collected,
+      '-r, --release-version <release>',
+      'use the default feature levels of this Apache Kafka release, e.g. 4.0',
     )
-    .option('-r, --release-version <release>', 'features as in this release of Apache Kafka, such as 4.0')
     .option(
       '-S, --add-scram <credential>',
-      'a SCRAM credential that the cluster begins with; may be repeated',
+      'add a SCRAM credential to the initial metadata (repeatable)',
       collected,
     )
-    .option('-g, --ignore-formatted', 'leave formatted directories as they are, and format the others')
-    .option('--set <name=value>', 'any setting over those of the file; may be repeated', collected)
+    .option('-g, --ignore-formatted', 'skip directories that are already formatted instead of failing')
+    .option('--set <name=value>', 'override a config from the properties file (repeatable)', collected)
     .allowExcessArguments(false)
     .addHelpText('after', EXAMPLES)
     .action(async (flags: FormatFlags) => {

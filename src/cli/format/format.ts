@@ -22,7 +22,7 @@ export async function format(flags: FormatFlags): Promise<void> {
   const clusterId = config.clusterId.id;
   if (clusterId === null)
     throw new UsageError(
-      '--cluster-id is missing: give all nodes of a cluster the same, which odradek random-uuid makes',
+      '--cluster-id is required; generate one with "odradek random-uuid" and use it on every node',
     );
   const ports = createPorts({ background: true });
   const voters = votersOf(flags, config, ports.random);
@@ -30,7 +30,10 @@ export async function format(flags: FormatFlags): Promise<void> {
   const metadataVersion = levels.get(METADATA_VERSION_FEATURE) ?? 0;
   const records = await Promise.all((flags.addScram ?? []).map((text) => scramRecord(ports.secrets, text)));
   if (records.length > 0 && !hasScramCredentials(metadataVersion))
-    throw new UsageError(`--add-scram needs release 3.5 or later, not ${releaseOf(metadataVersion)}`);
+    throw new UsageError(
+      '--add-scram requires release version 3.5 or later, but the selected version is ' +
+        `${releaseOf(metadataVersion)}`,
+    );
   const result = await formatNode({
     ports,
     config,
@@ -61,15 +64,15 @@ function reportOf(
 ): string[] {
   const { clusterId, voters, levels } = cluster;
   const lines = directories.map(({ path, directoryId, hasMetadataLog, isNew }) => {
-    const id = directoryId === null ? '' : `, directory id ${directoryId}`;
-    return `${isNew ? 'Formatted' : 'Left as it is:'} ${path}${hasMetadataLog ? ' with the metadata log' : ''}${id}`;
+    const id = directoryId === null ? '' : `, directory ID ${directoryId}`;
+    return `${isNew ? 'Formatted' : 'Skipped already formatted directory'} ${path}${hasMetadataLog ? ' (metadata log)' : ''}${id}`;
   });
   if (directories.every(({ isNew }) => !isNew)) return lines;
   const metadataVersion = levels.get(METADATA_VERSION_FEATURE) ?? 0;
   lines.push(
     `Node ${nodeId} of cluster ${clusterId}, ${METADATA_VERSION_FEATURE} ${releaseOf(metadataVersion)}, ${KRAFT_VERSION_FEATURE} ${levels.get(KRAFT_VERSION_FEATURE)}`,
   );
-  if (voters !== null) lines.push(`First voters: ${voters.map(voterText).join(',')}`);
+  if (voters !== null) lines.push(`Initial voters: ${voters.map(voterText).join(',')}`);
   return lines;
 }
 
@@ -84,8 +87,13 @@ function noteOf(
 ): string | null {
   const own = voters.find((voter) => voter.nodeId === nodeId);
   if (own === undefined)
-    return isController ? `node ${nodeId} is not among the first voters: it votes when it is added` : null;
+    return isController
+      ? `node ${nodeId} is not an initial voter; it will be an observer until it is added to the quorum`
+      : null;
   const directory = directories.find(({ hasMetadataLog }) => hasMetadataLog);
   if (directory === undefined || directory.directoryId === own.directoryId) return null;
-  return `${directory.path} has the directory id ${directory.directoryId} and not ${own.directoryId}, which --initial-controllers has for node ${nodeId}`;
+  return (
+    `${directory.path} has directory ID ${directory.directoryId}, but --initial-controllers specifies ` +
+    `${own.directoryId} for node ${nodeId}`
+  );
 }

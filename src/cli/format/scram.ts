@@ -30,13 +30,14 @@ export async function scramRecord(secrets: Secrets, text: string): Promise<Metad
   const mechanism = MECHANISMS[name];
   if (inner === undefined || mechanism === undefined)
     throw new UsageError(
-      `${OPTION} has another form: write ${Object.keys(MECHANISMS).join(' or ')}, then =[name=USER,password=PASSWORD]`,
+      `invalid ${OPTION} value: expected ${Object.keys(MECHANISMS).join(' or ')} followed by ` +
+        '=[name=USER,password=PASSWORD]',
     );
   const fields = fieldsOf(inner);
   const user = fields.get('name') ?? '';
-  if (user === '') throw new UsageError(`${OPTION} needs a name=USER in the brackets`);
+  if (user === '') throw new UsageError(`${OPTION} requires name=USER inside the brackets`);
   const iterations = wholeNumber(
-    `${OPTION} iterations of ${user}:`,
+    `${OPTION} iteration count for ${user}`,
     fields.get('iterations') ?? String(MIN_ITERATIONS),
     MIN_ITERATIONS,
     MAX_ITERATIONS,
@@ -61,7 +62,8 @@ function fieldsOf(inner: string): ReadonlyMap<string, string> {
     const key = part.slice(0, Math.max(at, 0)).trim();
     if (!FIELDS.includes(key))
       throw new UsageError(
-        `${OPTION} has a part in the brackets that is not one of ${FIELDS.join('=, ')}=; a password has no comma`,
+        `unknown field in ${OPTION}: expected one of ${FIELDS.join('=, ')}= (passwords cannot contain ` +
+          'commas)',
       );
     const value = part.slice(at + 1);
     fields.set(key, /^".*"$/s.test(value) ? value.slice(1, -1) : value);
@@ -80,13 +82,13 @@ async function saltedPasswordOf(
   },
 ): Promise<Buffer> {
   const password = fields.get('password');
-  if (password === '') throw new UsageError(`${OPTION} has an empty password for ${about.user}`);
+  if (password === '') throw new UsageError(`${OPTION} password for ${about.user} must not be empty`);
   if (password !== undefined) return await saltPassword(secrets, about.hash, password, about);
   const salted = bytesOf(fields, 'saltedpassword', about.user);
   if (salted === null)
-    throw new UsageError(`${OPTION} needs a password= or saltedpassword= for ${about.user}`);
+    throw new UsageError(`${OPTION} requires password= or saltedpassword= for ${about.user}`);
   if (!fields.has('salt'))
-    throw new UsageError(`${OPTION} needs the salt= that the saltedpassword of ${about.user} was made with`);
+    throw new UsageError(`${OPTION} requires salt= together with saltedpassword= for ${about.user}`);
   return salted;
 }
 
@@ -95,5 +97,5 @@ function bytesOf(fields: ReadonlyMap<string, string>, key: string, user: string)
   const text = fields.get(key);
   if (text === undefined) return null;
   if (BASE64.test(text)) return Buffer.from(text, 'base64');
-  throw new UsageError(`${OPTION} has a ${key} of ${user} that is not base64`);
+  throw new UsageError(`${OPTION} ${key} for ${user} is not valid base64`);
 }

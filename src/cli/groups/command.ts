@@ -12,45 +12,50 @@ const TOPIC_OPTION = '-t, --topic <topic[:partition,...]>';
 export function groupsCommand(): Command {
   const groups = new Command('groups')
     .helpCommand(false)
-    .description('List and describe groups of consumers, move their offsets, delete them.');
+    .description('List, describe and delete consumer groups, and reset their offsets.');
   withConnection(groups.command('list'))
-    .description('Groups with their types and states.')
-    .option('--state <state,...>', 'only those in these states, such as Stable or Empty', joined)
-    .option('--type <type,...>', 'only those of these types: classic, consumer', joined)
+    .description('List groups with their type and state.')
+    .option('--state <state,...>', 'filter by state, e.g. Stable or Empty', joined)
+    .option('--type <type,...>', 'filter by type: classic or consumer', joined)
     .action(listGroups);
   withConnection(groups.command('describe [group...]'))
-    .description('Members, what each reads, committed offsets and lag; of all groups if none is named.')
-    .option('--members', 'only the members')
-    .option('--offsets', 'only the offsets')
+    .description(
+      'Show members, assignments, committed offsets and lag. Describes all groups if none is specified.',
+    )
+    .option('--members', 'show only members and their assignments')
+    .option('--offsets', 'show only offsets and lag')
     .action(describeGroups);
   resetCommand(groups);
   withConfirmation(withConnection(groups.command('delete <group...>')))
-    .description('Delete groups that have no members, with their offsets.')
+    .description('Delete groups and their committed offsets. The groups must have no active members.')
     .action(deleteGroups);
   withConfirmation(withConnection(groups.command('delete-offsets <group>')))
-    .description('Forget what a group has committed of topics that its members do not read.')
-    .requiredOption(TOPIC_OPTION, 'a topic or partitions of it; may be repeated', collected)
+    .description("Delete a group's committed offsets for topics that it is not subscribed to.")
+    .requiredOption(TOPIC_OPTION, 'topic, optionally with a list of partitions (repeatable)', collected)
     .action(deleteOffsets);
   return groups;
 }
 
 function resetCommand(groups: Command): void {
   withConnection(groups.command('reset-offsets <group>'))
-    .description('Move the offsets of a group without members. Shows what it would do; --execute does it.')
-    .option(TOPIC_OPTION, 'a topic or partitions of it; may be repeated', collected)
-    .option('--all-topics', 'every topic of which the group has committed offsets')
-    .option('--to-earliest', 'to the first record')
-    .option('--to-latest', 'behind the last record')
-    .option('--to-current', 'to where it is; behind the last record where it has not been')
-    .option('--to-offset <offset>', 'to an offset, or the nearest that there is')
-    .option('--shift-by <count>', 'forward by so many records, backward if negative (--shift-by=-10)')
+    .description(
+      "Reset a group's committed offsets. The group must have no active members. This is a dry run " +
+        'unless --execute is given.',
+    )
+    .option(TOPIC_OPTION, 'topic to reset, optionally with a list of partitions (repeatable)', collected)
+    .option('--all-topics', 'reset all topics for which the group has committed offsets')
+    .option('--to-earliest', 'reset to the earliest offset')
+    .option('--to-latest', 'reset to the latest offset')
+    .option('--to-current', 'keep the committed offset, or use the latest offset if there is none')
+    .option('--to-offset <offset>', "reset to this offset, clamped to the partition's valid range")
+    .option('--shift-by <count>', 'shift by this many offsets; a negative value rewinds (--shift-by=-10)')
     .option(
       '--to-datetime <time>',
-      'to the first record from a time on, such as 2026-01-31T12:00:00 (UTC unless it says otherwise)',
+      'reset to the first offset at or after a timestamp, e.g. 2026-01-31T12:00:00 (UTC by default)',
     )
-    .option('--by-duration <duration>', 'to the first record from so long ago on, such as 90m, 7d or PT1H30M')
-    .option('--from-file <file>', 'to the offsets of a file with lines topic,partition,offset')
-    .option('--export', 'print the lines of such a file instead of a table')
-    .option('--execute', 'do it')
+    .option('--by-duration <duration>', 'reset to the offset from this long ago, e.g. 90m, 7d or PT1H30M')
+    .option('--from-file <file>', 'reset to the offsets in a CSV file of topic,partition,offset lines')
+    .option('--export', 'print the new offsets as CSV for use with --from-file')
+    .option('--execute', 'apply the reset instead of previewing it')
     .action(resetOffsets);
 }

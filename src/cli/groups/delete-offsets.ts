@@ -10,7 +10,7 @@ export interface DeleteOffsetsFlags extends ConnectionFlags, ConfirmationFlags {
 
 /** Implements `odradek groups delete-offsets`. */
 export async function deleteOffsets(groupId: string, flags: DeleteOffsetsFlags): Promise<void> {
-  const what = `Forget what group ${groupId} has committed of ${flags.topic.join(', ')}`;
+  const what = `Delete the committed offsets of group ${groupId} for ${flags.topic.join(', ')}`;
   if (!(await confirmed(flags, what))) return;
   await inGroupSession(flags, async (session) => {
     const partitions = await partitionsOf(session, flags.topic);

@@ -8,7 +8,7 @@ export interface DeleteFlags extends ConnectionFlags, ConfirmationFlags {}
 
 /** Implements `odradek groups delete`. */
 export async function deleteGroups(names: readonly string[], flags: DeleteFlags): Promise<void> {
-  const what = `Delete ${names.length === 1 ? 'group' : 'groups'} ${names.join(', ')} with what was committed`;
+  const what = `Delete ${names.length === 1 ? 'group' : 'groups'} ${names.join(', ')} and all committed offsets`;
   if (!(await confirmed(flags, what))) return;
   await inGroupSession(flags, async (session) => {
     const results = [];
@@ -30,7 +30,7 @@ export async function deleteGroups(names: readonly string[], flags: DeleteFlags)
 
 function explained(error: ClientError): ClientError {
   if (error.errorCode !== ErrorCode.NON_EMPTY_GROUP) return error;
-  return new ClientError('BROKER_ANSWER', `${error.message}: it has members, stop its consumers first`, {
+  return new ClientError('BROKER_ANSWER', `${error.message}; stop the group's consumers first`, {
     errorCode: error.errorCode,
   });
 }
