@@ -17,7 +17,7 @@ import type { MessageSpec } from './schema.ts';
 const schemas = await allSchemas();
 const vectors = readVectors<MessageVector>('messages.jsonl').filter((vector) => vector.case === 'full');
 
-/** A message, one of its versions, and a value that this version can carry. */
+/** Generates a codec for a random message version and a value that is valid for it. */
 const anyMessage = fc
   .constantFrom(...allVersions(schemas.values()))
   .chain(({ schema, version }) =>
@@ -53,8 +53,8 @@ test('the parts of a message, one after the other, are the message', () => {
 });
 
 /**
- * Decodes bytes of which nothing good is expected; true if they were taken for a message. Any error but
- * ProtocolError fails the test.
+ * Returns whether possibly corrupt input decodes successfully. Any error other than ProtocolError fails the
+ * test.
  */
 function survives(vector: MessageVector, bytes: Buffer, end: number, where: string): boolean {
   const codec = codecOf(schemas.get(vector.name) as MessageSpec, vector.version);
@@ -68,7 +68,7 @@ function survives(vector: MessageVector, bytes: Buffer, end: number, where: stri
 }
 
 suite('damaged bytes', () => {
-  // A hundred thousand errors are made here, and nobody looks at where.
+  // These tests throw about 100,000 errors, so skip capturing stack traces.
   const { stackTraceLimit } = Error;
   before(() => {
     Error.stackTraceLimit = 0;
@@ -93,7 +93,7 @@ suite('damaged bytes', () => {
     );
     for (const [index, vector] of vectors.entries()) {
       const bytes = Buffer.from(vector.hex, 'hex');
-      // One pattern for each message; all messages of the vectors meet all patterns several times.
+      // Use one pattern per vector. Each message has several vectors, so the patterns rotate.
       const pattern = patterns[index % patterns.length] as Buffer;
       for (let position = 0; position < bytes.length; position++) {
         const damaged = Buffer.from(bytes);

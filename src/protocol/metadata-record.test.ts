@@ -10,7 +10,7 @@ import { ProtocolError } from './protocol-error.ts';
 import { PartitionRecord } from './records/partition-record.ts';
 import { TopicRecord } from './records/topic-record.ts';
 
-/** As Kafka's MetadataRecordSerde wrote it. */
+/** Written by Kafka's MetadataRecordSerde. */
 const GOLDEN = '01020004666f6f0102030405060708090a0b0c0d0e0f1000';
 
 test('a record is framed as Kafka frames it, and read back', () => {

@@ -19,33 +19,33 @@ import type { Uuid } from '../base/uuid.ts';
  * `records` has null. Nothing is evaluated until a codec of the message is first asked for (see `codec.ts`).
  */
 
-/** A range of versions: `'2+'` (open), `'0-3'` (both inclusive), `'1'`, `'none'`. */
+/** A version range: `'2+'` (open-ended), `'0-3'` (inclusive), `'1'` or `'none'`. */
 export type Versions = string;
 
-/** What kind of thing a field names; no effect on the wire. */
+/** The kind of entity that a field identifies. Does not affect the encoding. */
 export type EntityType = 'topicName' | 'groupId' | 'transactionalId' | 'producerId' | 'brokerId';
 
 /**
- * The default of `FetchRequest`'s high watermark: Java's `Long.MAX_VALUE`, the only int64 past 2^53 that a
- * number stands for (2^63).
+ * Represents Java's `Long.MAX_VALUE`, the default high watermark in `FetchRequest`. This is the only int64
+ * beyond 2^53 that is decoded to a number.
  */
 export const MAX_INT64 = 2 ** 63;
 
-/** Bytes that are sent from where they lie; `FileRange` of the disk port is one. */
+/** Bytes that are sent without copying, such as a `FileRange` from the disk port. */
 export interface RecordsRange {
   readonly lengthBytes: number;
 }
 
-/** What may be written into a `records` field: bytes, a range, or several of them one after the other. */
+/** Input for a `records` field: a buffer, a range, or a sequence of both. */
 export type RecordsInput = Buffer | RecordsRange | readonly (Buffer | RecordsRange)[];
 
-/** A tagged field that the schema does not know, kept so that it can be passed on. */
+/** A tagged field that the schema does not define. It is preserved so that it can be re-encoded. */
 export interface UnknownTaggedField {
   readonly tag: number;
   readonly data: Buffer;
 }
 
-/** The types of wire values by the schema's name for them: what decoding gives. */
+/** Maps schema type names to the types produced by decoding. */
 export interface DecodedTypes {
   bool: boolean;
   int8: number;
@@ -53,20 +53,20 @@ export interface DecodedTypes {
   uint16: number;
   int32: number;
   uint32: number;
-  /** A safe integer; anything past ±2^53 is a ProtocolError. */
+  /** Must be a safe integer; values beyond ±2^53 cause a ProtocolError. */
   int64: number;
-  /** An int64 whose whole range is in use: hashes, record timestamps. */
+  /** An int64 that uses the full range, such as a hash or a record timestamp. */
   wideInt64: bigint;
   float64: number;
   string: string;
   uuid: Uuid;
   /** A copy of the bytes. */
   bytes: Buffer;
-  /** A view of the decoded buffer. */
+  /** A view into the input buffer. */
   records: Buffer;
 }
 
-/** What encoding takes, where it takes more than decoding gives. */
+/** The types accepted by encoding, a superset of `DecodedTypes`. */
 interface InputTypes extends Omit<DecodedTypes, 'wideInt64' | 'records'> {
   wideInt64: bigint | number;
   records: RecordsInput;
@@ -75,45 +75,45 @@ interface InputTypes extends Omit<DecodedTypes, 'wideInt64' | 'records'> {
 /** Schema name of a primitive type. */
 export type PrimitiveName = keyof DecodedTypes;
 
-/** What a field's schema says besides type and versions. */
 export interface FieldOptions<T> {
-  /** Versions in which null may be on the wire. */
+  /** Versions in which the field may be null. */
   readonly nullable?: Versions;
-  /** The field stands in the tagged section, under this tag, in all its versions. */
+  /** Makes this a tagged field in all of its versions. */
   readonly tag?: number;
-  /** Value where the wire has none. */
+  /** Value used when the field is absent from the wire. */
   readonly default?: T | null;
-  /** A value that a version cannot carry is dropped silently instead of being an error. */
+  /** Silently drops the value, instead of failing, when encoding a version that lacks the field. */
   readonly ignorable?: true;
-  /** The field is (part of) the key by which Kafka holds the array's elements; no effect on the wire. */
+  /** Marks the field as part of the key that Kafka indexes the array by. Does not affect the encoding. */
   readonly mapKey?: true;
   readonly entityType?: EntityType;
-  /** Kafka passes these bytes on without a copy; no effect on the wire. */
+  /** Marks bytes that Kafka does not copy. Does not affect the encoding. */
   readonly zeroCopy?: true;
   /** Overrides the message's flexible versions for this field. */
   readonly flexible?: 'none';
 }
 
-/** A field as the codec compiler sees it. */
+/** Runtime description of a field, used by the codec compiler. */
 export interface FieldSpec {
   readonly type: PrimitiveName | 'array' | 'struct';
-  /** Of an array: what it holds. Of a struct: the struct. */
+  /** The array's element type or the nested struct; null for primitives. */
   readonly element: PrimitiveName | StructSpec | null;
   readonly versions: Versions;
   readonly options: FieldOptions<unknown>;
 }
 
-/** A struct as the codec compiler sees it. */
+/** Runtime description of a struct, used by the codec compiler. */
 export interface StructSpec {
   readonly name: string;
-  /** Versions of a struct that is shared by several fields; null for one that stands in its field. */
+  /** Versions of a common struct; null for an inline struct. */
   readonly versions: Versions | null;
   readonly fields: Readonly<Record<string, FieldSpec>>;
 }
 
 /**
- * A field with its static types. `Value` is what decoding gives, `Input` what encoding takes, `Required`
- * whether encoding must be given it. The three phantom properties exist only for the type checker.
+ * A field with static types. `Value` is the decoded type, `Input` the type accepted by encoding, and
+ * `Required` whether the input must include the field. The three properties are phantoms that exist only for
+ * type checking.
  */
 export interface Field<Value, Input, Required extends boolean> extends FieldSpec {
   readonly valueType: Value;
@@ -129,7 +129,7 @@ export interface Struct<F extends Fields> extends StructSpec {
   readonly fields: F;
 }
 
-/** What a message is for, by Kafka's names. */
+/** The message types of Kafka's schema files. */
 export type MessageKind =
   | 'request'
   | 'response'
@@ -139,23 +139,22 @@ export type MessageKind =
   | 'coordinator-key'
   | 'coordinator-value';
 
-/** The listeners an API is served on. */
 export type ListenerKind = 'broker' | 'controller';
 
-/** The head of a message's schema. */
+/** A message's schema without its fields. */
 export interface MessageHead {
   readonly name: string;
   readonly kind: MessageKind;
-  /** API key of a request or response; type number of a record. */
+  /** The API key of a request or response, or the type ID of a record. */
   readonly apiKey?: number;
   readonly listeners?: readonly ListenerKind[];
   readonly versions: Versions;
   readonly flexible: Versions;
-  /** The highest version is not served unless unstable versions are switched on. */
+  /** The highest version is served only if unstable versions are enabled. */
   readonly latestVersionUnstable?: true;
 }
 
-/** A message's schema whatever its fields: what tables and the compiler hold. */
+/** A message schema without static field types, as used by dispatch tables and the compiler. */
 export interface MessageSpec extends MessageHead {
   /** The fields in wire order; evaluated once, on the first call. */
   fields(): Readonly<Record<string, FieldSpec>>;
@@ -174,22 +173,23 @@ type InputStruct<F extends Fields> = {
   readonly [K in keyof F as F[K]['required'] extends true ? never : K]?: F[K]['inputType'] | undefined;
 } & Readonly<TaggedSection>;
 
-/** Every struct of a flexible version may carry fields that this schema does not know. */
+/** In flexible versions, any struct may contain unknown tagged fields. */
 type TaggedSection = { unknownTaggedFields?: readonly UnknownTaggedField[] | undefined };
 
-/** A message of which only the schema's value is known, as in dispatch tables. */
+/** A message whose schema is known only at run time, as in dispatch tables. */
 export type UntypedMessage = Record<string, unknown>;
 
 /**
- * The type of a decoded message: every field of every version, with its default where the version lacks it.
+ * The type of a decoded message. It has the fields of all versions; those absent from the decoded version
+ * hold their defaults.
  */
 export type MessageOf<S extends MessageSpec> =
   S extends MessageSchema<infer F> ? DecodedStruct<F> : UntypedMessage;
 
 /**
- * The type of a message to be encoded. A field may be left out, and then has its default, when the schema
- * states a default, when it is tagged or ignorable, and when it is not in every version from 0 on.
- * If the schema is only known at run time, any object is accepted and the encoder checks it.
+ * The type of a message to encode. A field is optional, and falls back to its default, if it declares a
+ * default, is tagged or ignorable, or is not present in all versions. If the schema is known only at run
+ * time, any object is accepted and the encoder validates it.
  */
 export type InputOf<S extends MessageSpec> = S extends MessageSchema<infer F> ? InputStruct<F> : object;
 
@@ -217,7 +217,7 @@ type PrimitiveBuilder<N extends PrimitiveName> = <
 
 const NO_OPTIONS: FieldOptions<unknown> = {};
 
-/** The phantom types of a field are the caller's word; the value is only the spec. */
+/** Casts a spec to its phantom-typed field. The cast is unchecked. */
 function field<F>(spec: FieldSpec): F {
   return spec as F;
 }
@@ -226,31 +226,26 @@ function primitive<N extends PrimitiveName>(type: N): PrimitiveBuilder<N> {
   return (versions, options) => field({ type, element: null, versions, options: options ?? NO_OPTIONS });
 }
 
-/** One byte, 0 or not. */
+/** One byte; any nonzero value is true. */
 export const bool = primitive('bool');
-/** A signed 8-bit integer. */
 export const int8 = primitive('int8');
-/** A signed 16-bit integer. */
 export const int16 = primitive('int16');
-/** An unsigned 16-bit integer. */
 export const uint16 = primitive('uint16');
-/** A signed 32-bit integer. */
 export const int32 = primitive('int32');
-/** An unsigned 32-bit integer. */
 export const uint32 = primitive('uint32');
 /** A signed 64-bit integer that must be a safe integer. */
 export const int64 = primitive('int64');
-/** A signed 64-bit integer of the full range. */
+/** A full-range signed 64-bit integer, decoded as a bigint. */
 export const wideInt64 = primitive('wideInt64');
 /** An IEEE 754 double. */
 export const float64 = primitive('float64');
-/** UTF-8 text of at most 32,767 bytes. */
+/** A UTF-8 string of at most 32,767 bytes. */
 export const string = primitive('string');
-/** 16 bytes; in the program their text form. */
+/** 16 bytes on the wire, represented as a string in memory. */
 export const uuid = primitive('uuid');
-/** Bytes that decoding copies. */
+/** A byte array, copied on decoding. */
 export const bytes = primitive('bytes');
-/** Record batches, which decoding leaves where they are and encoding can send from where they are. */
+/** Record batches. Decoding returns a view, and encoding can send them without copying. */
 export const records = primitive('records');
 
 type ElementValue<E> = E extends PrimitiveName
@@ -286,7 +281,7 @@ export function array<
   return field({ type: 'array', element, versions, options: options ?? NO_OPTIONS });
 }
 
-/** An array of structs that are used nowhere else. */
+/** An array of an inline struct. */
 export function structs<
   const V extends Versions,
   F extends Fields,
@@ -295,7 +290,7 @@ export function structs<
   return array(versions, { name, versions: null, fields }, options);
 }
 
-/** A single common struct. */
+/** A field that holds one common struct. */
 export function single<
   const V extends Versions,
   F extends Fields,
@@ -304,7 +299,7 @@ export function single<
   return field({ type: 'struct', element, versions, options: options ?? NO_OPTIONS });
 }
 
-/** A single struct that is used nowhere else. */
+/** A field that holds one inline struct. */
 export function nested<
   const V extends Versions,
   F extends Fields,
@@ -313,12 +308,12 @@ export function nested<
   return single(versions, { name, versions: null, fields }, options);
 }
 
-/** Names a struct that several fields share. */
+/** Defines a struct that is shared by several fields. */
 export function commonStruct<F extends Fields>(name: string, versions: Versions, fields: F): Struct<F> {
   return { name, versions, fields };
 }
 
-/** Writes down a message: its head, and its fields as a function so that loading the file costs nothing. */
+/** Defines a message schema. `fields` is evaluated lazily to keep module loading cheap. */
 export function message<F extends Fields>(head: MessageHead, fields: () => F): MessageSchema<F> {
   let evaluated: F | null = null;
   return { ...head, fields: () => (evaluated ??= fields()) };

@@ -23,7 +23,7 @@ const topic = fc.record({
   errorCode: fc.constant(0),
   name: fc.string({ maxLength: 8 }),
   isInternal: fc.boolean(),
-  // The lengths of both sides of a varint's second byte.
+  // Covers lengths around the boundary between one- and two-byte varints.
   partitions: fc.oneof(
     fc.array(partition, { maxLength: 5 }),
     fc.array(partition, { minLength: 126, maxLength: 129 }),

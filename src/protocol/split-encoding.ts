@@ -2,13 +2,13 @@ import { unsignedVarintSize, writeUnsignedVarint } from '../base/varint.ts';
 import { type Codec, codecOf } from './codec.ts';
 import type { FieldSpec, MessageSpec, StructSpec } from './schema.ts';
 
-/** A message, or a struct of one with the message's versions. */
+/** A message schema, or a nested struct combined with the message's versions. */
 export type SplitSpec = Pick<MessageSpec, 'name' | 'versions' | 'flexible' | 'fields'>;
 
 /**
- * Encodes a message, or a struct within one, in pieces around one of its arrays, so that what is too large
- * for one go can be encoded in several. The pieces, one after the other, are the bytes that the codec gives
- * for the whole; they have no header and no records.
+ * Encodes a message or nested struct in chunks, split around one of its arrays, so that a large value can be
+ * encoded incrementally. The concatenated chunks equal the codec's output. They include no header, and
+ * records fields are not supported.
  */
 export class SplitEncoding {
   readonly #array: string;
@@ -16,7 +16,7 @@ export class SplitEncoding {
   readonly #middle: MessageSpec;
   readonly #after: MessageSpec;
 
-  /** @param array name of the field that is split; not null and not tagged in any version */
+  /** @param array Name of the array field to split on. It must not be null or tagged in any version. */
   constructor(spec: SplitSpec, array: string) {
     const fields = Object.entries(spec.fields());
     const at = fields.findIndex(([name]) => name === array);
@@ -28,8 +28,8 @@ export class SplitEncoding {
   }
 
   /**
-   * Everything before the elements; there are `count`. @throws ProtocolError when this version cannot carry
-   * the value.
+   * Encodes the fields before the array, followed by the element count.
+   * @throws ProtocolError if this version cannot represent the value.
    */
   head(version: number, value: object, count: number): Buffer {
     const codec = codecOf(this.#before, version);
@@ -40,20 +40,26 @@ export class SplitEncoding {
     return Buffer.concat([fields, length]);
   }
 
-  /** Some of the elements. @throws ProtocolError when this version cannot carry them. */
+  /**
+   * Encodes a slice of the array's elements.
+   * @throws ProtocolError if this version cannot represent them.
+   */
   elements(version: number, elements: readonly object[]): Buffer {
     const codec = codecOf(this.#middle, version);
     const bytes = withoutTags(codec, codec.encode({ [this.#array]: elements }));
     return bytes.subarray(lengthBytes(codec, elements.length));
   }
 
-  /** Everything after the elements. @throws ProtocolError when this version cannot carry the value. */
+  /**
+   * Encodes the fields after the array.
+   * @throws ProtocolError if this version cannot represent the value.
+   */
   tail(version: number, value: object): Buffer {
     return codecOf(this.#after, version).encode(value);
   }
 }
 
-/** The struct that an array of `spec` holds, to be split in its turn. */
+/** Returns the element struct of an array field, for nested splitting. */
 export function elementSpec(spec: SplitSpec, array: string): SplitSpec {
   const field = spec.fields()[array];
   if (field?.type !== 'array') throw new Error(`${spec.name} has no array ${array}`);
@@ -67,7 +73,7 @@ function part(spec: SplitSpec, fields: readonly (readonly [string, FieldSpec])[]
   return { name, versions, flexible, kind: 'data', fields: () => picked };
 }
 
-/** A flexible version ends with the number of its tagged fields, which is 0 for a part. */
+/** Strips the trailing tagged field count of a flexible version, which is always 0 for a partial schema. */
 function withoutTags(codec: Codec<MessageSpec>, bytes: Buffer): Buffer {
   return codec.flexible ? bytes.subarray(0, -1) : bytes;
 }

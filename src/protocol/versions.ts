@@ -1,13 +1,13 @@
 import { assert } from '../base/assert.ts';
 import type { MessageSpec, Versions } from './schema.ts';
 
-/** A parsed range of versions, both ends inclusive; empty when `low > high`. */
+/** An inclusive version range. Empty if `low > high`. */
 export interface VersionRange {
   readonly low: number;
   readonly high: number;
 }
 
-/** The highest version number there can be; what an open range ends with. */
+/** The highest possible version, and the upper bound of open-ended ranges. */
 export const MAX_VERSION = 32767;
 
 const NONE: VersionRange = { low: 1, high: 0 };
@@ -22,13 +22,12 @@ export function parseVersions(text: Versions): VersionRange {
   return { low, high: match[3] === undefined ? low : Number(match[3]) };
 }
 
-/** True if `version` lies in the range. */
 export function hasVersion(versions: Versions, version: number): boolean {
   const range = parseVersions(versions);
   return version >= range.low && version <= range.high;
 }
 
-/** The versions of a message that are spoken: all but a last one that is unstable. */
+/** Returns the supported version range of a message, excluding an unstable latest version. */
 export function spokenVersions({ versions, latestVersionUnstable }: MessageSpec): {
   readonly minVersion: number;
   readonly maxVersion: number;

@@ -1,6 +1,6 @@
 import { array, message, string, structs, uuid, type MessageOf } from '../schema.ts';
 
-/** Key in `__consumer_offsets`, type 13: the target assignment of a member. */
+/** Stores the target assignment of a member. Record type 13 in `__consumer_offsets`. */
 export const ShareGroupTargetAssignmentMemberKey = message(
   {
     name: 'ShareGroupTargetAssignmentMemberKey',
@@ -16,7 +16,6 @@ export const ShareGroupTargetAssignmentMemberKey = message(
 );
 export type ShareGroupTargetAssignmentMemberKey = MessageOf<typeof ShareGroupTargetAssignmentMemberKey>;
 
-/** Value for a `ShareGroupTargetAssignmentMemberKey`. */
 export const ShareGroupTargetAssignmentMemberValue = message(
   {
     name: 'ShareGroupTargetAssignmentMemberValue',

@@ -1,6 +1,6 @@
 import { int32, message, string, type MessageOf } from '../schema.ts';
 
-/** Key in `__consumer_offsets`, type 12: the epoch of a share group's target assignment. */
+/** Stores the epoch of a share group's target assignment. Record type 12 in `__consumer_offsets`. */
 export const ShareGroupTargetAssignmentMetadataKey = message(
   {
     name: 'ShareGroupTargetAssignmentMetadataKey',
@@ -15,7 +15,6 @@ export const ShareGroupTargetAssignmentMetadataKey = message(
 );
 export type ShareGroupTargetAssignmentMetadataKey = MessageOf<typeof ShareGroupTargetAssignmentMetadataKey>;
 
-/** Value for a `ShareGroupTargetAssignmentMetadataKey`. */
 export const ShareGroupTargetAssignmentMetadataValue = message(
   {
     name: 'ShareGroupTargetAssignmentMetadataValue',

@@ -1,6 +1,6 @@
 import { int16, int32, int64, int8, message, string, structs, uuid, type MessageOf } from '../schema.ts';
 
-/** Key in `__share_group_state`, type 0: the whole state of a share partition. */
+/** Stores the complete state of a share partition. Record type 0 in `__share_group_state`. */
 export const ShareSnapshotKey = message(
   { name: 'ShareSnapshotKey', kind: 'coordinator-key', apiKey: 0, versions: '0', flexible: 'none' },
   () => ({
@@ -11,7 +11,6 @@ export const ShareSnapshotKey = message(
 );
 export type ShareSnapshotKey = MessageOf<typeof ShareSnapshotKey>;
 
-/** Value for a `ShareSnapshotKey`. */
 export const ShareSnapshotValue = message(
   { name: 'ShareSnapshotValue', kind: 'coordinator-value', apiKey: 0, versions: '0', flexible: '0+' },
   () => ({

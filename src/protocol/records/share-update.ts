@@ -1,6 +1,6 @@
 import { int16, int32, int64, int8, message, string, structs, uuid, type MessageOf } from '../schema.ts';
 
-/** Key in `__share_group_state`, type 1: what changed of a share partition since the last snapshot. */
+/** Stores changes to a share partition since its last snapshot. Record type 1 in `__share_group_state`. */
 export const ShareUpdateKey = message(
   { name: 'ShareUpdateKey', kind: 'coordinator-key', apiKey: 1, versions: '0', flexible: 'none' },
   () => ({
@@ -11,7 +11,6 @@ export const ShareUpdateKey = message(
 );
 export type ShareUpdateKey = MessageOf<typeof ShareUpdateKey>;
 
-/** Value for a `ShareUpdateKey`. */
 export const ShareUpdateValue = message(
   { name: 'ShareUpdateValue', kind: 'coordinator-value', apiKey: 1, versions: '0', flexible: '0+' },
   () => ({

@@ -1,6 +1,6 @@
 import { int16, message, type MessageOf } from '../schema.ts';
 
-/** Value of the control record SNAPSHOT_FOOTER, the last of a snapshot. */
+/** Value of the SNAPSHOT_FOOTER control record, the last record of a snapshot. */
 export const SnapshotFooterRecord = message(
   { name: 'SnapshotFooterRecord', kind: 'data', versions: '0', flexible: '0+' },
   () => ({

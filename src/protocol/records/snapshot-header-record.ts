@@ -1,6 +1,6 @@
 import { int16, int64, message, type MessageOf } from '../schema.ts';
 
-/** Value of the control record SNAPSHOT_HEADER, the first of a snapshot. */
+/** Value of the SNAPSHOT_HEADER control record, the first record of a snapshot. */
 export const SnapshotHeaderRecord = message(
   { name: 'SnapshotHeaderRecord', kind: 'data', versions: '0', flexible: '0+' },
   () => ({

@@ -1,6 +1,6 @@
 import { array, commonStruct, int32, int8, message, string, type MessageOf } from '../schema.ts';
 
-/** Key in `__consumer_offsets`, type 22: the current assignment of a member. */
+/** Stores the current assignment of a member. Record type 22 in `__consumer_offsets`. */
 export const StreamsGroupCurrentMemberAssignmentKey = message(
   {
     name: 'StreamsGroupCurrentMemberAssignmentKey',
@@ -22,7 +22,6 @@ const TaskIds = commonStruct('TaskIds', '0+', {
   assignmentEpochs: array('0+', 'int32', { nullable: '0+', tag: 0 }),
 });
 
-/** Value for a `StreamsGroupCurrentMemberAssignmentKey`. */
 export const StreamsGroupCurrentMemberAssignmentValue = message(
   {
     name: 'StreamsGroupCurrentMemberAssignmentValue',

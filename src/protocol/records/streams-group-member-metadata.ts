@@ -1,6 +1,6 @@
 import { array, commonStruct, int32, message, single, string, uint16, type MessageOf } from '../schema.ts';
 
-/** Key in `__consumer_offsets`, type 19: a member of a streams group. */
+/** Stores a member of a streams group. Record type 19 in `__consumer_offsets`. */
 export const StreamsGroupMemberMetadataKey = message(
   {
     name: 'StreamsGroupMemberMetadataKey',
@@ -26,7 +26,6 @@ const KeyValue = commonStruct('KeyValue', '0+', {
   value: string('0+'),
 });
 
-/** Value for a `StreamsGroupMemberMetadataKey`. */
 export const StreamsGroupMemberMetadataValue = message(
   {
     name: 'StreamsGroupMemberMetadataValue',

@@ -1,6 +1,6 @@
 import { array, commonStruct, int32, message, string, wideInt64, type MessageOf } from '../schema.ts';
 
-/** Key in `__consumer_offsets`, type 17: a streams group and its epoch. */
+/** Stores a streams group and its epoch. Record type 17 in `__consumer_offsets`. */
 export const StreamsGroupMetadataKey = message(
   { name: 'StreamsGroupMetadataKey', kind: 'coordinator-key', apiKey: 17, versions: '0', flexible: 'none' },
   () => ({
@@ -14,7 +14,6 @@ const LastAssignmentConfig = commonStruct('LastAssignmentConfig', '0+', {
   value: string('0+'),
 });
 
-/** Value for a `StreamsGroupMetadataKey`. */
 export const StreamsGroupMetadataValue = message(
   { name: 'StreamsGroupMetadataValue', kind: 'coordinator-value', apiKey: 17, versions: '0', flexible: '0+' },
   () => ({

@@ -1,6 +1,6 @@
 import { array, commonStruct, message, string, type MessageOf } from '../schema.ts';
 
-/** Key in `__consumer_offsets`, type 21: the target assignment of a member. */
+/** Stores the target assignment of a member. Record type 21 in `__consumer_offsets`. */
 export const StreamsGroupTargetAssignmentMemberKey = message(
   {
     name: 'StreamsGroupTargetAssignmentMemberKey',
@@ -21,7 +21,6 @@ const TaskIds = commonStruct('TaskIds', '0+', {
   partitions: array('0+', 'int32'),
 });
 
-/** Value for a `StreamsGroupTargetAssignmentMemberKey`. */
 export const StreamsGroupTargetAssignmentMemberValue = message(
   {
     name: 'StreamsGroupTargetAssignmentMemberValue',

@@ -1,6 +1,6 @@
 import { int32, message, string, type MessageOf } from '../schema.ts';
 
-/** Key in `__consumer_offsets`, type 20: the epoch of a streams group's target assignment. */
+/** Stores the epoch of a streams group's target assignment. Record type 20 in `__consumer_offsets`. */
 export const StreamsGroupTargetAssignmentMetadataKey = message(
   {
     name: 'StreamsGroupTargetAssignmentMetadataKey',
@@ -17,7 +17,6 @@ export type StreamsGroupTargetAssignmentMetadataKey = MessageOf<
   typeof StreamsGroupTargetAssignmentMetadataKey
 >;
 
-/** Value for a `StreamsGroupTargetAssignmentMetadataKey`. */
 export const StreamsGroupTargetAssignmentMetadataValue = message(
   {
     name: 'StreamsGroupTargetAssignmentMetadataValue',

@@ -1,6 +1,6 @@
 import { array, commonStruct, int16, int32, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** Key in `__consumer_offsets`, type 23: the topology of a streams group. */
+/** Stores the topology of a streams group. Record type 23 in `__consumer_offsets`. */
 export const StreamsGroupTopologyKey = message(
   { name: 'StreamsGroupTopologyKey', kind: 'coordinator-key', apiKey: 23, versions: '0', flexible: 'none' },
   () => ({
@@ -21,7 +21,6 @@ const TopicInfo = commonStruct('TopicInfo', '0+', {
   topicConfigs: array('0+', TopicConfig),
 });
 
-/** Value for a `StreamsGroupTopologyKey`. */
 export const StreamsGroupTopologyValue = message(
   { name: 'StreamsGroupTopologyValue', kind: 'coordinator-value', apiKey: 23, versions: '0', flexible: '0+' },
   () => ({

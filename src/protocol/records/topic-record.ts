@@ -1,6 +1,6 @@
 import { message, string, uuid, type MessageOf } from '../schema.ts';
 
-/** A topic was created; its PartitionRecords follow. */
+/** Creates a topic. Followed by one PartitionRecord per partition. */
 export const TopicRecord = message(
   { name: 'TopicRecord', kind: 'metadata', apiKey: 2, versions: '0', flexible: '0+' },
   () => ({

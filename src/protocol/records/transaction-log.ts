@@ -1,6 +1,6 @@
 import { array, int16, int32, int64, int8, message, string, structs, type MessageOf } from '../schema.ts';
 
-/** Key in `__transaction_state`, type 0: the state of a transactional id. */
+/** Stores the state of a transactional ID. Record type 0 in `__transaction_state`. */
 export const TransactionLogKey = message(
   { name: 'TransactionLogKey', kind: 'coordinator-key', apiKey: 0, versions: '0', flexible: 'none' },
   () => ({
@@ -9,7 +9,6 @@ export const TransactionLogKey = message(
 );
 export type TransactionLogKey = MessageOf<typeof TransactionLogKey>;
 
-/** Value for a `TransactionLogKey`. */
 export const TransactionLogValue = message(
   { name: 'TransactionLogValue', kind: 'coordinator-value', apiKey: 0, versions: '0-1', flexible: '1+' },
   () => ({

@@ -1,6 +1,6 @@
 import { int32, int64, message, type MessageOf } from '../schema.ts';
 
-/** A broker was unfenced (older form of BrokerRegistrationChangeRecord). */
+/** Unfences a broker. Superseded by BrokerRegistrationChangeRecord. */
 export const UnfenceBrokerRecord = message(
   { name: 'UnfenceBrokerRecord', kind: 'metadata', apiKey: 8, versions: '0', flexible: '0+' },
   () => ({

@@ -1,6 +1,6 @@
 import { int32, int64, message, type MessageOf } from '../schema.ts';
 
-/** A broker's registration ended. */
+/** Removes a broker's registration. */
 export const UnregisterBrokerRecord = message(
   { name: 'UnregisterBrokerRecord', kind: 'metadata', apiKey: 1, versions: '0', flexible: '0+' },
   () => ({

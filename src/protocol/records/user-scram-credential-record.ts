@@ -1,6 +1,6 @@
 import { bytes, int32, int8, message, string, type MessageOf } from '../schema.ts';
 
-/** A SCRAM credential was set. */
+/** Creates or replaces a SCRAM credential. */
 export const UserScramCredentialRecord = message(
   { name: 'UserScramCredentialRecord', kind: 'metadata', apiKey: 11, versions: '0', flexible: '0+' },
   () => ({

@@ -1,6 +1,6 @@
 import { int16, int32, message, nested, string, structs, uint16, uuid, type MessageOf } from '../schema.ts';
 
-/** Value of the control record KRAFT_VOTERS: the quorum's voters with their endpoints. */
+/** Value of the KRAFT_VOTERS control record, which lists the voters and their endpoints. */
 export const VotersRecord = message(
   { name: 'VotersRecord', kind: 'data', versions: '0', flexible: '0+' },
   () => ({

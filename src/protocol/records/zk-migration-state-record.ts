@@ -1,6 +1,6 @@
 import { int8, message, type MessageOf } from '../schema.ts';
 
-/** How far a cluster came that once migrated from ZooKeeper. */
+/** The ZooKeeper migration state of a cluster that was migrated to KRaft. */
 export const ZkMigrationStateRecord = message(
   { name: 'ZkMigrationStateRecord', kind: 'metadata', apiKey: 21, versions: '0', flexible: '0+' },
   () => ({
