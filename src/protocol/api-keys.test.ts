@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { API_KEYS, ApiKey, apiByKey } from './api-keys.ts';
 import { FetchRequest, FetchResponse } from './messages/fetch.ts';
 
-test('there are 89 APIs, by ascending key, and each is found by its key', () => {
+test('all 89 APIs are sorted by key and can be looked up by key', () => {
   assert.equal(API_KEYS.length, 89);
   const keys = API_KEYS.map((api) => api.key);
   assert.deepEqual(
@@ -13,16 +13,16 @@ test('there are 89 APIs, by ascending key, and each is found by its key', () => 
   for (const api of API_KEYS) assert.equal(apiByKey(api.key), api);
 });
 
-test('ApiKey names every API with the key of its schema', () => {
+test('ApiKey has a constant for every API that matches its schema', () => {
   const constantName = (name: string) => name.replace(/\B(?=[A-Z])/g, '_').toUpperCase();
   assert.deepEqual(ApiKey, Object.fromEntries(API_KEYS.map(({ name, key }) => [constantName(name), key])));
 });
 
-test('keys that were removed or never given out are no API', () => {
+test('removed and unassigned keys have no API', () => {
   for (const key of [-1, 4, 5, 6, 7, 93, 40000]) assert.equal(apiByKey(key), null);
 });
 
-test('an API is described by its schemas and a few traits', () => {
+test('an API description combines its schemas and traits', () => {
   assert.deepEqual(apiByKey(ApiKey.FETCH), {
     key: 1,
     name: 'Fetch',
@@ -45,7 +45,7 @@ test('an API is described by its schemas and a few traits', () => {
   assert.ok((apiByKey(ApiKey.SASL_HANDSHAKE)?.flexibleFrom ?? 0) > 1000);
 });
 
-test('request and response of an API have the same versions, flexible from the same one on', () => {
+test('the request and response of each API have the same valid and flexible versions', () => {
   for (const { name, request, response } of API_KEYS) {
     assert.equal(response.name, `${name}Response`);
     assert.equal(request.versions, response.versions, name);

@@ -24,7 +24,7 @@ const anyMessage = fc
     fc.tuple(fc.constant(codecOf(schema, version)), messageArbitrary(schema, version)),
   );
 
-test('decoding what was encoded gives the value, and the predicted size is the written one', () => {
+test('encoding round-trips and matches the predicted size', () => {
   fc.assert(
     fc.property(anyMessage, fc.nat(16), ([codec, value], headroomBytes) => {
       const size = codec.sizeOf(value);
@@ -42,7 +42,7 @@ test('decoding what was encoded gives the value, and the predicted size is the w
   );
 });
 
-test('the parts of a message, one after the other, are the message', () => {
+test('the concatenated parts equal the single-buffer encoding', () => {
   fc.assert(
     fc.property(anyMessage, ([codec, value]) => {
       const parts = codec.encodeParts(value) as Buffer[];
@@ -67,7 +67,7 @@ function survives(vector: MessageVector, bytes: Buffer, end: number, where: stri
   }
 }
 
-suite('damaged bytes', () => {
+suite('corrupt input', () => {
   // These tests throw about 100,000 errors, so skip capturing stack traces.
   const { stackTraceLimit } = Error;
   before(() => {
@@ -77,17 +77,17 @@ suite('damaged bytes', () => {
     Error.stackTraceLimit = stackTraceLimit;
   });
 
-  test('a message that is cut short anywhere is a ProtocolError', () => {
+  test('a message truncated at any position causes a ProtocolError', () => {
     for (const vector of vectors) {
       const bytes = Buffer.from(vector.hex, 'hex');
       for (let end = 0; end < bytes.length; end++) {
-        const where = `${vector.name} v${vector.version} cut at ${end}`;
+        const where = `${vector.name} v${vector.version} truncated at ${end}`;
         assert(!survives(vector, bytes, end, where), where);
       }
     }
   });
 
-  test('a message with any bytes overwritten is a message or a ProtocolError', () => {
+  test('a message with overwritten bytes either decodes or causes a ProtocolError', () => {
     const patterns = ['7fffffff', 'ffffffff0f', 'ffffffff', '80000000', 'ff', '00'].map((hex) =>
       Buffer.from(hex, 'hex'),
     );
@@ -103,7 +103,7 @@ suite('damaged bytes', () => {
     }
   });
 
-  test('no length or count makes the decoder allocate more than a small multiple of the bytes it has', () => {
+  test('corrupt lengths and counts do not cause allocations far beyond the input size', () => {
     const before = process.memoryUsage();
     for (const vector of vectors) {
       const bytes = Buffer.from(vector.hex, 'hex');

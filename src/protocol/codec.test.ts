@@ -53,19 +53,19 @@ function fetchRequest(fetchOffset: number): InputOf<typeof FetchRequest> {
 }
 
 suite('versions', () => {
-  test('a version that the message does not have is refused', () => {
+  test('an unsupported version is rejected', () => {
     fails('version', /FetchRequest has no version 3/, () => codecOf(FetchRequest, 3));
     fails('version', /no version 19/, () => codecOf(FetchRequest, 19));
     fails('version', /no version -1/, () => codecOf(FetchRequest, -1));
     fails('version', /no version 4.5/, () => codecOf(FetchRequest, 4.5));
   });
 
-  test('there is one codec for each message and version', () => {
+  test('codecs are cached per message and version', () => {
     assert.equal(codecOf(FetchRequest, 12), codecOf(FetchRequest, 12));
     assert.notEqual(codecOf(FetchRequest, 12), codecOf(FetchRequest, 13));
   });
 
-  test('fields of other versions have their defaults after decoding', () => {
+  test('fields absent from the version decode to their defaults', () => {
     const codec = codecOf(FetchRequest, 4);
     const decoded = codec.decode(codec.encode(fetchRequest(7)));
     assert.deepEqual(decoded, {
@@ -101,7 +101,7 @@ suite('versions', () => {
     });
   });
 
-  test('defaults are made anew for each message, so that changing one does not change the next', () => {
+  test('decoded messages do not share mutable defaults', () => {
     const codec = codecOf(FetchRequest, 4);
     const bytes = codec.encode(fetchRequest(7));
     codec.decode(bytes).replicaState.replicaId = 5;
@@ -110,7 +110,7 @@ suite('versions', () => {
     assert.deepEqual(codec.decode(bytes).forgottenTopicsData, []);
   });
 
-  test('a value that the version has no field for is an error, unless it is the default or ignorable', () => {
+  test('setting a field that the version lacks fails unless the value is the default or the field is ignorable', () => {
     const v2 = codecOf(HeartbeatRequest, 2);
     const plain = { groupId: 'g', generationId: 1, memberId: 'm' };
     fails('version', /HeartbeatRequest v2 groupInstanceId/, () =>
@@ -130,7 +130,7 @@ suite('versions', () => {
 });
 
 suite('nulls', () => {
-  test('null is refused where the version has none', () => {
+  test('null is rejected in versions where the field is not nullable', () => {
     fails('null', /MetadataRequest v0 topics/, () => codecOf(MetadataRequest, 0).encode({ topics: null }));
     assert.deepEqual(
       codecOf(MetadataRequest, 1).decode(codecOf(MetadataRequest, 1).encode({ topics: null })).topics,
@@ -147,7 +147,7 @@ suite('nulls', () => {
     fails('null', /groupId/, () => codecOf(HeartbeatRequest, 4).decode(Buffer.from('00000000010000', 'hex')));
   });
 
-  test('a nullable struct is null after any negative marker and present after any other', () => {
+  test('a nullable struct is null if and only if its marker is negative', () => {
     const codec = codecOf(DescribeTopicPartitionsRequest, 0);
     const cursor = { topicName: 't', partitionIndex: 5 };
     const none = codec.encode({ topics: [], cursor: null });
@@ -164,7 +164,7 @@ suite('nulls', () => {
     }
   });
 
-  test('a tagged struct whose default is not null has its null written, and its default not', () => {
+  test('a tagged struct with a non-null default encodes null and omits the default', () => {
     const codec = codecOf(ConsumerGroupMemberMetadataValue, 0);
     const value = codec.decode(codec.encode({ ...EMPTY_MEMBER, classicMemberMetadata: null }));
     assert.equal(value.classicMemberMetadata, null);
@@ -204,7 +204,7 @@ suite('int64', () => {
     return codec.decode(bytes).topics[0]?.partitions[0]?.fetchOffset as number;
   }
 
-  test('every safe integer is read as it is', () => {
+  test('safe integers are decoded exactly', () => {
     const values = [
       0,
       1,
@@ -220,7 +220,7 @@ suite('int64', () => {
     for (const value of values) assert.equal(decodeOffset(BigInt(value)), value);
   });
 
-  test('a value past 2^53 is a ProtocolError and never rounded', () => {
+  test('a value beyond 2^53 causes a ProtocolError instead of being rounded', () => {
     const values = [2n ** 53n, 2n ** 53n + 1n, 2n ** 63n - 1n, -(2n ** 53n) - 1n, -(2n ** 63n), 2n ** 62n];
     for (const value of values) {
       fails('int64', new RegExp(`FetchRequest v12 topics.partitions.fetchOffset: ${value} `), () =>
@@ -229,13 +229,13 @@ suite('int64', () => {
     }
   });
 
-  test('a value that is no safe integer is not written', () => {
+  test('encoding rejects values that are not safe integers', () => {
     for (const value of [2 ** 53, -(2 ** 53) - 2, 1.5, Number.NaN, Number.POSITIVE_INFINITY, 1e300]) {
       fails('value', /fetchOffset/, () => codec.encode(fetchRequest(value)));
     }
   });
 
-  test('the high watermark of a fetch has the largest int64 as its default, on the wire or not', () => {
+  test('the fetch high watermark defaults to Long.MAX_VALUE, whether omitted or sent explicitly', () => {
     const v18 = codecOf(FetchRequest, 18);
     const bytes = v18.encode(fetchRequest(1));
     const partition = (buffer: Buffer) => v18.decode(buffer).topics[0]?.partitions[0];
@@ -253,7 +253,7 @@ suite('int64', () => {
     assert.equal(v18.encode(v18.decode(bytes)).length, bytes.length);
   });
 
-  test('timestamps of records and hashes have their full range', () => {
+  test('record timestamps and hashes support the full int64 range', () => {
     const request = codecOf(ListOffsetsRequest, 7);
     const timestamp = 2n ** 62n + 1n;
     const asked = request.decode(
@@ -276,7 +276,7 @@ suite('int64', () => {
     fails('value', /metadataHash/, () => hash.encode({ epoch: 1, metadataHash: 0.5 }));
   });
 
-  test('a wide field takes a number too, and its default is dropped like any other', () => {
+  test('a wideInt64 field accepts a number and is omitted from versions that lack it', () => {
     const v1 = codecOf(OffsetCommitValue, 1);
     const value = { offset: 1, metadata: 'm', commitTimestamp: 2 };
     assert.deepEqual(
@@ -285,10 +285,10 @@ suite('int64', () => {
     );
     const v3 = codecOf(OffsetCommitValue, 3);
     assert.deepEqual(v3.encode({ ...value, expireTimestamp: -1 }), v3.encode(value));
-    assert.deepEqual(v3.encode({ ...value, expireTimestamp: 5 }), v3.encode(value), 'it is ignorable');
+    assert.deepEqual(v3.encode({ ...value, expireTimestamp: 5 }), v3.encode(value), 'the field is ignorable');
   });
 
-  test('config values keep their text, whatever number it is', () => {
+  test('numeric config values are preserved as strings', () => {
     const config = codecOf(ConfigRecord, 0);
     const value = { resourceType: 2, resourceName: 't', name: 'retention.ms', value: '9223372036854775807' };
     assert.equal(config.decode(config.encode(value)).value, '9223372036854775807');
@@ -298,7 +298,7 @@ suite('int64', () => {
 const PARTITION = { partition: 0, fetchOffset: 1, partitionMaxBytes: 1 };
 
 suite('numbers', () => {
-  test('a number that its type cannot hold is not written', () => {
+  test('encoding rejects numbers that are out of range for their type', () => {
     const codec = codecOf(HeartbeatRequest, 0);
     for (const generationId of [2 ** 31, -(2 ** 31) - 1, 0.5, Number.NaN]) {
       fails('value', /generationId/, () => codec.encode({ groupId: '', generationId, memberId: '' }));
@@ -314,13 +314,13 @@ suite('strings', () => {
   const codec = codecOf(HeartbeatRequest, 4);
   const old = codecOf(HeartbeatRequest, 0);
 
-  test('bytes that are not UTF-8 become U+FFFD', () => {
+  test('invalid UTF-8 is decoded as U+FFFD', () => {
     const decoded = codec.decode(Buffer.from('03ff280000000102610000', 'hex'));
     assert.equal(decoded.groupId, '\ufffd(');
     assert.equal(decoded.memberId, 'a');
   });
 
-  test('an error message that does not fit is truncated', () => {
+  test('an oversized error message is truncated', () => {
     const response = codecOf(UnregisterBrokerResponse, 0);
     const roundTrip = (errorMessage: string) =>
       response.decode(response.encode({ throttleTimeMs: 0, errorCode: 1, errorMessage })).errorMessage;
@@ -328,7 +328,7 @@ suite('strings', () => {
     assert.equal(roundTrip('€'.repeat(20_000)), '€'.repeat(10_922));
   });
 
-  test('half a surrogate pair is written as U+FFFD', () => {
+  test('a lone surrogate is encoded as U+FFFD', () => {
     for (const one of [codec, old]) {
       const decoded = one.decode(
         one.encode({ groupId: 'a\ud800', generationId: 1, memberId: '\udc00'.repeat(60) }),
@@ -338,7 +338,7 @@ suite('strings', () => {
     }
   });
 
-  test('32,767 bytes are a string and one more is an error, both ways', () => {
+  test('strings are limited to 32,767 bytes in both encoding and decoding', () => {
     for (const one of [codec, old]) {
       const longest = 'é'.repeat(16383) + 'x';
       const value = { groupId: longest, generationId: 1, memberId: 'm' };
@@ -352,7 +352,7 @@ suite('strings', () => {
 });
 
 suite('bytes and records', () => {
-  test('records are a view of the input, other bytes a copy', () => {
+  test('records decode to a view of the input and bytes decode to a copy', () => {
     const produce = codecOf(ProduceRequest, 9);
     const partitionData = [{ index: 0, records: Buffer.from('abcd') }];
     const frame = produce.encode({ acks: 1, timeoutMs: 1, topicData: [{ name: 't', partitionData }] });
@@ -389,7 +389,7 @@ suite('bytes and records', () => {
     };
   }
 
-  test('ranges and long records become parts of their own, in their places', () => {
+  test('ranges and large records become separate parts in the correct order', () => {
     for (const version of [4, 11, 12, 17]) {
       const codec = codecOf(FetchResponse, version);
       const [one, two, long] = [Buffer.alloc(2000, 1), Buffer.alloc(70000, 2), Buffer.alloc(5000, 3)];
@@ -410,11 +410,11 @@ suite('bytes and records', () => {
     }
   });
 
-  test('a range cannot go into one buffer', () => {
+  test('a range cannot be encoded into a single buffer', () => {
     fails('value', /records/, () => codecOf(FetchResponse, 12).encode(response({ lengthBytes: 5 })));
   });
 
-  test('no records at all, empty records and null are told apart', () => {
+  test('null records are distinct from empty records', () => {
     const codec = codecOf(FetchResponse, 12);
     const read = (records: Parameters<typeof response>[0]) =>
       codec.decode(codec.encode(response(records))).responses[0]?.partitions[0]?.records;
@@ -447,7 +447,7 @@ suite('tagged fields', () => {
   const codec = codecOf(Sample, 2);
   const plain = { id: 7, pairs: [], names: [] };
 
-  test('a tagged field is written only when it differs from its default, in the order of tags', () => {
+  test('tagged fields are written in tag order, and only if they differ from their defaults', () => {
     assert.equal(codec.encode(plain).toString('hex'), '00070101' + '00');
     assert.equal(
       codec.encode({ ...plain, flag: false, second: { left: 1 }, fourth: { value: 2 } }).toString('hex'),
@@ -455,14 +455,14 @@ suite('tagged fields', () => {
     );
   });
 
-  test('a tag over 127 takes two bytes', () => {
+  test('a tag above 127 takes two bytes', () => {
     const High = message({ name: 'High', kind: 'data', versions: '0', flexible: '0+' }, () => ({
       value: int16('0+', { tag: 200 }),
     }));
     assert.equal(codecOf(High, 0).encode({ value: 7 }).toString('hex'), '01' + 'c801' + '02' + '0007');
   });
 
-  test('unknown tagged fields survive among known ones, in every struct', () => {
+  test('unknown tagged fields round-trip alongside known fields in every struct', () => {
     const unknown = (...tags: number[]) => tags.map((tag) => ({ tag, data: Buffer.from(`of ${tag}`) }));
     const value: Sample = {
       id: 1,
@@ -477,10 +477,10 @@ suite('tagged fields', () => {
     assert.deepEqual(codec.decode(bytes), value);
     const all = codec.decode(bytes).unknownTaggedFields ?? [];
     bytes.fill(0);
-    assert.equal(all[0]?.data.toString(), 'of 0', 'they are copies');
+    assert.equal(all[0]?.data.toString(), 'of 0', 'the data is copied');
   });
 
-  test('a newer version’s tagged fields are unknown to an older one and survive it', () => {
+  test('an older version preserves a newer version’s tagged fields as unknown', () => {
     const bytes = codecOf(Sample, 2).encode({ ...plain, flag: false });
     const older = Buffer.concat([bytes.subarray(0, 3), bytes.subarray(4)]);
     const decoded = codecOf(Sample, 1).decode(older);
@@ -488,7 +488,7 @@ suite('tagged fields', () => {
     assert.deepEqual(codecOf(Sample, 1).encode(decoded), older);
   });
 
-  test('unknown tagged fields must ascend, be unknown, and have a flexible version', () => {
+  test('encoding unknown tagged fields requires ascending, undefined tags and a flexible version', () => {
     const data = Buffer.alloc(0);
     const encode = (version: number, ...tags: number[]) =>
       codecOf(Sample, version).encode({ ...plain, unknownTaggedFields: tags.map((tag) => ({ tag, data })) });
@@ -501,12 +501,12 @@ suite('tagged fields', () => {
     assert.doesNotThrow(() => encode(0));
   });
 
-  test('a struct that holds nothing but an unknown field is not its default', () => {
+  test('a struct with only an unknown tagged field is not treated as the default', () => {
     const second = { left: 0, unknownTaggedFields: [{ tag: 8, data: Buffer.from('x') }] };
     assert.deepEqual(codec.decode(codec.encode({ ...plain, second })).second, { right: null, ...second });
   });
 
-  test('a known tag whose size does not fit its content is an error', () => {
+  test('a known tagged field whose size does not match its content is rejected', () => {
     const bytes = (section: string) => Buffer.from(`00070101${section}`, 'hex');
     assert.equal(codec.decode(bytes('01050100')).flag, false);
     fails('tag', /tagged field 5/, () => codec.decode(bytes('0105020000')));
@@ -518,7 +518,7 @@ suite('tagged fields', () => {
 });
 
 suite('lengths and counts', () => {
-  test('a count of more elements than the bytes could hold is refused before there is an array', () => {
+  test('a count that exceeds the remaining bytes is rejected before allocation', () => {
     const codec = codecOf(FetchRequest, 4);
     const bytes = codec.encode(fetchRequest(1));
     const position = bytes.indexOf(Buffer.from('000000010006', 'hex'));
@@ -530,7 +530,7 @@ suite('lengths and counts', () => {
     fails('null', /topics/, () => codec.decode(bytes));
   });
 
-  test('a message is not made of more objects than the limit, however many would fit its bytes', () => {
+  test('a message with more than MAX_OBJECTS elements is rejected even if its bytes are present', () => {
     const codec = codecOf(DescribeGroupsRequest, 5);
     const request = (count: number): Buffer => {
       const bytes = Buffer.alloc(count + 10, 1);
@@ -541,7 +541,7 @@ suite('lengths and counts', () => {
     fails('length', /groups: more than 4000000 elements/, () => codec.decode(request(MAX_OBJECTS + 1)));
   });
 
-  test('a varint of more than five bytes, or with more bits than 32 in its fifth, is no count', () => {
+  test('an overlong or oversized varint count is rejected', () => {
     const codec = codecOf(ApiVersionsResponse, 3);
     fails('varint', /apiKeys/, () => codec.decode(Buffer.from('0000ffffffffff0100000000', 'hex')));
     fails('length', /apiKeys/, () => codec.decode(Buffer.from('0000ffffffff0f0000000000', 'hex')));

@@ -32,8 +32,8 @@ const all = readVectors<FrameVector>('frames.jsonl');
 const frames = all.filter((frame) => frame.apiKey !== undefined);
 const concat = (parts: readonly unknown[]): string => Buffer.concat(parts as Buffer[]).toString('hex');
 
-suite('frames that Kafka wrote', () => {
-  test('there are requests and responses with both headers', () => {
+suite('frames written by Kafka', () => {
+  test('the vectors cover both request header versions and both response header versions', () => {
     assert.equal(frames.length, 8);
     assert.deepEqual(new Set(frames.map((frame) => frame.requestHeaderVersion)), new Set([1, 2]));
     assert.deepEqual(new Set(frames.map((frame) => frame.responseHeaderVersion)), new Set([0, 1]));
@@ -44,7 +44,7 @@ suite('frames that Kafka wrote', () => {
     const api = apiByKey(frame.apiKey);
     assert(api !== null);
 
-    test(`the request ${where} is read and written`, () => {
+    test(`the ${where} request round-trips`, () => {
       const bytes = Buffer.from(frame.requestHex, 'hex');
       const header = decodeRequestHeader(bytes, 4, bytes.length);
       const { bodyStart, ...rest } = header;
@@ -61,7 +61,7 @@ suite('frames that Kafka wrote', () => {
       assert.equal(concat(encodeRequest(api, version, correlationId, clientId, body)), frame.requestHex);
     });
 
-    test(`the response ${where} is read and written`, () => {
+    test(`the ${where} response round-trips`, () => {
       const bytes = Buffer.from(frame.responseHex, 'hex');
       assert.equal(readCorrelationId(bytes, 4, bytes.length), frame.correlationId);
       const bodyStart = responseBodyStart(api, frame.version, bytes, 4, bytes.length);
@@ -72,7 +72,7 @@ suite('frames that Kafka wrote', () => {
     });
   }
 
-  test('a version of ApiVersions that is not served has a flexible header and is answered at version 0', () => {
+  test('an unsupported ApiVersions version has a flexible header and gets a version 0 response', () => {
     const frame = all.find((one) => one.case === 'ApiVersions-unsupported-version');
     assert(frame !== undefined);
     const bytes = Buffer.from(frame.requestHex, 'hex');
@@ -91,7 +91,7 @@ suite('frames that Kafka wrote', () => {
 });
 
 suite('headers', () => {
-  test('the hand-written request header is that of the schema', () => {
+  test('the hand-written request header codec matches the schema', () => {
     for (const [apiVersion, version] of [
       [8, 1],
       [9, 2],
@@ -113,7 +113,7 @@ suite('headers', () => {
     }
   });
 
-  test('the hand-written response header is that of the schema, and its tagged fields are skipped', () => {
+  test('the hand-written response header codec matches the schema and skips tagged fields', () => {
     const unknownTaggedFields = [{ tag: 3, data: Buffer.from('abc') }];
     const header = codecOf(ResponseHeader, 1).encode({ correlationId: 9, unknownTaggedFields });
     const api = apiByKey(ApiKey.FETCH);
@@ -122,7 +122,7 @@ suite('headers', () => {
     assert.equal(responseBodyStart(api, 11, header, 0, header.length), 4);
   });
 
-  test('tagged fields of a request header are skipped', () => {
+  test('tagged fields in a request header are skipped', () => {
     const unknownTaggedFields = [3, 400].map((tag) => ({ tag, data: Buffer.alloc(200) }));
     const value = {
       requestApiKey: 0,
@@ -138,7 +138,7 @@ suite('headers', () => {
     }
   });
 
-  test('an API that does not exist is an error, a version that does not is not', () => {
+  test('header decoding rejects an unknown API key but accepts an unknown version', () => {
     const header = (apiKey: number, requestApiVersion: number): Buffer =>
       codecOf(RequestHeader, 1).encode({
         requestApiKey: apiKey,
@@ -153,7 +153,7 @@ suite('headers', () => {
     assert.equal(decodeRequestHeader(header(0, 2), 0, 11).apiVersion, 2);
   });
 
-  test('the frame size counts the ranges that are sent from where they lie', () => {
+  test('the frame size includes file ranges', () => {
     const records = { lengthBytes: 1_000_000 };
     const partitions = [
       { partitionIndex: 0, errorCode: 0, highWatermark: 1, abortedTransactions: null, records },
@@ -168,7 +168,7 @@ suite('headers', () => {
     }
   });
 
-  test('the body that a response carries is what the caller gave', () => {
+  test('a response body round-trips', () => {
     const api = apiByKey(ApiKey.HEARTBEAT);
     assert(api !== null);
     const body = { throttleTimeMs: 5, errorCode: 27 };

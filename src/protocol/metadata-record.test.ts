@@ -13,7 +13,7 @@ import { TopicRecord } from './records/topic-record.ts';
 /** Written by Kafka's MetadataRecordSerde. */
 const GOLDEN = '01020004666f6f0102030405060708090a0b0c0d0e0f1000';
 
-test('a record is framed as Kafka frames it, and read back', () => {
+test('a record round-trips with the same framing as Kafka', () => {
   const value = { name: 'foo', topicId: 'AQIDBAUGBwgJCgsMDQ4PEA' };
   assert.equal(encodeMetadataRecord(TopicRecord, 0, value).toString('hex'), GOLDEN);
   const padded = Buffer.from(`ffff${GOLDEN}ff`, 'hex');
@@ -21,7 +21,7 @@ test('a record is framed as Kafka frames it, and read back', () => {
   assert.deepEqual(decoded, { schema: TopicRecord, version: 0, value });
 });
 
-test('every type of metadata record has its own number and is found by it', () => {
+test('every metadata record has a unique type ID and can be looked up by it', () => {
   const schemas = Object.entries(METADATA_RECORDS);
   assert.equal(schemas.length, 26);
   for (const [name, schema] of schemas) {
@@ -31,7 +31,7 @@ test('every type of metadata record has its own number and is found by it', () =
   assert.equal(metadataRecordSchema(6), null);
 });
 
-test('a record keeps the version it was written at', () => {
+test('decoding reports the version that a record was encoded with', () => {
   const value = {
     topicId: 'AQIDBAUGBwgJCgsMDQ4PEA',
     replicas: [1],
@@ -46,7 +46,7 @@ test('a record keeps the version it was written at', () => {
   }
 });
 
-test('another frame version, an unknown type or version, a cut and bytes that follow are errors', () => {
+test('an unknown frame version, type or version, truncation and trailing bytes are rejected', () => {
   const bad = [
     `02${GOLDEN.slice(2)}`,
     `0106${GOLDEN.slice(4)}`,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeAddress, decodePrincipal, encodeAddress, encodePrincipal } from './principal-bytes.ts';
 
-test('a principal has the bytes that Apache Kafka gives it, and only those are read', () => {
+test('principals are encoded as in Apache Kafka, and invalid encodings are rejected', () => {
   assert.equal(encodePrincipal('User:anna').toString('hex'), `00000555736572${'05'}616e6e610000`);
   for (const principal of ['User:ANONYMOUS', 'User:CN=a:b,O=ü', 'Group:', `User:${'x'.repeat(300)}`])
     for (const isTokenAuthenticated of [false, true])
@@ -15,7 +15,7 @@ test('a principal has the bytes that Apache Kafka gives it, and only those are r
     assert.equal(decodePrincipal(bad), null);
 });
 
-test('addresses keep their value', () => {
+test('IP addresses round-trip', () => {
   for (const host of ['127.0.0.1', '10.0.200.255', '::1', '::', 'fe80::1:0:2', '2001:db8:1:2:3:4:5:6', '1::'])
     assert.equal(decodeAddress(encodeAddress(host)), host);
   assert.equal(decodeAddress(encodeAddress('::ffff:10.1.2.3')), '::ffff:a01:203');

@@ -38,7 +38,7 @@ const body: fc.Arbitrary<InputOf<typeof MetadataResponse>> = fc.record({
   topics: fc.array(topic, { maxLength: 4 }),
 });
 
-test('the pieces of a message are the bytes of the whole, in every version, however it is split', () => {
+test('the concatenated chunks equal the unsplit encoding for any version and chunk size', () => {
   const { versions } = MetadataResponse;
   const last = Number(versions.slice(versions.indexOf('-') + 1));
   fc.assert(
@@ -67,6 +67,6 @@ test('the pieces of a message are the bytes of the whole, in every version, howe
   );
 });
 
-test('a schema is split at one of its own fields', () => {
+test('splitting on a field that the schema lacks is rejected', () => {
   assert.throws(() => new SplitEncoding(MetadataResponse, 'partitions'), /has no field/);
 });

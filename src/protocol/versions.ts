@@ -16,7 +16,7 @@ const NONE: VersionRange = { low: 1, high: 0 };
 export function parseVersions(text: Versions): VersionRange {
   if (text === 'none') return NONE;
   const match = /^(\d+)(?:(\+)|-(\d+))?$/.exec(text);
-  assert(match !== null, `not a range of versions: ${text}`);
+  assert(match !== null, `invalid version range: ${text}`);
   const low = Number(match[1]);
   if (match[2] !== undefined) return { low, high: MAX_VERSION };
   return { low, high: match[3] === undefined ? low : Number(match[3]) };
