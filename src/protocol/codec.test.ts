@@ -329,9 +329,9 @@ suite('strings', () => {
   });
 
   test('a lone surrogate is encoded as U+FFFD', () => {
-    for (const one of [codec, old]) {
-      const decoded = one.decode(
-        one.encode({ groupId: 'a\ud800', generationId: 1, memberId: '\udc00'.repeat(60) }),
+    for (const current of [codec, old]) {
+      const decoded = current.decode(
+        current.encode({ groupId: 'a\ud800', generationId: 1, memberId: '\udc00'.repeat(60) }),
       );
       assert.equal(decoded.groupId, 'a\ufffd');
       assert.equal(decoded.memberId, '\ufffd'.repeat(60));
@@ -339,12 +339,12 @@ suite('strings', () => {
   });
 
   test('strings are limited to 32,767 bytes in both encoding and decoding', () => {
-    for (const one of [codec, old]) {
+    for (const current of [codec, old]) {
       const longest = 'é'.repeat(16383) + 'x';
       const value = { groupId: longest, generationId: 1, memberId: 'm' };
-      assert.equal(one.decode(one.encode(value)).groupId, longest);
-      fails('length', /groupId/, () => one.encode({ ...value, groupId: `${longest}x` }));
-      fails('length', /groupId/, () => one.encode({ ...value, groupId: 'é'.repeat(16384) }));
+      assert.equal(current.decode(current.encode(value)).groupId, longest);
+      fails('length', /groupId/, () => current.encode({ ...value, groupId: `${longest}x` }));
+      fails('length', /groupId/, () => current.encode({ ...value, groupId: 'é'.repeat(16384) }));
     }
     const tooLong = Buffer.concat([Buffer.from('818002', 'hex'), Buffer.alloc(40000, 0x61)]);
     fails('length', /groupId/, () => codec.decode(tooLong));
@@ -392,11 +392,11 @@ suite('bytes and records', () => {
   test('ranges and large records become separate parts in the correct order', () => {
     for (const version of [4, 11, 12, 17]) {
       const codec = codecOf(FetchResponse, version);
-      const [one, two, long] = [Buffer.alloc(2000, 1), Buffer.alloc(70000, 2), Buffer.alloc(5000, 3)];
+      const [rangeA, rangeB, long] = [Buffer.alloc(2000, 1), Buffer.alloc(70000, 2), Buffer.alloc(5000, 3)];
       const short = Buffer.alloc(10, 4);
       const ranges = new Map<unknown, Buffer>([
-        [{ lengthBytes: one.length }, one],
-        [{ lengthBytes: two.length }, two],
+        [{ lengthBytes: rangeA.length }, rangeA],
+        [{ lengthBytes: rangeB.length }, rangeB],
       ]);
       const [first, second] = [...ranges.keys()] as { lengthBytes: number }[];
       assert(first !== undefined && second !== undefined);
@@ -405,7 +405,10 @@ suite('bytes and records', () => {
       assert.equal(parts.includes(short), false);
       const bytes = Buffer.concat(parts.map((part) => ranges.get(part) ?? (part as Buffer)));
       assert.equal(codec.lastSize, bytes.length - 8);
-      assert.deepEqual(bytes.subarray(8), codec.encode(response(Buffer.concat([one, long, short, two]))));
+      assert.deepEqual(
+        bytes.subarray(8),
+        codec.encode(response(Buffer.concat([rangeA, long, short, rangeB]))),
+      );
       assert.deepEqual(codec.sizeOf(response([first, long, short, second])), bytes.length - 8);
     }
   });
@@ -492,7 +495,7 @@ suite('tagged fields', () => {
     const data = Buffer.alloc(0);
     const encode = (version: number, ...tags: number[]) =>
       codecOf(Sample, version).encode({ ...plain, unknownTaggedFields: tags.map((tag) => ({ tag, data })) });
-    fails('tag', /tag 4 is not above 4/, () => encode(2, 4, 4));
+    fails('tag', /tag 4 must be greater than 4/, () => encode(2, 4, 4));
     fails('tag', /tag 2/, () => encode(2, 4, 2));
     fails('tag', /tag 3/, () => encode(2, 3));
     assert.doesNotThrow(() => encode(1, 5));

@@ -50,7 +50,7 @@ return function decode(b, start, end, result) {
     uuid: uuidFromBytes,
     varintEnd,
     ...decoding,
-    W: paths.texts,
+    PATHS: paths.texts,
   };
   return evaluate(bindings, source) as Decoder;
 }
@@ -123,7 +123,7 @@ function int64Statement(
   mayBeMax: boolean,
 ): string {
   const low = `(${int32At(offset + 4)} >>> 0)`;
-  const exact = `if ((high + 0x200000) >>> 0 > 0x3fffff) throw tooWide(${paths.of(path)}, b, p + ${offset});
+  const exact = `if ((high + 0x200000) >>> 0 > 0x3fffff) throw int64OutOfRange(${paths.of(path)}, b, p + ${offset});
 ${target} = high * 4294967296 + ${low};`;
   if (!mayBeMax) return `high = ${int32At(offset)};\n${exact}`;
   return `high = ${int32At(offset)};
@@ -195,7 +195,7 @@ else { ${target} = readLength(b, p, ${end}, ${where}); p = varintEnd(); }`;
 /** Emits a read of the `n` bytes of a string, bytes or records field. */
 function spanContent(type: FieldLayout['type'], target: string, end: string, where: string): string {
   const limit = type === 'string' ? ` || n > ${decoding.MAX_STRING_BYTES}` : '';
-  const read = { string: 'readText(b, p, p + n)', bytes: 'copyBytes(b, p, p + n)' }[type as string];
+  const read = { string: 'readString(b, p, p + n)', bytes: 'copyBytes(b, p, p + n)' }[type as string];
   return `if (n > ${end} - p${limit}) throw badLength(${where}, n);
 ${target} = ${read ?? 'b.subarray(p, p + n)'};
 p += n;`;
@@ -207,7 +207,7 @@ function arrayContent(field: FieldLayout, target: string, end: string, paths: Pa
   const where = paths.of(field.path);
   const check = `if (n * ${smallestSize(element, field.flexible)} > ${end} - p) throw badLength(${where}, n);`;
   const isObject = typeof element !== 'string' || fixedSize(element) === null;
-  const count = isObject ? `if ((objects -= n) < 0) throw tooMany(${where});` : '';
+  const count = isObject ? `if ((objects -= n) < 0) throw tooManyObjects(${where});` : '';
   return `${check}
 ${count}
 ${target} = [];
@@ -261,7 +261,7 @@ const stop = p + n;
 switch (tag) {
 ${cases.join('\n')}
 default:
-if (--objects < 0) throw tooMany(${where});
+if (--objects < 0) throw tooManyObjects(${where});
 (unknown ??= []).push({ tag, data: copyBytes(b, p, stop) });
 p = stop;
 }

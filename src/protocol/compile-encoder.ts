@@ -41,7 +41,7 @@ return { size: size${id}, write: write${id} };`;
     varintSize: unsignedVarintSize,
     writeVarint: writeUnsignedVarint,
     ...encoding,
-    W: paths.texts,
+    PATHS: paths.texts,
   };
   return evaluate(bindings, source) as Encoder;
 }
@@ -50,5 +50,5 @@ return { size: size${id}, write: write${id} };`;
 function plainSource(struct: StructLayout): string {
   const tests = struct.fields.map((field) => `!(${differs(`o.${field.name}`, field)})`);
   tests.push('(o.unknownTaggedFields === undefined || o.unknownTaggedFields.length === 0)');
-  return `function plain${struct.id}(o) { return ${tests.join(' && ')}; }`;
+  return `function isDefault${struct.id}(o) { return ${tests.join(' && ')}; }`;
 }

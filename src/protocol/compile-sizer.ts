@@ -30,7 +30,7 @@ return s;
 function absentField(field: FieldLayout, paths: PathTable): string[] {
   if (field.ignorable) return [];
   const value = `o.${field.name}`;
-  return [`if (${differs(value, field)}) throw cannotCarry(${paths.of(field.path)});`];
+  return [`if (${differs(value, field)}) throw unsupportedField(${paths.of(field.path)});`];
 }
 
 /**
@@ -52,7 +52,7 @@ export function sizeStatements(field: FieldLayout, total: string, paths: PathTab
 
 /** Returns the expression to encode for the string, bytes or records in `v`. */
 export function spanValue({ name, type }: FieldLayout): string {
-  return type === 'string' && /errorMessage$/i.test(name) ? 'fitErrorMessage(v)' : 'v';
+  return type === 'string' && /errorMessage$/i.test(name) ? 'truncateErrorMessage(v)' : 'v';
 }
 
 function nullSize(field: FieldLayout): number {
@@ -81,7 +81,7 @@ function spanSize(
 ): string {
   const where = paths.of(field.path);
   const length = {
-    string: `textSize(${value}, ${where})`,
+    string: `stringSize(${value}, ${where})`,
     records: `recordsSize(${value}, ${where})`,
     bytes: `${value}.length`,
   }[type as string];
@@ -128,6 +128,6 @@ s += varintSize(tags);`,
 function noTaggedSection(paths: PathTable): string[] {
   return [
     `v = o.unknownTaggedFields;
-if (v !== undefined && v.length !== 0) throw cannotCarry(${paths.of('tagged fields')});`,
+if (v !== undefined && v.length !== 0) throw unsupportedField(${paths.of('tagged fields')});`,
   ];
 }

@@ -54,7 +54,7 @@ function fixedStatement(type: PrimitiveName, value: string, where: string): stri
     case 'int64':
       return int64Statement(value, refuse);
     case 'wideInt64':
-      return `p = writeWide(b, p, ${value}, ${where});`;
+      return `p = writeWideInt64(b, p, ${value}, ${where});`;
     case 'float64':
       return `p = b.writeDoubleBE(${value}, p);`;
     default:
@@ -95,7 +95,7 @@ function contentStatement(field: FieldLayout, paths: PathTable): string {
 function spanStatement(type: PrimitiveName, value: string, flexible: boolean): string {
   switch (type) {
     case 'string':
-      return `p = ${flexible ? 'writeCompactText' : 'writeText'}(b, p, ${value});`;
+      return `p = ${flexible ? 'writeCompactString' : 'writeString'}(b, p, ${value});`;
     case 'records':
       return `n = recordsLength(${value});\n${prefix('n', flexible)}\np = writeRecords(b, p, ${value});`;
     default:

@@ -36,7 +36,7 @@ const RECENT_TEXTS = 512;
 const recentTexts: string[] = Array.from({ length: RECENT_TEXTS }, () => '');
 
 /** Decodes the UTF-8 string in `[start, end)`. Invalid bytes become U+FFFD, as in Kafka. */
-export function readText(buffer: Buffer, start: number, end: number): string {
+export function readString(buffer: Buffer, start: number, end: number): string {
   if (end - start <= ASCII_SCAN_BYTES) {
     let seen = 0;
     let hash = 0;
@@ -92,7 +92,7 @@ export function badLength(where: string, length: number): ProtocolError {
   return new ProtocolError('length', `${where}: length ${length} exceeds the limit or the remaining bytes`);
 }
 
-export function tooMany(where: string): ProtocolError {
+export function tooManyObjects(where: string): ProtocolError {
   return new ProtocolError('length', `${where}: more than ${MAX_OBJECTS} elements`);
 }
 
@@ -101,7 +101,7 @@ export function unexpectedNull(where: string): ProtocolError {
 }
 
 /** Creates the error for an int64 outside the safe integer range. */
-export function tooWide(where: string, buffer: Buffer, position: number): ProtocolError {
+export function int64OutOfRange(where: string, buffer: Buffer, position: number): ProtocolError {
   return new ProtocolError(
     'int64',
     `${where}: ${buffer.readBigInt64BE(position)} is outside the safe integer range`,

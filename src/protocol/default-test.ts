@@ -12,7 +12,7 @@ function differsFromDefault(value: string, field: FieldLayout): string {
     case 'bytes':
       return `(${value} === null || ${value}.length !== 0)`;
     case 'struct':
-      return `(${value} === null || !plain${(field.element as StructLayout).id}(${value}))`;
+      return `(${value} === null || !isDefault${(field.element as StructLayout).id}(${value}))`;
     case 'wideInt64':
       return `${value} != ${defaultExpression(field)}`;
     default:

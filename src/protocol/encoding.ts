@@ -67,7 +67,7 @@ export const external: ExternalRecords = new ExternalRecords();
  * Returns the UTF-8 size of `text`.
  * @throws ProtocolError if it exceeds `MAX_STRING_BYTES`.
  */
-export function textSize(text: string, where: string): number {
+export function stringSize(text: string, where: string): number {
   let size = text.length;
   if (size > ASCII_WRITE_LENGTH) size = Buffer.byteLength(text);
   else {
@@ -84,7 +84,7 @@ export function textSize(text: string, where: string): number {
 }
 
 /** Truncates an error message that exceeds the string limit, for example because it quotes a long name. */
-export function fitErrorMessage(text: string): string {
+export function truncateErrorMessage(text: string): string {
   const maxLength = Math.floor(MAX_STRING_BYTES / MAX_UTF8_BYTES_PER_UNIT);
   return text.length <= maxLength || Buffer.byteLength(text) <= MAX_STRING_BYTES
     ? text
@@ -109,7 +109,7 @@ function writeAscii(buffer: Buffer, position: number, text: string): boolean {
 }
 
 /** Writes a string with an int16 length prefix and returns the new position. */
-export function writeText(buffer: Buffer, position: number, text: string): number {
+export function writeString(buffer: Buffer, position: number, text: string): number {
   const start = position + 2;
   const size = writeAscii(buffer, start, text) ? text.length : (buffer as WriteBuffer).utf8Write(text, start);
   buffer[position] = size >> 8;
@@ -118,7 +118,7 @@ export function writeText(buffer: Buffer, position: number, text: string): numbe
 }
 
 /** Writes a string with a varint prefix of length + 1 and returns the new position. */
-export function writeCompactText(buffer: Buffer, position: number, text: string): number {
+export function writeCompactString(buffer: Buffer, position: number, text: string): number {
   if (text.length < 127 && writeAscii(buffer, position + 1, text)) {
     buffer[position] = text.length + 1;
     return position + 1 + text.length;
@@ -137,7 +137,12 @@ export function writeBytes(buffer: Buffer, position: number, bytes: Uint8Array):
  * Writes a full-range int64 and returns the new position.
  * @throws ProtocolError if the value is out of range.
  */
-export function writeWide(buffer: Buffer, position: number, value: bigint | number, where: string): number {
+export function writeWideInt64(
+  buffer: Buffer,
+  position: number,
+  value: bigint | number,
+  where: string,
+): number {
   if (typeof value === 'number' && !Number.isSafeInteger(value)) throw badValue(where, value);
   const wide = BigInt(value);
   if (BigInt.asIntN(64, wide) !== wide) throw badValue(where, value);
@@ -242,7 +247,7 @@ export function nullNotAllowed(where: string): ProtocolError {
 }
 
 /** Creates the error for a non-default value in a field that this version lacks and that is not ignorable. */
-export function cannotCarry(where: string): ProtocolError {
+export function unsupportedField(where: string): ProtocolError {
   return new ProtocolError(
     'version',
     `${where}: this version does not have the field, but a non-default value is set`,

@@ -1,8 +1,8 @@
 import { varintEnd, writeUnsignedVarint } from '../base/varint.ts';
 import { ApiKey, apiByKey } from './api-keys.ts';
 import { codecOf, type Part } from './codec.ts';
-import { badLength, readLength, readText, truncated } from './decoding.ts';
-import { textSize, writeText } from './encoding.ts';
+import { badLength, readLength, readString, truncated } from './decoding.ts';
+import { stringSize, writeString } from './encoding.ts';
 import { ProtocolError } from './protocol-error.ts';
 import type { InputOf, MessageSpec } from './schema.ts';
 
@@ -45,7 +45,7 @@ export function decodeRequestHeader(buffer: Buffer, start: number, end: number):
   const clientIdStart = start + 10;
   let bodyStart = clientIdStart + Math.max(0, length);
   if (bodyStart > end) throw badLength('request header clientId', length);
-  const clientId = readText(buffer, clientIdStart, bodyStart);
+  const clientId = readString(buffer, clientIdStart, bodyStart);
   const api = apiByKey(apiKey);
   if (api === null) throw new ProtocolError('version', `unknown API key ${apiKey}`);
   if (apiVersion >= api.flexibleFrom) bodyStart = skipTaggedSection(buffer, bodyStart, end);
@@ -125,7 +125,7 @@ export function encodeRequest<Q extends MessageSpec>(
   body: InputOf<Q>,
 ): Part[] {
   const codec = codecOf(api.request, version);
-  const clientIdBytes = clientId === null ? 0 : textSize(clientId, 'request header clientId');
+  const clientIdBytes = clientId === null ? 0 : stringSize(clientId, 'request header clientId');
   const headroomBytes = SIZE_BYTES + 10 + clientIdBytes + (codec.flexible ? 1 : 0);
   const parts = codec.encodeParts(body, headroomBytes);
   const first = parts[0] as Buffer;
@@ -134,7 +134,7 @@ export function encodeRequest<Q extends MessageSpec>(
   first.writeInt16BE(version, 6);
   first.writeInt32BE(correlationId, 8);
   if (clientId === null) first.writeInt16BE(-1, 12);
-  else writeText(first, 12, clientId);
+  else writeString(first, 12, clientId);
   if (codec.flexible) writeUnsignedVarint(first, headroomBytes - 1, 0);
   return parts;
 }

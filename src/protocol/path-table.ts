@@ -14,6 +14,6 @@ export class PathTable {
 
   /** Registers `path` and returns the expression that evaluates to it. */
   of(path: string): string {
-    return `W[${this.texts.push(`${this.#prefix} ${path}`) - 1}]`;
+    return `PATHS[${this.texts.push(`${this.#prefix} ${path}`) - 1}]`;
   }
 }

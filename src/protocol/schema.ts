@@ -1,7 +1,7 @@
 import type { Uuid } from '../base/uuid.ts';
 
 /**
- * The notation in which every message and record is written down, once for all its versions:
+ * The DSL for message and record schemas. One definition covers all versions:
  *
  *     export const HeartbeatRequest = message(
  *       { name: 'HeartbeatRequest', kind: 'request', apiKey: 12, versions: '0-4', flexible: '4+' },
@@ -14,9 +14,10 @@ import type { Uuid } from '../base/uuid.ts';
  *     );
  *     export type HeartbeatRequest = MessageOf<typeof HeartbeatRequest>;
  *
- * Order is wire order. Version ranges are Kafka's: `'2+'`, `'0-3'`, `'1'`, `'none'`. A field without a
- * `default` has that of its type: 0, false, '', no bytes, the zero uuid, no elements, a struct of defaults;
- * `records` has null. Nothing is evaluated until a codec of the message is first asked for (see `codec.ts`).
+ * Fields are listed in wire order. Version ranges use Kafka's notation: `'2+'`, `'0-3'`, `'1'` or `'none'`.
+ * A field without a `default` uses its type's default: 0, false, '', empty bytes, the zero UUID, an empty
+ * array, a struct of defaults, or null for `records`. Fields are evaluated only when a codec first needs
+ * them (see `codec.ts`).
  */
 
 /** A version range: `'2+'` (open-ended), `'0-3'` (inclusive), `'1'` or `'none'`. */
