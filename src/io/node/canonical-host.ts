@@ -1,10 +1,10 @@
-/** This machine's name as clients elsewhere may know it. */
+/** Determines this host's canonical name, under which remote clients can reach it. */
 import { lookup, lookupService } from 'node:dns/promises';
 
-/** A resolver that does not answer holds up the start for this long at most. */
+/** Limits how long an unresponsive resolver can delay startup. */
 const MAX_LOOKUP_MS = 1000;
 
-/** The system's resolver: the address of a name, and the name of an address. */
+/** Forward and reverse DNS lookups. */
 export interface HostResolver {
   addressOf(name: string): Promise<string>;
   nameOf(address: string): Promise<string>;
@@ -16,10 +16,9 @@ const SYSTEM: HostResolver = {
 };
 
 /**
- * The name that the resolver gives for this machine's address, such as `broker1.example.com` for `broker1`:
- * what Java calls the canonical host name. It is `name` where the resolver knows
- * none, knows only that of the loopback interface, gives one that leads elsewhere, or does not answer
- * within a second.
+ * Returns what Java calls the canonical host name: the result of a reverse lookup of this host's address,
+ * such as `broker1.example.com` for `broker1`. Falls back to `name` if the lookup fails, times out, returns a
+ * loopback name or returns a name that resolves to a different address.
  */
 export async function canonicalHostName(name: string, resolver = SYSTEM): Promise<string> {
   let timer: NodeJS.Timeout | undefined;

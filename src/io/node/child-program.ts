@@ -1,34 +1,31 @@
 /**
- * This program once more, in a process of its own that does not outlive this one. The two exchange words over
- * a channel, whose end tells each that the other is gone.
+ * Runs this program again as a child process that does not outlive its parent. The two exchange string
+ * messages over an IPC channel, and each detects the other's exit when the channel closes.
  */
 import childProcess, { type ChildProcess } from 'node:child_process';
 import process from 'node:process';
 
-/** How a process ended: one of the two is null. */
+/** Exit code or terminating signal of a process. Both are null if it failed to start. */
 export interface ProgramEnd {
   readonly code: number | null;
   readonly signal: string | null;
 }
 
-/** How a child is started. */
 export interface ChildOptions {
-  /** Arguments of the command line. */
+  /** Command-line arguments. */
   readonly args: readonly string[];
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** Called for each word from the child. */
   readonly onWord: (word: string) => void;
-  /** Called once, also if it could not be started. */
+  /** Called once, even if the process fails to start. */
   readonly onEnd: (end: ProgramEnd) => void;
 }
 
-/** A child that was started. */
 export class ChildProgram {
   readonly #child: ChildProcess;
 
   /**
-   * Starts it. It writes to the output of this process, and gets no signals from its terminal: a Ctrl-C is
-   * for this process, which tells the child what to do.
+   * Spawns the child. It shares this process's stdout and stderr but is detached from the terminal, so Ctrl-C
+   * reaches only the parent, which then instructs the child.
    */
   constructor({ args, environment, onWord, onEnd }: ChildOptions) {
     const program = [...process.execArgv, process.argv[1] ?? '', ...args];
@@ -49,30 +46,29 @@ export class ChildProgram {
     this.#child.once('exit', end);
   }
 
-  /** Process id; 0 if it could not be started. */
+  /** 0 if the process failed to start. */
   get pid(): number {
     return this.#child.pid ?? 0;
   }
 
-  /** Nothing happens when it has ended. */
+  /** Has no effect if the child has exited. */
   tell(word: string): void {
     if (this.#child.connected) this.#child.send(word, () => undefined);
   }
 
-  /** Ends it at once. */
   kill(): void {
     this.#child.kill('SIGKILL');
   }
 }
 
-/** The process that started this one as a `ChildProgram`. */
+/** The process that spawned this one as a `ChildProgram`. */
 export interface ParentProgram {
   tell(word: string): void;
 }
 
 /**
- * Connects to it. @param onLost called when it has ended, however it did
- * @returns null if this process was not started so
+ * Connects to the parent process. Returns null if this process has no IPC channel.
+ * @param onDisconnect called when the parent exits for any reason
  */
 export function parentProgram(onWord: (word: string) => void, onLost: () => void): ParentProgram | null {
   if (process.send === undefined) return null;

@@ -1,14 +1,14 @@
 import type { Clock, TimerHandle } from '../clock.ts';
 import { monotonicMs } from './monotonic.ts';
 
-/** The longest delay that `setTimeout` takes. */
+/** Maximum delay supported by `setTimeout`. */
 const MAX_DELAY_MS = 0x7fff_ffff;
 
-/** The system's time, and the turns of Node's loop. */
+/** `Clock` implementation on system time and Node's event loop. */
 export class NodeClock implements Clock {
   readonly #background: boolean;
 
-  /** @param options `background`: see `PortsOptions`. */
+  /** @param options see `PortsOptions.background` */
   constructor(options: { readonly background?: boolean } = {}) {
     this.#background = options.background === true;
   }
@@ -37,8 +37,8 @@ export class NodeClock implements Clock {
 }
 
 /**
- * `setTimeout` counts whole milliseconds from the loop's last look at the clock, and may come early by one:
- * then it is armed again.
+ * `setTimeout` counts whole milliseconds from the event loop's cached time and can fire up to 1 ms early.
+ * This timer rearms itself when that happens.
  */
 class NodeTimer {
   readonly #deadlineMs: number;

@@ -2,15 +2,15 @@ import type { FileRange } from '../../disk.ts';
 import type { ConnectionId, ConnectionLimits, NetworkHandler, SendPart } from '../../network.ts';
 import { releaseParts, type SendQueue } from '../../send-queue.ts';
 
-/** Places for ranges that a connection keeps while it has none. */
+/** Maximum capacity of the range array that a connection keeps once it is empty. */
 const KEPT_PLACES = 64;
 
-/** A range whose file has a descriptor to send from: what leases of the disk in `io/node` offer. */
+/** A range that can be sent directly from a file descriptor. The leases of `NodeDisk` implement this. */
 export interface SendableRange extends FileRange {
   acquireDescriptor(): number;
 }
 
-/** True if the range can be sent by descriptor; others are read piece by piece. */
+/** Whether the range can be sent from its descriptor. Other ranges must be read in chunks. */
 export function isSendable(range: FileRange): range is SendableRange {
   return typeof (range as Partial<SendableRange>).acquireDescriptor === 'function';
 }
@@ -27,36 +27,41 @@ export class Connection {
   readonly id: ConnectionId;
   readonly handler: NetworkHandler;
   limits: ConnectionLimits;
-  /** Place in the native table; -1 before an outgoing connection is under way. */
+  /** Index in the native connection table; -1 until an outgoing connection attempt starts. */
   slot = -1;
   generation = 0;
   state: 'opening' | 'open' | 'closed' = 'opening';
-  /** Bytes that the kernel has not taken, as the native side last told. */
+  /** Bytes not yet written to the kernel, as last reported by the native side. */
   unsentBytes = 0;
-  /** Bytes given in the flush of this number, and not yet handed to the native side. */
+  /**
+   * Bytes batched but not yet passed to the native side. Only valid for the flush numbered `batchedFlushId`.
+   */
   gatheredBytes = 0;
   gatheredIn = -1;
-  /** `send` has reported unsent bytes: the handler waits for `onDrain`. */
+  /** Whether `send` has reported unsent bytes, so that the handler expects `onDrain`. */
   awaitsDrain = false;
   /**
-   * Ranges handed to the native side, in order, from `#firstRange` to `#endRange`; null before the first. An
-   * array that is cut to nothing for each answer would get new memory for the next.
+   * Ranges passed to the native side, in order, at indexes `[#firstRange, #endRange)`. Allocated lazily.
+   * Indexes are used because clearing the array after each response would force V8 to reallocate it.
    */
   #ranges: (FileRange | null)[] | null = null;
   #firstRange = 0;
   #endRange = 0;
-  /** What waits behind a range that is read piece by piece, that range first; null almost always. */
+  /** A range that must be read in chunks, followed by the parts queued after it. Usually null. */
   queue: SendQueue | null = null;
-  /** Reading on in it is due. */
+  /** Whether the next read from `queue` is scheduled. */
   feeding = false;
   closesAfterQueue = false;
-  /** Tries the next address of an outgoing connection, after the one under way has failed so. */
+  /**
+   * Tries the next address of an outgoing connection after the current attempt fails with the given error
+   * code.
+   */
   nextAttempt: ((problem: string) => void) | null = null;
-  /** Stops the timer of the connection attempt in flight and records how it went. */
+  /** Stops the timer of the current connection attempt and records its outcome. */
   endAttempt: ((isConnected: boolean) => void) | null = null;
-  /** Called when a range is revoked; made with the first range. */
+  /** Revocation callback shared by the connection's ranges; created lazily. */
   revoked: (() => void) | null = null;
-  /** What was asked of a connection before it was established. */
+  /** Sends and credits issued before the connection was established. */
   early: { readonly parts: SendPart[]; credits: number } | null = null;
 
   constructor(id: ConnectionId, handler: NetworkHandler, limits: ConnectionLimits) {
@@ -65,13 +70,13 @@ export class Connection {
     this.limits = limits;
   }
 
-  /** A range is handed to the native side. */
+  /** Tracks a range that was passed to the native side. */
   addRange(range: FileRange): void {
     this.#ranges ??= [];
     this.#ranges[this.#endRange++] = range;
   }
 
-  /** The first `count` ranges have been sent. */
+  /** Releases the first `count` ranges, which have been sent. */
   rangesDone(count: number): void {
     const ranges = this.#ranges;
     if (count === 0 || ranges === null) return;
@@ -80,7 +85,7 @@ export class Connection {
       ranges[this.#firstRange] = null;
     }
     if (this.#firstRange === this.#endRange) {
-      // A connection may be idle for long after an answer of many partitions.
+      // Do not hold on to a large array: the connection may go idle after a response with many partitions.
       if (ranges.length > KEPT_PLACES) this.#ranges = null;
       this.#firstRange = 0;
       this.#endRange = 0;
@@ -91,7 +96,7 @@ export class Connection {
     }
   }
 
-  /** Nothing more will be sent: lets go of all ranges. */
+  /** Releases all ranges and queued parts. Nothing can be sent afterward. */
   drop(): void {
     this.rangesDone(this.#endRange - this.#firstRange);
     this.queue?.close();

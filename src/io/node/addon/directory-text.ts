@@ -1,13 +1,13 @@
-/** Takes apart the text in which `native/listing.c` hands over what is in directories. */
+/** Parses the directory listings produced by `native/listing.c`. */
 import type { DirectoryEntry, ListedDirectories } from '../../disk.ts';
 
-/** Kinds of entries in the order of native/listing.c, and parts of each entry. */
+/** Entry kinds, in the order used by native/listing.c. */
 const KINDS = ['file', 'directory', 'other'] as const;
 const ENTRY_PARTS = 4;
 
 /**
- * The entries of one directory: what it is called, which nobody asks here, and for each a name, kind, size
- * and time, with the one character between them that no name has.
+ * Parses the listing of one directory: its name (ignored here), then the name, kind, size and modification
+ * time of each entry. Fields are separated by `/`, which cannot occur in a file name.
  */
 export function entriesIn(text: string): DirectoryEntry[] {
   const parts = text.split('/');
@@ -23,7 +23,9 @@ export function entriesIn(text: string): DirectoryEntry[] {
   return entries;
 }
 
-/** Several directories, each with a zero byte behind it. Only those that are asked for are taken apart. */
+/**
+ * Parses a sequence of NUL-terminated directory listings. Each listing is only parsed when it is looked up.
+ */
 export function directoriesIn(text: string): ListedDirectories {
   const texts = new Map<string, string>();
   for (let at = 0, end = text.indexOf('\0'); end >= 0; at = end + 1, end = text.indexOf('\0', at)) {

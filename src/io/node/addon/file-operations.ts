@@ -6,41 +6,42 @@ import type { FilesBinding, NativeHandle } from './binding.ts';
 import { directoriesIn, entriesIn } from './directory-text.ts';
 import { errorName, systemError } from './system-error.ts';
 
-/** Modes in the order of `enum file_mode`. */
+/** Values of `enum file_mode`. */
 const MODES: Readonly<Record<OpenMode, number>> = {
   create: 0,
   'open-or-create': 1,
   'read-write': 2,
   read: 3,
 };
-/** Rows that one wake-up tells at most, and numbers per row: id, result, and how long a write took. */
+/** Maximum results per wakeup. Each row holds the job ID, the result and the write duration. */
 const RESULT_ROWS = 256;
 const RESULT_FIELDS = 3;
 /**
- * A larger write goes to the lane's thread at once: copying it would take the loop more than a millisecond.
+ * Larger writes always go to the lane's thread, because copying them would block the event loop for over a
+ * millisecond.
  */
 const INLINE_BYTES = 1 << 20;
 /**
- * Two writes of this length within `SLOW_LANE_MS` show that the kernel makes writers wait for the device; one
- * alone may be chance.
+ * Two writes this slow within `SLOW_LANE_MS` indicate that the kernel is throttling writers. A single one may
+ * be noise.
  */
 const SLOW_WRITE_MS = 4;
-/** For so long the lane's writes then go to its thread, and on while they stay slow there. */
+/** How long a throttled lane sends its writes to its thread. Extended while the writes remain slow. */
 const SLOW_LANE_MS = 1000;
 
 /**
- * Maximum concurrent syncs per lane, each on its own thread. A small sync does not wait for that of a large
- * segment, and the file system commits concurrent syncs together.
+ * Maximum concurrent syncs per lane, each on its own thread. This keeps a small sync from waiting behind a
+ * large segment and lets the file system commit concurrent syncs together.
  */
 const SYNC_THREADS = 8;
 
 /**
- * Text of listings that a thread hands over at once, about: hundreds of thousands of files. Directories
- * beyond are listed when they are asked for.
+ * Approximate size limit of one `listSubdirectories` result, enough for hundreds of thousands of files.
+ * Directories beyond it are listed on demand.
  */
 const MAX_LISTED_BYTES = 32 << 20;
 
-/** What is under way in a thread; holds the buffers of a write, which the thread reads. */
+/** A job running on a worker thread. Keeps the buffers of a write alive while the thread reads them. */
 interface Pending {
   readonly parts: readonly Buffer[] | null;
   readonly done: (code: string | null, writtenBytes: number) => void;
@@ -48,23 +49,23 @@ interface Pending {
 }
 
 /**
- * The system calls of the addon: inline where they touch the page cache only, else in the lane's threads
- * (several for syncs, one for writes that must leave the loop).
+ * File system calls through the addon. Calls that only touch the page cache run inline. The rest run on the
+ * lane's threads: several for syncs, and one for writes that would block the event loop.
  */
 export class AddonFileOperations implements FileOperations {
   readonly name = 'addon';
   readonly #binding: FilesBinding;
   readonly #results = new Float64Array(RESULT_ROWS * RESULT_FIELDS);
   /**
-   * By id; an id is used again. Not a map: one that is filled and emptied for each write leaves its old
-   * tables, and the buffers in them, to the next major collection.
+   * Indexed by job ID; IDs are reused. A Map that is filled and emptied for every write would keep its old
+   * hash tables, and the buffers they reference, alive until the next major GC.
    */
   readonly #pending: (Pending | null)[] = [];
   readonly #freeIds: number[] = [];
-  /** Until when the writes of a lane go to its thread, and when it was last slow, by lane. */
+  /** Per lane: the time until which writes go to the worker thread, and the time of the last slow write. */
   readonly #slowUntilMs: number[] = [];
   readonly #lastSlowMs: number[] = [];
-  /** By lane. */
+  /** Indexed by lane. */
   readonly #syncs: JobQueue[] = [];
   #threads: NativeHandle | null = null;
 
@@ -193,10 +194,10 @@ export class AddonFileOperations implements FileOperations {
     return id;
   }
 
-  /** Called by the native side when work is done; in the order it was done. */
+  /** Called by the native side with finished jobs, in completion order. */
   readonly #completed = (rows: number): void => {
-    // The table is free for the next rows as soon as a callback returns to the native side; callbacks may ask
-    // for more work, never for results.
+    // The native side reuses the result table only after this function returns, so callbacks may safely
+    // submit more work.
     for (let row = 0; row < rows; row++) {
       const at = row * RESULT_FIELDS;
       const [id = 0, result = 0, tookMs = 0] = this.#results.subarray(at, at + RESULT_FIELDS);
@@ -222,7 +223,7 @@ export class AddonFileOperations implements FileOperations {
   }
 }
 
-/** A result that is no error. @throws Error with the system's code */
+/** Returns `result`, or throws an error with the errno name as its `code` if `result` is negative. */
 function checked(result: number, call: string): number {
   if (result < 0) throw systemError(result, call);
   return result;

@@ -1,21 +1,18 @@
-/** Frames below this share slabs with other small buffers, which is cheaper than a buffer of their own. */
+/** Smaller frames come from Node's shared buffer pool, which is cheaper than a dedicated buffer. */
 const LEAST_BYTES = 2048;
-/** Frames above this have a buffer of the native side's, which is taken over as it is. */
+/** Larger frames already have a dedicated native buffer and are not copied. */
 const MOST_BYTES = 64 * 1024;
-/** Added to each capacity, so that the length of the memory tells that it came from here. */
+/** Added to each capacity so that buffers from this pool can be recognized by their length. */
 const MARK_BYTES = 64;
-/** Idle bytes of each capacity. */
+/** Maximum idle bytes per size class. */
 const IDLE_BYTES = 512 * 1024;
 const CAPACITIES = [4096, 8192, 16384, 32768, 65536].map((bytes) => bytes + MARK_BYTES);
 
-/**
- * Where copies of small frames lie that must outlast their wake-up: buffers of a few sizes, used again once
- * they are given back.
- */
+/** Pools buffers, in a few size classes, for copies of small frames that must outlive their wakeup. */
 export class FrameCopies {
   readonly #idle: Buffer[][] = CAPACITIES.map(() => []);
 
-  /** A copy of `[start, end)`; it may be given back. */
+  /** Returns a copy of `[start, end)` that may later be passed to `release`. */
   copy(source: Buffer, start: number, end: number): Buffer {
     const lengthBytes = end - start;
     if (lengthBytes < LEAST_BYTES || lengthBytes > MOST_BYTES) {
@@ -30,7 +27,7 @@ export class FrameCopies {
     return memory.subarray(0, lengthBytes);
   }
 
-  /** Takes a copy back that nobody looks at any more; false if it is not one of these. */
+  /** Returns an unused copy to the pool. Returns false if the buffer did not come from this pool. */
   give(copy: Buffer): boolean {
     const size = CAPACITIES.indexOf(copy.buffer.byteLength);
     if (size < 0) return false;

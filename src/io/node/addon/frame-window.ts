@@ -4,8 +4,8 @@ import type { FrameCopies } from './frame-copies.ts';
 import { FRAME_FIELDS, type SharedMemory } from './layout.ts';
 
 /**
- * The rows `[first, first + count)` of the frame table: those of one wake-up that one handler is given. One
- * object, moved along.
+ * A view of rows `[first, first + count)` of the native frame table, which are the frames delivered to one
+ * handler. A single instance is repositioned for each `onFrames` call.
  */
 export class FrameWindow implements FrameTable {
   readonly #memory: SharedMemory;
@@ -13,7 +13,7 @@ export class FrameWindow implements FrameTable {
   readonly #copies: FrameCopies;
   #first = 0;
   #count = 0;
-  /** Buffers given away, by row. */
+  /** Retained buffers, by row. */
   readonly #retained: (Buffer | undefined)[] = [];
   #anyRetained = false;
 
@@ -27,7 +27,6 @@ export class FrameWindow implements FrameTable {
     return this.#count;
   }
 
-  /** Shows other rows. */
   move(first: number, count: number): void {
     this.#first = first;
     this.#count = count;
@@ -70,7 +69,9 @@ export class FrameWindow implements FrameTable {
     return buffer;
   }
 
-  /** Takes a large frame's buffer out of the pool, and tells the native side so in the row. */
+  /**
+   * Removes a large frame's buffer from the pool and negates the row's buffer ID to inform the native side.
+   */
   #take(i: number, place: number): Buffer {
     const buffer = this.#memory.pool[place - 1] as Buffer;
     this.#memory.pool[place - 1] = undefined;

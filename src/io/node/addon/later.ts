@@ -1,4 +1,4 @@
-/** Calls that are due in a later turn, in the order they were asked for. */
+/** Runs callbacks in FIFO order in a later event loop iteration. */
 export class Later {
   #calls: (() => void)[] = [];
 

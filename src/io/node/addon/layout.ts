@@ -1,50 +1,51 @@
 /**
- * The memory that the reactor and its JS side share, as native/reactor.h lays it out. Tables are flat arrays
- * of numbers, so that a wake-up with a thousand frames is one call without an object.
+ * Layout of the memory shared between the reactor and JavaScript; must match native/reactor.h. The tables are
+ * flat numeric arrays, so that a wakeup with a thousand frames takes one call and allocates no objects.
  */
 import type { CloseReason } from '../../network.ts';
 
-/** Bytes that small frames of one wake-up lie in. */
+/** Size of the buffer that holds the small frames of one wakeup. */
 const RECEIVE_BYTES = 1 << 20;
-/** Bytes that small parts of one flush are copied into. */
+/** Size of the arena that holds the small parts of one flush. */
 export const ARENA_BYTES = 1 << 20;
 /**
- * A part up to this size is copied into the arena; above it the native side fetches the buffer itself, which
- * costs more than such a copy.
+ * Parts up to this size are copied into the arena, which is cheaper than having the native side look up the
+ * buffer.
  */
 export const ARENA_PART_BYTES = 4096;
-/** Frames that one wake-up hands over at most. */
+/** Maximum frames per wakeup. */
 const FRAME_CAPACITY = 8192;
-/** Rows of events of one wake-up, and of results of one flush. */
+/** Maximum events per wakeup, and results per flush. */
 const EVENT_CAPACITY = 4096;
-/** Numbers in the table of operations. */
+/** Length of the operations array. */
 export const OPERATION_CAPACITY = 64 * 1024;
 
-/** Numbers per budget: maximum, bytes taken, 1 if its connections go first, `stallMs`, and `maxFrames`. */
+/** Budget fields: limit, used bytes, 1 if high priority, `stallMs`, `maxFrames`. */
 export const BUDGET_FIELDS = 5;
 
-/** Numbers per frame: slot, buffer (0 shared, 1 + i of the pool, negative once taken over), start, end. */
+/**
+ * Frame fields: slot, buffer ID (0 for the shared buffer, `1 + i` for `pool[i]`, negated once retained),
+ * start, end.
+ */
 export const FRAME_FIELDS = 4;
-/** Numbers per event or result: kind, slot, and two values. */
+/** Event and result fields: kind, slot and two values. */
 export const EVENT_FIELDS = 4;
-/** Numbers per operation: kind, slot, generation, value. */
+/** Operation fields: kind, slot, generation, value. */
 export const OPERATION_FIELDS = 4;
-/** Numbers per part of a send: kind and three values. */
+/** Send part fields: kind and three values. */
 export const PART_FIELDS = 4;
 
-/** What a row of the event table says. */
 export const Event = { ACCEPTED: 0, CONNECTED: 1, PROGRESS: 2, CLOSED: 3, SHORTAGE: 4 } as const;
-/** What an operation asks for. */
 export const Operation = { CREDITS: 0, CLOSE: 1, SEND: 2, FAVOUR: 3 } as const;
 /**
- * How a connection is to be closed: after what is queued was sent, at once, or at once because a range may
- * not be sent.
+ * `DRAIN` closes after sending queued data and `NOW` immediately. `RANGE` closes immediately because a file
+ * range cannot be sent.
  */
 export const CloseHow = { DRAIN: 0, NOW: 1, RANGE: 2 } as const;
-/** Kinds of parts: bytes in the arena, a buffer in the array of parts, a range of a file. */
+/** A send part is stored in the arena, in a buffer in `SharedMemory.parts`, or in a file range. */
 export const Part = { ARENA: 0, BUFFER: 1, RANGE: 2 } as const;
 
-/** Reasons in the order of `enum close_reason`. */
+/** In the order of `enum close_reason`. */
 export const CLOSE_REASONS: readonly CloseReason[] = [
   'peer',
   'local',
@@ -55,7 +56,7 @@ export const CLOSE_REASONS: readonly CloseReason[] = [
   'connect',
 ];
 
-/** The shared objects, in the order of the array that the native side is given. */
+/** The shared objects, in the order in which they are passed to the native side. */
 export interface SharedMemory {
   readonly receive: Buffer;
   readonly frames: Int32Array;
@@ -63,15 +64,17 @@ export interface SharedMemory {
   readonly operations: Float64Array;
   readonly results: Float64Array;
   readonly arena: Buffer;
-  /** One cell of `BUDGET_FIELDS` numbers per budget. Only grows: the native side points into each. */
+  /**
+   * One cell of `BUDGET_FIELDS` numbers per budget. Cells are never removed because the native side holds
+   * pointers to them.
+   */
   readonly budgets: Float64Array[];
   /** Buffers of the current flush. */
   readonly parts: Buffer[];
-  /** Buffers of large frames; put there by the native side. */
+  /** Buffers for large frames, added by the native side. */
   readonly pool: (Buffer | undefined)[];
 }
 
-/** Allocates the shared memory of one network. */
 export function createSharedMemory(): SharedMemory {
   return {
     receive: Buffer.allocUnsafeSlow(RECEIVE_BYTES),

@@ -1,26 +1,26 @@
-/** Finds and loads the native addon; without one the portable implementation serves. */
+/** Locates and loads the native addon. If it is unavailable, the portable implementation is used. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { constants } from 'node:os';
 import type { AddonBinding } from './binding.ts';
 
-/** The loaded addon, or why there is none. */
+/** The loaded addon, or the reason it is unavailable. */
 export type LoadedAddon =
   | { readonly binding: AddonBinding; readonly path: string; readonly reason: null }
   | { readonly binding: null; readonly path: null; readonly reason: string };
 
 const BINARY = `odradek-${process.platform}-${process.arch}.node`;
 /**
- * How far above this file a folder with the binary is looked for: `.build/` of a checkout is four folders up.
+ * Number of directories to search for the binary, walking up from this file. In a checkout, `.build/` is four
+ * levels up.
  */
 const LEVELS = 5;
 
 let loaded: LoadedAddon | undefined;
 
 /**
- * Loads the addon once per process: beside the bundle (`dist/`), or from `.build/` of a checkout.
- * `ODRADEK_ADDON=off` in the environment disables it; any other value but `on` is the path of the binary to
- * load.
+ * Loads the addon once per process, from the bundle's directory (`dist/`) or from `.build/` in a checkout.
+ * `ODRADEK_ADDON=off` disables it; any value other than `on` is the path of the binary to load.
  */
 export function loadAddon(): LoadedAddon {
   loaded ??= load(process.env['ODRADEK_ADDON'] ?? 'on');

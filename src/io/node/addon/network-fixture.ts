@@ -1,6 +1,4 @@
-/**
- * What the tests of `AddonNetwork` share: a network that records what its handler is told, and raw clients.
- */
+/** Shared fixtures for the `AddonNetwork` tests: a recording handler and raw TCP clients. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -18,20 +16,20 @@ import { AddonFileOperations } from './file-operations.ts';
 import { loadAddon } from './loader.ts';
 import { AddonNetwork } from './network.ts';
 
-/** The addon, or the reason to skip the tests that need it. */
+/** Returns the addon, or the reason to skip tests that need it. */
 export function addonOrSkip(): { binding: AddonBinding; skip: false } | { binding: null; skip: string } {
   const { binding, reason } = loadAddon();
   return binding === null ? { binding: null, skip: `no addon: ${reason}` } : { binding, skip: false };
 }
 
-/** A handler that records what it is told, and may do more. */
+/** A handler that records every event and calls optional hooks. */
 export class Recorder implements NetworkHandler {
   readonly opened: ConnectionId[] = [];
   readonly peers: string[] = [];
   readonly frames: { connection: ConnectionId; bytes: Buffer }[] = [];
   readonly closed: { connection: ConnectionId; reason: string; detail: string }[] = [];
   readonly drained: ConnectionId[] = [];
-  /** Frames per call of `onFrames`. */
+  /** Number of frames in each `onFrames` call. */
   readonly wakeUps: number[] = [];
   whenOpen: (connection: ConnectionId) => void = () => {};
   whenFrame: (connection: ConnectionId, frames: FrameTable, i: number) => void = () => {};
@@ -61,7 +59,7 @@ export class Recorder implements NetworkHandler {
   }
 }
 
-/** Limits for tests; each call has a budget of its own unless one is given. */
+/** Returns connection limits with a new budget, unless one is provided. */
 export function limits(some: Partial<ConnectionLimits> = {}): ConnectionLimits {
   return {
     maxFrameBytes: 100 << 20,
@@ -70,7 +68,7 @@ export function limits(some: Partial<ConnectionLimits> = {}): ConnectionLimits {
   };
 }
 
-/** A listening network and its recorder; both end with the test. */
+/** Starts a listening network with a recorder. The network is shut down after the test. */
 export function listening(
   t: TestContext,
   binding: AddonBinding,
@@ -89,7 +87,7 @@ export function listening(
   return { network, recorder, port: listener.port, limits: bounds, listener };
 }
 
-/** A raw client that collects what it is sent. */
+/** A raw TCP client that collects the bytes it receives. */
 export class Client {
   readonly socket: net.Socket;
   readonly #chunks: Buffer[] = [];
@@ -113,10 +111,7 @@ export class Client {
   }
 }
 
-/**
- * Connects a raw client; it is destroyed at the end of the test. `options.allowHalfOpen` as for
- * `net.connect`.
- */
+/** Connects a raw client, which is destroyed after the test. `options` are passed to `net.connect`. */
 export async function connectClient(
   t: TestContext,
   port: number,
@@ -132,7 +127,7 @@ export async function connectClient(
   return client;
 }
 
-/** A file of a disk, filled with the bytes; it and its directory end with the test. */
+/** Creates a file with the given content in a temporary directory, which is removed after the test. */
 export async function fileOf(
   t: TestContext,
   bytes: Buffer,
@@ -157,7 +152,7 @@ export async function fileOf(
   return file;
 }
 
-/** A frame with its size prefix. */
+/** Prepends the size prefix. */
 export function framed(bytes: Buffer | string): Buffer {
   const payload = Buffer.from(bytes);
   const prefix = Buffer.alloc(4);
@@ -165,14 +160,14 @@ export function framed(bytes: Buffer | string): Buffer {
   return Buffer.concat([prefix, payload]);
 }
 
-/** Bytes that differ from place to place. */
+/** Returns deterministic bytes that vary with position. */
 export function pattern(lengthBytes: number, seed = 0): Buffer {
   const bytes = Buffer.allocUnsafe(lengthBytes);
   for (let i = 0; i < lengthBytes; i++) bytes[i] = (i * 31 + (i >> 8) * 7 + seed * 101) & 0xff;
   return bytes;
 }
 
-/** Waits until a condition holds; fails after some seconds. */
+/** Polls until the condition holds, and fails after eight seconds. */
 export async function until(condition: () => boolean, what: string): Promise<void> {
   const end = Date.now() + 8000;
   while (!condition()) {
@@ -181,7 +176,7 @@ export async function until(condition: () => boolean, what: string): Promise<voi
   }
 }
 
-/** False, and the test is skipped, without strace. */
+/** Skips the test and returns false if strace is not installed. */
 export function hasStrace(t: TestContext): boolean {
   if (spawnSync('strace', ['-V']).status === 0) return true;
   t.skip('needs strace');
@@ -189,8 +184,8 @@ export function hasStrace(t: TestContext): boolean {
 }
 
 /**
- * What strace tells of a script beside this file that ends well. @param options of strace: what to trace, and
- * how
+ * Runs a script from this directory under strace, asserts that it succeeds and returns the trace.
+ * @param options additional strace arguments
  */
 export function straced(script: string, ...options: readonly string[]): string {
   const args = ['-f', '-qq', ...options, process.execPath, join(import.meta.dirname, script)];

@@ -1,6 +1,6 @@
 /**
- * Run with few descriptors by the test beside it: answers frames, prints its port and, for each line it is
- * given, the µs of processor time it has used.
+ * Child process for network-lifecycle.test.ts, run with a low descriptor limit. Responds to frames, prints
+ * its port, and prints its CPU time in µs for each line on stdin.
  */
 import { loadAddon } from './loader.ts';
 import { AddonNetwork } from './network.ts';

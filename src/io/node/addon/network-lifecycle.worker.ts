@@ -1,6 +1,6 @@
 /**
- * Run as a worker thread by the test beside it: serves, has work under way in the addon's threads, and is
- * ended with all of it open.
+ * Worker thread for network-lifecycle.test.ts. Serves connections and keeps the addon's threads busy, so that
+ * it is terminated with everything still open.
  */
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,6 +1,6 @@
 /**
- * Run under strace by a test: one client asks for four megabytes of a file, another for four bytes, and both
- * are asked to be answered in one call.
+ * Runs under strace. One client requests 4 MB of a file and another requests four bytes; both responses are
+ * queued in the same callback.
  */
 import type { ConnectionId } from '../../network.ts';
 import { framed, limits } from './network-fixture.ts';
@@ -13,7 +13,7 @@ server.whenOpen = (connection) => network.setCredits(connection, 100);
 server.whenFrame = (connection) => {
   asked.push({ connection, what: String(server.frames.at(-1)?.bytes) });
   if (asked.length < 2) return;
-  // The large answer is given first.
+  // Queue the large response first.
   for (const { connection: to, what } of asked.toSorted((a) => (a.what === 'much' ? -1 : 1))) {
     const prefix = Buffer.alloc(4);
     prefix.writeInt32BE(what === 'much' ? RANGE_BYTES : 4);

@@ -1,6 +1,6 @@
 /**
- * Run under strace by a test: one client asks for sixteen megabytes of a file, another for four bytes again
- * and again until the first has all of it.
+ * Runs under strace. One client requests 16 MB of a file while another repeatedly requests four bytes until
+ * that transfer completes.
  */
 import type { ConnectionId } from '../../network.ts';
 import { framed, limits } from './network-fixture.ts';

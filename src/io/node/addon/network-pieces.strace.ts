@@ -1,6 +1,6 @@
 /**
- * Run under strace by a test: a client sends a frame of a megabyte in 64 pieces, each in a turn of its own,
- * then one of four bytes.
+ * Runs under strace. A client sends a 1 MB frame in 64 chunks, one per event loop iteration, followed by a
+ * four-byte frame.
  */
 import net from 'node:net';
 import { loadAddon } from './loader.ts';

@@ -1,6 +1,6 @@
 /**
- * Run under strace by the test beside it: sends three answers with a range of a file in the middle to itself,
- * each after the one before has come, then one of a few bytes, and ends.
+ * Runs under strace. Sends itself three responses with a file range in the middle, each after the previous
+ * one arrives, followed by a small response.
  */
 import { limits } from './network-fixture.ts';
 import { serveFile } from './strace-fixture.ts';

@@ -1,4 +1,4 @@
-/** Run under strace by the test beside it: sends ten ranges of 4 KB and four of 1 MB to itself, and ends. */
+/** Runs under strace. Sends itself ten 4 KB ranges and four 1 MB ranges. */
 import { limits } from './network-fixture.ts';
 import { serveFile } from './strace-fixture.ts';
 

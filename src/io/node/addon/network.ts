@@ -32,42 +32,40 @@ import {
 import { Sender, unsentOf } from './sender.ts';
 import { errorName } from './system-error.ts';
 
-/** Length of the kernel's queue of connections that wait to be accepted. */
+/** Length of the kernel's accept queue. */
 const LISTEN_BACKLOG = 511;
-/**
- * Buffers of large frames are at least so long; anything shorter that is not a copy shares its memory with
- * others.
- */
+/** Minimum size of a large-frame buffer. Anything smaller is either a copy or a view of shared memory. */
 const LARGE_BYTES = 128 * 1024;
 const STALLED = 'a frame did not get on while others waited for the memory it held';
-/** Ids of connections over TLS begin here: the addon's own never come so far. */
+/** TLS connection IDs start here, far above any ID that the addon will assign. */
 const FIRST_SECURED_ID = 2 ** 48;
-/** What used frames are overwritten with in tests. */
+/** In tests, this byte overwrites frames that are no longer valid. */
 const SCRIBBLE = 0xdb;
 
-/** How an `AddonNetwork` is made. */
 export interface AddonNetworkOptions {
   readonly binding: NetworkBinding;
-  /** Overwrite what frames lay in after each call of `onFrames`: tests find views that were kept too long. */
+  /**
+   * Whether to overwrite frame memory after each `onFrames` call, so that tests detect views that were not
+   * retained.
+   */
   readonly scribble?: boolean;
   readonly resolver?: HostResolver;
   /** See `PortsOptions.background`. */
   readonly background?: boolean;
   /**
-   * Makes the network of connections over TLS, which the addon does not have; called for the first of them.
-   * @param firstId the lowest id that it may give
+   * Creates the network for TLS connections, which the addon does not support. Called on first use.
+   * @param firstId the lowest connection ID that the network may assign
    */
   readonly secured?: (firstId: ConnectionId) => Network;
 }
 
 /**
- * The network over the addon's reactor. One wake-up is one call of `#turn` with all frames and events; what
- * the handlers ask for in it is gathered and handed over in one call at its end, and what is asked for
- * outside a turn at the end of the microtask queue.
+ * `Network` implementation on the addon's reactor. Each wakeup delivers all frames and events in one
+ * `#onWakeup` call. Operations issued by handlers are batched and passed to the native side when the wakeup
+ * ends; operations issued outside a wakeup are flushed in a microtask.
  *
- * Bytes that are gathered count as taken by the kernel: `send` and `unsentBytes` tell what the kernel has
- * refused. What one connection is given beyond 64 KiB in one turn is handed over at once, so they never miss
- * more than that.
+ * `send` and `unsentBytes` only count bytes that the kernel has not accepted, and exclude batched bytes. A
+ * connection is flushed as soon as it has batched more than 64 KiB, which bounds the undercount.
  */
 export class AddonNetwork implements Network {
   readonly #binding: NetworkBinding;
@@ -86,7 +84,9 @@ export class AddonNetwork implements Network {
   readonly #makeSecured: AddonNetworkOptions['secured'];
   #secured: Network | null = null;
   #lastId = 0;
-  /** Address of the last peer: thousands of connections from one machine share the text. */
+  /**
+   * Address of the last peer, cached so that thousands of connections from one host share a single string.
+   */
   #lastHost = '';
   #shut = false;
 
@@ -205,7 +205,7 @@ export class AddonNetwork implements Network {
     this.#secured?.recycle(frame);
   }
 
-  /** Gives the memory of a large frame back to the native side; false if it did not come from there. */
+  /** Returns a large frame's buffer to the native pool. Returns false if the pool does not accept it. */
   #adopt(frame: Buffer): boolean {
     if (frame.buffer.byteLength < LARGE_BYTES) return false;
     const memory = Buffer.from(frame.buffer);
@@ -271,9 +271,9 @@ export class AddonNetwork implements Network {
     return (this.#secured ??= this.#makeSecured(FIRST_SECURED_ID));
   }
 
-  // --- turns ---
+  // --- Wakeups ---
 
-  /** Called by the native side once for each wake-up. */
+  /** Called by the native side once per wakeup. */
   readonly #turn = (frames: number, events: number, receivedBytes: number): void => {
     this.#sender.beginTurn();
     try {
@@ -302,7 +302,7 @@ export class AddonNetwork implements Network {
   }
 
   /**
-   * Gives each handler its frames: runs of rows of one handler, without connections that were closed by an
+   * Delivers each run of consecutive rows that share a handler in one call. Skips connections closed by an
    * earlier run.
    */
   #handOver(frames: number): void {
@@ -321,7 +321,7 @@ export class AddonNetwork implements Network {
     this.#window.move(0, 0);
   }
 
-  /** The connection of a row, if it may still be handed frames. */
+  /** Returns the row's connection if it is still open. */
   #rowConnection(row: number): Connection | undefined {
     const connection = this.#slots[this.#memory.frames[row * FRAME_FIELDS] as number];
     return connection?.state === 'open' ? connection : undefined;
@@ -343,7 +343,7 @@ export class AddonNetwork implements Network {
     }
   }
 
-  // --- the life of connections ---
+  // --- Connection lifecycle ---
 
   #listening(listened: number, host: string, limits: ConnectionLimits, handler: NetworkHandler): Listener {
     const index = Math.floor(listened / 65536);
@@ -399,14 +399,14 @@ export class AddonNetwork implements Network {
   }
 
   #place(connection: Connection, slot: number, generation: number): void {
-    // What comes from a table of doubles is a number on the heap until it is made an integer.
+    // Values read from a Float64Array are stored as heap numbers unless they are converted to integers.
     connection.slot = slot | 0;
     connection.generation = generation | 0;
     while (this.#slots.length <= slot) this.#slots.push(undefined);
     this.#slots[slot] = connection;
   }
 
-  /** Tries the addresses of an outgoing connection one after the other. */
+  /** Tries the addresses of an outgoing connection in order. */
   #attempt(connection: Connection, peer: Peer, addresses: readonly string[], problem = ''): void {
     const [address, ...others] = addresses;
     if (address === undefined) {
@@ -433,7 +433,9 @@ export class AddonNetwork implements Network {
     if (address !== peer.host) this.#watchAttempt(connection, peer.host, address, others.length > 0);
   }
 
-  /** An address that drops packets must not keep the host's other addresses from being tried. */
+  /**
+   * Times out the attempt, so that an address that drops packets does not block the host's other addresses.
+   */
   #watchAttempt(connection: Connection, host: string, address: string, hasOthers: boolean): void {
     const abandon = (): void => this.#sender.close(connection, CloseHow.NOW);
     const timer = hasOthers ? setTimeout(abandon, ADDRESS_ATTEMPT_MS).unref() : undefined;
@@ -444,7 +446,7 @@ export class AddonNetwork implements Network {
     };
   }
 
-  /** The native side has closed the connection in this slot. */
+  /** Called when the native side has closed the connection in this slot. */
   #ended(slot: number, reason: number, error: number): void {
     const connection = this.#slots[slot] as Connection;
     const why = CLOSE_REASONS[reason] as CloseReason;
@@ -466,7 +468,7 @@ export class AddonNetwork implements Network {
     connection.handler.onClose(connection.id, reason, detail);
   }
 
-  /** The network is shut: nothing of the connection is used any more. */
+  /** Releases a connection's resources during shutdown. */
   #forget(connection: Connection): void {
     connection.endAttempt?.(false);
     connection.state = 'closed';
@@ -486,7 +488,7 @@ function early(connection: Connection): NonNullable<Connection['early']> {
   return (connection.early ??= { parts: [], credits: 0 });
 }
 
-/** `number` is the size of a frame that is too large, else the system's error or 0. */
+/** `value` is the frame size for `frame-size`; otherwise it is an errno or 0. */
 function closeDetail(reason: CloseReason, number: number, limits: ConnectionLimits): string {
   if (reason === 'frame-size') return `a frame of ${number} bytes, allowed are 0 to ${limits.maxFrameBytes}`;
   if (reason === 'frame-timeout') return STALLED;
@@ -494,7 +496,7 @@ function closeDetail(reason: CloseReason, number: number, limits: ConnectionLimi
   return reason === 'range' ? 'a file range was cut off, or its lease is too old' : '';
 }
 
-/** @param limit most files that may be open at a time */
+/** @param limit the process's open file limit */
 function shortage(number: number, limit: number): string {
   const code = errorName(number);
   return code === 'EMFILE' ? `${code}, the limit of open files is ${limit}` : code;

@@ -12,17 +12,17 @@ import {
 } from './layout.ts';
 
 /**
- * Gathers what the native side is to do, so that one call hands it all over. `flush` is called when the
- * tables are full; the owner calls it at the end of a turn.
+ * Batches operations so that a single call passes them all to the native side. Calls `flush` when the tables
+ * are full; the owner flushes at the end of each wakeup.
  */
 export class Operations {
   readonly #memory: SharedMemory;
   readonly #flush: () => void;
-  /** Numbers written. */
+  /** Entries used in the operations array. */
   count = 0;
-  /** Bytes of the arena written. */
+  /** Bytes used in the arena. */
   arenaBytes = 0;
-  /** Where the number of parts of the send under way stands, and whose it is. */
+  /** Index of the current send's part count, and the connection it belongs to. */
   #partsAt = -1;
   #sendTo: Connection | null = null;
 
@@ -31,7 +31,7 @@ export class Operations {
     this.#flush = flush;
   }
 
-  /** Empties the tables after they were handed over. */
+  /** Resets the tables after a flush. */
   clear(): void {
     this.count = 0;
     this.arenaBytes = 0;
@@ -39,14 +39,17 @@ export class Operations {
     if (this.#memory.parts.length > 0) this.#memory.parts.length = 0;
   }
 
-  /** Asks for one thing that has a number: credits, or how to close. */
+  /** Adds an operation that takes a single value, such as a credit count or close mode. */
   ask(operation: number, connection: Connection, value: number): void {
     if (this.count + OPERATION_FIELDS > OPERATION_CAPACITY) this.#flush();
     this.#head(operation, connection, value);
     this.#sendTo = null;
   }
 
-  /** Sends bytes: as a copy if they are few, else as they lie, to stay untouched until sent. */
+  /**
+   * Adds a buffer to send. Small buffers are copied; larger ones are referenced and must not be modified
+   * until sent.
+   */
   sendBytes(connection: Connection, bytes: Buffer): void {
     const { length } = bytes;
     if (length === 0) return;
@@ -62,13 +65,15 @@ export class Operations {
     this.arenaBytes += length;
   }
 
-  /** Sends `lengthBytes` of a file from where the range begins. */
+  /** Adds `lengthBytes` of a file to send, starting at the range's position. */
   sendRange(connection: Connection, range: FileRange, descriptor: number, lengthBytes: number): void {
     this.#room(connection);
     this.#part(Part.RANGE, descriptor, lengthBytes, range.position);
   }
 
-  /** Opens a send to the connection unless the last operation is one, with room for a part. */
+  /**
+   * Ensures that the last operation is a send to this connection and that there is space for one more part.
+   */
   #room(connection: Connection): void {
     if (this.count + OPERATION_FIELDS + PART_FIELDS > OPERATION_CAPACITY) this.#flush();
     if (this.#sendTo === connection) return;
@@ -96,7 +101,7 @@ export class Operations {
     operations[this.#partsAt] = (operations[this.#partsAt] as number) + 1;
   }
 
-  /** Lengthens the last part of the send under way if it ends where the arena's next bytes lie. */
+  /** Extends the current send's last part if it is contiguous with the next bytes in the arena. */
   #joinArena(length: number): boolean {
     const { operations } = this.#memory;
     const last = this.count - PART_FIELDS;

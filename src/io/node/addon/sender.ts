@@ -8,28 +8,26 @@ import { CloseHow, EVENT_FIELDS, Operation, type SharedMemory } from './layout.t
 import { Operations } from './operations.ts';
 
 /**
- * More than this given to one connection in one turn goes to the kernel at once, so that `send` can tell what
- * it left.
+ * A connection that batches more than this is flushed immediately, so that `send` can report backpressure.
  */
 const GATHER_BYTES = 64 * 1024;
-/** Bytes of one connection that are read ahead of the kernel from a range that has no descriptor. */
+/** Per-connection read-ahead limit for ranges that have no descriptor. */
 const FEED_BYTES = 256 * 1024;
 const FEED_CHUNK_BYTES = 64 * 1024;
 
-/** What a sender is made of. */
 export interface SenderOptions {
   readonly binding: NetworkBinding;
   readonly handle: NativeHandle;
   readonly memory: SharedMemory;
   readonly slots: readonly (Connection | undefined)[];
   readonly later: Later;
-  /** Called after everything gathered was handed over. */
+  /** Called after each flush. */
   readonly flushed: () => void;
 }
 
 /**
- * The way out: gathers what is sent and asked for and hands it to the native side, at the end of a turn or,
- * outside of one, of the microtask queue. Keeps the ranges until they are sent.
+ * The outbound path. Batches sends and control operations and passes them to the native side at the end of a
+ * wakeup or, outside a wakeup, in a microtask. Holds file ranges until they are sent.
  */
 export class Sender {
   readonly #options: SenderOptions;
@@ -37,7 +35,7 @@ export class Sender {
   #flushes = 0;
   #flushAsked = false;
   #inTurn = false;
-  /** Within a call into the network: no handler may be called. */
+  /** A flush may run inside a `Network` method, where handlers must not be called. */
   #isFlushing = false;
   #shut = false;
 
@@ -46,7 +44,7 @@ export class Sender {
     this.#operations = new Operations(options.memory, () => this.flush());
   }
 
-  /** Until `endTurn`, what is gathered waits for it. */
+  /** Postpones flushing until `endWakeup`. */
   beginTurn(): void {
     this.#inTurn = true;
   }
@@ -56,12 +54,12 @@ export class Sender {
     this.flush();
   }
 
-  /** Nothing is handed over any more. */
+  /** Disables all further flushes. */
   shutdown(): void {
     this.#shut = true;
   }
 
-  /** Sends parts in order, as `Network.send`; the connection is open. */
+  /** See `Network.send`. The connection must be open. */
   send(connection: Connection, parts: readonly SendPart[]): number {
     for (let i = 0; i < parts.length; i++) {
       const part = parts[i] as SendPart;
@@ -81,19 +79,19 @@ export class Sender {
     this.#askFlush();
   }
 
-  /** See `Network.favour`. */
+  /** See `Network.prioritize`. */
   favour(connection: Connection): void {
     this.#operations.ask(Operation.FAVOUR, connection, 0);
     this.#askFlush();
   }
 
-  /** Has the native side close the connection, which will tell when it has. */
+  /** Asks the native side to close the connection. A `CLOSED` event follows. */
   close(connection: Connection, how: number): void {
     this.#operations.ask(Operation.CLOSE, connection, how);
     this.#askFlush();
   }
 
-  /** Takes over what the native side tells about the connection's parts. */
+  /** Applies a send progress report from the native side. */
   progress(connection: Connection | undefined, unsentBytes: number, rangesDone: number): void {
     if (connection === undefined) return;
     connection.rangesDone(rangesDone);
@@ -102,7 +100,7 @@ export class Sender {
     else this.#tellDrained(connection);
   }
 
-  /** Hands all that was gathered to the native side. */
+  /** Passes all batched operations to the native side. */
   flush(): void {
     if (this.#shut) return;
     const { count, arenaBytes } = this.#operations;
@@ -132,7 +130,7 @@ export class Sender {
     this.flush();
   };
 
-  /** @param zeros so many bytes behind a range are sent with it */
+  /** @param trailingZeros number of zero bytes after a range to send along with it */
   #sendPart(connection: Connection, part: SendPart, zeros: number): void {
     if (connection.state !== 'open') releaseParts([part]);
     else if (connection.queue !== null) connection.queue.push([part]);
@@ -160,16 +158,15 @@ export class Sender {
       this.#operations.sendRange(connection, range, descriptor, lengthBytes);
       return;
     }
-    // Without a descriptor it is read piece by piece as the kernel takes the bytes, and so is what follows
-    // it. Other disks give such ranges.
+    // Ranges from other disk implementations have no descriptor. They are read in chunks as the socket
+    // drains, and later parts queue behind them.
     connection.queue = new SendQueue(connection.revoked);
     connection.queue.push([range]);
     this.#feedLater(connection);
   }
 
   /**
-   * A range may not or cannot be sent: the connection is cut before this returns, so that nothing more of it
-   * leaves.
+   * Closes the connection synchronously when a range is revoked or unreadable, so that no more of it is sent.
    */
   #cut(connection: Connection): void {
     if (connection.slot < 0) return;
@@ -219,7 +216,8 @@ export class Sender {
   #tellDrained(connection: Connection): void {
     if (!connection.awaitsDrain || connection.unsentBytes > 0) return;
     connection.awaitsDrain = false;
-    // A turn of the loop for each large answer would cost more than all that is done in it.
+    // Call the handler directly when possible: an extra event loop iteration per large response would cost
+    // more than the work itself.
     if (this.#inTurn && !this.#isFlushing) this.#callDrained(connection);
     else this.#options.later.call(() => this.#callDrained(connection));
   }
@@ -229,15 +227,14 @@ export class Sender {
   }
 }
 
-/** Bytes given to a connection that the kernel has refused so far. */
+/** Returns the bytes queued on a connection that the kernel has not accepted yet. */
 export function unsentOf(connection: Connection): number {
   return connection.unsentBytes + (connection.queue?.unsentBytes ?? 0);
 }
 
 /**
- * Bytes of `next` that need not be sent, because what stands behind the range in the file is the same: zeros.
- * The last bytes of a Fetch answer would be a part of their own, which costs two system calls. 0 if they are
- * others.
+ * Returns the length of `next` if it consists of zeros that can be sent from the file by extending the range,
+ * and 0 otherwise. This saves two system calls for the trailing bytes of a Fetch response.
  */
 function zerosBehind(range: FileRange, next: SendPart | undefined): number {
   if (range.zerosBehind === 0 || next === undefined || !isBytes(next)) return 0;
@@ -246,7 +243,7 @@ function zerosBehind(range: FileRange, next: SendPart | undefined): number {
   return next.length;
 }
 
-/** -1 when the range was revoked, or its file cannot be opened any more. */
+/** Returns -1 if the range was revoked or its file cannot be reopened. */
 function descriptorOf(range: FileRange & { acquireDescriptor(): number }): number {
   if (range.revoked) return -1;
   try {

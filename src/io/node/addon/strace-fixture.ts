@@ -1,6 +1,4 @@
-/**
- * What the scripts that run under strace have in common: a file, and a network with someone to send it to.
- */
+/** Shared setup for the scripts that run under strace. */
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,25 +10,25 @@ import { loadAddon } from './loader.ts';
 import { AddonNetwork } from './network.ts';
 import { limits, Recorder } from './network-fixture.ts';
 
-/** A file on a disk, and a listener whose handler is `server`. */
+/** A file on disk and a listener whose handler is `server`. */
 export interface FileServer {
   readonly file: DiskFile;
   readonly network: AddonNetwork;
   readonly port: number;
   readonly server: Recorder;
   readonly client: Recorder;
-  /** Ends everything, so that the process can end, and removes the file. */
+  /** Shuts everything down so that the process can exit, and deletes the file. */
   readonly end: () => void;
 }
 
-/** A server with a file of `sizeBytes`. @throws Error without the addon */
+/** Starts a server with a file of `sizeBytes`. Throws if the addon is unavailable. */
 export async function serveFile(sizeBytes: number): Promise<FileServer> {
   const { binding } = loadAddon();
   if (binding === null) throw new Error('no addon');
   const root = fs.mkdtempSync(join(tmpdir(), 'odradek-strace-'));
   const disk = new NodeDisk({ clock: new NodeClock(), operations: new AddonFileOperations(binding) });
   const file = disk.open(`${root}/file`, 'create');
-  // A busy disk takes a large append on a thread: only what is in the file can be leased.
+  // The append may run on a worker thread, and only completed bytes can be leased.
   await new Promise<void>((done) => file.append([Buffer.alloc(sizeBytes, 7)], () => done()));
   const network = new AddonNetwork({ binding });
   const server = new Recorder();
