@@ -28,14 +28,14 @@ export function loadAddon(): LoadedAddon {
 }
 
 function load(setting: string): LoadedAddon {
-  if (setting === 'off') return missing('switched off by ODRADEK_ADDON=off');
+  if (setting === 'off') return missing('disabled by ODRADEK_ADDON=off');
   const path = setting === 'on' || setting === '' ? find() : setting;
-  if (path === null) return missing(`there is no ${BINARY} beside the program`);
+  if (path === null) return missing(`${BINARY} was not found next to the program`);
   const module = { exports: {} };
   try {
     process.dlopen(module, path, constants.dlopen.RTLD_NOW);
   } catch (error) {
-    return missing(`${path} cannot be loaded: ${(error as Error).message}`);
+    return missing(`cannot load ${path}: ${(error as Error).message}`);
   }
   return { binding: module.exports as AddonBinding, path, reason: null };
 }

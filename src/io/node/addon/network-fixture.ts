@@ -19,7 +19,9 @@ import { AddonNetwork } from './network.ts';
 /** Returns the addon, or the reason to skip tests that need it. */
 export function addonOrSkip(): { binding: AddonBinding; skip: false } | { binding: null; skip: string } {
   const { binding, reason } = loadAddon();
-  return binding === null ? { binding: null, skip: `no addon: ${reason}` } : { binding, skip: false };
+  return binding === null
+    ? { binding: null, skip: `addon unavailable: ${reason}` }
+    : { binding, skip: false };
 }
 
 /** A handler that records every event and calls optional hooks. */
@@ -171,7 +173,7 @@ export function pattern(lengthBytes: number, seed = 0): Buffer {
 export async function until(condition: () => boolean, what: string): Promise<void> {
   const end = Date.now() + 8000;
   while (!condition()) {
-    assert.ok(Date.now() < end, `waited in vain for ${what}`);
+    assert.ok(Date.now() < end, `timed out waiting for ${what}`);
     await sleep(1);
   }
 }

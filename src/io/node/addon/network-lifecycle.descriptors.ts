@@ -7,7 +7,7 @@ import { AddonNetwork } from './network.ts';
 import { framed, limits, Recorder } from './network-fixture.ts';
 
 const { binding } = loadAddon();
-if (binding === null) throw new Error('no addon');
+if (binding === null) throw new Error('addon unavailable');
 const network = new AddonNetwork({ binding });
 const handler = new Recorder();
 handler.whenOpen = (connection) => network.setCredits(connection, 10);

@@ -9,7 +9,7 @@ import { framed, limits, pattern, Recorder } from './network-fixture.ts';
 
 const PIECES = 64;
 const { binding } = loadAddon();
-if (binding === null) throw new Error('no addon');
+if (binding === null) throw new Error('addon unavailable');
 const network = new AddonNetwork({ binding });
 const server = new Recorder();
 const { port } = network.listen({ host: '127.0.0.1', port: 0, limits: limits(), handler: server });
@@ -24,7 +24,7 @@ server.whenFrame = () => {
   if (server.frames.length < 2) return;
   const [first, second] = server.frames;
   if (first?.bytes.equals(large) !== true || second?.bytes.toString() !== 'some')
-    throw new Error('other frames');
+    throw new Error('received unexpected frames');
   client.destroy();
   network.shutdown(() => undefined);
 };

@@ -36,7 +36,7 @@ import { errorName } from './system-error.ts';
 const LISTEN_BACKLOG = 511;
 /** Minimum size of a large-frame buffer. Anything smaller is either a copy or a view of shared memory. */
 const LARGE_BYTES = 128 * 1024;
-const STALLED = 'a frame did not get on while others waited for the memory it held';
+const STALLED = 'a partial frame stalled while other connections were waiting for its memory';
 /** TLS connection IDs start here, far above any ID that the addon will assign. */
 const FIRST_SECURED_ID = 2 ** 48;
 /** In tests, this byte overwrites frames that are no longer valid. */
@@ -119,7 +119,7 @@ export class AddonNetwork implements Network {
     tls?: TlsServer | null;
   }): Listener {
     const { host, port, limits, handler } = options;
-    assert(!this.#shut, 'the network is open');
+    assert(!this.#shut, 'network has been shut down');
     if (options.tls) return this.#openSecured().listen(options);
     const budget = this.#budgets.acquire(limits.budget);
     const hosts = host === '' ? ['::', '0.0.0.0'] : [host];
@@ -149,7 +149,7 @@ export class AddonNetwork implements Network {
     tls?: TlsClient | null;
   }): ConnectionId {
     const { host, port, limits, handler } = options;
-    assert(!this.#shut, 'the network is open');
+    assert(!this.#shut, 'network has been shut down');
     if (options.tls) return this.#openSecured().connect(options);
     const connection = new Connection(++this.#lastId, handler, limits);
     this.#connections.set(connection.id, connection);
@@ -267,7 +267,7 @@ export class AddonNetwork implements Network {
   }
 
   #openSecured(): Network {
-    assert(this.#makeSecured !== undefined, 'this network was made without TLS');
+    assert(this.#makeSecured !== undefined, 'this network was created without TLS support');
     return (this.#secured ??= this.#makeSecured(FIRST_SECURED_ID));
   }
 
@@ -490,23 +490,24 @@ function early(connection: Connection): NonNullable<Connection['early']> {
 
 /** `value` is the frame size for `frame-size`; otherwise it is an errno or 0. */
 function closeDetail(reason: CloseReason, number: number, limits: ConnectionLimits): string {
-  if (reason === 'frame-size') return `a frame of ${number} bytes, allowed are 0 to ${limits.maxFrameBytes}`;
+  if (reason === 'frame-size')
+    return `frame size ${number} is outside the allowed range of 0 to ${limits.maxFrameBytes} bytes`;
   if (reason === 'frame-timeout') return STALLED;
   if (number !== 0) return errorName(number);
-  return reason === 'range' ? 'a file range was cut off, or its lease is too old' : '';
+  return reason === 'range' ? 'a file range was truncated or its lease expired' : '';
 }
 
 /** @param limit the process's open file limit */
 function shortage(number: number, limit: number): string {
   const code = errorName(number);
-  return code === 'EMFILE' ? `${code}, the limit of open files is ${limit}` : code;
+  return code === 'EMFILE' ? `${code}, the open file limit is ${limit}` : code;
 }
 
 function listenProblem(number: number): string {
   const code = errorName(number);
-  if (code === 'EADDRINUSE') return `${code}, another program listens there; choose another port`;
-  if (code === 'EACCES') return `${code}, a port below 1024 takes privileges; choose another port`;
-  if (code === 'EADDRNOTAVAIL') return `${code}, this machine does not have that address`;
+  if (code === 'EADDRINUSE') return `${code}, the address is already in use; choose another port`;
+  if (code === 'EACCES') return `${code}, ports below 1024 require privileges; choose another port`;
+  if (code === 'EADDRNOTAVAIL') return `${code}, the address is not assigned to this host`;
   if (code === 'ENXIO') return 'the host name cannot be resolved';
   return code;
 }

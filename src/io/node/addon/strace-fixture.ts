@@ -24,7 +24,7 @@ export interface FileServer {
 /** Starts a server with a file of `sizeBytes`. Throws if the addon is unavailable. */
 export async function serveFile(sizeBytes: number): Promise<FileServer> {
   const { binding } = loadAddon();
-  if (binding === null) throw new Error('no addon');
+  if (binding === null) throw new Error('addon unavailable');
   const root = fs.mkdtempSync(join(tmpdir(), 'odradek-strace-'));
   const disk = new NodeDisk({ clock: new NodeClock(), operations: new AddonFileOperations(binding) });
   const file = disk.open(`${root}/file`, 'create');
