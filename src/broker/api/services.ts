@@ -14,7 +14,7 @@ import type { MetadataCache } from '../cluster/metadata-cache.ts';
 import type { Partitions } from '../replicas/partitions.ts';
 import type { WakeQueue } from '../replicas/wake-queue.ts';
 
-/** Configs that handlers look at, as plain values. */
+/** Config values used by the handlers. */
 export interface ServingLimits {
   /** `fetch.max.bytes`. */
   readonly fetchMaxBytes: number;
@@ -26,7 +26,7 @@ export interface ServingLimits {
   readonly maxPartitionsPerAnswer: number;
 }
 
-/** What request handlers work with. Each takes the part of it that it needs. */
+/** Dependencies shared by the request handlers. */
 export interface Services {
   readonly nodeId: number;
   readonly clusterId: string;
@@ -39,12 +39,12 @@ export interface Services {
   readonly view: MetadataCache;
   readonly partitions: Partitions;
   readonly sessions: FetchSessions;
-  /** Null where consumers read from leaders. */
+  /** Null if fetching from followers is disabled. */
   readonly readReplicas: ReadReplicas | null;
   readonly channel: ControllerChannel;
   readonly authorizer: Authorizer;
   readonly quotas: Quotas;
-  /** For what followers fetch from throttled replicas. */
+  /** Quota for follower fetches of throttled replicas. */
   readonly replicationQuota: ReplicationQuota;
   readonly counters: Counters;
   readonly logger: Logger;

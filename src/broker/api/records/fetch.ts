@@ -1,17 +1,17 @@
 /**
- * Fetch, versions 4–18: sessions (KIP-227), topic ids (v13), long polls, leader hints (v16), divergence
- * (v12).
+ * Fetch, versions 4–18: long polling, sessions (KIP-227), diverging epochs (v12), topic ids (v13) and leader
+ * hints (v16).
  *
- * Records are never read: the answer names ranges of files, which the network sends from the page cache. One
- * waiter per request: it hangs in the progress lists of its partitions and on the timer wheel, and looks only
- * at partitions that moved.
+ * Records are never copied into the process: the response refers to file ranges, which the network sends from
+ * the page cache. A delayed fetch registers on the timer wheel and in the progress list of each partition,
+ * and rereads only the partitions that advanced.
  *
- * A fetch by a follower says that everything below its offsets is in its logs, once: when it comes, not when
- * it is answered. While the quota for throttled replicas is used up, those that are not in sync get no
- * records, and their fetch waits until there is more of it (KIP-73).
+ * A follower's fetch acknowledges everything below its fetch offsets. This is recorded once, when the request
+ * arrives. While the replication quota is exceeded, throttled replicas outside the ISR receive no records and
+ * their fetch is delayed (KIP-73).
  *
- * Consumers may read from followers (KIP-392, v11): a leader names the one to those that name their rack, and
- * tells followers of a new high watermark at once.
+ * Consumers may fetch from followers (KIP-392, v11). The leader returns a preferred read replica to consumers
+ * that send a rack id, and propagates high watermark changes to followers immediately.
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import { Timer } from '../../../base/timer-wheel.ts';
@@ -33,29 +33,27 @@ import type { NearbyReader } from './read-replicas.ts';
 import type { Services } from '../services.ts';
 import type { DelayedOperation } from '../../replicas/wake-queue.ts';
 
-/** From this version on consumers can be sent to followers, and are served by them. */
+/** The first version in which consumers can be redirected to followers and fetch from them. */
 const FIRST_VERSION_WITH_READ_REPLICAS = 11;
 const FIRST_VERSION_WITH_LEADER_HINTS = 16;
 const READ_COMMITTED = 1;
-/**
- * So many times a fetch that has found nothing yet has what its lookups need brought into memory by a thread.
- */
+/** Maximum rounds of background disk reads for a fetch that has no data yet. */
 const MAX_COLD_READS = 8;
 /**
- * For so many partitions at a time: those behind them come with the next fetch. So a client can have no more
- * than this before the disk's threads.
+ * Maximum partitions per round of background reads, which bounds the thread pool work that one client can
+ * queue. The remaining partitions are read by the next fetch.
  */
 const MAX_COLD_PARTITIONS = 64;
 /**
- * Partitions that one answer has records of, each with an open file until it is sent; those behind them come
- * with the next fetch.
+ * Maximum partitions with records in one response, since each holds a file open until it is sent. The
+ * remaining partitions are read by the next fetch.
  */
 const MAX_RANGES = 512;
 const NO_LINKS: ProgressLink[] = [];
 
 type Context = RequestContext<Response>;
 
-/** The handler of Fetch. Requests that wait are completed at once after `stopWaiting`. */
+/** Creates the Fetch handler. Delayed fetches complete immediately once `stopWaiting` has been called. */
 export function fetchApi(services: Services, waiters: FetchWaiters): ApiHandler {
   return api({
     apiKey: ApiKey.FETCH,
@@ -77,36 +75,39 @@ export function fetchApi(services: Services, waiters: FetchWaiters): ApiHandler 
   });
 }
 
-/** One request on its way. */
+/** A Fetch request in progress. */
 class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
   readonly #services: Services;
   readonly #waiters: FetchWaiters;
   readonly #context: Context;
   readonly #plan: FetchPlan;
   readonly #isReplica: boolean;
-  /** -1 of consumers. */
+  /** -1 for consumers. */
   readonly #replicaId: number;
-  /** Of a follower, until its partitions have been looked at for the first time. */
+  /** The follower's fetch state. Cleared after the first read so that it is recorded only once. */
   #follower: { -readonly [K in keyof FollowerFetch]: FollowerFetch[K] } | null = null;
-  /** A consumer that wants to read from its rack; null where it may not, and for all others. */
+  /** Set only for a consumer that sent a rack id, if fetching from followers is enabled. */
   readonly #nearby: NearbyReader | null;
-  /** A follower that learns of a new high watermark at once: consumers may wait for it there. */
+  /**
+   * Whether a high watermark change completes this follower fetch, since consumers may be waiting on the
+   * follower.
+   */
   readonly #tellsHighWatermark: boolean;
   readonly #maxWaitMs: number;
-  /** When it is answered at the latest, once it has begun to wait. */
+  /** Set when the fetch is first delayed. */
   #latestMs = 0;
-  /** How long throttled partitions are held back that the last look has found; 0 without any. */
+  /** Replication throttle time determined by the last read, or 0 if no partition was throttled. */
   #heldMs = 0;
   readonly #minBytes: number;
   readonly #maxBytes: number;
   readonly #committed: boolean;
   readonly #options: { -readonly [K in keyof PartitionReadOptions]: PartitionReadOptions[K] };
   #links: ProgressLink[] = NO_LINKS;
-  /** Partitions that moved since the last look, by index; empty while not waiting. */
+  /** Indexes of the partitions that advanced since the last read. Null unless the fetch is delayed. */
   #moved: Set<number> | null = null;
-  /** Bytes that the partitions had when they were last looked at. */
+  /** Total bytes available across the partitions as of their last read. */
   #availableBytes = 0;
-  /** The last look at all partitions found some that the device must be asked for. */
+  /** Whether the last full read found partitions that need a disk read. */
   #anyCold = false;
   wakePending = false;
 
@@ -156,13 +157,14 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
   }
 
   /**
-   * Reads, and answers or waits: first for what the device has to be asked for, then for records. What is
-   * there then does not wait for what is not.
+   * Reads the partitions, then responds or waits: first for background disk reads, then for new records.
+   * After the first round of disk reads, available data is returned without waiting for partitions that are
+   * still cold.
    */
   start(nowMs: number, coldReads = 0): void {
     if (coldReads === 0 && !this.#isReplica)
       this.#waiters.answers.asked(this.#context.connection, this.#plan);
-    // What is dropped from memory as fast as it comes there is waited for in the end.
+    // Fall back to a blocking read if pages keep being evicted as fast as they are loaded.
     const mustAnswer = this.#readAll(coldReads < MAX_COLD_READS);
     this.#follower = null;
     if (this.#anyCold && (coldReads === 0 || (this.#availableBytes === 0 && !mustAnswer))) {
@@ -184,7 +186,7 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
     this.#wait(nowMs);
   }
 
-  /** Has what the lookups need brought into memory by the disk's threads, then goes on. */
+  /** Loads the data that the offset lookups need on the thread pool, then calls `resume`. */
   #warm(goOn: () => void): void {
     const cold = this.#plan.partitions
       .flatMap((partition) => partition.cold ?? [])
@@ -227,14 +229,13 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
     this.#waiters.delete(this);
   }
 
-  /** See `ProgressWatcher`. */
   onProgress(link: ProgressLink): void {
     this.#moved ??= new Set();
     this.#moved.add(link.index);
     this.#services.wakes.wake(this);
   }
 
-  /** See `DelayedOperation`: looks at what moved, and answers if that is enough. */
+  /** Rereads the partitions that advanced and completes the fetch if it is now satisfied. */
   onWake(): void {
     if (this.#links.length === 0) return;
     try {
@@ -244,7 +245,7 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
         const partition = this.#plan.partitions[index] as FetchPartition;
         const before = partition.lengthBytes;
         if (this.#read(partition, this.#maxBytes)) mustAnswer = true;
-        // Whoever deletes records waits for the followers.
+        // DeleteRecords waits for followers to reach the new log start offset, so propagate it promptly.
         if (this.#isReplica && partition.logStartOffset !== partition.toldLogStartOffset) mustAnswer = true;
         if (this.#isHighWatermarkNews(partition)) mustAnswer = true;
         partition.releaseRange();
@@ -257,7 +258,7 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
     }
   }
 
-  /** Waited long enough, or what was held back may go now. */
+  /** Called when the maximum wait time or the replication throttle time has elapsed. */
   override onDeadline(): void {
     const nowMs = this.#services.clock.monotonicMs();
     if (this.#heldMs === 0 || nowMs >= this.#latestMs || this.#waiters.stopped) return this.#answerNow();
@@ -269,7 +270,7 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
     }
   }
 
-  /** Answers with what is there. */
+  /** Responds with the data available now. */
   #answerNow(): void {
     this.#stopWaiting();
     try {
@@ -287,9 +288,9 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
   }
 
   /**
-   * Reads all partitions within the limits. Returns true if the answer must not wait: an error, a diverging
-   * epoch, or no partition to wait for. Without `withoutWaiting` the device is waited for until there are
-   * records.
+   * Reads all partitions within the size limits. Returns true if the fetch must complete now because of an
+   * error, a diverging epoch, or no partition to wait for. If `nonBlocking` is false, reads block on the disk
+   * until some records are found.
    */
   #readAll(withoutWaiting: boolean): boolean {
     let mustAnswer = false;
@@ -305,9 +306,9 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
       const isFinal = this.#read(partition, remainingBytes);
       const isAside = ERRORS_THAT_WAIT.has(partition.errorCode);
       if (isFinal && !isAside) mustAnswer = true;
-      // Without a session the leader does not know what it has told.
+      // Without a session, the leader does not know which high watermark it last sent.
       if (this.#plan.session !== null && this.#isHighWatermarkNews(partition)) mustAnswer = true;
-      // A client that asks again for what it was told is gone is not answered at once a second time.
+      // An error that the client has already received does not trigger another immediate response.
       if (!isAside || partition.errorCode === partition.toldErrorCode) waitable++;
       if (partition.cold !== null) this.#anyCold = true;
       if (partition.lengthBytes === 0) continue;
@@ -319,7 +320,10 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
     return mustAnswer || waitable === 0;
   }
 
-  /** Reads one partition into itself. Returns true for an error or a diverging epoch. */
+  /**
+   * Reads one partition and stores the result in it. Returns true on an error, a diverging epoch or a
+   * redirect.
+   */
   #read(partition: FetchPartition, remainingBytes: number): boolean {
     const errorCode = this.#resolve(partition);
     if (errorCode !== ErrorCode.NONE || partition.target === null) {
@@ -347,16 +351,16 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
     return partition.errorCode !== ErrorCode.NONE || partition.divergingEpoch !== null;
   }
 
-  /** True if the follower can raise its high watermark: one that lacks records cannot. */
+  /** Whether the follower could advance its high watermark, which cannot pass its own log end offset. */
   #isHighWatermarkNews({ highWatermark, toldHighWatermark, fetchOffset }: FetchPartition): boolean {
     return this.#tellsHighWatermark && Math.min(highWatermark, fetchOffset) > toldHighWatermark;
   }
 
-  /** Has a consumer read from a follower near to it; false if it reads here. */
+  /** Redirects the consumer to a follower in its rack. Returns false if it should read from this broker. */
   #sendAway(partition: FetchPartition, target: Partition, reader: NearbyReader): boolean {
     const replicaId = this.#services.readReplicas?.choose(target, partition.fetchOffset, reader) ?? -1;
     if (replicaId < 0) return false;
-    // The bounds, and the checks that go before them.
+    // A zero-byte read validates the request and fills in the partition's offsets.
     target.read(partition.fetchOffset, { ...this.#options, maxBytes: 0, minOneBatch: false }, partition);
     if (partition.errorCode !== ErrorCode.NONE || partition.divergingEpoch !== null) return true;
     partition.preferredReplica = replicaId;
@@ -364,7 +368,9 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
     return true;
   }
 
-  /** True for a throttled replica that is not in sync, as long as the quota is used up. */
+  /**
+   * Whether the replica is subject to the replication quota, is outside the ISR, and the quota is exceeded.
+   */
   #isHeldBack(target: Partition): boolean {
     const { clock, replicationQuota } = this.#services;
     if (!replicationQuota.covers(target.topic, target.partition) || target.isInSync(this.#replicaId))
@@ -374,7 +380,7 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
     return waitMs > 0;
   }
 
-  /** Finds the replica, if it is not known from the last request of the session. */
+  /** Authorizes the read and looks up the local replica, unless the session has it cached. */
   #resolve(partition: FetchPartition): ErrorCode {
     const { partitions, view, authorizer } = this.#services;
     if (this.#isReplica && !mayReplicate(this.#services, this.#context))
@@ -413,7 +419,7 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
       context.respond({ throttleTimeMs: throttleMs, errorCode: 0, sessionId, responses: [] });
       return;
     }
-    // Only a session that begins here is told the time.
+    // The time is needed only when a session is created.
     const finished = sessions.finish(this.#plan, this.#plan.wantsSession ? clock.monotonicMs() : 0);
     const hints =
       context.apiVersion >= FIRST_VERSION_WITH_LEADER_HINTS
@@ -443,7 +449,10 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
     });
   }
 
-  /** Errors, and what throttled replicas get: that uses up the quota, also those in sync. */
+  /**
+   * Records error metrics and replication quota usage. Throttled replicas use up the quota even when in the
+   * ISR.
+   */
   #count(partitions: readonly FetchPartition[]): void {
     const { clock, counters, replicationQuota } = this.#services;
     for (const { topic, partition, errorCode, lengthBytes, target, fetchOffset } of partitions) {
@@ -457,8 +466,8 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
   }
 
   /**
-   * The aborted transactions among the records that were just read. If they cannot be told the partition
-   * fails: without them its records mean something else.
+   * Looks up the aborted transactions in the range just read. If the lookup fails, the partition fails too,
+   * because the consumer would treat aborted records as committed.
    */
   #findAborted(partition: FetchPartition, withoutWaiting = false): void {
     const { range, target, fetchOffset, lastStableOffset } = partition;
@@ -486,7 +495,7 @@ function replicaIdOf(request: FetchRequest, version: number): number {
   return version >= 15 ? request.replicaState.replicaId : request.replicaId;
 }
 
-/** True for a client that may do what only brokers do. */
+/** Whether the client has CLUSTER_ACTION, which followers need. */
 function mayReplicate({ authorizer }: Services, context: Context): boolean {
   const { CLUSTER } = ResourceType;
   return authorizer.authorize(context, AclOperation.CLUSTER_ACTION, CLUSTER, CLUSTER_RESOURCE);

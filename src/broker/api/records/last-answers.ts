@@ -3,25 +3,25 @@ import type { Partition } from '../../../replication/partition.ts';
 import type { ConnectionInfo } from '../../../server/request-context.ts';
 import type { FetchPartition, FetchPlan } from './fetch-session.ts';
 
-/** Most partitions of an answer that are remembered. */
+/** Maximum partitions tracked per response. */
 const MAX_COMPARED = 64;
 
-/** Where a consumer was given records of one partition. */
+/** The offset from which a consumer was sent records of a partition. */
 interface Given {
   readonly target: Partition;
   readonly fetchOffset: number;
-  /** As the consumer's session has it: its offset follows the requests. */
+  /** The session's entry for the partition, whose fetch offset is updated by later requests. */
   readonly wanted: FetchPartition;
 }
 
 /**
- * What each consumer was given last. One that cannot use the records, because they are damaged, leaves or
- * asks for them again: the partition is told of both.
+ * Tracks the records last sent to each consumer. A consumer that receives corrupt records either disconnects
+ * or fetches the same offset again; both are reported to the partition.
  */
 export class LastAnswers {
   readonly #given = new WeakMap<ConnectionInfo, readonly Given[]>();
 
-  /** A consumer is given records of these partitions, null if it is given none. */
+  /** Records the partitions of a response. `partitions` is null if the response has no records. */
   given(connection: ConnectionInfo, partitions: readonly FetchPartition[] | null): void {
     if (partitions === null) {
       this.#given.delete(connection);
@@ -39,7 +39,7 @@ export class LastAnswers {
     };
   }
 
-  /** A consumer asks for more, or for the same. */
+  /** Reports the partitions that the consumer is fetching again from the same offset. */
   asked(connection: ConnectionInfo, { session, partitions }: FetchPlan): void {
     for (const { target, fetchOffset, wanted } of this.#given.get(connection) ?? []) {
       const now = session === null ? partitions.find((one) => isSame(one, wanted)) : wanted;

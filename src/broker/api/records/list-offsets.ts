@@ -1,8 +1,8 @@
 /**
- * ListOffsets, versions 1–11: latest (-1), earliest (-2), by timestamp, largest timestamp (-3, v7), earliest
- * local (-4, v8), latest tiered (-5, v9), earliest pending upload (-6, v11).
- *
- * Omitted: tiered storage. Nothing is ever tiered, so -4 is the earliest offset and -5 and -6 find nothing.
+ * ListOffsets, versions 1–11: looks up offsets by timestamp, or by the sentinels latest (-1), earliest (-2),
+ * max timestamp (-3, v7), earliest local (-4, v8), latest tiered (-5, v9) and earliest pending upload (-6,
+ * v11).
+ * Not supported: tiered storage, so -4 returns the earliest offset and -5 and -6 return no offset.
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import { StepRunner } from '../../../base/step-runner.ts';
@@ -24,7 +24,7 @@ const MAX_TIMESTAMP = -3;
 const EARLIEST_LOCAL = -4;
 const LATEST_TIERED = -5;
 const EARLIEST_PENDING_UPLOAD = -6;
-/** First version that knows a special timestamp. */
+/** The first version that supports each sentinel timestamp. */
 const SPECIAL_SINCE: ReadonlyMap<number, number> = new Map([
   [LATEST, 1],
   [EARLIEST, 1],
@@ -33,12 +33,9 @@ const SPECIAL_SINCE: ReadonlyMap<number, number> = new Map([
   [LATEST_TIERED, 9],
   [EARLIEST_PENDING_UPLOAD, 11],
 ]);
-/** Partitions of a request that are not worth sharing the time of a turn with others for. */
+/** Requests up to this size start immediately instead of queuing in the shared step runner. */
 const MAX_PARTITIONS_AT_ONCE = 32;
-/**
- * Searches by timestamp that one request has under way at a time: each may have the disk's threads read for
- * it.
- */
+/** Maximum concurrent timestamp searches per request. Each may issue reads on the thread pool. */
 const MAX_SEARCHES = 16;
 const FIRST_VERSION_WITH_OFFSET_NOT_AVAILABLE = 5;
 const CONSUMER_REPLICA_ID = -1;
@@ -50,9 +47,8 @@ type RequestPartition = ListOffsetsRequest['topics'][number]['partitions'][numbe
 type Results = Response['topics'][number]['partitions'][number];
 type Result = { -readonly [K in keyof Results]: Results[K] };
 
-/** The handler of ListOffsets. */
 export function listOffsetsApi(services: Services): ApiHandler {
-  // All large requests together keep the loop no longer than one.
+  // Large requests share one runner, so together they block the event loop no longer than a single one would.
   const runner = new StepRunner(services.clock);
   return api({
     apiKey: ApiKey.LIST_OFFSETS,
@@ -70,13 +66,13 @@ export function listOffsetsApi(services: Services): ApiHandler {
   });
 }
 
-/** One request on its way; searches by timestamp may end later. */
+/** A ListOffsets request in progress. Timestamp searches may complete asynchronously. */
 class ListOffsetsCall {
   readonly #services: Services;
   readonly #context: Context;
   readonly #request: ListOffsetsRequest;
   #searching = 0;
-  /** Goes on once a search has ended. */
+  /** Resumes `steps` when a search completes. */
   #resume: (() => void) | null = null;
   readonly #topics: Response['topics'][number][] = [];
 
@@ -86,7 +82,7 @@ class ListOffsetsCall {
     this.#request = request;
   }
 
-  /** Looks at one partition after the other, and answers. */
+  /** Processes the partitions in order, then responds. */
   *steps(): Steps<void> {
     const { authorizer } = this.#services;
     const context = this.#context;
@@ -108,7 +104,6 @@ class ListOffsetsCall {
     if (!context.cancelled) context.respond({ topics: this.#topics });
   }
 
-  /** Waits for the next search to end. */
   #searchEnds(): Wait {
     return (resume) => {
       this.#resume = resume;
@@ -136,10 +131,10 @@ class ListOffsetsCall {
     if (timestampMs === LATEST) this.#latest(partition, result);
     else if (timestampMs === EARLIEST || timestampMs === EARLIEST_LOCAL) this.#earliest(partition, result);
     else if (timestampMs === MAX_TIMESTAMP || timestampMs >= 0) this.#search(partition, timestampMs, result);
-    // Tiered offsets: none, which is what an empty result says.
+    // Tiered storage lookups leave the result empty, which means no offset was found.
   }
 
-  /** Where this client's reads stop. */
+  /** The exclusive upper bound of the offsets that this client may read. */
   #fetchableEnd(partition: Partition): number {
     if (this.#request.replicaId !== CONSUMER_REPLICA_ID) return partition.upperBound('log-end');
     return partition.upperBound(
@@ -147,7 +142,10 @@ class ListOffsetsCall {
     );
   }
 
-  /** True while a new leader does not know yet how far its predecessor had got (KIP-207). */
+  /**
+   * Whether a new leader's high watermark is still below the start of its epoch, so offsets could appear to
+   * go backward (KIP-207).
+   */
   #offsetsUnknown(partition: Partition): boolean {
     return (
       this.#request.replicaId === CONSUMER_REPLICA_ID && partition.epochStartOffset > partition.highWatermark

@@ -1,5 +1,6 @@
 /**
- * OffsetForLeaderEpoch, versions 2–4: where an epoch ended, for clients that check for truncation (KIP-320).
+ * OffsetForLeaderEpoch, versions 2–4: returns the end offset of a leader epoch, which clients use to detect
+ * truncation (KIP-320).
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
@@ -15,7 +16,6 @@ import type { Services } from '../services.ts';
 type Wanted = OffsetForLeaderEpochRequest['topics'][number]['partitions'][number];
 type Result = InputOf<typeof OffsetForLeaderEpochResponse>['topics'][number]['partitions'][number];
 
-/** The handler of OffsetForLeaderEpoch. */
 export function offsetForLeaderEpochApi(services: Services): ApiHandler {
   return api({
     apiKey: ApiKey.OFFSET_FOR_LEADER_EPOCH,

@@ -9,25 +9,26 @@ import { PartitionVerification } from '../../coordinators/partition-verification
 import type { TransactionVerifier, VerificationCodes } from '../../coordinators/transaction-verifier.ts';
 import type { Partitions } from '../../replicas/partitions.ts';
 
-/** From this version on leaders add partitions to transactions, clients do not (KIP-890). */
+/**
+ * From this version, the partition leader adds partitions to the transaction instead of the client (KIP-890).
+ */
 const FIRST_VERSION_THAT_ADDS = 12;
-/** The first that knows TRANSACTION_ABORTABLE. */
+/** The first version that supports TRANSACTION_ABORTABLE. */
 const FIRST_VERSION_WITH_ABORTABLE = 11;
 
-/** What producing within transactions needs. */
+/** Dependencies for verifying transactional Produce requests. */
 export interface ProduceVerification {
   readonly verifier: TransactionVerifier;
-  /** `transaction.partition.verification.enable`, which is dynamic. */
+  /** Reads the dynamic config `transaction.partition.verification.enable`. */
   readonly isEnabled: () => boolean;
 }
 
-/** True if the batch is part of a transaction. */
 export function isTransactional(records: Buffer | null): boolean {
   if (records === null || records.length < BATCH_HEADER_BYTES) return false;
   return (records.readInt16BE(BatchField.attributes) & BatchAttribute.transactional) !== 0;
 }
 
-/** True if the transactional batches of a request differ in producer id or epoch. */
+/** Whether the transactional batches of a request differ in producer id or epoch. */
 export function hasSeveralProducers({ topicData }: ProduceRequest): boolean {
   let first: ProducerIdentity | null = null;
   for (const { partitionData } of topicData)
@@ -47,7 +48,7 @@ export class ProduceVerdict {
   readonly #codes: VerificationCodes | null;
   readonly #apiVersion: number;
 
-  /** @param codes null if no partition needed the coordinator */
+  /** @param codes null if no partition needed verification by the coordinator. */
   constructor(
     verifications: ReadonlyMap<Partition, PartitionVerification>,
     codes: VerificationCodes | null,
@@ -58,7 +59,7 @@ export class ProduceVerdict {
     this.#apiVersion = apiVersion;
   }
 
-  /** `NONE` if a transactional batch may be passed to the log, together with `guardOf(partition)`. */
+  /** Returns `NONE` if a transactional batch may be appended, using `guardOf(partition)` as its guard. */
   codeOf(partition: Partition): ErrorCode {
     const verification = this.#verifications.get(partition);
     if (verification === undefined || !verification.isCurrent) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
@@ -69,7 +70,7 @@ export class ProduceVerdict {
         return this.#apiVersion < FIRST_VERSION_WITH_ABORTABLE ? ErrorCode.INVALID_TXN_STATE : code;
       case ErrorCode.CONCURRENT_TRANSACTIONS:
         return this.#apiVersion < FIRST_VERSION_THAT_ADDS ? ErrorCode.NOT_ENOUGH_REPLICAS : code;
-      // Not every producer retries a Produce that fails with a coordinator's error.
+      // Not all producers retry a Produce request that fails with a coordinator error.
       case ErrorCode.COORDINATOR_NOT_AVAILABLE:
         return ErrorCode.NOT_ENOUGH_REPLICAS;
       default:
@@ -77,16 +78,16 @@ export class ProduceVerdict {
     }
   }
 
-  /** The guard for the append of a transactional batch. */
+  /** The verification guard to pass when appending a transactional batch. */
   guardOf(partition: Partition): VerificationGuard | undefined {
     return this.#verifications.get(partition)?.guard;
   }
 }
 
 /**
- * Verifies with the coordinator the partitions in which a request starts a transaction. Calls `done`
+ * Verifies with the coordinator each partition in which the request starts a transaction. Calls `done`
  * synchronously if there are none, and with null if verification does not apply.
- * @param request with at most one producer; see `hasSeveralProducers`
+ * @param request must have at most one producer; see `hasMultipleProducers`.
  */
 export function verifyTransaction(
   { verifier, isEnabled }: ProduceVerification,
@@ -107,7 +108,8 @@ export function verifyTransaction(
     for (const { index, records } of topic.partitionData) {
       if (records === null || !isTransactional(records)) continue;
       producer ??= producerOf(records);
-      // The log rejects such ids, except -1: as in Kafka, that batch is appended outside any transaction.
+      // The log rejects these ids, except for -1: as in Kafka, such a batch is appended outside any
+      // transaction.
       if (!Number.isSafeInteger(producer.producerId) || producer.producerId < 0) return done(null);
       const partition = partitions.find(name, index);
       if (partition === null || !partition.isLeader || verifications.has(partition)) continue;

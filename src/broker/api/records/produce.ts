@@ -1,11 +1,13 @@
 /**
- * Produce, versions 3–13 (ApiVersions tells 0–13, as Kafka does for old librdkafka; 0–2 are not served).
+ * Produce, versions 3–13. Like Kafka, ApiVersions advertises 0–13 for old librdkafka clients, but 0–2 are
+ * rejected.
  *
- * Ordered phase: every partition's batch is handed to its append lane. Waiting phase: acks=all waits for the
- * high watermark and holds offsets only; the frame is given back as soon as the lanes are done with it.
+ * A request has two phases. In the ordered phase, each batch is submitted to its partition's append lane. In
+ * the waiting phase, an acks=all request waits for the high watermark; it retains only offsets, and the
+ * request frame is released as soon as the appends complete.
  *
- * The first batch of a transaction in a partition waits until its coordinator has answered for it, and with
- * it the later requests of that connection.
+ * The first batch of a transaction in a partition waits for verification by the coordinator, which also
+ * blocks later requests on the connection.
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import { StepRunner } from '../../../base/step-runner.ts';
@@ -34,30 +36,30 @@ import {
 const ACKS_ALL = -1;
 const FIRST_VERSION_WITH_TOPIC_IDS = 13;
 const FIRST_VERSION_WITH_LEADER_HINTS = 10;
-/** Client id that may write to internal topics. */
+/** The client id that may write to internal topics. */
 const ADMIN_CLIENT_ID = '__admin_client';
 /**
- * Partitions of a request that are appended to in one turn, whatever that takes; more are taken up in steps.
+ * Requests up to this size are processed in a single event loop iteration; larger ones are processed in
+ * steps.
  */
 const MAX_PARTITIONS_AT_ONCE = 32;
 /**
- * Appends that a request taken up in steps has under way at a time: the disk's threads may end all of them at
- * once.
+ * Maximum in-flight appends for a request processed in steps, since the thread pool may complete all of them
+ * in the same event loop iteration.
  */
 const MAX_APPENDING = 64;
-/** Shortest time after which it is looked again whether the disk has flushed what a request waits for. */
+/** Minimum interval between checks for a pending flush once the request timeout has expired. */
 const FLUSH_WAIT_MS = 10;
 
 type Response = InputOf<typeof ProduceResponse>;
 type Context = RequestContext<Response>;
 type TopicData = ProduceRequest['topicData'][number];
 type Results = Response['responses'][number]['partitionResponses'][number];
-/** One partition's part of the answer, filled in as it becomes known. */
+/** A partition's response, filled in as the append progresses. */
 type Result = { -readonly [K in keyof Results]: Results[K] } & { errorCode: number };
 
-/** The handler of Produce. */
 export function produceApi(services: Services, verification: ProduceVerification): ApiHandler {
-  // All large requests together keep the loop no longer than one.
+  // Large requests share one runner, so together they block the event loop no longer than a single one would.
   const runner = new StepRunner(services.clock);
   return api({
     apiKey: ApiKey.PRODUCE,
@@ -71,7 +73,7 @@ export function produceApi(services: Services, verification: ProduceVerification
     handle(context, request) {
       const call = new ProduceCall(services, context, request);
       if (request.transactionalId === null || call.isRefused) return call.start(request, runner, null);
-      // Nothing of a topic that the client may not write to becomes part of a transaction.
+      // Topics that the client may not write to must not be added to the transaction.
       const nameOf = (topic: TopicData): string => {
         const { name, errorCode } = call.nameOf(topic);
         return errorCode === ErrorCode.NONE ? name : '';
@@ -92,8 +94,8 @@ export function produceApi(services: Services, verification: ProduceVerification
 }
 
 /**
- * One request on its way; what is still to come is counted: its own start and appends, then acknowledgements.
- * It outlives its frame and so keeps nothing of the request that lies there.
+ * A Produce request in progress. It counts pending appends (plus one for `start`), then pending
+ * acknowledgments. It outlives the request frame, so it must not retain views into the frame.
  */
 class ProduceCall extends Timer {
   readonly services: Services;
@@ -111,7 +113,7 @@ class ProduceCall extends Timer {
   #failed = false;
   #released = false;
   #verdict: ProduceVerdict | null = null;
-  /** True once the batches have been handed to their partitions. */
+  /** Whether `start` has been called. */
   hasStarted = false;
 
   constructor(services: Services, context: Context, request: ProduceRequest) {
@@ -129,9 +131,9 @@ class ProduceCall extends Timer {
   }
 
   /**
-   * Hands every batch to its partition. Later requests of the connection wait until that is done, so that
-   * none overtakes this one in a partition.
-   * @param verdict of the coordinator of a transaction that begins in some of them
+   * Submits each batch to its partition. Later requests on the connection are blocked until this finishes,
+   * which preserves per-partition ordering.
+   * @param verification the coordinator's result if the request starts a transaction in any partition.
    */
   start(request: ProduceRequest, runner: StepRunner, verdict: ProduceVerdict | null): void {
     const { context } = this;
@@ -156,7 +158,7 @@ class ProduceCall extends Timer {
     for (const topic of request.topicData) yield* this.#startTopic(topic);
   }
 
-  /** An error that every partition gets, or `NONE`. */
+  /** Returns an error that applies to every partition, or `NONE`. */
   #checkWhole(request: ProduceRequest): ErrorCode {
     const { transactionalId, topicData } = request;
     if (topicData.some((topic) => topic.partitionData.some(({ records }) => isTransactional(records)))) {
@@ -175,7 +177,7 @@ class ProduceCall extends Timer {
     return this.acks < ACKS_ALL || this.acks > 1 ? ErrorCode.INVALID_REQUIRED_ACKS : ErrorCode.NONE;
   }
 
-  /** True if nothing of the request is written: no coordinator is asked about it. */
+  /** Whether the entire request is rejected, in which case verification is skipped. */
   get isRefused(): boolean {
     return this.#wholeError !== ErrorCode.NONE;
   }
@@ -194,14 +196,13 @@ class ProduceCall extends Timer {
     this.#responses.push({ name: topic.name, topicId: topic.topicId, partitionResponses: results });
   }
 
-  /** Waits for the next append to end. */
   #appendEnds(): Wait {
     return (resume) => {
       this.#resume = resume;
     };
   }
 
-  /** The name of a topic, and why it cannot be written to. */
+  /** Resolves a topic's name and checks that the client may write to it. */
   nameOf(topic: TopicData): { readonly name: string; readonly errorCode: ErrorCode } {
     let { name } = topic;
     if (this.context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS) {
@@ -217,7 +218,7 @@ class ProduceCall extends Timer {
     return { name, errorCode: ErrorCode.NONE };
   }
 
-  /** Coordinators believe what is written there: it may change every group and transaction. */
+  /** Coordinators trust the contents of internal topics, so a write can alter any group or transaction. */
   #mayWriteInternalTopics(): boolean {
     return (
       this.context.clientId === ADMIN_CLIENT_ID &&
@@ -276,7 +277,7 @@ class ProduceCall extends Timer {
     result.currentLeader = this.#hints.of(topic, result.index);
   }
 
-  /** One append ended, or the start did. */
+  /** Called when an append completes, and once when `start` finishes. */
   appended(): void {
     this.#appending--;
     const resume = this.#resume;
@@ -291,7 +292,7 @@ class ProduceCall extends Timer {
     }
     this.context.releaseFrame();
     if (this.context.cancelled) {
-      // The connection ended while the disk was at work: nobody would call `onCancelled` any more.
+      // The connection closed during the append, so `onCancelled` would never be called.
       this.#giveUp(ErrorCode.NONE);
       return;
     }
@@ -300,26 +301,29 @@ class ProduceCall extends Timer {
     this.context.onCancelled = () => this.#giveUp(ErrorCode.NONE);
   }
 
-  /** An append that acks=all has to wait for. */
+  /** Registers an acks=all append that is waiting for the high watermark. */
   wait(item: PartitionAppend): void {
     this.#waiting.push(item);
     this.#unacknowledged++;
   }
 
-  /** What `wait` was told of has its result. */
+  /** Called when an append registered with `addPendingAck` has its result. */
   acknowledged(): void {
     if (--this.#unacknowledged > 0 || !this.#released) return;
     this.services.wheel.cancel(this);
     this.#answer();
   }
 
-  /** A partition's append or acknowledgement failed. */
+  /** Called when a partition's append or acknowledgment fails. */
   failed(item: PartitionAppend, errorCode: ErrorCode): void {
     this.#refuse(item.partition.topic, item.result, errorCode);
     this.services.counters.failedAppends++;
   }
 
-  /** The time-out of a request is for other replicas; this broker's disk has until the context's deadline. */
+  /**
+   * Extends the timer and returns true if a local flush is pending. The request timeout covers replication
+   * only; the local disk has until the context's deadline.
+   */
   #isFlushing(): boolean {
     const nowMs = this.services.clock.monotonicMs();
     const { deadlineMs, receivedMs } = this.context;
@@ -368,7 +372,7 @@ class ProduceCall extends Timer {
   }
 }
 
-/** One partition of a request: its append, and for acks=all its wait. */
+/** The append to one partition and, for acks=all, its wait for the high watermark. */
 class PartitionAppend extends AcknowledgementWaiter {
   readonly #call: ProduceCall;
   readonly partition: Partition;
@@ -385,7 +389,7 @@ class PartitionAppend extends AcknowledgementWaiter {
     this.#recordBytes = recordBytes;
   }
 
-  /** True while it waits for this broker's own disk. */
+  /** Whether the append is waiting for a local flush. */
   get isFlushing(): boolean {
     const { log } = this.partition;
     return this.queued && log !== null && log.acknowledgedEndOffset < this.endOffset;
@@ -395,7 +399,7 @@ class PartitionAppend extends AcknowledgementWaiter {
     const { result } = this;
     result.baseOffset = outcome.baseOffset;
     result.logAppendTimeMs = outcome.logAppendTimeMs;
-    // With an error Kafka tells it only where single records are to blame.
+    // On failure, Kafka returns the log start offset only with per-record errors.
     if (outcome.errorCode === ErrorCode.NONE || outcome.recordErrors.length > 0)
       result.logStartOffset = outcome.logStartOffset;
     if (outcome.errorCode !== ErrorCode.NONE) this.#refused(outcome);
@@ -404,7 +408,7 @@ class PartitionAppend extends AcknowledgementWaiter {
   }
 
   #refused(outcome: AppendOutcome): void {
-    // What was on its way when the replica went met a log that closes: the disk is not to blame.
+    // An append in flight when the replica stopped fails on the closing log. That is not a disk failure.
     if (outcome.errorCode === ErrorCode.KAFKA_STORAGE_ERROR && this.partition.stopped) {
       this.#call.failed(this, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
       return;

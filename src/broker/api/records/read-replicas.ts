@@ -2,13 +2,13 @@ import type { Partition } from '../../../replication/partition.ts';
 import { replicaInRack } from '../../../replication/read-replica.ts';
 import type { MetadataCache } from '../../cluster/metadata-cache.ts';
 
-/** Who wants to read: the rack that the client names, and the listener by which it reaches brokers. */
+/** A consumer's rack and the listener it uses to connect to brokers. */
 export interface NearbyReader {
   readonly rack: string;
   readonly listener: string;
 }
 
-/** Sends consumers to a follower in their rack (KIP-392). */
+/** Selects a preferred read replica in the consumer's rack (KIP-392). */
 export class ReadReplicas {
   readonly #view: MetadataCache;
 
@@ -16,7 +16,10 @@ export class ReadReplicas {
     this.#view = view;
   }
 
-  /** Where to read a partition from `fetchOffset` on; -1: from the leader, or this broker does not lead. */
+  /**
+   * Returns the id of the follower to read from at `fetchOffset`, or -1 if the consumer should use the leader
+   * or this broker is not the leader.
+   */
   choose(partition: Partition, fetchOffset: number, { rack, listener }: NearbyReader): number {
     if (!partition.isLeader) return -1;
     const rackOf = (brokerId: number): string | null => this.#view.node(brokerId, listener)?.rack ?? null;

@@ -1,7 +1,7 @@
 /**
- * DescribeTopicPartitions, version 0 (KIP-966): topics by name, or all, in order of their names and in pages
- * of at most `responsePartitionLimit` partitions (bounded by `max.request.partition.size.limit`);
- * `nextCursor` says where the next page begins.
+ * DescribeTopicPartitions, version 0 (KIP-966): describes the requested topics, or all topics, sorted by
+ * name. A page holds at most `responsePartitionLimit` partitions, capped by
+ * `max.request.partition.size.limit`, and `nextCursor` marks the start of the next page.
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
@@ -22,7 +22,6 @@ type Response = InputOf<typeof DescribeTopicPartitionsResponse>;
 type TopicAnswer = Response['topics'][number];
 type Cursor = NonNullable<Response['nextCursor']>;
 
-/** The handler of DescribeTopicPartitions. */
 export function describeTopicPartitionsApi(services: Services): ApiHandler {
   return api({
     apiKey: ApiKey.DESCRIBE_TOPIC_PARTITIONS,
@@ -49,7 +48,7 @@ export function describeTopicPartitionsApi(services: Services): ApiHandler {
   });
 }
 
-/** One answer, until it is full. */
+/** Accumulates one page of the response. */
 class Page {
   readonly topics: TopicAnswer[] = [];
   nextCursor: Cursor | null = null;
@@ -75,7 +74,7 @@ class Page {
     );
   }
 
-  /** Adds a topic, as far as there is room; returns false when the page is full. */
+  /** Adds as many of a topic's partitions as fit. Returns false when the page is full. */
   add(name: string, all: boolean): boolean {
     const { authorizer, view } = this.#services;
     const mayDescribe = all

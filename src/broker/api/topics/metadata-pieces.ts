@@ -1,4 +1,4 @@
-/** A Metadata answer that is too large for one turn of the loop. */
+/** Incremental encoding of Metadata responses that are too large for one event loop iteration. */
 import type { Steps } from '../../../base/steps.ts';
 import { TopicImage } from '../../../metadata/topics-image.ts';
 import { responseHead } from '../../../protocol/headers.ts';
@@ -7,10 +7,7 @@ import type { InputOf } from '../../../protocol/schema.ts';
 import { elementSpec, SplitEncoding } from '../../../protocol/split-encoding.ts';
 import { GatheredParts } from '../../../server/gathered-parts.ts';
 
-/**
- * Most topics and partitions of an answer that are described and encoded without a break: about a
- * millisecond's work.
- */
+/** Maximum topics and partitions to describe and encode before yielding; about a millisecond of work. */
 export const MAX_PARTITIONS_AT_ONCE = 500;
 
 const WHOLE = new SplitEncoding(MetadataResponse, 'topics');
@@ -19,21 +16,19 @@ const TOPIC = new SplitEncoding(elementSpec(MetadataResponse, 'topics'), 'partit
 type Response = InputOf<typeof MetadataResponse>;
 type TopicAnswer = Response['topics'][number];
 
-/** What is to be answered. */
 export interface LargeAnswer {
-  /** Everything but the topics. */
+  /** The response without its topics. */
   readonly envelope: Response;
   readonly version: number;
   readonly correlationId: number;
-  /** Topics there are, and answers for those that there are not. */
+  /** Existing topics, and error responses for the rest. */
   readonly items: readonly (TopicImage | TopicAnswer)[];
-  /** What is said of a topic, with its partitions of `[from, end)`. */
+  /** Describes a topic with the partitions in `[from, end)`. */
   readonly describe: (topic: TopicImage, from: number, end: number) => TopicAnswer;
-  /** True once nobody waits for it. */
   readonly isCancelled: () => boolean;
 }
 
-/** Encodes the whole frame; null if it was cancelled. */
+/** Encodes the complete response frame. Returns null if the request was cancelled. */
 export function* encodeInSteps(answer: LargeAnswer): Steps<Buffer[] | null> {
   const { envelope, version, correlationId, items } = answer;
   const parts = new GatheredParts();

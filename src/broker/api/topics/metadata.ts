@@ -1,9 +1,10 @@
 /**
- * Metadata, versions 0–13: brokers of the client's listener and topics, by name, by id (v12) or all.
+ * Metadata, versions 0–13: returns the brokers on the client's listener and either all topics or those
+ * requested by name or id (v12).
  *
- * A topic that does not exist is made when client and broker allow it (`allowAutoTopicCreation`,
- * `auto.create.topics.enable`); the answer then waits until its leaders are there, as far as they are on this
- * broker, but no longer than `MAX_CREATION_WAIT_MS`. An answer with very many partitions is built in steps.
+ * A missing topic is created if both `allowAutoTopicCreation` and `auto.create.topics.enable` allow it. The
+ * response then waits up to `MAX_CREATION_WAIT_MS` for every partition to have a leader and for the local
+ * leaders to be ready. Very large responses are built in steps.
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import { CallbackTimer } from '../../../base/timer-wheel.ts';
@@ -25,9 +26,7 @@ import type { Services } from '../services.ts';
 import { encodeInSteps, MAX_PARTITIONS_AT_ONCE } from './metadata-pieces.ts';
 import { controllerIdFor, Reachability } from './topic-description.ts';
 
-/**
- * How long an answer waits for topics that it had made; clients ask again when they get LEADER_NOT_AVAILABLE.
- */
+/** Maximum wait for auto-created topics. Clients retry on LEADER_NOT_AVAILABLE. */
 const MAX_CREATION_WAIT_MS = 3000;
 const FIRST_VERSION_WITH_TOPIC_IDS = 12;
 const FIRST_VERSION_WITH_LISTENER_ERROR = 6;
@@ -38,12 +37,12 @@ type Context = RequestContext<Response>;
 type TopicAnswer = Response['topics'][number];
 type RequestTopic = NonNullable<MetadataRequest['topics']>[number];
 
-/** A topic there is, or the answer for one that there is not. */
+/** An existing topic, or the error response for one that cannot be described. */
 type Item = TopicImage | TopicAnswer;
 
-/** The handler of Metadata. */
 export function metadataApi(services: Services, offsetsTopic: NewTopicSettings): ApiHandler {
-  // All large answers together keep the loop no longer than one.
+  // Large responses share one runner, so together they block the event loop no longer than a single one
+  // would.
   const runner = new StepRunner(services.clock);
   return api({
     apiKey: ApiKey.METADATA,
@@ -57,15 +56,15 @@ export function metadataApi(services: Services, offsetsTopic: NewTopicSettings):
   });
 }
 
-/** What all requests share. */
+/** Dependencies shared by all Metadata requests. */
 interface Shared {
   readonly services: Services;
   readonly runner: StepRunner;
-  /** How `__consumer_offsets` is made. */
+  /** Settings for creating `__consumer_offsets`. */
   readonly offsetsTopic: NewTopicSettings;
 }
 
-/** One request on its way. */
+/** A Metadata request in progress. */
 class MetadataCall {
   readonly #services: Services;
   readonly #runner: StepRunner;
@@ -74,7 +73,7 @@ class MetadataCall {
   readonly #anonymous: RequestContext;
   readonly #request: MetadataRequest;
   readonly #reachability: Reachability;
-  /** Why a topic could not be made, by name. */
+  /** Auto-creation errors by topic name. */
   readonly #creationErrors = new Map<string, ErrorCode>();
 
   constructor({ services, runner, offsetsTopic }: Shared, context: Context, request: MetadataRequest) {
@@ -106,7 +105,7 @@ class MetadataCall {
     else this.#createAndRespond(topics, missing);
   }
 
-  /** The topics asked for; null for all. */
+  /** Returns null if all topics are requested. */
   #wanted(): readonly RequestTopic[] | null {
     const { topics } = this.#request;
     return topics === null || (this.#context.apiVersion === 0 && topics.length === 0) ? null : topics;
@@ -118,14 +117,14 @@ class MetadataCall {
     );
   }
 
-  /** Names of topics to be made before the answer. */
+  /** Returns the names of the topics to auto-create before responding. */
   #missing(topics: readonly RequestTopic[]): string[] {
     const { limits, view, authorizer } = this.#services;
     if (!limits.autoCreateTopics || !this.#request.allowAutoTopicCreation) return [];
     const missing = new Set<string>();
     for (const { name, topicId } of topics) {
       if (name === null || topicId !== ZERO_UUID || view.image.topics.byName(name) !== undefined) continue;
-      // Other internal topics belong to coordinators that are not there.
+      // Other internal topics are never auto-created by a Metadata request.
       const isForeign = isInternalTopic(name) && name !== this.#offsetsTopic.name;
       if (!isValidTopicName(name) || isForeign || !this.#mayDescribe(name)) continue;
       if (mayCreateTopic(authorizer, this.#context, name)) missing.add(name);
@@ -161,7 +160,10 @@ class MetadataCall {
     });
   }
 
-  /** True when every partition of the topic has a leader, and those led here are led. */
+  /**
+   * Whether every partition of the topic has a leader, and this broker has assumed leadership of those
+   * assigned to it.
+   */
   #isServed(name: string): boolean {
     const { view, partitions, nodeId } = this.#services;
     const topic = view.image.topics.byName(name);
@@ -195,7 +197,7 @@ class MetadataCall {
   #describe(topics: readonly RequestTopic[]): Item[] {
     const answers: Item[] = [];
     const seen = new Set<string>();
-    // If any topic is named by id, names are not looked at.
+    // If any topic is requested by id, names are ignored.
     const byId = topics.some(({ topicId }) => topicId !== ZERO_UUID);
     for (const { name, topicId } of topics) {
       const key = byId ? topicId : (name ?? '');
@@ -240,7 +242,7 @@ class MetadataCall {
       : NO_OPERATIONS;
   }
 
-  /** What is said of a topic, with its partitions of `[from, end)`. */
+  /** Describes a topic with the partitions in `[from, end)`. */
   readonly #topic = (topic: TopicImage, from: number, end: number): TopicAnswer => {
     const knowsListenerError = this.#context.apiVersion >= FIRST_VERSION_WITH_LISTENER_ERROR;
     const partitions = [];
@@ -258,7 +260,7 @@ class MetadataCall {
     };
   };
 
-  /** Answers now, or in steps if that is much. */
+  /** Responds immediately, or in steps if the response is large. */
   #answer(items: readonly Item[]): void {
     let partitions = items.length;
     for (const item of items) if (item instanceof TopicImage) partitions += item.partitionCount;
@@ -270,7 +272,8 @@ class MetadataCall {
 
   #answerInSteps(items: readonly Item[]): void {
     const context = this.#context;
-    // Brokers come and go meanwhile: all of the answer is of this moment.
+    // Cache every broker's reachability now so that the response stays consistent if brokers change between
+    // steps.
     for (const id of this.#services.view.image.cluster.brokers.keys()) this.#reachability.reaches(id);
     const steps = encodeInSteps({
       envelope: this.#body([]),

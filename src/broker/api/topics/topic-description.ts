@@ -1,4 +1,4 @@
-/** What Metadata and DescribeTopicPartitions say of a partition, and both of the cluster. */
+/** Partition and cluster descriptions shared by Metadata and DescribeTopicPartitions. */
 import { ErrorCode } from '../../../base/errors.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import { isOnlineDirectory } from '../../../metadata/directory-id.ts';
@@ -6,7 +6,7 @@ import { directoryOf, type PartitionRegistration } from '../../../metadata/parti
 import type { MetadataCache } from '../../cluster/metadata-cache.ts';
 import type { Services } from '../services.ts';
 
-/** One partition as clients of a listener see it. */
+/** A partition as seen by the clients of one listener. */
 export interface PartitionDescription {
   readonly errorCode: ErrorCode;
   readonly partitionIndex: number;
@@ -17,11 +17,11 @@ export interface PartitionDescription {
   readonly offlineReplicas: readonly number[];
 }
 
-/** Brokers that clients of one listener reach, looked up once per answer. */
+/** Caches, for one response, which brokers are reachable on a listener. */
 export class Reachability {
   readonly #view: MetadataCache;
   readonly #listener: string;
-  /** Online log directories of each broker that was asked for; null for one that is not reached. */
+  /** Online log directories by broker id, or null if the broker is unreachable. */
   readonly #known = new Map<number, readonly Uuid[] | null>();
 
   constructor(view: MetadataCache, listener: string) {
@@ -29,7 +29,7 @@ export class Reachability {
     this.#listener = listener;
   }
 
-  /** True if the broker is unfenced and has the listener. */
+  /** Whether the broker is unfenced and has an endpoint on the listener. */
   reaches(brokerId: number): boolean {
     return this.#directoriesOf(brokerId) !== null;
   }
@@ -44,16 +44,13 @@ export class Reachability {
     return directories;
   }
 
-  /** True if the replica is on a broker that is reached, in a log directory that has not failed. */
+  /** Whether the replica is on a reachable broker and in an online log directory. */
   #isOnline(registration: PartitionRegistration, brokerId: number): boolean {
     const directories = this.#directoriesOf(brokerId);
     return directories !== null && isOnlineDirectory(directoryOf(registration, brokerId), directories);
   }
 
-  /**
-   * Describes a partition. @param knowsListenerError true for clients that understand LISTENER_NOT_FOUND
-   * (Metadata v6+).
-   */
+  /** @param supportsListenerError true if the client understands LISTENER_NOT_FOUND (Metadata v6+). */
   describe(
     partitionIndex: number,
     registration: PartitionRegistration,
@@ -84,8 +81,8 @@ export class Reachability {
 const NO_REPLICAS: readonly number[] = [];
 
 /**
- * The broker to which clients are to send what a controller does: this one, since every broker forwards; -1
- * when it is not reachable itself.
+ * The broker to advertise as the controller. Every broker forwards to the controller, so this is the local
+ * broker if it is reachable on the listener, otherwise the first reachable broker, or -1 if there is none.
  */
 export function controllerIdFor({ view, nodeId }: Services, listener: string): number {
   return view.node(nodeId, listener) !== null ? nodeId : (view.nodes(listener)[0]?.nodeId ?? -1);

@@ -1,6 +1,4 @@
-/**
- * AddOffsetsToTxn, versions 0–4: a client adds the partition with the offsets of a group to its transaction.
- */
+/** AddOffsetsToTxn, versions 0–4: adds a group's offsets topic partition to a transaction. */
 import { ErrorCode } from '../../../base/errors.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
@@ -18,7 +16,6 @@ import { fencedCode } from './fenced-code.ts';
 
 const FIRST_VERSION_WITH_FENCED = 2;
 
-/** The handler of AddOffsetsToTxn. */
 export function addOffsetsToTxnApi(
   services: Services,
   {
@@ -53,7 +50,8 @@ export function addOffsetsToTxnApi(
           answer(added ?? errorCode),
         );
       };
-      // Many ask for the coordinator of the group only afterwards, which makes the topic.
+      // Many clients look up the group coordinator only after this request, so the offsets topic may not
+      // exist yet.
       if (groups.partitionFor(groupId) >= 0) return add();
       return createInternalTopic(services, offsetsTopic, () => {
         if (!context.cancelled) context.guard(add);
