@@ -14,28 +14,26 @@ const ADD_RAFT_VOTER = callOf(AddRaftVoterRequest, AddRaftVoterResponse);
 const REMOVE_RAFT_VOTER = callOf(RemoveRaftVoterRequest, RemoveRaftVoterResponse);
 const UNREGISTER_BROKER = callOf(UnregisterBrokerRequest, UnregisterBrokerResponse);
 
-/** The topic of the metadata log. */
 export const METADATA_TOPIC = '__cluster_metadata';
-/** How long the leader waits for a new voter before it answers that it is late. */
+/** How long the leader waits for a new voter before responding with a timeout. */
 const VOTER_TIMEOUT_MS = 10_000;
 
-/** A node with a replica of the metadata log. */
+/** A node that replicates the metadata log. */
 export interface QuorumReplica {
   readonly nodeId: number;
   readonly directoryId: Uuid;
   readonly role: 'leader' | 'follower' | 'observer';
   readonly logEndOffset: number;
-  /** Offsets behind the leader. */
+  /** Lag behind the leader, in offsets. */
   readonly lag: number;
-  /** When it last asked the leader for more: ms since the epoch by the leader's clock, null if unknown. */
+  /** The time of the last fetch in epoch milliseconds on the leader's clock, or null if unknown. */
   readonly lastFetchMs: number | null;
-  /** ms since the epoch, null where it is not known. */
+  /** Epoch milliseconds, or null if unknown. */
   readonly lastCaughtUpMs: number | null;
-  /** Addresses of a voter's controller listeners, such as `CONTROLLER://127.0.0.1:9093`. */
+  /** A voter's controller listeners, such as `CONTROLLER://127.0.0.1:9093`. */
   readonly endpoints: readonly string[];
 }
 
-/** The quorum of controllers. */
 export interface QuorumDescription {
   readonly leaderId: number;
   readonly leaderEpoch: number;
@@ -43,7 +41,10 @@ export interface QuorumDescription {
   readonly replicas: readonly QuorumReplica[];
 }
 
-/** The quorum as its leader sees it. @throws ClientError */
+/**
+ * Describes the controller quorum from the leader's point of view.
+ * @throws ClientError
+ */
 export async function describeQuorum(admin: Admin): Promise<QuorumDescription> {
   const topics = [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }];
   const answer = await admin.requestController(DESCRIBE_QUORUM, () => ({ topics }), quorumError);
@@ -85,19 +86,19 @@ function quorumError(answer: DescribeQuorumResponse): ClientError | null {
   return answerError('describe the quorum', errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR, detail);
 }
 
-/** An address of a controller with the name of its listener. */
+/** A controller's listener name and address. */
 export interface ControllerEndpoint {
   readonly name: string;
   readonly host: string;
   readonly port: number;
 }
 
-/** As Kafka writes an endpoint: `CONTROLLER://127.0.0.1:9093`. */
+/** Formats an endpoint in Kafka's notation, such as `CONTROLLER://127.0.0.1:9093`. */
 export function formatEndpoint({ name, host, port }: ControllerEndpoint): string {
   return `${name}://${host.includes(':') ? `[${host}]` : host}:${port}`;
 }
 
-/** The endpoint that `formatEndpoint` writes so, null for another text. */
+/** The inverse of `formatEndpoint`. Returns null for invalid input. */
 export function parseEndpoint(text: string): ControllerEndpoint | null {
   const match = /^([\w.-]+):\/\/(?:\[([^\]]+)\]|([^:[\]/]+)):(\d{1,5})$/.exec(text.trim());
   const [, name = '', inBrackets, plain = '', port] = match ?? [];
@@ -105,15 +106,16 @@ export function parseEndpoint(text: string): ControllerEndpoint | null {
   return isPort ? { name, host: inBrackets ?? plain, port: Number(port) } : null;
 }
 
-/** A controller as the quorum tells it from others with its id: by its metadata directory. */
+/** Identifies a voter. The metadata directory ID distinguishes controllers that reuse a node ID. */
 export interface VoterKey {
   readonly nodeId: number;
   readonly directoryId: Uuid;
 }
 
 /**
- * Makes a controller a voter (KIP-853); tried again while it catches up or another change is under way.
- * @param endpoints at least that of the listener which the controllers use among themselves.
+ * Adds a controller to the voter set (KIP-853), retrying while it catches up or another change is in
+ * progress.
+ * @param endpoints must include the listener that the controllers use to reach each other.
  * @throws ClientError
  */
 export async function addVoter(
@@ -134,7 +136,10 @@ export async function addVoter(
   );
 }
 
-/** Takes the vote from a controller (KIP-853). @throws ClientError */
+/**
+ * Removes a controller from the voter set (KIP-853).
+ * @throws ClientError
+ */
 export async function removeVoter(admin: Admin, { nodeId, directoryId }: VoterKey): Promise<void> {
   await admin.requestController(
     REMOVE_RAFT_VOTER,
@@ -143,7 +148,10 @@ export async function removeVoter(admin: Admin, { nodeId, directoryId }: VoterKe
   );
 }
 
-/** Removes the registration of a broker, which is to be gone. @throws ClientError */
+/**
+ * Removes the registration of a decommissioned broker.
+ * @throws ClientError
+ */
 export async function unregisterBroker(admin: Admin, brokerId: number): Promise<void> {
   await admin.requestController(
     UNREGISTER_BROKER,
@@ -158,8 +166,8 @@ interface Answer {
 }
 
 /**
- * Errors of a change that is tried again, although a former try may have made it: then `whenDone` is the
- * answer of a cluster that is as it should be.
+ * Returns an error extractor for a non-idempotent change. An earlier attempt may have succeeded, so
+ * `alreadyApplied` is treated as success on retries.
  */
 function changeError(what: string, whenDone: ErrorCode): (answer: Answer) => ClientError | null {
   let tries = 0;

@@ -1,18 +1,18 @@
 import type { TopicPartition } from './consumer-protocol.ts';
 
-/** A member as the leader of a classic group sees it. */
+/** A member of a classic group, as seen by the group leader. */
 export interface Subscriber {
   readonly memberId: string;
-  /** Null for a member that is not static. */
+  /** Null for a dynamic member. */
   readonly instanceId: string | null;
   readonly topics: readonly string[];
 }
 
 /**
- * Spreads partitions as the assignor `range` of every Kafka client does: of each topic the members in their
- * order get neighbouring partitions, the first ones one more where it does not come out even. Static members
- * stand first, by their instance ids.
- * @param partitionCounts by topic; a topic that is not there has none.
+ * Implements Kafka's `range` assignor. For each topic, the subscribed members get contiguous partition
+ * ranges, and the first members get one extra partition if the count does not divide evenly. Static members
+ * are ordered first, by instance ID.
+ * @param partitionCounts the partition count of each topic. A missing topic has no partitions.
  */
 export function assignRange(
   members: readonly Subscriber[],

@@ -1,57 +1,63 @@
 import type { MetadataCache } from './metadata.ts';
 
 /**
- * So long at most the leader is read after a replica has failed: it goes on naming that one until the cluster
- * has noticed.
+ * Maximum time to stay on the leader after a preferred replica fails. The leader keeps suggesting that
+ * replica until the cluster detects the failure.
  */
 const MAX_AFTER_FAILURE_MS = 5_000;
 
 /**
- * Where a consumer reads one partition: from its leader, or for a while from a replica near to it (KIP-392).
+ * Tracks the broker from which a consumer fetches a partition: the leader or, for a limited time, a preferred
+ * read replica (KIP-392).
  */
 export class ReadSource {
   readonly #maxAgeMs: number;
-  /** -1 for the leader. */
+  /** -1 while fetching from the leader. */
   #replicaId = -1;
-  /** Monotonic: from then on the leader is asked again. */
+  /** When the preferred replica expires, on the monotonic clock. */
   #untilMs = 0;
-  /** Monotonic: until then no other replica is wanted. */
+  /** No preferred replica is requested before this monotonic time. */
   #atLeaderUntilMs = 0;
 
-  /** @param maxAgeMs so long a replica is read, until the leader is asked again */
+  /** @param maxAgeMs how long to use a preferred replica before returning to the leader. */
   constructor(maxAgeMs: number) {
     this.#maxAgeMs = maxAgeMs;
   }
 
-  /** True while it is not the leader. */
   get isReplica(): boolean {
     return this.#replicaId >= 0;
   }
 
-  /** The broker to fetch from, -1 while there is none. */
+  /** Returns the ID of the broker to fetch from, or -1 if there is none. */
   nodeOf(topic: string, partition: number, metadata: MetadataCache, nowMs: number): number {
     if (this.isReplica && (nowMs >= this.#untilMs || !metadata.brokers.has(this.#replicaId)))
       this.#replicaId = -1;
     return this.isReplica ? this.#replicaId : metadata.leader(topic, partition);
   }
 
-  /** True if the leader may name a replica. */
+  /** Whether the next fetch may ask the leader for a preferred replica. */
   mayMove(nowMs: number): boolean {
     return nowMs >= this.#atLeaderUntilMs;
   }
 
-  /** The leader has named a replica. */
+  /** Switches to the replica suggested by the leader. */
   moveTo(replicaId: number): void {
     this.#replicaId = replicaId;
     this.#untilMs = Number.POSITIVE_INFINITY;
   }
 
-  /** A fetch begins. The time at a replica counts from the first one: it may have had to wait for another. */
+  /**
+   * Starts the expiration timer on the first fetch from a preferred replica, which may be delayed by another
+   * fetch to the same broker.
+   */
   fetches(nowMs: number): void {
     if (this.#untilMs === Number.POSITIVE_INFINITY) this.#untilMs = nowMs + this.#maxAgeMs;
   }
 
-  /** The fetch has failed. @returns true if it was not the leader's fault, who is asked next */
+  /**
+   * Falls back to the leader after a failed fetch.
+   * @returns whether the failed fetch went to a preferred replica.
+   */
   failed(nowMs: number): boolean {
     if (!this.isReplica) return false;
     this.#replicaId = -1;

@@ -15,31 +15,31 @@ import type { TopicPartition } from './consumer-protocol.ts';
 const ALTER_REASSIGNMENTS = callOf(AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse);
 const LIST_REASSIGNMENTS = callOf(ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse);
 
-/** How long the controller may take. */
 const TIMEOUT_MS = 30_000;
-/** Of one request: the controller does it as a whole, or not at all. */
+/** The controller applies each request atomically, which limits its size. */
 const MAX_REQUEST_PARTITIONS = 1_000;
 
-/** Where a partition is to go. */
 export interface PartitionMove extends TopicPartition {
-  /** Broker ids, the preferred leader first; null to end a move that is under way, and go back. */
+  /** The target broker IDs, preferred leader first. Null cancels the reassignment in progress. */
   readonly replicas: readonly number[] | null;
 }
 
-/** Whether a move has begun. */
+/** The result of starting or canceling one reassignment. */
 export interface MoveOutcome extends TopicPartition {
   readonly error: ClientError | null;
 }
 
-/** A partition on its way. */
 export interface OngoingMove extends TopicPartition {
-  /** Those that it will have. */
+  /** The target replicas. */
   readonly replicas: readonly number[];
   readonly adding: readonly number[];
   readonly removing: readonly number[];
 }
 
-/** Has partitions move to other brokers (KIP-455). @throws ClientError when it is refused as a whole */
+/**
+ * Starts or cancels partition reassignments (KIP-455).
+ * @throws ClientError if an entire request is rejected.
+ */
 export async function movePartitions(admin: Admin, moves: readonly PartitionMove[]): Promise<MoveOutcome[]> {
   const outcomes: MoveOutcome[] = [];
   for (let from = 0; from < moves.length; from += MAX_REQUEST_PARTITIONS) {
@@ -71,7 +71,10 @@ export async function movePartitions(admin: Admin, moves: readonly PartitionMove
   return outcomes;
 }
 
-/** All partitions that are on their way to other brokers. @throws ClientError */
+/**
+ * Lists the reassignments in progress.
+ * @throws ClientError
+ */
 export async function movesUnderWay(admin: Admin): Promise<OngoingMove[]> {
   const { topics } = await admin.requestController(
     LIST_REASSIGNMENTS,

@@ -1,4 +1,6 @@
-/** What is known of the replicas of partitions beyond the leader and the ISR. */
+/**
+ * Admin calls for replica state that Metadata does not report: eligible leader replicas and adding replicas.
+ */
 import { ErrorCode } from '../base/errors.ts';
 import {
   DescribeTopicPartitionsRequest,
@@ -18,23 +20,22 @@ const LIST_PARTITION_REASSIGNMENTS = callOf(
   ListPartitionReassignmentsResponse,
 );
 
-/** Topic and partition from which an answer goes on; null for the first. */
+/** The topic and partition at which the next page starts, or null for the first page. */
 type Cursor = DescribeTopicPartitionsResponse['nextCursor'];
 
-/** Partitions of one answer. */
 const PAGE_PARTITIONS = 2000;
 
-/** Replicas outside the ISR that may lead (KIP-966). */
+/** Replicas outside the ISR that may be elected leader (KIP-966). */
 export interface EligibleReplicas {
   /** Replicas that have all acknowledged records. */
   readonly elr: readonly number[];
-  /** The last leader, while there is none. */
+  /** The last known leader of a leaderless partition. */
   readonly lastKnownElr: readonly number[];
 }
 
 /**
- * The eligible leader replicas of all partitions of topics, by topic and partition as `topic:0`; null if the
- * broker does not know them (Apache Kafka before 3.8).
+ * Returns the eligible leader replicas of the topics' partitions, keyed by `topic:partition`, or null if the
+ * broker does not support the API (Apache Kafka before 3.8).
  * @throws ClientError
  */
 export async function describeEligibleReplicas(
@@ -43,7 +44,7 @@ export async function describeEligibleReplicas(
 ): Promise<ReadonlyMap<string, EligibleReplicas> | null> {
   const found = new Map<string, EligibleReplicas>();
   if (topics.length === 0) return found;
-  // The cursor goes by the names in order.
+  // The cursor requires the topics to be sorted by name.
   const names = [...topics].sort().map((name) => ({ name }));
   let cursor: Cursor = null;
   do {
@@ -67,7 +68,6 @@ export async function describeEligibleReplicas(
   return found;
 }
 
-/** The partitions of one answer, and where the next one begins. */
 function describePage(
   admin: Admin,
   topics: readonly { readonly name: string }[],
@@ -78,8 +78,8 @@ function describePage(
 }
 
 /**
- * How many replicas are being added to partitions, by topic and partition as `topic:0`. Empty also where the
- * cluster does not tell.
+ * Returns the number of replicas being added to each partition, keyed by `topic:partition`. The map is empty
+ * if the cluster cannot list reassignments.
  * @throws ClientError
  */
 export async function countAddedReplicas(admin: Admin): Promise<ReadonlyMap<string, number>> {
@@ -92,7 +92,7 @@ export async function countAddedReplicas(admin: Admin): Promise<ReadonlyMap<stri
   return added;
 }
 
-/** Null for an API that the broker does not have. */
+/** Resolves to null if the broker does not support the API. */
 async function ifServed<T>(answer: Promise<T>): Promise<T | null> {
   try {
     return await answer;

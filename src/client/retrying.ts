@@ -2,13 +2,16 @@ import { ErrorCode } from '../base/errors.ts';
 import { ClientError, type Done, promised } from './client-error.ts';
 import type { Cluster } from './cluster.ts';
 
-/** The end of the last transaction is written to its partitions, which takes no longer. */
+/**
+ * A shorter backoff for CONCURRENT_TRANSACTIONS, because writing the previous transaction's markers is quick.
+ */
 const TRANSACTION_PAUSE_MS = 20;
 
 /**
- * Tries until it succeeds, fails for good, or `timeoutMs` have passed; between two tries lies the cluster's
- * pause. A try may add time with `prolong`, such as what others had it wait for.
- * @throws ClientError the last one.
+ * Runs `attempt` until it succeeds, fails with a non-retriable error, or `timeoutMs` elapses, with the
+ * cluster's retry backoff between attempts. An attempt may call `extendDeadline` to discount time spent
+ * waiting for other clients.
+ * @throws ClientError the error of the last attempt.
  */
 export function retrying<T>(
   cluster: Cluster,

@@ -1,4 +1,6 @@
-/** A login by SASL on a connection: SaslHandshake, then SaslAuthenticate until the mechanism is complete. */
+/**
+ * The client side of SASL authentication: SaslHandshake, then SaslAuthenticate until the mechanism completes.
+ */
 import { ErrorCode } from '../base/errors.ts';
 import { SaslAuthenticateRequest, SaslAuthenticateResponse } from '../protocol/messages/sasl-authenticate.ts';
 import { SaslHandshakeRequest, SaslHandshakeResponse } from '../protocol/messages/sasl-handshake.ts';
@@ -10,16 +12,16 @@ import type { SaslLogin } from '../security/peer-security.ts';
 
 const SASL_HANDSHAKE = callOf(SaslHandshakeRequest, SaslHandshakeResponse);
 const SASL_AUTHENTICATE = callOf(SaslAuthenticateRequest, SaslAuthenticateResponse);
-/** From this version on tokens are sent by SaslAuthenticate, else bare. */
+/** From this version on, tokens are wrapped in SaslAuthenticate requests instead of being sent raw. */
 const HANDSHAKE_WITH_REQUESTS = 1;
-/** No mechanism takes so many. */
+/** Guards against an endless exchange. No supported mechanism needs this many steps. */
 const MAX_STEPS = 10;
-/** Part of a session's life after which the client logs in again. */
+/** The fraction of the session lifetime after which the client re-authenticates. */
 const RENEWAL_SHARE = 0.85;
 
-/** What the exchange needs of its connection. */
+/** The part of a connection that authentication needs. */
 export interface LoginWays {
-  /** `host:port`, for messages. */
+  /** The broker's `host:port`, for error messages. */
   readonly address: string;
   readonly versions: ApiVersionTable;
   send<Request, Response>(
@@ -30,13 +32,15 @@ export interface LoginWays {
   ): void;
 }
 
-/** A login that is complete. */
 export interface LoggedIn {
-  /** When the client has to log in again, from now; infinity for never. */
+  /** The delay until the client must re-authenticate, or infinity if the session does not expire. */
   readonly renewAfterMs: number;
 }
 
-/** Logs in; `done` gets `BROKER_ANSWER` where the broker refuses the mechanism or the credentials. */
+/**
+ * Authenticates a connection. `done` receives a `BROKER_ANSWER` error if the broker rejects the mechanism or
+ * the credentials.
+ */
 export function logIn(login: SaslLogin, ways: LoginWays, done: Done<LoggedIn>): void {
   const what = `${ways.address} refused the login by ${login.mechanism}`;
   const version = ways.versions.pick(SASL_AUTHENTICATE as Call<never, unknown>);

@@ -17,7 +17,7 @@ import { randomSalt, saltPassword, SCRAM_MECHANISMS, type ScramMechanism } from 
 const DESCRIBE = callOf(DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse);
 const ALTER = callOf(AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse);
 
-/** A user and the mechanisms that it can log in by. */
+/** A user and the SCRAM mechanisms for which it has credentials. */
 export interface ScramUserInfo {
   readonly user: string;
   readonly credentials: readonly { readonly mechanism: string; readonly iterations: number }[];
@@ -29,7 +29,10 @@ export interface ScramPasswordOptions {
   readonly secrets: Secrets;
 }
 
-/** The users that are named, all if none is. @throws ClientError, also for a user that does not exist */
+/**
+ * Describes the named users, or all users if `names` is empty.
+ * @throws ClientError including when a named user does not exist.
+ */
 export async function describeScramUsers(admin: Admin, names: readonly string[]): Promise<ScramUserInfo[]> {
   const users = names.length === 0 ? null : names.map((name) => ({ name }));
   const { errorCode, errorMessage, results } = await admin.request(DESCRIBE, () => ({ users }));
@@ -45,7 +48,10 @@ export async function describeScramUsers(admin: Admin, names: readonly string[])
   });
 }
 
-/** Gives a user a password, in place of the one it had for the mechanism. @throws ClientError */
+/**
+ * Creates or replaces a user's credential for one mechanism.
+ * @throws ClientError
+ */
 export async function setScramPassword(
   admin: Admin,
   user: string,
@@ -58,7 +64,10 @@ export async function setScramPassword(
   await alter(admin, `set the password of ${user}`, { deletions: [], upsertions: [upsertion] });
 }
 
-/** Takes the password of a user for one mechanism away. @throws ClientError */
+/**
+ * Deletes a user's credential for one mechanism.
+ * @throws ClientError
+ */
 export async function removeScramPassword(admin: Admin, user: string, { id }: ScramMechanism): Promise<void> {
   const request = { deletions: [{ name: user, mechanism: id }], upsertions: [] };
   await alter(admin, `remove the password of ${user}`, request);

@@ -15,20 +15,20 @@ const REPLICAS = [
   'leader.replication.throttled.replicas',
   'follower.replication.throttled.replicas',
 ] as const;
-/** Longest text that a config may have; a list that is longer names all replicas. */
+/** Maximum length of a config value. A longer replica list is replaced with `*`. */
 const MAX_VALUE_LENGTH = 32_767;
 
-/** A partition that is copied. */
+/** A partition that a reassignment replicates to new brokers. */
 export interface CopiedPartition extends TopicPartition {
-  /** Brokers that may send it. */
+  /** The source brokers. */
   readonly from: readonly number[];
-  /** Brokers that get it. */
+  /** The destination brokers. */
   readonly to: readonly number[];
 }
 
 /**
- * Where the partitions on their way are copied from and to, and those that are to be moved.
- * @param planned with the replicas that each is to have
+ * Returns the sources and destinations of both ongoing and planned reassignments.
+ * @param planned the partitions to be reassigned, with their target replicas.
  * @throws ClientError
  */
 export async function copiesOf(
@@ -61,16 +61,17 @@ export async function copiesOf(
 export interface ThrottleConfig {
   readonly resource: ConfigResource;
   readonly name: string;
-  /** The resource's own value before the reassignment; null if it had none. */
+  /** The value set on the resource before the reassignment, or null if there was none. */
   readonly original: string | null;
-  /** Every value that was set since, the latest first. A lagging broker may still report an earlier one. */
+  /** Every value set since then, newest first. A lagging broker may still report an older one. */
   readonly values: readonly string[];
 }
 
 /**
- * The configs that limit these copies to `bytesPerSecond` in and out of each running broker (KIP-73).
- * Apache Kafka's tool sets the same ones.
- * @param earlier what earlier calls have set and not reverted; `unchanged` is the rest of it
+ * Computes the configs that throttle these moves to `bytesPerSecond` in and out of each running broker
+ * (KIP-73). Kafka's reassignment tool sets the same configs.
+ * @param earlier configs that previous calls set and have not reverted. Those not affected by this call are
+ * returned in `unchanged`.
  * @throws ClientError
  */
 export async function planThrottle(
@@ -107,14 +108,17 @@ export async function planThrottle(
   return { changed, unchanged: [...rest.values()] };
 }
 
-/** Sets the latest value of each config. @throws ClientError */
+/**
+ * Sets each config to its newest value.
+ * @throws ClientError
+ */
 export async function applyThrottle(admin: Admin, configs: readonly ThrottleConfig[]): Promise<void> {
   await assign(admin, configs, ({ values }) => values[0] ?? null);
 }
 
 /**
- * The replicas of a topic that copy, as the configs name them; all of them where the list would be too long.
- * Those in sync are not held back.
+ * Formats a topic's `*.replication.throttled.replicas` value. Falls back to `*` if the list is too long,
+ * which is safe because in-sync replicas are never throttled.
  */
 export function throttledList(copies: readonly CopiedPartition[], side: 'from' | 'to'): string {
   const text = copies.flatMap((copy) => copy[side].map((id) => `${copy.partition}:${id}`)).join();
@@ -122,8 +126,8 @@ export function throttledList(copies: readonly CopiedPartition[], side: 'from' |
 }
 
 /**
- * Restores the original values, except where an operator has set another value since.
- * @returns the configs of brokers that are unreachable, to be reverted later
+ * Restores the original values, except where an operator has since set a different one.
+ * @returns the configs of unreachable brokers, which must be reverted later.
  * @throws ClientError
  */
 export async function revertThrottle(
@@ -146,7 +150,10 @@ export async function revertThrottle(
   );
 }
 
-/** Deletes the throttle configs of all topics and running brokers. @throws ClientError */
+/**
+ * Deletes the throttle configs of all topics and running brokers.
+ * @throws ClientError
+ */
 export async function removeAllThrottles(
   admin: Admin,
   options: { readonly validateOnly: boolean },
@@ -161,7 +168,10 @@ export async function removeAllThrottles(
   return { topics: topics.map(({ name }) => name), brokers: brokers.map(({ name }) => Number(name)) };
 }
 
-/** Running brokers with a throttled rate of their own. @throws ClientError */
+/**
+ * Returns the running brokers that have a per-broker throttle rate.
+ * @throws ClientError
+ */
 export async function throttledBrokers(admin: Admin): Promise<ConfigResource[]> {
   return await throttledAmong(admin, await runningBrokers(admin));
 }
@@ -181,8 +191,8 @@ async function runningBrokers(admin: Admin): Promise<ConfigResource[]> {
 }
 
 /**
- * Throttle configs by `keyOf`, null where the resource has no value of its own. Deleted topics and brokers
- * that have just become unreachable are left out.
+ * Returns the throttle configs set directly on each resource, keyed by `keyOf`, with null for unset ones.
+ * Omits deleted topics and brokers that have just become unreachable.
  */
 async function ownValues(
   admin: Admin,
@@ -206,10 +216,10 @@ async function ownValues(
   return values;
 }
 
-/** Where DescribeConfigs says that a value is set for the resource itself. */
+/** By resource type, the DescribeConfigs source code of a value set directly on the resource. */
 const OWN_SOURCE: Readonly<Record<number, number>> = { [ResourceType.TOPIC]: 1, [ResourceType.BROKER]: 2 };
 
-/** Sets each config to its value, or deletes it for null. */
+/** Sets each config to the result of `valueOf`, or deletes it if that is null. */
 async function assign<Config extends ConfigKey>(
   admin: Admin,
   configs: readonly Config[],

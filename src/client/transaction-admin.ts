@@ -23,31 +23,30 @@ const LIST_TRANSACTIONS = callOf(ListTransactionsRequest, ListTransactionsRespon
 const DESCRIBE_TRANSACTIONS = callOf(DescribeTransactionsRequest, DescribeTransactionsResponse);
 const DESCRIBE_PRODUCERS = callOf(DescribeProducersRequest, DescribeProducersResponse);
 
-/** From this version on brokers know a pattern of transactional ids (KIP-1152). */
+/** The first ListTransactions version that filters by transactional ID pattern (KIP-1152). */
 const LIST_WITH_PATTERN = 2;
-/** From this version on brokers know an age (KIP-994). */
+/** The first ListTransactions version that filters by duration (KIP-994). */
 const LIST_WITH_DURATION = 1;
 
-/** One transactional id in a list. */
 export interface TransactionListing {
   readonly transactionalId: string;
   readonly producerId: number;
-  /** `Ongoing`, `CompleteCommit`, … */
+  /** For example `Ongoing` or `CompleteCommit`. */
   readonly state: string;
   readonly coordinator: number;
 }
 
-/** Which transactions are wanted; what is left out lets all pass. */
+/** Selects transactions. An omitted field matches all. */
 export interface TransactionFilter {
   readonly states?: readonly string[];
   readonly producerIds?: readonly number[];
-  /** Only those that have been open for longer. */
+  /** Matches transactions that have been open longer than this. */
   readonly olderThanMs?: number;
-  /** Regular expression (RE2) for the whole transactional id. */
+  /** An RE2 regular expression that must match the entire transactional ID. */
   readonly pattern?: string;
 }
 
-/** What its coordinator knows of a transactional id. */
+/** The coordinator's state for a transactional ID. */
 export interface TransactionDescription {
   readonly transactionalId: string;
   readonly coordinator: number;
@@ -55,24 +54,26 @@ export interface TransactionDescription {
   readonly producerId: number;
   readonly producerEpoch: number;
   readonly timeoutMs: number;
-  /** Null where no transaction is open. */
+  /** Null if no transaction is open. */
   readonly startTimeMs: number | null;
   readonly partitions: readonly TopicPartition[];
 }
 
-/** A producer that a partition's leader remembers. */
+/** The state that a partition leader keeps for a producer. */
 export interface PartitionProducer extends TopicPartition {
   readonly producerId: number;
   readonly producerEpoch: number;
-  /** -1 before the first transaction has ended here. */
+  /** -1 until the producer's first transaction marker is written to this partition. */
   readonly coordinatorEpoch: number;
   readonly lastSequence: number;
   readonly lastTimeMs: number;
-  /** Where its open transaction begins, null for none. */
+  /** The first offset of the producer's open transaction, or null if there is none. */
   readonly transactionStart: number | null;
 }
 
-/** Transactions of all producers, asked for and ended. Every method tries again what may pass by itself. */
+/**
+ * Admin client for inspecting and aborting transactions. Methods retry on retriable errors until the timeout.
+ */
 export class TransactionAdmin {
   readonly #cluster: Cluster;
   readonly #timeoutMs: number;
@@ -84,7 +85,10 @@ export class TransactionAdmin {
     this.#coordinators = new Coordinators(this.#cluster, this.#timeoutMs, 'transactional id');
   }
 
-  /** Transactional ids of all coordinators, sorted. @throws ClientError when one broker does not answer. */
+  /**
+   * Lists the transactions of all coordinators, sorted by transactional ID.
+   * @throws ClientError if any broker does not respond.
+   */
   async list(filter: TransactionFilter = {}): Promise<TransactionListing[]> {
     const { states = [], producerIds = [], olderThanMs = -1, pattern = null } = filter;
     const request = {
@@ -102,7 +106,7 @@ export class TransactionAdmin {
     return listed.sort((a, b) => (a.transactionalId < b.transactionalId ? -1 : 1));
   }
 
-  /** What is known of a transactional id. @throws ClientError */
+  /** @throws ClientError */
   async describe(transactionalId: string): Promise<TransactionDescription> {
     const { transactionStates } = await this.#coordinators.send(transactionalId, {
       call: DESCRIBE_TRANSACTIONS,
@@ -128,7 +132,10 @@ export class TransactionAdmin {
     };
   }
 
-  /** Producers that the leaders of partitions remember, by partition. @throws ClientError */
+  /**
+   * Returns the active producers of the partitions, sorted by partition and producer ID.
+   * @throws ClientError
+   */
   async producers(partitions: readonly TopicPartition[]): Promise<PartitionProducer[]> {
     const found: PartitionProducer[] = [];
     const answers = await this.#askLeaders(partitions, {
@@ -155,8 +162,8 @@ export class TransactionAdmin {
   }
 
   /**
-   * Writes an abort marker for a producer's open transaction into one partition, past its coordinator: for
-   * one that no coordinator knows any more.
+   * Aborts a hanging transaction by writing an abort marker directly to one partition, bypassing the
+   * coordinator.
    * @throws ClientError
    */
   async abort({ topic, partition, ...producer }: PartitionProducer): Promise<void> {
@@ -174,12 +181,15 @@ export class TransactionAdmin {
     });
   }
 
-  /** Closes at once; what is under way fails. */
+  /** Closes the client immediately. Requests in flight fail. */
   close(): void {
     this.#cluster.close();
   }
 
-  /** Asks the leader of each partition, and all again if one of them does not lead or answer any more. */
+  /**
+   * Sends a request to each partition leader, and starts over if any of them has lost leadership or is
+   * unreachable.
+   */
   #askLeaders<Request, Response>(
     partitions: readonly TopicPartition[],
     question: LeaderQuestion<Request, Response>,
@@ -225,7 +235,7 @@ export class TransactionAdmin {
   }
 }
 
-/** A request that goes to each leader with its partitions, and what the answer says of each of them. */
+/** Describes how to build a per-leader request and how to extract the partition results from its response. */
 interface LeaderQuestion<Request, Response> {
   readonly call: Call<Request, Response>;
   readonly requestOf: (
@@ -235,7 +245,7 @@ interface LeaderQuestion<Request, Response> {
 }
 
 interface Outcome {
-  /** `topic:0`. */
+  /** Formatted as `topic:partition`. */
   readonly place: string;
   readonly errorCode: ErrorCode;
 }

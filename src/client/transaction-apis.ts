@@ -8,13 +8,8 @@ import { TxnOffsetCommitRequest, TxnOffsetCommitResponse } from '../protocol/mes
 import { WriteTxnMarkersRequest, WriteTxnMarkersResponse } from '../protocol/messages/write-txn-markers.ts';
 import { callOf } from './apis.ts';
 
-/** Adds partitions to a transaction. */
 export const ADD_PARTITIONS_TO_TXN = callOf(AddPartitionsToTxnRequest, AddPartitionsToTxnResponse);
-/** Adds the offsets of a group to a transaction. */
 export const ADD_OFFSETS_TO_TXN = callOf(AddOffsetsToTxnRequest, AddOffsetsToTxnResponse);
-/** Commits offsets as part of a transaction. */
 export const TXN_OFFSET_COMMIT = callOf(TxnOffsetCommitRequest, TxnOffsetCommitResponse);
-/** Commits or aborts a transaction. */
 export const END_TXN = callOf(EndTxnRequest, EndTxnResponse);
-/** Has the leaders of partitions write the markers of ended transactions. */
 export const WRITE_TXN_MARKERS = callOf(WriteTxnMarkersRequest, WriteTxnMarkersResponse);

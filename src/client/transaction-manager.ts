@@ -1,21 +1,21 @@
 /**
- * The transactions of one producer, one after the other.
+ * Manages a producer's transactions, one at a time.
  *
- * | state      | leaves when                                                | to         |
- * | ---------- | ---------------------------------------------------------- | ---------- |
- * | idle       | `begin`                                                    | beginning  |
- * | beginning  | there is a producer id                                     | open       |
- * | open       | `commit`, `abort`                                          | ending     |
- * | ending     | the coordinator has decided                                | idle       |
- * | ending     | the commit is refused, or the abort got no answer          | open       |
- * | ending     | the commit got no answer: only `commit` may be called then | undecided  |
+ * | state     | event                                             | next state                |
+ * | --------- | ------------------------------------------------- | ------------------------- |
+ * | idle      | `begin`                                           | beginning                 |
+ * | beginning | a producer ID is available                        | open                      |
+ * | open      | `commit` or `abort`                               | ending                    |
+ * | ending    | EndTxn succeeds                                   | idle                      |
+ * | ending    | the commit is rejected, or the abort times out    | open                      |
+ * | ending    | the commit times out                              | undecided (`commit` only) |
  *
- * Whatever fails in an open transaction, a record above all, leaves only `abort`. A producer that was fenced
- * is at its end.
+ * After any failure in an open transaction, such as a failed record, only `abort` is allowed. Fencing is
+ * fatal.
  *
- * There are two protocols. In the first one a partition is added to the transaction before it is written to,
- * and the producer keeps its epoch. In the newer one (KIP-890) the brokers add partitions themselves, and
- * every end of a transaction gives the producer a new epoch, which keeps late batches out of the next one.
+ * In transaction protocol V1, the producer adds each partition to the transaction before writing to it and
+ * keeps its epoch. In V2 (KIP-890), the brokers add partitions implicitly and every transaction ends with an
+ * epoch bump, which keeps delayed batches out of the next transaction.
  */
 import { ErrorCode } from '../base/errors.ts';
 import { INIT_PRODUCER_ID, PRODUCE } from './apis.ts';
@@ -26,35 +26,34 @@ import type { GroupMetadata, OffsetToCommit } from './group-member.ts';
 import type { ProducerIdentity } from './producer-identity.ts';
 import { ADD_OFFSETS_TO_TXN, ADD_PARTITIONS_TO_TXN, END_TXN, TXN_OFFSET_COMMIT } from './transaction-apis.ts';
 
-/** How transactions are made. */
 export interface TransactionSettings {
   readonly transactionalId: string;
-  /** The coordinator aborts a transaction that is open for longer. */
+  /** The coordinator aborts transactions that stay open longer than this. */
   readonly transactionTimeoutMs: number;
-  /** How long a request to a coordinator is tried. */
+  /** How long a coordinator request is retried. */
   readonly timeoutMs: number;
 }
 
-/** What transactions need of their producer. */
+/** The transaction manager's callbacks into the producer. */
 export interface TransactionOwner {
-  /** Something may be sent now, or has to be dropped. */
+  /** Called when batches have become sendable or must be dropped. */
   wake(): void;
-  /** Resolves when every record is acknowledged or has failed. */
+  /** Resolves once every record has been acknowledged or has failed. */
   flushed(): Promise<void>;
-  /** The producer has a new id or epoch, and nothing is in flight. */
+  /** Called when the producer ID or epoch changes. Nothing is in flight at that point. */
   restartSequences(): void;
 }
 
 const FEATURE = 'transaction.version';
 const LEVEL_WITH_EPOCHS = 2;
-/** First versions with a new epoch for each transaction, and last ones without. */
+/** The first API versions that use transaction protocol V2. */
 const PRODUCE_WITH_EPOCHS = 12;
 const END_WITH_EPOCHS = 5;
 const OFFSETS_WITH_EPOCHS = 5;
-/** Later versions are for brokers. */
+/** Later versions are for inter-broker use only. */
 const ADD_PARTITIONS_OF_CLIENTS = 3;
 
-/** The transaction fails, and the producer may go on with the next one. */
+/** Errors that fail the current transaction but leave the producer usable. */
 const ABORTABLE: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.TRANSACTION_ABORTABLE,
   ErrorCode.UNKNOWN_PRODUCER_ID,
@@ -72,7 +71,6 @@ const ABORTABLE: ReadonlySet<ErrorCode> = new Set([
 
 type State = 'idle' | 'beginning' | 'open' | 'ending' | 'undecided';
 
-/** See the head of the file. */
 export class TransactionManager {
   readonly transactionalId: string;
   readonly #settings: TransactionSettings;
@@ -82,23 +80,23 @@ export class TransactionManager {
   readonly #coordinators: Coordinators;
   readonly #groups: Coordinators;
   #state: State = 'idle';
-  /** Why the open transaction can only be aborted. */
+  /** If set, the open transaction can only be aborted. */
   #failure: ClientError | null = null;
-  /** Why there can be no other transaction. */
+  /** If set, the producer cannot start another transaction. */
   #end: ClientError | null = null;
   #isAborting = false;
   #hasEpochs = false;
-  /** The next transaction needs a producer id, or an epoch, that the last one did not leave. */
+  /** Whether the next transaction must first obtain a new producer ID or epoch. */
   #needsIdentity = true;
-  /** The coordinator may know of the open transaction. */
+  /** Whether the coordinator may have started the open transaction. */
   #mayBeKnown = false;
-  /** It has said that it does. */
+  /** Whether the coordinator has confirmed that it started the transaction. */
   #isKnown = false;
-  /** `topic-partition` of those that the transaction has, in the first protocol. */
+  /** The `topic-partition` keys already added to the transaction. Used only with protocol V1. */
   readonly #partitions = new Set<string>();
   readonly #toAdd = new Map<string, { readonly topic: string; readonly partition: number }>();
   #isAdding = false;
-  /** Requests that must have an answer before the transaction ends. */
+  /** Requests that must complete before the transaction can end. */
   readonly #requests = new Set<Promise<unknown>>();
 
   constructor(
@@ -116,12 +114,12 @@ export class TransactionManager {
     this.#groups = new Coordinators(cluster, settings.timeoutMs);
   }
 
-  /** Highest version of Produce that belongs to the protocol in use. */
+  /** The highest Produce version allowed by the transaction protocol in use. */
   get maxProduceVersion(): number {
     return this.#hasEpochs ? Number.POSITIVE_INFINITY : PRODUCE_WITH_EPOCHS - 1;
   }
 
-  /** Why records that are not in flight are not sent any more; null while they are. */
+  /** The error with which to fail unsent records, or null if they may be sent. */
   get dropReason(): ClientError | null {
     if (this.#end !== null) return this.#end;
     if (this.#failure !== null) return this.#failure;
@@ -130,15 +128,16 @@ export class TransactionManager {
       : null;
   }
 
-  /** Why no record can be taken now; null if it can. */
+  /** The error with which to reject new records, or null if they are accepted. */
   get refusal(): ClientError | null {
     if (this.#end !== null || this.#failure !== null) return this.dropReason;
     return this.#state === 'open' ? null : this.#misuse('no transaction is open for this record: begin one');
   }
 
   /**
-   * Begins a transaction. The first time this ends what another producer with the same transactional id has
-   * left open, and fences it. @throws ClientError
+   * Begins a transaction. The first call fences any previous producer with the same transactional ID and
+   * completes its open transaction.
+   * @throws ClientError
    */
   async begin(): Promise<void> {
     if (this.#end !== null) throw this.#end;
@@ -147,7 +146,7 @@ export class TransactionManager {
     try {
       if (this.#needsIdentity) await this.#renewIdentity();
       const hasEpochs = this.#supportsEpochs();
-      // What the brokers remember of the last transaction is of the other protocol.
+      // The brokers' producer state belongs to the other protocol version, so switching needs a new epoch.
       if (hasEpochs !== this.#hasEpochs && !this.#needsIdentity) await this.#renewIdentity();
       this.#hasEpochs = hasEpochs;
       this.#needsIdentity = false;
@@ -157,7 +156,10 @@ export class TransactionManager {
     }
   }
 
-  /** Has the offsets of a group committed with the transaction. @throws ClientError */
+  /**
+   * Commits a group's offsets as part of the transaction.
+   * @throws ClientError
+   */
   async sendOffsets(offsets: readonly OffsetToCommit[], group: GroupMetadata): Promise<void> {
     const { refusal } = this;
     if (refusal !== null) throw refusal;
@@ -165,8 +167,8 @@ export class TransactionManager {
   }
 
   /**
-   * Commits the transaction when all its records are acknowledged. After an error that is `retriable` it is
-   * not known whether it is committed: `commit` may be called again.
+   * Commits the transaction once all its records are acknowledged. After a `retriable` error the outcome is
+   * unknown, and `commit` may be called again.
    * @throws ClientError
    */
   async commit(): Promise<void> {
@@ -181,7 +183,10 @@ export class TransactionManager {
     await this.#finish(true);
   }
 
-  /** Aborts the transaction; what is not sent yet is dropped. @throws ClientError */
+  /**
+   * Aborts the transaction and drops its unsent records.
+   * @throws ClientError
+   */
   async abort(): Promise<void> {
     if (this.#end !== null) throw this.#end;
     if (this.#state === 'undecided')
@@ -198,7 +203,9 @@ export class TransactionManager {
     }
   }
 
-  /** Whether records may go to a partition now; if not, it is added to the transaction first. */
+  /**
+   * Returns whether records may be sent to the partition now. If not, starts adding it to the transaction.
+   */
   admits(topic: string, partition: number): boolean {
     if (this.#hasEpochs) {
       this.#mayBeKnown = true;
@@ -209,7 +216,7 @@ export class TransactionManager {
     this.#toAdd.set(key, { topic, partition });
     if (!this.#isAdding) {
       this.#isAdding = true;
-      // With all others that are found wanting in the same turn.
+      // Defer the request so that it covers all partitions found in this event loop iteration.
       const added = new Promise<void>((resolve) => {
         this.#cluster.ports.clock.defer(() => {
           void this.#addPartitions().finally(resolve);
@@ -220,14 +227,16 @@ export class TransactionManager {
     return false;
   }
 
-  /** A record is not in the log, or may not be: the transaction must not be committed without it. */
+  /**
+   * Called when a record fails or its outcome is unknown. The transaction can then no longer be committed.
+   */
   recordFailed(error: ClientError): void {
-    // Only a new epoch closes the gap that it may leave in the sequences.
+    // The failure may leave a sequence gap, which only an epoch bump can close.
     if (!this.#hasEpochs) this.#needsIdentity = true;
     if (!this.#isAborting) this.#fail(error);
   }
 
-  /** Lets the end of the transaction wait for a request. */
+  /** Registers a request that must complete before the transaction ends. */
   async #awaited(request: Promise<void>): Promise<void> {
     this.#requests.add(request);
     try {
@@ -254,7 +263,8 @@ export class TransactionManager {
   async #renewIdentity(): Promise<void> {
     const { transactionalId, transactionTimeoutMs } = this.#settings;
     const { producerId, producerEpoch } = this.#identity;
-    // With its own id a producer that was fenced meanwhile is refused; it does not fence the other one.
+    // Sending the current ID makes the coordinator reject this producer if it was fenced, instead of fencing
+    // its successor.
     const own = producerId >= 0 ? { producerId, producerEpoch } : {};
     const answer = await this.#coordinators.send(transactionalId, {
       call: INIT_PRODUCER_ID,
@@ -296,7 +306,7 @@ export class TransactionManager {
         }),
         errorCodeOf: ({ resultsByTopicV3AndBelow }) => errorCodeAmong(resultsByTopicV3AndBelow.map(asTopic)),
         maxVersion: ADD_PARTITIONS_OF_CLIENTS,
-        // A topic that has just been created is not known to every broker.
+        // A newly created topic may not have reached every broker yet.
         passing: [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION],
       });
       this.#check('add partitions to', errorCodeAmong(answer.resultsByTopicV3AndBelow.map(asTopic)));
@@ -380,7 +390,7 @@ export class TransactionManager {
     this.#toAdd.clear();
   }
 
-  /** True for an answer to an abort that says that there is nothing to abort. */
+  /** Whether the error in response to an abort means that there is no transaction to abort. */
   #isGone(errorCode: ErrorCode): boolean {
     const isForgotten =
       errorCode === ErrorCode.INVALID_PRODUCER_ID_MAPPING || errorCode === ErrorCode.UNKNOWN_PRODUCER_ID;
@@ -392,7 +402,7 @@ export class TransactionManager {
     return isForgotten || (errorCode === ErrorCode.INVALID_TXN_STATE && isUnknown);
   }
 
-  /** @throws ClientError what a coordinator refuses, after it is decided what may follow. */
+  /** Throws a `ClientError` for a coordinator error, and records it as fatal unless it is abortable. */
   #check(action: string, errorCode: ErrorCode): void {
     if (errorCode === ErrorCode.NONE) return;
     if (isFenced(errorCode)) throw this.#fenced();
@@ -409,7 +419,7 @@ export class TransactionManager {
     this.#owner.wake();
   }
 
-  /** @throws ClientError when the transaction that was to be committed has failed. */
+  /** @throws ClientError if the transaction being committed has failed. */
   #checkFailure(): void {
     if (this.#end !== null) throw this.#end;
     if (this.#failure === null) return;
@@ -432,7 +442,7 @@ export class TransactionManager {
   }
 }
 
-/** Coordinators of older brokers answer a fenced producer with INVALID_PRODUCER_EPOCH. */
+/** Older brokers report a fenced producer with INVALID_PRODUCER_EPOCH. */
 function isFenced(errorCode: ErrorCode): boolean {
   return errorCode === ErrorCode.PRODUCER_FENCED || errorCode === ErrorCode.INVALID_PRODUCER_EPOCH;
 }
