@@ -20,7 +20,7 @@ function marker(type: 'COMMIT' | 'ABORT', producerId: number, baseOffset: number
   return new BatchView().at(buildControlBatch(input, compute), 0);
 }
 
-test('an aborted transaction is left out from its first batch to its marker, and nothing else is', () => {
+test("skips exactly the batches between an aborted transaction's first offset and its marker", () => {
   const filter = new AbortedFilter([
     { producerId: 2, firstOffset: 3 },
     { producerId: 1, firstOffset: 1 },
@@ -45,7 +45,7 @@ test('an aborted transaction is left out from its first batch to its marker, and
   );
 });
 
-test('a reader that begins inside an aborted transaction leaves the rest of it out', () => {
+test('skips the rest of an aborted transaction when reading starts in the middle of it', () => {
   const filter = new AbortedFilter([{ producerId: 1, firstOffset: 5 }]);
   assert.ok(filter.leavesOut(data(1, 8)));
   filter.leavesOut(marker('ABORT', 1, 9));

@@ -8,7 +8,7 @@ import type { ClientError } from './client-error.ts';
 import { Cluster } from './cluster.ts';
 import { OffsetSpec } from './list-offsets.ts';
 
-test('an address that is none is refused with how to write one', () => {
+test('rejects an invalid bootstrap address and names the expected format', () => {
   const { ports } = clientWorld();
   for (const text of ['model', 'model:', ':9092', 'model:0', 'model:70000', '::1:9092']) {
     assert.throws(() => new Cluster(ports, { bootstrap: [text] }), /host:port/, text);
@@ -17,7 +17,7 @@ test('an address that is none is refused with how to write one', () => {
   assert.ok(new Cluster(ports, { bootstrap: ['[::1]:9092', 'a.b-c:1'] }));
 });
 
-test('bootstrap addresses are tried one after the other, and the connection that is up is used again', async () => {
+test('tries bootstrap addresses in order and reuses the established connection', async () => {
   const { ports, clock, network } = clientWorld();
   const cluster = new Cluster(ports, { bootstrap: ['gone:1', 'gone:2', ...MODEL_BOOTSTRAP] });
   for (let i = 0; i < 5; i++) {
@@ -33,7 +33,7 @@ test('bootstrap addresses are tried one after the other, and the connection that
   cluster.close();
 });
 
-test('an address that takes connections and says nothing is passed over, and asked again if no other answers', async () => {
+test('skips an unresponsive address and retries it if no other address responds', async () => {
   const { ports, clock, network, broker } = clientWorld();
   network.setHost(1, () => 'silence');
   const refresh = async (bootstrap: readonly string[]) => {
@@ -54,10 +54,14 @@ test('an address that takes connections and says nothing is passed over, and ask
   clock.schedule(clock.monotonicMs() + 5_000, () => network.setHost(1, null));
   clock.schedule(clock.monotonicMs() + 5_000, () => network.setHost(1, broker.host));
   const waited = await refresh(['hangs:1', 'gone:2']);
-  assert.equal((waited.error as ClientError).reason, 'CONNECTION_CLOSED', 'it was the only one left');
+  assert.equal(
+    (waited.error as ClientError).reason,
+    'CONNECTION_CLOSED',
+    'the unresponsive address was the only one left',
+  );
 });
 
-test('metadata of a broker that is behind does not bring a former leader back', async () => {
+test('ignores a stale leader reported by a lagging broker', async () => {
   const { metadata } = new Cluster(clientWorld().ports, { bootstrap: MODEL_BOOTSTRAP });
   const tell = (leaderId: number, leaderEpoch: number, topicId = 'AAAAAAAAAAAAAAAAAAAAAQ'): number => {
     const partition = { errorCode: 0, partitionIndex: 0, replicaNodes: [1, 2], isrNodes: [1, 2] };
@@ -72,10 +76,10 @@ test('metadata of a broker that is behind does not bring a former leader back', 
   assert.equal(tell(2, 5), 2);
   assert.equal(tell(1, 4), 2);
   assert.equal(tell(1, 6), 1);
-  assert.equal(tell(2, 0, 'AAAAAAAAAAAAAAAAAAAAAg'), 2, 'a new topic of the same name');
+  assert.equal(tell(2, 0, 'AAAAAAAAAAAAAAAAAAAAAg'), 2, 'a recreated topic starts with a new epoch');
 });
 
-test('an admin finds offsets, also of one partition twice, and waits for a broker that is away', async () => {
+test('the admin client lists offsets, including duplicate partitions, and waits for an unavailable broker', async () => {
   const { ports, clock, network, broker } = clientWorld();
   broker.createTopic('t', 2);
   const admin = new Admin(ports, { bootstrap: MODEL_BOOTSTRAP, timeoutMs: 10_000 });
@@ -103,7 +107,7 @@ test('an admin finds offsets, also of one partition twice, and waits for a broke
   admin.close();
 });
 
-test('an admin that has no metadata yet finds the broker that a request is for', async () => {
+test('the admin client fetches metadata before sending to a broker it does not know', async () => {
   const { ports, clock } = clientWorld();
   const admin = new Admin(ports, { bootstrap: MODEL_BOOTSTRAP, timeoutMs: 3_000 });
   const request = () => ({ topics: [], allowAutoTopicCreation: false });
@@ -112,7 +116,7 @@ test('an admin that has no metadata yet finds the broker that a request is for',
   admin.close();
 });
 
-test('what does not pass by itself is told at once, the rest when the time is up', async () => {
+test('reports non-retriable errors immediately and retriable ones after the timeout', async () => {
   const { ports, clock, network } = clientWorld();
   const admin = new Admin(ports, { bootstrap: MODEL_BOOTSTRAP, timeoutMs: 3_000 });
   const [absent] = await clock.drive(admin.describeTopics(['absent']));

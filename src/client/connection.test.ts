@@ -27,7 +27,7 @@ function connect(world: ClientWorld, port = MODEL_PORT): { connection: Connectio
 
 const initProducerId = () => ({ transactionalId: null, transactionTimeoutMs: 1 });
 
-test('requests given before the connection is ready are sent after the negotiation, and answers go to who asked', () => {
+test('queues requests until version negotiation completes and matches each response to its request', () => {
   const world = clientWorld();
   const { connection } = connect(world);
   const ids: number[] = [];
@@ -47,7 +47,7 @@ test('requests given before the connection is ready are sent after the negotiati
   assert.equal(connection.unansweredCount, 0);
 });
 
-test('the highest version that both sides speak is used, and a request can ask for a lower one', () => {
+test('uses the highest common version unless the request sets a lower maximum', () => {
   const world = clientWorld({ [ApiKey.METADATA]: 9 });
   const { connection } = connect(world);
   const versions: number[] = [];
@@ -65,7 +65,7 @@ test('the highest version that both sides speak is used, and a request can ask f
   );
 });
 
-test('a broker that does not know our ApiVersions version is asked again in one that it knows', () => {
+test('retries ApiVersions with a lower version if the broker does not support the latest', () => {
   const world = clientWorld({ [ApiKey.API_VERSIONS]: 2 });
   const { connection } = connect(world);
   world.clock.runUntilIdle();
@@ -76,7 +76,7 @@ test('a broker that does not know our ApiVersions version is asked again in one 
   assert.ok(connection.ready);
 });
 
-test('an API without a common version is an error of that request alone', () => {
+test('an API with no common version fails only that request', () => {
   const world = clientWorld({ [ApiKey.METADATA]: -1 });
   const { connection } = connect(world);
   const outcomes: unknown[] = [];
@@ -93,7 +93,7 @@ test('an API without a common version is an error of that request alone', () => 
   assert.ok(!(outcomes[1] instanceof ClientError));
 });
 
-test('a value that cannot be written is an error of that request alone, also if it waited', () => {
+test('an encoding error fails only that request, whether or not it was queued', () => {
   const world = clientWorld();
   const { connection } = connect(world);
   const outcomes: unknown[] = [];
@@ -109,7 +109,7 @@ test('a value that cannot be written is an error of that request alone, also if 
   );
 });
 
-test('a request without an answer ends the connection at its deadline, and all that waited fail', () => {
+test('a request timeout closes the connection and fails all pending requests', () => {
   const world = clientWorld();
   const { connection, closed } = connect(world);
   world.broker.meddle = ({ apiKey }) => (apiKey === ApiKey.API_VERSIONS ? null : 'silence');
@@ -131,7 +131,7 @@ test('a request without an answer ends the connection at its deadline, and all t
   assert.equal(closed.length, 1);
 });
 
-test('a broker that hangs up, one that is not there and one that talks nonsense are told apart', () => {
+test('distinguishes a disconnect, a failed connection attempt and a malformed response', () => {
   const world = clientWorld();
   const hungUp = connect(world);
   world.broker.meddle = ({ apiKey }) => (apiKey === ApiKey.INIT_PRODUCER_ID ? 'lose-request' : null);
@@ -166,11 +166,11 @@ test('a broker that hangs up, one that is not there and one that talks nonsense 
   assert.match(mixedUp.closed[0]?.message ?? '', /correlation id 2313/);
 });
 
-test('a request that is not answered is done when it was sent', () => {
+test('a request that expects no response completes once it is sent', () => {
   const world = clientWorld();
   world.broker.createTopic('t', 1);
   const { connection } = connect(world);
-  let outcome: unknown = 'none yet';
+  let outcome: unknown = 'pending';
   connection.send(
     PRODUCE,
     () => ({ acks: 0, timeoutMs: 1, topicData: [] }),
@@ -179,13 +179,13 @@ test('a request that is not answered is done when it was sent', () => {
       outcome = given;
     },
   );
-  assert.equal(outcome, 'none yet');
+  assert.equal(outcome, 'pending');
   world.clock.runUntilIdle();
   assert.equal(outcome, undefined);
   assert.equal(world.broker.seen.at(-1)?.apiKey, ApiKey.PRODUCE);
 });
 
-test('closing tells every request, once, and the owner after them', () => {
+test('close fails each pending request once and then calls onClosed', () => {
   const world = clientWorld();
   const { connection, closed } = connect(world);
   const order: string[] = [];

@@ -49,7 +49,7 @@ export async function describeQuorum(admin: Admin): Promise<QuorumDescription> {
   const topics = [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }];
   const answer = await admin.requestController(DESCRIBE_QUORUM, () => ({ topics }), quorumError);
   const partition = answer.topics[0]?.partitions[0];
-  assert(partition !== undefined, 'an answer without an error has the partition');
+  assert(partition !== undefined, 'a successful response must contain the partition');
   const { leaderId, leaderEpoch, highWatermark, currentVoters, observers } = partition;
   const end = currentVoters.find(({ replicaId }) => replicaId === leaderId)?.logEndOffset ?? highWatermark;
   const listeners = new Map(answer.nodes.map((node) => [node.nodeId, node.listeners]));

@@ -59,12 +59,12 @@ export async function movePartitions(admin: Admin, moves: readonly PartitionMove
       ALTER_REASSIGNMENTS,
       () => request,
       ({ errorCode, errorMessage }) =>
-        errorCode === ErrorCode.NONE ? null : brokerAnswer('move partitions', errorCode, errorMessage),
+        errorCode === ErrorCode.NONE ? null : brokerAnswer('reassign partitions', errorCode, errorMessage),
     );
     for (const { name: topic, partitions } of responses)
       for (const { partitionIndex: partition, errorCode, errorMessage } of partitions) {
         const isDone = errorCode === ErrorCode.NONE;
-        const error = isDone ? null : brokerAnswer(`move ${topic}:${partition}`, errorCode, errorMessage);
+        const error = isDone ? null : brokerAnswer(`reassign ${topic}:${partition}`, errorCode, errorMessage);
         outcomes.push({ topic, partition, error });
       }
   }
@@ -82,7 +82,7 @@ export async function movesUnderWay(admin: Admin): Promise<OngoingMove[]> {
     ({ errorCode, errorMessage }) =>
       errorCode === ErrorCode.NONE
         ? null
-        : brokerAnswer('list the moves of partitions', errorCode, errorMessage),
+        : brokerAnswer('list partition reassignments', errorCode, errorMessage),
   );
   return topics.flatMap(({ name: topic, partitions }) =>
     partitions.map(({ partitionIndex: partition, replicas, addingReplicas, removingReplicas }) => ({

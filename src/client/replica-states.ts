@@ -63,7 +63,7 @@ export async function describeEligibleReplicas(
       cursor.topicName === from?.topicName &&
       cursor.partitionIndex <= from.partitionIndex
     )
-      throw new ClientError('MALFORMED_RESPONSE', 'describe partitions: the answer leads to itself');
+      throw new ClientError('MALFORMED_RESPONSE', 'describe partitions: the response cursor did not advance');
   } while (cursor !== null);
   return found;
 }

@@ -42,10 +42,10 @@ export interface LoggedIn {
  * the credentials.
  */
 export function logIn(login: SaslLogin, ways: LoginWays, done: Done<LoggedIn>): void {
-  const what = `${ways.address} refused the login by ${login.mechanism}`;
+  const what = `${login.mechanism} authentication with ${ways.address} failed`;
   const version = ways.versions.pick(SASL_AUTHENTICATE as Call<never, unknown>);
   if (ways.versions.pick(SASL_HANDSHAKE as Call<never, unknown>) < HANDSHAKE_WITH_REQUESTS || version < 0) {
-    done(new ClientError('VERSION_UNSUPPORTED', `${ways.address} has no SaslAuthenticate`));
+    done(new ClientError('VERSION_UNSUPPORTED', `${ways.address} does not support SaslAuthenticate`));
     return;
   }
   ways.send(SASL_HANDSHAKE, { mechanism: login.mechanism }, HANDSHAKE_WITH_REQUESTS, (answer) => {
@@ -54,10 +54,16 @@ export function logIn(login: SaslLogin, ways: LoginWays, done: Done<LoggedIn>): 
       const begin = (error: Error | null = null) =>
         error === null
           ? authenticate({ login, ways, what, version, stepsLeft: MAX_STEPS }, login.first(), done)
-          : done(new ClientError('MALFORMED_RESPONSE', `no login to ${ways.address}: ${error.message}`));
+          : done(
+              new ClientError(
+                'MALFORMED_RESPONSE',
+                `cannot authenticate with ${ways.address}: ${error.message}`,
+              ),
+            );
       return login.prepare === undefined ? begin() : login.prepare(begin);
     }
-    const enabled = answer.mechanisms.length > 0 ? `it takes ${answer.mechanisms.join(', ')}` : null;
+    const enabled =
+      answer.mechanisms.length > 0 ? `enabled mechanisms are ${answer.mechanisms.join(', ')}` : null;
     return done(brokerAnswer(what, answer.errorCode as ErrorCode, enabled));
   });
 }
@@ -84,8 +90,8 @@ function authenticate(exchange: Exchange, authBytes: Buffer, done: Done<LoggedIn
         done(
           new ClientError(
             'MALFORMED_RESPONSE',
-            `the login to ${ways.address} by ${login.mechanism} failed: ` +
-              (next instanceof Error ? next.message : 'it does not end'),
+            `${login.mechanism} authentication with ${ways.address} failed: ` +
+              (next instanceof Error ? next.message : 'too many steps'),
           ),
         );
       else authenticate({ ...exchange, stepsLeft: stepsLeft - 1 }, next, done);

@@ -205,7 +205,7 @@ export class TransactionAdmin {
         const [lost] = leaders.get(-1) ?? [];
         if (lost === undefined) return this.#askEach([...leaders], question, [], done);
         const errorCode = cluster.metadata.topic(lost.topic)?.errorCode || ErrorCode.LEADER_NOT_AVAILABLE;
-        return done(brokerAnswer(`leader of ${lost.topic}:${lost.partition}`, errorCode));
+        return done(brokerAnswer(`find the leader of ${lost.topic}:${lost.partition}`, errorCode));
       }),
     );
   }
@@ -229,7 +229,7 @@ export class TransactionAdmin {
         if (answer instanceof ClientError) return done(answer);
         const failed = outcomesOf(answer).find(({ errorCode }) => errorCode !== ErrorCode.NONE);
         if (failed === undefined) return this.#askEach(later, question, [...answers, answer], done);
-        return done(brokerAnswer(`${call.name} of ${failed.place}`, failed.errorCode));
+        return done(brokerAnswer(`${call.name} for ${failed.place}`, failed.errorCode));
       },
     );
   }

@@ -131,7 +131,7 @@ export class TransactionManager {
   /** The error with which to reject new records, or null if they are accepted. */
   get refusal(): ClientError | null {
     if (this.#end !== null || this.#failure !== null) return this.dropReason;
-    return this.#state === 'open' ? null : this.#misuse('no transaction is open for this record: begin one');
+    return this.#state === 'open' ? null : this.#misuse('no transaction is open; call begin first');
   }
 
   /**
@@ -141,7 +141,8 @@ export class TransactionManager {
    */
   async begin(): Promise<void> {
     if (this.#end !== null) throw this.#end;
-    if (this.#state !== 'idle') throw this.#misuse('a transaction is not at its end yet: commit or abort it');
+    if (this.#state !== 'idle')
+      throw this.#misuse('the previous transaction is still in progress; commit or abort it first');
     this.#state = 'beginning';
     try {
       if (this.#needsIdentity) await this.#renewIdentity();
@@ -190,7 +191,7 @@ export class TransactionManager {
   async abort(): Promise<void> {
     if (this.#end !== null) throw this.#end;
     if (this.#state === 'undecided')
-      throw this.#misuse('it is not known whether the transaction is committed: call commit again');
+      throw this.#misuse('the outcome of the commit is unknown; call commit again');
     if (this.#state !== 'open') throw this.#misuse('there is no open transaction to abort');
     this.#state = 'ending';
     this.#isAborting = true;
@@ -276,9 +277,9 @@ export class TransactionManager {
     if (isFenced(errorCode)) throw this.#fenced();
     const detail =
       errorCode === ErrorCode.INVALID_TRANSACTION_TIMEOUT
-        ? `${transactionTimeoutMs} ms is more than transaction.max.timeout.ms of the broker`
+        ? `${transactionTimeoutMs} ms exceeds the broker's transaction.max.timeout.ms`
         : null;
-    throw brokerAnswer(`begin a transaction of ${transactionalId}`, errorCode, detail);
+    throw brokerAnswer(`begin a transaction for ${transactionalId}`, errorCode, detail);
   }
 
   #take({ producerId, producerEpoch }: { producerId: number; producerEpoch: number }): void {
@@ -414,7 +415,7 @@ export class TransactionManager {
   #fail(error: ClientError): void {
     if (this.#state === 'idle') return;
     if (error.errorCode === ErrorCode.PRODUCER_FENCED) this.#fenced();
-    const text = `the transaction of ${this.transactionalId} can only be aborted: ${error.message}`;
+    const text = `the transaction of ${this.transactionalId} must be aborted: ${error.message}`;
     this.#failure ??= new ClientError('TRANSACTION_FAILED', text, { cause: error });
     this.#owner.wake();
   }
@@ -431,7 +432,8 @@ export class TransactionManager {
     const { transactionalId, transactionTimeoutMs } = this.#settings;
     this.#end ??= new ClientError(
       'PRODUCER_FENCED',
-      `another producer has taken over transactional id ${transactionalId}, or a transaction was open for more than ${transactionTimeoutMs} ms; what was open is aborted`,
+      `another producer has taken over transactional id ${transactionalId}, or a transaction was open ` +
+        `for more than ${transactionTimeoutMs} ms; the open transaction was aborted`,
       { errorCode: ErrorCode.PRODUCER_FENCED },
     );
     return this.#end;
