@@ -13,7 +13,7 @@ test('rejects an invalid bootstrap address and names the expected format', () =>
   for (const text of ['model', 'model:', ':9092', 'model:0', 'model:70000', '::1:9092']) {
     assert.throws(() => new Cluster(ports, { bootstrap: [text] }), /host:port/, text);
   }
-  assert.throws(() => new Cluster(ports, { bootstrap: [] }), /no bootstrap address/);
+  assert.throws(() => new Cluster(ports, { bootstrap: [] }), /at least one bootstrap address/);
   assert.ok(new Cluster(ports, { bootstrap: ['[::1]:9092', 'a.b-c:1'] }));
 });
 
@@ -112,7 +112,7 @@ test('the admin client fetches metadata before sending to a broker it does not k
   const admin = new Admin(ports, { bootstrap: MODEL_BOOTSTRAP, timeoutMs: 3_000 });
   const request = () => ({ topics: [], allowAutoTopicCreation: false });
   assert.equal((await clock.drive(admin.request(METADATA, request, 1))).clusterId, 'model');
-  await assert.rejects(clock.drive(admin.request(METADATA, request, 7)), /broker 7 is not known/);
+  await assert.rejects(clock.drive(admin.request(METADATA, request, 7)), /unknown broker 7/);
   admin.close();
 });
 

@@ -89,7 +89,7 @@ test('an API with no common version fails only that request', () => {
   connection.send(INIT_PRODUCER_ID, initProducerId, {}, (outcome) => outcomes.push(outcome));
   world.clock.runUntilIdle();
   assert.ok(outcomes[0] instanceof ClientError && outcomes[0].reason === 'VERSION_UNSUPPORTED');
-  assert.match(outcomes[0].message, /Metadata in versions 0..-1/);
+  assert.match(outcomes[0].message, /versions 0..-1 of Metadata/);
   assert.ok(!(outcomes[1] instanceof ClientError));
 });
 
@@ -163,7 +163,7 @@ test('distinguishes a disconnect, a failed connection attempt and a malformed re
   world.network.setHost(3, () => Buffer.from([0, 0, 9, 9, 0, 0]));
   const mixedUp = connect(world, 3);
   world.clock.runUntilIdle();
-  assert.match(mixedUp.closed[0]?.message ?? '', /correlation id 2313/);
+  assert.match(mixedUp.closed[0]?.message ?? '', /correlation ID 2313/);
 });
 
 test('a request that expects no response completes once it is sent', () => {

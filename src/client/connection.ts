@@ -193,9 +193,9 @@ export class Connection {
     const version = this.#versions.pick(call as Call<never, unknown>, exchange.maxVersion);
     if (version < 0) {
       const text =
-        `${this.address} supports ${call.name} ${this.#versions.describe(call.key)}, but this client ` +
-        'supports versions';
-      exchange.done(new ClientError('VERSION_UNSUPPORTED', `${text} ${call.minVersion}..${call.maxVersion}`));
+        `${this.address} supports ${this.#versions.describe(call.key)} of ${call.name}, but this client ` +
+        `supports versions ${call.minVersion}..${call.maxVersion}`;
+      exchange.done(new ClientError('VERSION_UNSUPPORTED', text));
       return;
     }
     this.#transmitAs(exchange, version);
