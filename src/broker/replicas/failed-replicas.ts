@@ -31,25 +31,27 @@ import type { Partition } from '../../replication/partition.ts';
 import type { ReplicaPlace } from './directory-assignments.ts';
 
 const CHECK_INTERVAL_MS = 1000;
-/** Time without a failed write before a replica is electable again; doubles each time it steps aside. */
+/** Time without a failed write before a replica is electable again. Doubles with each withdrawal. */
 const FIRST_BACKOFF_MS = 2000;
 const MAX_BACKOFF_MS = 30_000;
-/** The backoff starts over after this long without a failed write. */
+/** The backoff is reset after this long without a failed write. */
 const BACKOFF_RESET_MS = 300_000;
-/** A replica needs this much free space to be electable again, or this share of a small disk. */
+/**
+ * Free space that a replica needs to be electable again: the smaller of this and `MIN_FREE_FRACTION` of the
+ * disk.
+ */
 const MIN_FREE_BYTES = 64 * 1024 * 1024;
 const MIN_FREE_SHARE = 0.05;
 
-/** Dependencies of `FailedReplicas`. */
 export interface FailedReplicasOptions {
   readonly brokerId: number;
   readonly logs: LogManager;
   readonly image: () => MetadataImage;
-  /** The active controller, -1 while it is unknown. */
+  /** Returns the id of the active controller, or -1 if it is unknown. */
   readonly controllerId: () => number;
   /** Reports a replica's directory to the controller. */
   readonly assign: (place: ReplicaPlace) => void;
-  /** True for a corrupt replica, which returns only when it has been repaired. */
+  /** Whether a replica is corrupt. A corrupt replica returns to service only after it is repaired. */
   readonly isCorrupt: (partition: Partition) => boolean;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -58,17 +60,17 @@ export interface FailedReplicasOptions {
 interface FailureHistory {
   failedAtMs: number;
   backoffMs: number;
-  /** The last report, so that each is sent once per partition epoch. */
+  /** The last report sent, so that it is not repeated within a partition epoch. */
   reported: { readonly directoryId: Uuid; readonly partitionEpoch: number } | null;
 }
 
-/** See the table at the top of the file. */
+/** Tracks offline and unwritable replicas according to the table above. */
 export class FailedReplicas {
   readonly #options: FailedReplicasOptions;
-  /** Replicas that are LOST, or about to be, and can return without a restart. */
+  /** Replicas that are LOST or about to be reported as LOST, and that can return without a restart. */
   readonly #steppedAside = new Set<Partition>();
   readonly #histories = new WeakMap<Partition, FailureHistory>();
-  /** Whether a directory had free space; cleared at each periodic check. */
+  /** Caches the free space check per directory until the next periodic check. */
   readonly #hasSpace = new Map<LogDirectory, boolean>();
   #timer: TimerHandle | null = null;
   #closed = false;
@@ -77,12 +79,12 @@ export class FailedReplicas {
     this.#options = options;
   }
 
-  /** True if the replica's directory must not be reported by anything else. */
+  /** Whether the replica has failed, in which case only this class may report its directory. */
   has(partition: Partition): boolean {
     return this.#steppedAside.has(partition) || partition.log?.offline === true;
   }
 
-  /** The replica's log went offline, or could not be created, loaded or written. */
+  /** Called when the replica's log goes offline or cannot be created, loaded or written. */
   failed(partition: Partition, error: Error): void {
     const { log } = partition;
     if (log?.offline !== true) return this.#writeFailed(partition, error);
@@ -90,15 +92,16 @@ export class FailedReplicas {
       const registration = this.#registration(partition);
       if (registration === undefined || partition.log !== log) return;
       partition.markOffline();
-      // Older metadata cannot describe a lost replica, so the directory fails, as it does in Apache Kafka.
+      // Older metadata versions cannot describe a lost replica, so fail the whole directory, as Apache Kafka
+      // does.
       if (!this.#canReport && registration.replicas.length > 1) log.directory.fail(error);
       else this.#reportOffline(partition, log, registration);
     });
   }
 
   /**
-   * Handles a change in a replica's metadata.
-   * @returns false if the replica has not failed, so that the caller reports its directory
+   * Handles a change in a replica's metadata. Returns false if the replica has not failed and the caller
+   * should report its directory.
    */
   assigned(partition: Partition, registration: PartitionRegistration): boolean {
     const { log } = partition;
@@ -121,7 +124,7 @@ export class FailedReplicas {
   }
 
   #reportOffline(partition: Partition, log: PartitionLog, registration: PartitionRegistration): void {
-    // Heartbeats report a failed directory with all its replicas.
+    // A failed directory is reported through heartbeats, which covers all of its replicas.
     if (log.directory.offline) return;
     if (!this.#isLost(registration) || registration.isr.includes(this.#options.brokerId))
       this.#report(partition, registration, LOST_DIRECTORY);
@@ -136,7 +139,8 @@ export class FailedReplicas {
     if (nowMs - history.failedAtMs > BACKOFF_RESET_MS) history.backoffMs = 0;
     history.failedAtMs = nowMs;
     const { isr, elr } = registration;
-    // Without a log it cannot serve reads either, and no eligible replica can rejoin the ISR through it.
+    // A replica without a log can neither serve reads nor help an ELR member rejoin the ISR, so ELR members
+    // also qualify as successors.
     const successors = partition.log === null ? [...isr, ...elr] : isr;
     const hasSuccessor = successors.some((id) => id !== brokerId && !isLost(directoryOf(registration, id)));
     if (!isr.includes(brokerId) || !hasSuccessor) return;
@@ -158,7 +162,8 @@ export class FailedReplicas {
   #tryToReturn(partition: Partition, log: PartitionLog, registration: PartitionRegistration): void {
     const { brokerId, clock, logger } = this.#options;
     if (registration.leader === NO_LEADER) {
-      // Also when it is no longer LOST: Apache Kafka's controller elects it only on the second report.
+      // Report even if the replica is no longer LOST: Apache Kafka's controller elects it only on the second
+      // report.
       if (!this.#awaitsEligibleLeader(registration)) this.#report(partition, registration, log.directoryId);
       return;
     }
@@ -175,7 +180,10 @@ export class FailedReplicas {
       this.#report(partition, registration, log.directoryId);
   }
 
-  /** True if a report would cost another replica its clean election. Unregistering its broker ends that. */
+  /**
+   * Whether a report would clear the ELR and so prevent the clean election of another replica. Unregistering
+   * that replica's broker ends the wait.
+   */
   #awaitsEligibleLeader(registration: PartitionRegistration): boolean {
     if (registration.isr.length > 0 || !this.#reportClearsElr) return false;
     const { brokerId, image } = this.#options;
@@ -242,7 +250,7 @@ export class FailedReplicas {
     return history;
   }
 
-  /** Undefined once the replica has been removed from this broker. */
+  /** Returns undefined once the replica has been removed from this broker. */
   #registration({ stopped, topicId, partition }: Partition): PartitionRegistration | undefined {
     const registration = stopped ? undefined : this.#options.image().topics.partition(topicId, partition);
     return registration?.replicas.includes(this.#options.brokerId) === true ? registration : undefined;

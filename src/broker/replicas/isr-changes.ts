@@ -8,11 +8,9 @@ import type { IsrProposal } from '../../replication/replica-host.ts';
 import type { Counters } from '../../server/counters.ts';
 import type { ApiKey } from '../../protocol/api-keys.ts';
 
-/** Most partitions in one request. */
 const MAX_PARTITIONS_A_REQUEST = 4096;
-/** How long after a failure the controller is asked again. */
 const RETRY_MS = 50;
-/** The controller has looked at the proposal and left the partition as it was. */
+/** Errors that mean the controller rejected the proposal and left the partition unchanged. */
 const REFUSALS: ReadonlySet<number> = new Set([
   ErrorCode.INELIGIBLE_REPLICA,
   ErrorCode.OPERATION_NOT_ATTEMPTED,
@@ -26,10 +24,9 @@ type Request = ControllerApis[typeof ApiKey.ALTER_PARTITION]['request'];
 type Response = ControllerApis[typeof ApiKey.ALTER_PARTITION]['response'];
 type PartitionAnswer = Response['topics'][number]['partitions'][number];
 
-/** How the controller is reached, and as whom. */
 export interface IsrChangesOptions {
   readonly brokerId: number;
-  /** -1 while the broker is not registered: nothing is sent then. */
+  /** Returns -1 while the broker is unregistered, in which case nothing is sent. */
   readonly brokerEpoch: () => number;
   readonly channel: Pick<ControllerChannel, 'alterPartition'>;
   readonly counters: Counters;
@@ -38,12 +35,12 @@ export interface IsrChangesOptions {
 }
 
 /**
- * Asks the controller for the ISRs that this broker's leaders want (AlterPartition): many in one request, one
- * request at a time, again until it has answered.
+ * Sends the ISR changes proposed by this broker's leaders to the controller (AlterPartition). Proposals are
+ * batched, with one request in flight at a time, and retried until the controller responds.
  */
 export class IsrChanges {
   readonly #options: IsrChangesOptions;
-  /** By topic id and partition, the newest of each. */
+  /** The latest proposal for each partition, by topic id and partition. */
   readonly #pending = new Map<string, IsrProposal>();
   #scheduled = false;
   #inFlight = false;
@@ -54,13 +51,12 @@ export class IsrChanges {
     this.#options = options;
   }
 
-  /** Has the controller asked. */
+  /** Queues a proposal, replacing any pending proposal for the same partition. */
   propose(proposal: IsrProposal): void {
     this.#pending.set(keyOf(proposal.topicId, proposal.partition), proposal);
     this.#flush();
   }
 
-  /** Nothing is sent any more. */
   close(): void {
     this.#closed = true;
     this.#pending.clear();
@@ -92,7 +88,7 @@ export class IsrChanges {
     });
   }
 
-  /** @returns false if some of the proposals have to be sent again */
+  /** Completes the proposals from the response. Returns false if any of them must be resent. */
   #settle(proposals: readonly IsrProposal[], response: Response): boolean {
     let isSettled = true;
     const answers = new Map<string, PartitionAnswer>();
@@ -108,7 +104,8 @@ export class IsrChanges {
       if (this.#pending.get(key) === proposal) this.#pending.delete(key);
       if (answer.errorCode !== ErrorCode.NONE) this.#options.counters.failedIsrUpdates++;
       if (REFUSALS.has(answer.errorCode)) proposal.settle({ kind: 'refused' });
-      // In a new leader epoch the metadata says who leads; after other errors it has changed before.
+      // A new leader epoch or any other error means that the metadata has changed. The metadata update
+      // supersedes the proposal.
       else if (answer.errorCode === ErrorCode.NONE && answer.leaderEpoch === proposal.leaderEpoch)
         proposal.settle({ kind: 'changed', isr: answer.isr ?? [], partitionEpoch: answer.partitionEpoch });
     }

@@ -16,8 +16,8 @@ export interface WorkHandler {
 }
 
 /**
- * Runs metadata deltas and the disk work that results from them, in metadata order and in short time slices.
- * Deltas take priority and append to the work. Work runs only after `start`.
+ * Runs metadata deltas and the resulting disk work in metadata order, in short time slices. Deltas take
+ * priority and enqueue further work. Disk work runs only after `start`.
  */
 export class PartitionWorkQueue {
   readonly #clock: Clock;
@@ -27,7 +27,7 @@ export class PartitionWorkQueue {
   #nextIndex = 0;
   /** Work below this index has been prepared. */
   #preparedEnd = 0;
-  /** True while a call of `#resume` is outstanding. */
+  /** Whether a call to `#resume` is pending. */
   #isSuspended = false;
   #isStarted = false;
 
@@ -104,7 +104,7 @@ export class PartitionWorkQueue {
     return true;
   }
 
-  /** Prepares the next consecutive assignments. Returns false if the queue must wait for that. */
+  /** Prepares the next run of consecutive assignments. Returns false if the queue must wait for the disk. */
   #prepareBatch(): boolean {
     const batch = this.#work.slice(this.#nextIndex, this.#nextIndex + MAX_PREPARED);
     const firstOther = batch.findIndex(({ kind }) => kind !== 'assign');

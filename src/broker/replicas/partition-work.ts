@@ -15,21 +15,21 @@ export interface Assignment {
   readonly kind: 'assign';
   readonly topic: TopicPartitions;
   readonly partition: Partition;
-  /** The newest: an older one that nobody has acted on is passed over. */
+  /** The latest registration. It replaces any earlier registration that has not been applied yet. */
   registration: PartitionRegistration;
-  /** True if the topic was there before this broker started. */
+  /** Whether the topic existed before this broker started. */
   readonly atStart: boolean;
-  /** True if there was no room for the log before. */
+  /** Whether an earlier attempt to create the log ran out of disk space or file descriptors. */
   readonly isRetry?: boolean;
-  /** True once somebody has asked for the partition and its log was to be woken. */
+  /** Whether a request for the partition has already triggered loading of its lazy log. */
   isUrgent?: boolean;
 }
 
-/** A step that follows from metadata and touches the disk. */
+/** A unit of disk work that results from a metadata change. */
 export type Work =
   | Assignment
   | {
-      /** The log is there. */
+      /** A deferred role change for a replica that already has its log. */
       readonly kind: 'role';
       readonly partition: Partition;
       readonly registration: PartitionRegistration;
@@ -41,13 +41,13 @@ export type Work =
       readonly partition: number;
     }
   | {
-      /** No topic of the cluster claims the log. */
+      /** A stray log that belongs to no replica assigned to this broker. */
       readonly kind: 'set-aside';
       readonly topic: string;
       readonly partition: number;
     };
 
-/** Makes the replica a leader or a follower, as its registration says. */
+/** Makes the replica a leader or a follower according to its registration. */
 export function giveRole({ partition, registration }: Pick<Assignment, 'partition' | 'registration'>): void {
   partition.assign({
     leaderId: registration.leader,
@@ -58,7 +58,7 @@ export function giveRole({ partition, registration }: Pick<Assignment, 'partitio
   });
 }
 
-/** The log that an assignment needs. */
+/** Describes the log that an assignment needs. */
 export function wantedBy({ topic, partition, registration, atStart }: Assignment): WantedLog {
   return { topic: topic.name, topicId: topic.id, partition: partition.partition, registration, atStart };
 }

@@ -73,7 +73,7 @@ export class PartitionWorker {
     this.#queue.add({ kind: 'delete', topic, topicId, partition });
   }
 
-  /** Applies the deferred role changes, and later ones without delay. */
+  /** Applies the deferred role changes. Later role changes are no longer deferred. */
   enableRoles(): void {
     const deferred = this.#deferredRoles?.values() ?? [];
     this.#deferredRoles = null;

@@ -17,12 +17,12 @@ export interface PartitionsOptions extends ReplicaDeltaOptions, PartitionWorkerO
 }
 
 /**
- * All replicas of this broker. Follows the metadata: makes logs for partitions that are assigned here, leads
- * or follows as it says, and deletes what is gone. Disk work is done in steps of a few milliseconds, in the
- * order of the metadata.
+ * Owns all replicas on this broker. Follows the metadata to create logs for newly assigned partitions, switch
+ * replicas between leader and follower, and delete removed replicas. Disk work runs in metadata order, in
+ * time slices of a few milliseconds.
  *
- * The partitions that were there before a start are many, and few of them are wanted at once. They are taken
- * up in the background once `begin` is called; one that somebody asks for, at that moment.
+ * A broker may start with many partitions, of which few are needed immediately. They are loaded in the
+ * background after `start`, or on demand when a request refers to them.
  */
 export class Partitions implements MetadataPublisher {
   readonly #options: PartitionsOptions;
@@ -46,7 +46,7 @@ export class Partitions implements MetadataPublisher {
     this.#applier = new ReplicaDeltaApplier(options, this.#registry, this.#worker);
   }
 
-  /** A replica of this broker, or null. */
+  /** Returns the local replica, or null. Expedites a replica that has not been loaded since startup. */
   find(topic: string, partition: number): Partition | null {
     return this.#expedited(this.#registry.topicByName(topic)?.partitions.get(partition));
   }
@@ -56,24 +56,23 @@ export class Partitions implements MetadataPublisher {
     return this.#registry.topicByName(topic)?.partitions.get(partition) ?? null;
   }
 
-  /** A replica of this broker, or null. */
+  /** Like `find`, but by topic id. */
   findById(topicId: Uuid, partition: number): Partition | null {
     return this.#expedited(this.#registry.topicById(topicId)?.partitions.get(partition));
   }
 
-  /** Why `find` gave null: the partition is elsewhere, or it does not exist. */
+  /** Returns the error code for a partition that `find` did not return. */
   whyMissing(topic: string, partition: number): ErrorCode {
     return this.#options.view.hasPartition(topic, partition)
       ? ErrorCode.NOT_LEADER_OR_FOLLOWER
       : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
   }
 
-  /** Every replica of this broker. */
   all(): IterableIterator<Partition> {
     return this.#registry.partitions();
   }
 
-  /** Number of replicas and of those led, or about to be. */
+  /** Returns the number of replicas and of leaders, including pending role changes. */
   counts(): { readonly partitions: number; readonly leaders: number } {
     let partitions = 0;
     let leaders = 0;
@@ -87,15 +86,12 @@ export class Partitions implements MetadataPublisher {
     return { partitions, leaders };
   }
 
-  /** True when everything the metadata asks for has been done. */
+  /** Whether all metadata deltas and the resulting disk work have been processed. */
   get settled(): boolean {
     return this.#queue.isDrained;
   }
 
-  /**
-   * Does something once everything that the metadata asks for has been done: now, or after a change of the
-   * metadata.
-   */
+  /** Calls `callback` once `settled` is true, synchronously if it already is. */
   whenSettled(act: () => void): void {
     this.#options.view.wait(() => {
       if (!this.settled) return false;
@@ -104,15 +100,15 @@ export class Partitions implements MetadataPublisher {
     });
   }
 
-  /** True when it is known what the metadata asks for. */
+  /** Whether all metadata deltas have been applied. Disk work may still be pending. */
   get hasFollowed(): boolean {
     return !this.#queue.hasPendingDeltas;
   }
 
   /**
-   * Begins to do what the metadata asks for; to be called when the partitions of before the start are known,
-   * and no topic can have been made since. Logs that none of them claims are set aside: their topics are
-   * gone, or belong elsewhere now. Calls after the first do nothing.
+   * Starts the queued disk work. Must be called once the partitions that existed before startup are known,
+   * and before any new topic can be created. Logs that belong to none of them are set aside as stray: their
+   * topics were deleted or reassigned. Idempotent.
    */
   begin(): void {
     if (this.#queue.isStarted) return;
@@ -127,14 +123,14 @@ export class Partitions implements MetadataPublisher {
   }
 
   /**
-   * Leads and follows from now on. To be called when the metadata has the registration of this start: before
-   * that it may name this broker as the leader of what it has lost since.
+   * Lets replicas become leaders and followers. Must be called only once the metadata contains this
+   * incarnation's registration, because older metadata may name this broker as the leader of partitions that
+   * have since moved.
    */
   takeRoles(): void {
     this.#worker.enableRoles();
   }
 
-  /** See `MetadataPublisher`. */
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
     const steps = this.#applier.accept(delta, image);
     // A small delta is applied synchronously, unless it would overtake a larger one.
@@ -144,8 +140,8 @@ export class Partitions implements MetadataPublisher {
   }
 
   /**
-   * A directory failed: everybody who waits for its partitions is told. They stay offline until the broker is
-   * started anew.
+   * Marks the partitions of a failed directory offline until the broker restarts, and fails their pending
+   * requests.
    */
   directoryFailed(directory: LogDirectory): void {
     for (const partition of this.all()) {
@@ -154,8 +150,7 @@ export class Partitions implements MetadataPublisher {
   }
 
   /**
-   * Takes every replica out of service; waiting clients are told. `done` once nothing that came from a leader
-   * is on its way into a log.
+   * Stops every replica and fails its pending requests. Calls `done` once no follower append is in flight.
    */
   stopAll(done: () => void): void {
     let open = 1;

@@ -174,7 +174,7 @@ export class ReplicaDeltaApplier {
   }
 }
 
-/** True if the delta can be applied without yielding to the event loop. */
+/** Whether the delta can be applied without yielding to the event loop. */
 export function isSmallDelta({ topics, configs }: MetadataDelta): boolean {
   if ((configs?.changedResources.size ?? 0) > MAX_SMALL_DELTA_ENTRIES) return false;
   if (topics === null) return true;

@@ -24,7 +24,7 @@ export class ReplicaHealth {
 
   /**
    * Handles a change in a replica's metadata.
-   * @param directoryId where the replica is, or null if the metadata already says so
+   * @param directoryId the replica's directory, or null if the metadata already has it
    */
   assigned(partition: Partition, registration: PartitionRegistration, directoryId: Uuid | null): void {
     if (partition.log?.offline !== true && this.damaged.assigned(partition, registration)) return;
@@ -32,22 +32,24 @@ export class ReplicaHealth {
     if (directoryId !== null) this.#assign(partition, directoryId);
   }
 
-  /** The replica is in another directory now. One that is out of service reports it when it returns. */
+  /**
+   * Called when a replica has moved to another directory. An out-of-service replica reports the move only
+   * when it returns.
+   */
   moved(partition: Partition, directoryId: Uuid): void {
     if (!this.damaged.has(partition) && !this.#failed.has(partition)) this.#assign(partition, directoryId);
   }
 
-  /** A log of `partition` failed. The failure of a future log affects only its move. */
+  /** Called when a log of `partition` fails. The failure of a future log affects only its move. */
   logFailed(partition: Partition | null, { path, error }: LogFailure): void {
     if (partition !== null && (partition.log?.path ?? path) === path) this.#failed.failed(partition, error);
   }
 
-  /** The replica's log could not be created for lack of disk space or file descriptors. */
+  /** Called when the replica's log cannot be created for lack of disk space or file descriptors. */
   creationFailed(partition: Partition, error: Error): void {
     this.#failed.failed(partition, error);
   }
 
-  /** Stops the timers. */
   close(): void {
     this.#failed.close();
   }

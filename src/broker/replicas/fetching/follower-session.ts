@@ -10,7 +10,7 @@ type Request = InputOf<typeof FetchRequest>;
 type Topic = Request['topics'][number];
 type Partitions = Topic['partitions'][number][];
 
-/** The part of a Fetch request that the session decides. */
+/** The session-dependent fields of a Fetch request. */
 export interface SessionPart {
   readonly sessionId: number;
   readonly sessionEpoch: number;
@@ -19,31 +19,31 @@ export interface SessionPart {
 }
 
 /**
- * A fetch session (KIP-227) as a follower keeps it. The leader remembers where each partition is fetched
- * from; a request names what has changed, and what stands still costs nothing.
+ * The follower's side of an incremental fetch session (KIP-227). The leader caches the fetch position of each
+ * partition, so a request lists only the partitions that have changed.
  */
 export class FollowerSession {
   readonly #maxBytes: number;
   #id = 0;
   #epoch = 0;
-  /** What the leader remembers. */
+  /** The positions cached by the leader. */
   readonly #told = new Map<Follower, FollowerPosition>();
-  /** To be named next: new ones, and those that have moved. */
+  /** New or changed partitions to list in the next request. */
   readonly #wanted = new Set<Follower>();
-  /** To be taken out next. */
+  /** Partitions to remove from the session in the next request. */
   readonly #unwanted = new Set<Follower>();
 
-  /** @param maxBytes most bytes of one partition in an answer */
+  /** @param maxBytes per-partition response size limit */
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
   }
 
-  /** True if the leader would be asked for nothing. */
+  /** Whether the next request would fetch no partitions. */
   get isEmpty(): boolean {
     return this.#told.size - this.#unwanted.size + this.#wanted.size === 0;
   }
 
-  /** The partition is fetched from where it stands, if that is known. */
+  /** Fetches the partition from its current position. Does nothing while that position is unknown. */
   want(follower: Follower): void {
     if (!follower.isReady) return;
     this.#unwanted.delete(follower);
@@ -52,20 +52,20 @@ export class FollowerSession {
   }
 
   /**
-   * True if the last request asked for the partition from where it stands: the answer may be for its epoch
-   * before.
+   * Whether the leader was last sent the follower's current fetch offset. If not, the response may belong to
+   * a previous leader epoch.
    */
   hasAsked(follower: Follower): boolean {
     return this.#told.get(follower)?.fetchOffset === follower.position.fetchOffset;
   }
 
-  /** The partition is not fetched for now. */
+  /** Stops fetching the partition until `include` is called again. */
   leaveOut(follower: Follower): void {
     this.#wanted.delete(follower);
     if (this.#told.has(follower)) this.#unwanted.add(follower);
   }
 
-  /** The next request. */
+  /** Builds the session fields of the next request and records its positions as sent. */
   next(): SessionPart {
     const forgotten = [...this.#unwanted];
     this.#unwanted.clear();
@@ -77,7 +77,7 @@ export class FollowerSession {
   }
 
   /**
-   * A full request names every partition. The leader fills its response in that order, so partitions that
+   * A full request lists every partition. The leader fills the response in request order, so partitions that
    * just received records go last.
    */
   #wantAll(): void {
@@ -87,7 +87,7 @@ export class FollowerSession {
     for (const follower of [...this.#told.keys(), ...moved]) this.#wanted.add(follower);
   }
 
-  /** Takes out what is fetched no more; a partition of a new leader epoch stays. */
+  /** Builds the list of forgotten partitions, except those that are re-added with a new leader epoch. */
   #without(forgotten: readonly Follower[]): SessionPart['forgottenTopicsData'] {
     if (forgotten.length === 0) return [];
     const wanted = new Set([...this.#wanted].map(keyOf));
@@ -115,10 +115,13 @@ export class FollowerSession {
     return topics;
   }
 
-  /** The request was answered. @returns true if the answer's partitions count */
+  /**
+   * Updates the session id and epoch from a response. Returns false if the response's partitions must be
+   * ignored.
+   */
   answered(errorCode: number, sessionId: number): boolean {
     if (errorCode !== ErrorCode.NONE) {
-      // An id that the leader does not know needs no closing.
+      // The leader does not know the session, so there is nothing to close.
       if (errorCode === ErrorCode.FETCH_SESSION_ID_NOT_FOUND) this.#id = 0;
       this.#epoch = 0;
       return false;
@@ -135,7 +138,10 @@ export class FollowerSession {
     return true;
   }
 
-  /** Nobody knows what the leader remembers: the next request names everything, and ends the old session. */
+  /**
+   * Called when the leader's session state is unknown. The next request is a full fetch that closes the old
+   * session.
+   */
   lost(): void {
     this.#epoch = 0;
   }

@@ -2,26 +2,27 @@ import type { Follower } from '../../../replication/follower.ts';
 import type { ReplicationQuota } from '../../../replication/replication-quota.ts';
 import type { FollowerSession } from './follower-session.ts';
 
-/** What is looked at of a partition that a fetcher copies. */
+/** The part of a partition's fetch state that throttling depends on. */
 export interface HoldableCopy {
   readonly follower: Follower;
-  /** What the leader told last; -1 before. */
+  /** The leader's high watermark in the last response; -1 before the first response. */
   readonly highWatermark: number;
-  /** It is written, or waits after a failure: its fetcher leaves it out already. */
+  /** A partition with a write in flight or a running backoff timer is already excluded by its fetcher. */
   readonly isWriting: boolean;
   readonly timer: object | number | null;
 }
 
 /**
- * The throttled partitions of one fetcher. While their quota is used up, those that are not in sync are left
- * out of its requests; replicas in sync go on, or they would soon be out of sync (KIP-73).
+ * Applies the follower replication quota to one fetcher (KIP-73). While the quota is exceeded, throttled
+ * partitions that are out of sync are excluded from requests. In-sync replicas keep fetching so that they
+ * stay in the ISR.
  */
 export class HeldFollowers {
   readonly #quota: ReplicationQuota;
   readonly #session: FollowerSession;
   /** All partitions of the fetcher. */
   readonly #copies: ReadonlyMap<string, HoldableCopy>;
-  /** Those that the quota covers and that are not held back. */
+  /** Partitions that are subject to the quota but not currently excluded. */
   readonly #covered = new Set<HoldableCopy>();
   readonly #held = new Set<HoldableCopy>();
   #version = -1;
@@ -32,25 +33,23 @@ export class HeldFollowers {
     this.#copies = copies;
   }
 
-  /** The fetcher has one more. */
   add(copy: HoldableCopy): void {
     if (this.#covers(copy)) this.#covered.add(copy);
   }
 
-  /** The fetcher has one less. */
   remove(copy: HoldableCopy): void {
     this.#covered.delete(copy);
     this.#held.delete(copy);
   }
 
-  /** Records of a partition came. */
+  /** Charges fetched bytes to the quota if the partition is subject to it. */
   record(copy: HoldableCopy, bytes: number, nowMs: number): void {
     if (bytes > 0 && this.#covers(copy)) this.#quota.record(bytes, nowMs);
   }
 
   /**
-   * Decides what the next request leaves out. @returns when to do that again, ms from now; 0 if nothing is
-   * held back
+   * Decides which partitions the next request excludes. Returns the delay in ms until the next update is due,
+   * or 0 if no partition is excluded.
    */
   update(nowMs: number): number {
     if (this.#version !== this.#quota.version) this.#sort();
@@ -73,7 +72,7 @@ export class HeldFollowers {
     return this.#quota.covers(follower.topic, follower.partition);
   }
 
-  /** Others are throttled now. */
+  /** Called when the set of throttled replicas has changed. */
   #sort(): void {
     this.#version = this.#quota.version;
     this.#release();

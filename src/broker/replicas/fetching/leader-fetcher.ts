@@ -1,8 +1,3 @@
-/**
- * Copies partitions from one leader. One request is under way at a time; the next one says that everything
- * that came with the last is in the logs. A partition whose log takes longer than the others is left out
- * until it has caught up, and one that the leader refuses is tried again later.
- */
 import { ErrorCode, errorName } from '../../../base/errors.ts';
 import type { Logger } from '../../../base/logger.ts';
 import type { Uuid } from '../../../base/uuid.ts';
@@ -18,20 +13,22 @@ import { FollowerSession } from './follower-session.ts';
 import { HeldFollowers } from './held-followers.ts';
 
 /**
- * So long the next request waits for a log that is written; then it leaves that one out, and does not wait
- * longer at the leader either, so that the log is soon asked for again.
+ * How long the next request waits for pending writes. After that it excludes the slow partitions and uses
+ * this value as its `maxWaitMs`, so that they are fetched again soon.
  */
 const WRITE_MS = 10;
-/** After the first failure in a row; it doubles up to `replica.fetch.backoff.ms`. */
+/** Doubles with each consecutive failure, up to `replica.fetch.backoff.ms`. */
 const FIRST_BACKOFF_MS = 20;
 /**
- * Longest wait for a response during a handover. The connection may have been dropped silently while it was
- * idle, and the fetcher that takes over is waiting.
+ * Maximum wait for a response during a handover. The idle connection may have been dropped silently, and the
+ * fetcher that takes over is blocked.
  */
 const HAND_OVER_MS = 100;
 const EARLIEST = -2;
 const LATEST = -1;
-/** Answers that come while a change of leader gets around: the metadata soon says more. */
+/**
+ * Errors expected while a leader change propagates. A metadata update resolves them, so they are not logged.
+ */
 const PASSING: ReadonlySet<number> = new Set([
   ErrorCode.NOT_LEADER_OR_FOLLOWER,
   ErrorCode.FENCED_LEADER_EPOCH,
@@ -43,7 +40,7 @@ const NO_RECORDS = Buffer.alloc(0);
 
 type PartitionData = FetchResponse['responses'][number]['partitions'][number];
 
-/** Configs of all fetchers. */
+/** Settings shared by all fetchers. */
 export interface FetchLimits {
   /** `replica.fetch.wait.max.ms`. */
   readonly maxWaitMs: number;
@@ -59,52 +56,57 @@ export interface FetchLimits {
   readonly timeoutMs: number;
 }
 
-/** What a fetcher works with. */
 export interface LeaderFetcherOptions {
   readonly leaderId: number;
   readonly brokerId: number;
-  /** -1 while the broker is not registered: nothing is fetched then. */
+  /** Returns -1 while the broker is unregistered, in which case nothing is fetched. */
   readonly brokerEpoch: () => number;
-  /** Null while the leader cannot be reached by what the metadata says. */
+  /** Returns null while the metadata has no usable address for the leader. */
   readonly address: () => PeerAddress | null;
-  /** For this fetcher alone. */
+  /** Dedicated to this fetcher, which closes them. */
   readonly links: PeerLinks;
   readonly limits: FetchLimits;
-  /** For followers that are throttled. */
+  /** The follower replication quota. */
   readonly quota: ReplicationQuota;
   readonly counters: Counters;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Called before each request: others may have partitions to hand over, and then call `goOn`. */
+  /**
+   * Called before each request so that another fetcher can hand over partitions. The request is sent once
+   * `proceed` is called.
+   */
   readonly beforeFetch?: (goOn: () => void) => void;
 }
 
-/** What is known of one partition. */
 interface Copy {
   readonly follower: Follower;
-  /** What the leader told last; -1 before. */
+  /** The leader's high watermark in the last response; -1 before the first response. */
   highWatermark: number;
-  /** Its log is being written or cut. */
+  /** Whether an append or truncation is in flight. */
   isWriting: boolean;
-  /** In a row. */
+  /** Number of consecutive failures. */
   failures: number;
-  /** Runs while it waits after a failure. */
+  /** Set while the partition is backing off after a failure. */
   timer: TimerHandle | null;
 }
 
-/** The logs that one answer has changed, as long as the next request waits for them. */
+/** Tracks the log writes that result from one response. */
 interface Round {
   writing: number;
-  /** Some of the records in the answer; null without any. */
+  /** Any record buffer from the response, used to recycle its memory. Null if the response has no records. */
   records: Buffer | null;
-  /** A write failed: it may still read them. */
+  /** A failed write may still be reading the response, so its memory must not be recycled. */
   hasFailed: boolean;
 }
 
-/** Called once, with why the log is where it was, or `NONE`. */
+/** Called once, with `NONE` or the error that left the log unchanged. */
 type Written = (errorCode: number, errorMessage: string | null) => void;
 
-/** See the head of the file. */
+/**
+ * Replicates partitions from one leader. Only one request is in flight at a time, because each request
+ * acknowledges that the records of the previous response are in the logs. A partition with a slow write is
+ * excluded until the write completes, and a partition that gets an error is retried with backoff.
+ */
 export class LeaderFetcher {
   readonly #options: LeaderFetcherOptions;
   readonly #session: FollowerSession;
@@ -112,15 +114,15 @@ export class LeaderFetcher {
   readonly #copies = new Map<string, Copy>();
   #state: 'idle' | 'scheduled' | 'fetching' | 'writing' | 'resting' | 'closed' = 'idle';
   #round: Round | null = null;
-  /** Partitions that are written so slowly that the others do not wait. */
+  /** Number of slow writes that requests no longer wait for. */
   #leftOut = 0;
   #timer: TimerHandle | null = null;
-  /** Requests in a row without an answer. */
+  /** Number of consecutive failed requests. */
   #failures = 0;
   readonly #held: HeldFollowers;
-  /** Runs while nothing is fetched because all partitions are held back. */
+  /** Set while the fetcher is idle because all partitions are throttled. */
   #heldTimer: TimerHandle | null = null;
-  /** Where the last fetch was sent. */
+  /** Destination of the most recent fetch. */
   #fetchAddress: PeerAddress | null = null;
   #handOverTimer: TimerHandle | null = null;
   #handOver: ((followers: readonly Follower[]) => void) | null = null;
@@ -131,7 +133,10 @@ export class LeaderFetcher {
     this.#held = new HeldFollowers(options.quota, this.#session, this.#copies);
   }
 
-  /** True while the leader may hold the answer back: what is added now has to wait. */
+  /**
+   * Whether a fetch is in flight. The leader may delay its response, so a partition added now would have to
+   * wait.
+   */
   get isWaiting(): boolean {
     return this.#state === 'fetching';
   }
@@ -141,7 +146,7 @@ export class LeaderFetcher {
     return this.#copies.size;
   }
 
-  /** Records below the high watermark that the partition lacks which is most behind. */
+  /** Maximum lag behind the leader's high watermark across all partitions, in offsets. */
   get lag(): number {
     let lag = 0;
     for (const { follower, highWatermark } of this.#copies.values())
@@ -149,7 +154,7 @@ export class LeaderFetcher {
     return lag;
   }
 
-  /** Copies a partition from now on, in place of an earlier epoch of it. */
+  /** Starts fetching a partition, replacing any follower of an earlier leader epoch. */
   add(follower: Follower): void {
     const copy: Copy = { follower, highWatermark: -1, isWriting: false, failures: 0, timer: null };
     this.#copies.set(keyOf(follower.topicId, follower.partition), copy);
@@ -157,7 +162,7 @@ export class LeaderFetcher {
     this.#want(copy);
   }
 
-  /** The next requests name it, once it is known from where it is fetched. */
+  /** Includes the partition in later requests once its fetch position is known. */
   #want(copy: Copy): void {
     const { follower } = copy;
     if (follower.isReady) {
@@ -173,7 +178,6 @@ export class LeaderFetcher {
     });
   }
 
-  /** Copies a partition no more. */
   remove(follower: Follower): void {
     const key = keyOf(follower.topicId, follower.partition);
     const copy = this.#copies.get(key);
@@ -185,8 +189,8 @@ export class LeaderFetcher {
   }
 
   /**
-   * Copies nothing more: `done` with the partitions once the request in flight is answered or abandoned, but
-   * without those whose logs are being written. At once, or later.
+   * Removes all partitions that have no write in flight and passes them to `done`, after any in-flight
+   * request has completed or been abandoned. May call `done` synchronously.
    */
   handOver(done: (followers: readonly Follower[]) => void): void {
     this.#handOver = done;
@@ -212,7 +216,7 @@ export class LeaderFetcher {
     done?.(followers);
   }
 
-  /** Ends it, with its connection. */
+  /** Stops fetching and closes the connection. */
   close(): void {
     const { clock, links } = this.#options;
     this.#state = 'closed';
@@ -224,7 +228,7 @@ export class LeaderFetcher {
     links.close();
   }
 
-  /** What comes within one turn goes into one request. */
+  /** Defers the fetch so that all partitions added in one event loop iteration share a request. */
   #wake(): void {
     if (this.#state !== 'idle') return;
     this.#state = 'scheduled';
@@ -272,7 +276,7 @@ export class LeaderFetcher {
     );
   }
 
-  /** There is nothing to fetch, or not before `heldMs`. */
+  /** Waits for work. If partitions are throttled, fetches again after `throttleMs`. */
   #idle(heldMs: number): void {
     const { clock } = this.#options;
     this.#state = 'idle';
@@ -283,7 +287,7 @@ export class LeaderFetcher {
     });
   }
 
-  /** What is left out now is soon asked for again. */
+  /** Shortens the wait while partitions are excluded, so that they are fetched again soon. */
   #maxWaitMs(heldMs: number): number {
     const { maxWaitMs } = this.#options.limits;
     if (this.#leftOut > 0) return Math.min(WRITE_MS, maxWaitMs);
@@ -303,7 +307,6 @@ export class LeaderFetcher {
     this.#rest();
   }
 
-  /** Begins anew after a while. */
   #rest(): void {
     const { clock, limits } = this.#options;
     this.#state = 'resting';
@@ -317,7 +320,7 @@ export class LeaderFetcher {
     if (!this.#session.answered(response.errorCode, response.sessionId)) return this.#rest();
     this.#failures = 0;
     this.#state = 'writing';
-    // Held until all have begun: some are done at once.
+    // The extra count keeps synchronous completions from ending the round early.
     const round: Round = { writing: 1, records: null, hasFailed: false };
     this.#round = round;
     for (const { topicId, partitions } of response.responses)
@@ -331,7 +334,6 @@ export class LeaderFetcher {
     return this.#ended(round);
   }
 
-  /** One that the next request waits for is done. */
   #ended(round: Round): void {
     round.writing--;
     if (round.writing === 0 && round.records !== null && !round.hasFailed)
@@ -372,7 +374,7 @@ export class LeaderFetcher {
     );
   }
 
-  /** The log is being changed until the returned function is called. */
+  /** Marks a write as in flight and returns its completion callback. */
   #begin(copy: Copy, round: Round): Written {
     copy.isWriting = true;
     round.writing++;
@@ -409,7 +411,7 @@ export class LeaderFetcher {
         why,
       });
     }
-    // Nothing can be written to it before a new start.
+    // An offline log cannot be written until the broker restarts.
     if (follower.isOffline) return;
     copy.timer = clock.schedule(clock.monotonicMs() + backoffMs(copy.failures++, limits.backoffMs), () => {
       copy.timer = null;
@@ -417,7 +419,10 @@ export class LeaderFetcher {
     });
   }
 
-  /** The leader's log begins behind the follower's end, or ends before it: asks for both bounds. */
+  /**
+   * Handles OFFSET_OUT_OF_RANGE: the fetch offset is outside the leader's log, so look up the leader's start
+   * and end offsets.
+   */
   #restart({ follower }: Copy, done: Written): void {
     this.#askOffset(follower, EARLIEST, done, (startOffset) =>
       this.#askOffset(follower, LATEST, done, (endOffset) => {

@@ -9,19 +9,18 @@ import type { ReplicationQuota } from '../../../replication/replication-quota.ts
 import type { Counters } from '../../../server/counters.ts';
 import { type FetchLimits, LeaderFetcher } from './leader-fetcher.ts';
 
-/** A batch is never cut, however large it is. */
+/** Effectively unlimited, because the leader always returns at least one complete batch. */
 const MAX_RESPONSE_BYTES = 0x7fffffff;
-/** How long a leader may hold back the answer to what is fetched for newcomers. */
+/** `maxWaitMs` for the fetches of newly added partitions. */
 const NEWCOMER_WAIT_MS = 10;
 
-/** What the fetchers work with. */
 export interface ReplicaFetchersOptions {
   readonly brokerId: number;
   readonly brokerEpoch: () => number;
-  /** Where other brokers are reached, by what the metadata says; null where it does not. */
+  /** Returns a broker's inter-broker address, or null if the metadata has none. */
   readonly addressOf: (brokerId: number) => PeerAddress | null;
   readonly limits: FetchLimits;
-  /** For followers that are throttled. */
+  /** The follower replication quota. */
   readonly quota: ReplicationQuota;
   readonly network: Network;
   readonly security: PeerSecurity;
@@ -30,7 +29,7 @@ export interface ReplicaFetchersOptions {
   readonly logger: Logger;
 }
 
-/** Copies this broker's followers from their leaders. */
+/** Distributes this broker's follower replicas across the fetchers of their leaders. */
 export class ReplicaFetchers {
   readonly #options: ReplicaFetchersOptions;
   readonly #pairs = new Map<string, FetcherPair>();
@@ -43,7 +42,7 @@ export class ReplicaFetchers {
     this.#options = options;
   }
 
-  /** Copies for a follower until it has ended. */
+  /** Fetches for `follower` until it ends. */
   follow(follower: Follower): void {
     if (this.#closed) return;
     const { leaderId, topicId, partition } = follower;
@@ -61,7 +60,7 @@ export class ReplicaFetchers {
     };
   }
 
-  /** Sets `num.replica.fetchers`, the connections to each leader, and redistributes the followers. */
+  /** Sets `num.replica.fetchers`, the number of fetchers per leader, and redistributes the followers. */
   resize(fetchersPerLeader: number): void {
     if (fetchersPerLeader === this.#fetchersPerLeader) return;
     this.#fetchersPerLeader = fetchersPerLeader;
@@ -76,8 +75,8 @@ export class ReplicaFetchers {
   }
 
   /**
-   * How many records the partition that is most behind lacks, by fetcher. They have the names of Apache
-   * Kafka's threads: `ReplicaFetcherThread-`, its number among those for the leader, and the leader.
+   * Returns the maximum lag of each fetcher, keyed by Apache Kafka's thread name:
+   * `ReplicaFetcherThread-<index>-<leaderId>`.
    */
   lags(): Map<string, number> {
     const lags = new Map<string, number>();
@@ -88,7 +87,6 @@ export class ReplicaFetchers {
     return lags;
   }
 
-  /** Ends all. */
   close(): void {
     this.#closed = true;
     for (const pair of [...this.#pairs.values(), ...this.#retired]) pair.close();
@@ -98,9 +96,9 @@ export class ReplicaFetchers {
 }
 
 /**
- * The fetchers of one leader. The leader holds the answer to a fetch back until there are records, and learns
- * of further partitions with the next one only. Those are copied by a fetcher of their own meanwhile: writers
- * wait for them, on a new topic and after a change of leader.
+ * A main and an interim fetcher for one leader. The leader delays a fetch until records arrive, so the main
+ * fetcher cannot add partitions while its request is in flight. The interim fetcher covers them until then,
+ * because producers are waiting for those partitions after topic creation or a leader change.
  */
 class FetcherPair {
   readonly #main: LeaderFetcher;
@@ -137,7 +135,7 @@ class FetcherPair {
     );
   }
 
-  /** See `LeaderFetcher`. */
+  /** Maximum lag of both fetchers. */
   get lag(): number {
     return Math.max(this.#main.lag, this.#newcomers.lag);
   }
@@ -156,7 +154,7 @@ class FetcherPair {
     this.#newcomers.remove(follower);
   }
 
-  /** Before each later fetch, gives `successor` the followers that have no write in flight. */
+  /** Before each subsequent fetch, hands the followers that have no write in flight over to `successor`. */
   retire(successor: (followers: readonly Follower[]) => void): void {
     this.#successor = successor;
   }
