@@ -356,7 +356,8 @@ export class LeaderFetcher {
     if (!this.#session.hasAsked(copy.follower)) return this.#session.want(copy.follower);
     const { errorCode, divergingEpoch } = data;
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) return this.#restart(copy, this.#begin(copy, round));
-    if (errorCode !== ErrorCode.NONE) return this.#refused(copy, errorCode, 'the leader does not answer');
+    if (errorCode !== ErrorCode.NONE)
+      return this.#refused(copy, errorCode, 'the leader returned an error for the partition');
     copy.highWatermark = data.highWatermark;
     const bytes = data.records?.length ?? 0;
     if (bytes > 0) round.records ??= data.records;
@@ -458,7 +459,8 @@ export class LeaderFetcher {
         if (outcome instanceof ClientError) return failed(ErrorCode.NETWORK_EXCEPTION, outcome.message);
         const answer = outcome.topics[0]?.partitions[0];
         const errorCode = answer?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR;
-        if (errorCode !== ErrorCode.NONE) return failed(errorCode, 'the leader does not tell its offsets');
+        if (errorCode !== ErrorCode.NONE)
+          return failed(errorCode, 'the leader rejected the ListOffsets request');
         return found(answer?.offset ?? 0);
       },
     );
