@@ -19,7 +19,7 @@ function newConsumer(world: ClientWorld, options: Partial<ConsumerOptions> = {})
   return new Consumer(world.ports, { bootstrap: MODEL_BOOTSTRAP, maxWaitMs: 20, ...options });
 }
 
-/** Writes `count` numbered records, ten to a batch, into a partition. */
+/** Produces `count` numbered records to a partition, in batches of ten. */
 async function writeNumbers(
   world: ClientWorld,
   count: number,
@@ -39,7 +39,7 @@ async function writeNumbers(
   producer.close();
 }
 
-/** Polls until `count` records have come; gives their values. */
+/** Polls until `count` records have arrived and returns their values. */
 async function readValues(world: ClientWorld, consumer: Consumer, count: number): Promise<string[]> {
   const values: string[] = [];
   for (let polls = 0; values.length < count; polls++) {
@@ -164,7 +164,7 @@ test('a log that was cut behind what was read fails the poll, or is read again f
   world.broker.truncate('t', 0, 2);
   const cutOffset = world.broker.topics.get('t')?.partitions[0]?.endOffset ?? 0;
   assert.ok(before > 2 && cutOffset > 0 && cutOffset < 50);
-  // The new records reach beyond the offset that the readers had come to.
+  // The new records extend past the consumers' positions.
   await writeNumbers(world, 60);
   assert.deepEqual(await readValues(world, lenient, 60), numbers(0, 60));
   assert.equal(lenient.position('t', 0), cutOffset + 60);
@@ -174,7 +174,7 @@ test('a log that was cut behind what was read fails the poll, or is read again f
   };
   await assert.rejects(poll(world, strict), cut);
   await assert.rejects(poll(world, strict), cut);
-  // As it was committed with the offset.
+  // Truncation is also detected from a leader epoch that was committed with the offset.
   const [chunk] = await (strict.assign([{ topic: 't', partition: 0, offset: 0 }]), poll(world, strict));
   assert.equal(chunk?.leaderEpoch, 3);
   strict.assign([{ topic: 't', partition: 0, offset: 50, leaderEpoch: 3 }]);

@@ -11,12 +11,12 @@ function newQueue(limits = LIMITS): PartitionQueue<Error> {
   return new PartitionQueue<Error>('t', 0, limits);
 }
 
-/** Adds `count` records that fill one batch. */
+/** Appends `count` records that exactly fill one batch. */
 function fill(queue: PartitionQueue<Error>, count: number, nowMs = 0): void {
   for (let i = 0; i < count; i++) queue.append(RECORD, LIMITS.batchBytes / count, nowMs, () => undefined);
 }
 
-/** Sends the head as a sender does. */
+/** Sends the head batch the way `ProducerSender` does. */
 function send(queue: PartitionQueue<Error>, nowMs = 100): Batch {
   const batch = queue.sendable(nowMs, false);
   assert.ok(batch !== null);
@@ -26,7 +26,7 @@ function send(queue: PartitionQueue<Error>, nowMs = 100): Batch {
   return batch;
 }
 
-/** A queue whose producer id the broker knows by a first batch of `count` records. */
+/** Returns a queue whose first batch, of `count` records, has already been acknowledged. */
 function knownQueue(count: number): PartitionQueue<Error> {
   const queue = newQueue();
   fill(queue, count);

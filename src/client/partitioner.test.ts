@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { Random } from '../base/random.ts';
 import { murmur2, partitionOfKey, StickyPartitioner } from './partitioner.ts';
 
-/** Made by Kafka's own `Utils.murmur2`: text, hash, partition of ten. */
+/** Generated with Kafka's `Utils.murmur2`: key, hash, and partition out of ten. */
 const KNOWN: readonly (readonly [string, number, number])[] = [
   ['', 275646681, 1],
   ['a', -1563381124, 4],

@@ -11,7 +11,7 @@ function brokers(...ids: readonly number[]): PlannedBroker[] {
   return ids.map((id) => ({ id, rack: null }));
 }
 
-/** The replicas of all partitions after a plan. */
+/** Returns the replicas of every partition after applying the plan. */
 function after(before: readonly PlacedPartition[], plan: readonly PlacedPartition[]): (readonly number[])[] {
   return before.map(
     ({ partition, replicas }) => plan.find((one) => one.partition === partition)?.replicas ?? replicas,

@@ -21,7 +21,7 @@ function newProducer(world: ClientWorld, options: Partial<ProducerOptions> = {})
   return new Producer(world.ports, { bootstrap: MODEL_BOOTSTRAP, ...options });
 }
 
-/** Values in a partition of the model, in order, with their offsets checked. */
+/** Returns the values in a partition of the model broker, checking that their offsets are contiguous. */
 function valuesIn(world: ClientWorld, topic = 't', partition = 0): string[] {
   const values: string[] = [];
   for (const batch of world.broker.batches(topic, partition)) {
@@ -36,7 +36,7 @@ interface Outcome {
   readonly offset: number;
 }
 
-/** Gives the records `0 … count - 1` to one partition and collects what became of each. */
+/** Produces the values `0` to `count - 1` to partition 0 and collects their delivery results. */
 function produceNumbers(producer: Producer, count: number, topic = 't'): Outcome[] {
   const outcomes: Outcome[] = [];
   for (let i = 0; i < count; i++) {
@@ -49,7 +49,7 @@ function produceNumbers(producer: Producer, count: number, topic = 't'): Outcome
 
 const numbers = (count: number) => Array.from({ length: count }, (_, i) => String(i));
 
-/** Meddles with the first requests of an API, one after the other. */
+/** Applies the scripted faults, in order, to the next requests of an API. */
 function meddleWith(world: ClientWorld, apiKey: number, script: Meddling[]): void {
   world.broker.meddle = (request) => (request.apiKey === apiKey ? (script.shift() ?? null) : null);
 }
@@ -116,8 +116,8 @@ test('an idempotent producer survives any loss of requests and answers without l
     {
       numRuns: 150,
       examples: [
-        // Sent again, the first batch is refused for the moment twice while later ones are written: more than
-        // five, and it would be forgotten.
+        // The retry of the first batch gets two retriable errors. If more than five later batches were
+        // appended meanwhile, the broker could no longer deduplicate it.
         [
           {
             script: [
@@ -172,7 +172,7 @@ test('records that were not acknowledged in time fail, and a new producer id is 
     [null, null, null],
   );
   assert.equal(producer.producerId, 101);
-  // The first ones were in the log all the time, once: that is what "may or may not" means.
+  // The timed-out records were in fact appended, exactly once.
   assert.deepEqual(valuesIn(world), [...numbers(5), ...numbers(3)]);
 });
 

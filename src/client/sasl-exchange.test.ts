@@ -12,7 +12,7 @@ const VERSIONS = [
   { apiKey: ApiKey.SASL_AUTHENTICATE, minVersion: 0, maxVersion: 2 },
 ];
 
-/** A login that sends `a`, then `aa`, … until it gets an empty challenge. */
+/** A SASL client that sends `a`, `aa` and so on until it receives an empty challenge. */
 function login(): SaslLogin {
   let sent = 'a';
   return {
@@ -26,7 +26,7 @@ function login(): SaslLogin {
   };
 }
 
-/** Logs in to a server that gives these answers, the last one again and again. */
+/** Authenticates against a server that sends these responses and then keeps repeating the last one. */
 function outcomeOf(answers: readonly object[], versions = VERSIONS) {
   const sent: unknown[] = [];
   const outcomes: (LoggedIn | ClientError)[] = [];

@@ -12,7 +12,7 @@ test('a list names the replicas that copy, and all where it would be longer than
   const two = [copy(0, [3]), copy(12, [3, 4])];
   assert.equal(throttledList(two, 'from'), '0:1,0:2,12:1,12:2');
   assert.equal(throttledList(two, 'to'), '0:3,12:3,12:4');
-  // 4,095 entries of 8 characters with a comma, and one of 7 or 8 without.
+  // 4,095 entries of 8 characters including the comma, plus a final entry of 7 or 8 characters.
   const many = Array.from({ length: 4095 }, (_, i) => copy(1000 + i, [10]));
   const longest = throttledList([...many, copy(1, [12345])], 'to');
   assert.equal(longest.length, 32_767);

@@ -1,4 +1,4 @@
-/** Acl operation codes (formats §30). */
+/** Protocol codes of the ACL operations. */
 export const AclOperation = {
   ALL: 2,
   READ: 3,
@@ -16,7 +16,7 @@ export const AclOperation = {
   TWO_PHASE_COMMIT: 15,
 } as const;
 
-/** Acl resource type codes (formats §30). */
+/** Protocol codes of the ACL resource types. */
 export const ResourceType = {
   TOPIC: 2,
   GROUP: 3,
@@ -26,47 +26,47 @@ export const ResourceType = {
   USER: 7,
 } as const;
 
-/** Name of the one resource of type `CLUSTER`. */
+/** The name of the only resource of type `CLUSTER`. */
 export const CLUSTER_RESOURCE = 'kafka-cluster';
 
-/** The client on whose behalf something is done: a request's context. */
+/** The part of a request's context that identifies the client. */
 export interface Requester {
-  /** Empty when the client sent none. */
+  /** Empty if the client sent none. */
   readonly clientId: string;
-  /** What it asked for; only told in the audit log. */
+  /** Used only for the audit log. */
   readonly apiKey?: number;
   readonly connection: {
-    /** Such as `User:ANONYMOUS`. */
+    /** For example `User:ANONYMOUS`. */
     readonly principal: string;
     readonly peerHost: string;
-    /** Name of the listener. */
+    /** The listener name. */
     readonly listener: string;
   };
 }
 
-/** Decides who may do what. Called before a handler touches the resource; must answer at once. */
+/** Makes access control decisions. Handlers call it before touching a resource, so it must be synchronous. */
 export interface Authorizer {
-  /** False where everything is allowed to everyone, because no authorizer is configured. */
+  /** False if no authorizer is configured and everything is allowed. */
   readonly isConfigured: boolean;
-  /** True until the ACLs have been loaded. Only super users are allowed meanwhile. */
+  /** True until the ACLs have been loaded. Until then, only super users are allowed. */
   readonly isLoading: boolean;
   /**
-   * True if the principal may do `operation` on the resource. For what a client asks for: the audit log tells
-   * of refusals, and of permissions to change something.
+   * Whether the principal may perform `operation` on the resource. Denials and allowed administrative
+   * operations are written to the audit log.
    */
   authorize(requester: Requester, operation: number, resourceType: number, resourceName: string): boolean;
   /**
-   * As `authorize`, without a word in the audit log: for leaving things out of an answer, and where another
-   * right would do as well. Who then changes something by this right has it told by `authorize`.
+   * Like `authorize`, but without auditing. Use it to filter a response or to try alternative permissions. A
+   * caller that goes on to make a change must also call `authorize` so that the change is audited.
    */
   permits(requester: Requester, operation: number, resourceType: number, resourceName: string): boolean;
-  /** True if the principal may do `operation` on at least one resource of the type. */
+  /** Whether the principal may perform `operation` on at least one resource of the type. */
   permitsAny(requester: Requester, operation: number, resourceType: number): boolean;
-  /** Bit field of the operations that are allowed (bit n = operation n). */
+  /** Returns the allowed operations as a bit field, where bit n represents operation n. */
   authorizedOperations(requester: Requester, resourceType: number, resourceName: string): number;
 }
 
-/** The operations that resources of each type have. */
+/** The operations that apply to each resource type. */
 const OPERATIONS: Readonly<Record<number, readonly number[]>> = {
   [ResourceType.TOPIC]: [
     AclOperation.READ,
@@ -96,14 +96,14 @@ const OPERATIONS: Readonly<Record<number, readonly number[]>> = {
   ],
 };
 
-/** Bit field of those operations on resources of a type for which `allows` holds. */
+/** Returns a bit field of the resource type's operations for which `isAllowed` is true. */
 export function operationBits(resourceType: number, allows: (operation: number) => boolean): number {
   let bits = 0;
   for (const operation of OPERATIONS[resourceType] ?? []) if (allows(operation)) bits |= 1 << operation;
   return bits;
 }
 
-/** Allows everything: a broker without an authorizer. */
+/** Used when no authorizer is configured. */
 export const allowAll: Authorizer = {
   isConfigured: false,
   isLoading: false,

@@ -5,7 +5,7 @@ import { parseProtocolMap, type SecurityProtocol } from '../config/listeners.ts'
 import { peerLogin } from './sasl/peer-login.ts';
 import { isEncrypted, nodeTls } from './tls/node-tls.ts';
 
-/** How this node connects to listeners of that name on others. */
+/** Returns the security settings for connecting to the named listener on other nodes. */
 export function peerSecurity(ports: SecurityPorts, config: BrokerConfig, listenerName: string): PeerSecurity {
   const protocol = protocolOf(config, listenerName);
   const setupTimeout = {
@@ -20,7 +20,7 @@ export function peerSecurity(ports: SecurityPorts, config: BrokerConfig, listene
   };
 }
 
-/** Of a listener that this node need not have itself: a broker connects to controllers. */
+/** The listener need not exist on this node, as when a broker connects to a controller. */
 function protocolOf(config: BrokerConfig, listenerName: string): SecurityProtocol {
   const { broker, controller } = config.listeners;
   const own = [...broker, ...controller].find((endpoint) => endpoint.listenerName === listenerName);

@@ -1,36 +1,38 @@
 import type { TlsClient } from '../io/tls.ts';
 
 /**
- * Called once, before the call returns or in a later turn: with what is to be sent, with null when nothing
- * is and the login is complete, or with why it ends.
+ * Called exactly once, possibly synchronously, with the next token to send, null if authentication is
+ * complete, or an error.
  */
 export type LoginStep = (answer: Buffer | null | Error) => void;
 
-/** One login of a client by SASL: what it says first, and its answer to each challenge. */
+/** The client side of one SASL exchange. */
 export interface SaslLogin {
-  /** Such as `SCRAM-SHA-256`. */
+  /** For example `SCRAM-SHA-256`. */
   readonly mechanism: string;
   /**
-   * Gets what it needs before it begins; `done` is called once, before the call returns or in a later turn,
-   * with why it cannot. Left out where nothing is needed.
+   * Optional setup before the exchange, such as fetching a token. `done` is called exactly once, possibly
+   * synchronously.
    */
   prepare?(done: (error: Error | null) => void): void;
   first(): Buffer;
-  /** Answers a challenge, which may be empty; with an error when the server does not prove what it should. */
+  /**
+   * Responds to a challenge, which may be empty. Reports an error if the server fails to prove its identity.
+   */
   next(challenge: Buffer, done: LoginStep): void;
 }
 
 /** How connections to a node are established and secured. */
 export interface PeerSecurity {
   readonly tls: TlsClient | null;
-  /** A new login for each connection; null without SASL. */
+  /** Creates the SASL client for one exchange. Null if SASL is not used. */
   readonly login: (() => SaslLogin) | null;
   /**
    * `socket.connection.setup.timeout.ms` and its maximum. The timeout doubles with each consecutive failure
-   * to connect to an address. If omitted, only the deadlines of requests apply.
+   * to connect to an address. If omitted, only request timeouts apply.
    */
   readonly setupTimeout?: { readonly initialMs: number; readonly maxMs: number };
 }
 
-/** Without TLS and SASL. */
+/** Plaintext without SASL. */
 export const UNSECURED: PeerSecurity = { tls: null, login: null };

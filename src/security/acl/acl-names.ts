@@ -1,4 +1,4 @@
-/** Codes of access rights in the protocol (formats §30), as Kafka's tools write them; by their numbers. */
+/** ACL operation names as printed by Kafka's tools, indexed by protocol code. */
 const OPERATIONS: readonly string[] = [
   'UNKNOWN',
   'ANY',
@@ -28,24 +28,24 @@ const RESOURCE_TYPES: readonly string[] = [
   'USER',
 ];
 
-/** "Any", the first of the codes that can be asked for. */
+/** The wildcard code. Concrete operations follow it. */
 const ANY = 1;
 
-/** The name of an operation, such as `DESCRIBE_CONFIGS`; its number where it has none. */
+/** Returns an operation's name, such as `DESCRIBE_CONFIGS`, or its code if it is unknown. */
 export function operationName(operation: number): string {
   return OPERATIONS[operation] ?? String(operation);
 }
 
-/** The operation of that name, in whatever case and with `-` for `_`; null if there is none. */
+/** Looks up an operation by name, ignoring case and accepting `-` for `_`. Returns null if it is unknown. */
 export function operationByName(name: string): number | null {
   const operation = OPERATIONS.indexOf(name.toUpperCase().replaceAll('-', '_'));
   return operation > ANY ? operation : null;
 }
 
-/** Names of what can be allowed and denied. */
+/** The operations that an ACL can allow or deny. */
 export const OPERATION_NAMES: readonly string[] = OPERATIONS.slice(ANY + 1);
 
-/** The name of a type of resources, such as `TRANSACTIONAL_ID`; its number where it has none. */
+/** Returns a resource type's name, such as `TRANSACTIONAL_ID`, or its code if it is unknown. */
 export function resourceTypeName(resourceType: number): string {
   return RESOURCE_TYPES[resourceType] ?? String(resourceType);
 }

@@ -4,26 +4,24 @@ import { apiByKey } from '../../protocol/api-keys.ts';
 import type { Requester } from '../authorizer.ts';
 import { operationName, resourceTypeName } from './acl-names.ts';
 
-/** For how long an equal line is held back. */
+/** How long duplicates of a logged entry are suppressed. */
 const REPEAT_INTERVAL_MS = 60_000;
-/** Different lines, and clients, that are remembered; past it the oldest is forgotten. */
+/** Maximum number of distinct entries, and of clients, to track. The oldest is evicted first. */
 const MAX_REMEMBERED = 1_024;
-/** Of a resource, as far as it is written and remembered: clients may name very long ones. */
+/** Resource names are truncated to this length, since clients can send very long ones. */
 const MAX_NAME_LENGTH = 300;
 /**
- * Lines about one operation of one principal at one address in that time: a request may name many thousand
- * topics. Each operation counts by itself, so that many of one hide no other.
+ * Maximum entries per interval for one principal, host and operation, since a single request can name
+ * thousands of topics. The limit is per operation so that a flood of one operation cannot hide another.
  */
 const MAX_LINES_OF_CLIENT = 500;
 
-/** Where the audit log goes. */
 export interface AuditOptions {
   readonly logger: Logger;
-  /** Never going back, ms. */
+  /** A monotonic clock. */
   readonly monotonicMs: () => number;
 }
 
-/** A decision that the log tells of. */
 export interface AuditedDecision {
   readonly operation: number;
   readonly resourceType: number;
@@ -31,27 +29,27 @@ export interface AuditedDecision {
   readonly isAllowed: boolean;
 }
 
-/** A line that was written, and how often it would have been written again. */
+/** A logged entry. `heldBack` counts its suppressed duplicates. */
 interface Written {
   readonly atMs: number;
   readonly fields: Readonly<Record<string, string>>;
   heldBack: number;
 }
 
-/** What was written about one operation of one client since a time. */
+/** The entries logged for one client and operation in the current interval. */
 interface ClientLines extends Written {
   count: number;
 }
 
 /**
- * Who was refused what, and who changed what: one line for each decision, under the component `authorizer`.
- * Of equal lines one a minute is written; `heldBack` of a later one tells how many others there were. So it
- * is with more than some hundred lines about one operation of one client.
+ * Logs denied requests and allowed administrative requests under the `authorizer` component. Identical
+ * entries are logged at most once a minute, and each client is limited to `MAX_ENTRIES_PER_CLIENT` per
+ * operation. A later entry reports the number of suppressed ones in its `heldBack` field.
  */
 export class AuditLog {
   readonly #logger: Logger;
   readonly #monotonicMs: () => number;
-  /** In the order of their times. */
+  /** Oldest first. */
   readonly #written = new Map<string, Written>();
   readonly #clients = new Map<string, ClientLines>();
 
@@ -60,7 +58,6 @@ export class AuditLog {
     this.#monotonicMs = monotonicMs;
   }
 
-  /** Tells of a decision. */
   write({ connection, apiKey }: Requester, decision: AuditedDecision): void {
     const nowMs = this.#monotonicMs();
     this.#forget(this.#clients, nowMs);
@@ -103,7 +100,7 @@ export class AuditLog {
     return lines;
   }
 
-  /** Forgets what may be written again, and says how often it was held back. */
+  /** Evicts expired entries and logs how many duplicates each one suppressed. */
   #forget(written: Map<string, Written>, nowMs: number): void {
     for (const [key, { atMs, fields, heldBack }] of written) {
       if (nowMs - atMs < REPEAT_INTERVAL_MS && written.size < MAX_REMEMBERED) return;

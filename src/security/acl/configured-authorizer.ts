@@ -6,8 +6,9 @@ import { AuditLog, type AuditOptions } from './audit-log.ts';
 import { StandardAuthorizer } from './standard-authorizer.ts';
 
 /**
- * The authorizer that `authorizer.class.name` asks for, over the newest metadata. @param audit where refusals
- * and administrative requests are told; null for nowhere @throws BrokerError `CONFIG_INVALID`
+ * Creates the authorizer selected by `authorizer.class.name`, backed by the latest metadata image.
+ * @param audit where to log denials and administrative requests, or null to disable auditing.
+ * @throws BrokerError `CONFIG_INVALID`
  */
 export function configuredAuthorizer(
   config: BrokerConfig,

@@ -6,14 +6,14 @@ import { AclOperation, type Authorizer, operationBits, type Requester, ResourceT
 import type { AuditLog } from './audit-log.ts';
 import { isSameHost } from './hosts.ts';
 
-/** Every principal, as the owner of an access right. */
+/** The wildcard principal, which matches every user. */
 const EVERYONE = 'User:*';
-/** Permission types (formats §30). */
+/** The protocol code of the DENY permission type. */
 const DENY = 2;
-/** Resources of one connection whose permissions are remembered; past it they are looked up again. */
+/** Maximum number of resources in a connection's permission cache. The cache is cleared when it is full. */
 const MAX_REMEMBERED = 1_000;
 
-/** Operations whose permission includes that of another, by the other. */
+/** Maps an operation to the operations that imply it when they are allowed. */
 const IMPLIED: ReadonlyMap<number, ReadonlySet<number>> = new Map<number, ReadonlySet<number>>([
   [
     AclOperation.DESCRIBE,
@@ -22,7 +22,7 @@ const IMPLIED: ReadonlyMap<number, ReadonlySet<number>> = new Map<number, Readon
   [AclOperation.DESCRIBE_CONFIGS, new Set([AclOperation.ALTER_CONFIGS])],
 ]);
 
-/** Operations that change something, for the audit log. */
+/** Mutating operations, which are audited even when they are allowed. */
 const ADMINISTRATIVE: ReadonlySet<number> = new Set([
   AclOperation.CREATE,
   AclOperation.DELETE,
@@ -32,20 +32,20 @@ const ADMINISTRATIVE: ReadonlySet<number> = new Set([
 ]);
 
 /**
- * What a connection was allowed that each Produce and Fetch asks for, while its principal and the access
- * rights stay the same: to read and write topics, and what only brokers may.
+ * A connection's cached permissions for the Produce and Fetch hot path: topic READ and WRITE, and
+ * CLUSTER_ACTION. Valid only while the principal and the ACLs are unchanged.
  */
 interface Remembered {
   readonly connection: Requester['connection'];
   readonly index: AclIndex;
   readonly principal: string;
-  /** By the name of a topic, or of the cluster; bit n stands for operation n. */
+  /** Allowed operations by topic or cluster name. Bit n represents operation n. */
   readonly allowed: Map<string, number>;
 }
 
 /**
- * Decides as Kafka's StandardAuthorizer does: super users may do everything; a denial goes before a
- * permission; without either nothing is allowed, unless no access right is about the resource and
+ * Implements the rules of Kafka's StandardAuthorizer. Super users are always allowed, and DENY overrides
+ * ALLOW. Without a matching ACL, access is denied unless the resource has no ACLs at all and
  * `allow.everyone.if.no.acl.found` is set.
  */
 export class StandardAuthorizer implements Authorizer {
@@ -54,7 +54,7 @@ export class StandardAuthorizer implements Authorizer {
   readonly #view: { readonly image: MetadataImage };
   readonly #audit: AuditLog | null;
   readonly #remembered = new WeakMap<Requester['connection'], Remembered>();
-  /** Of the connection that asked last: it often asks again. */
+  /** The most recently used cache, which saves a map lookup for consecutive checks on one connection. */
   #latest: Remembered | undefined;
 
   constructor(
@@ -103,7 +103,7 @@ export class StandardAuthorizer implements Authorizer {
   }
 
   permitsAny(requester: Requester, operation: number, resourceType: number): boolean {
-    // The name of no resource: super users, and what is allowed or open for all names.
+    // Probing with an arbitrary name covers super users, wildcard ACLs and `allow.everyone.if.no.acl.found`.
     if (this.permits(requester, operation, resourceType, 'hardcode')) return true;
     const { principal, peerHost } = requester.connection;
     const { index } = this.#view.image.acls;
@@ -137,7 +137,7 @@ export class StandardAuthorizer implements Authorizer {
   }
 
   #remember({ connection }: Requester, operation: number, name: string): void {
-    // Clients may ask for names of any length, which are no topics.
+    // Clients can send arbitrarily long names, which cannot be valid topics and must not bloat the cache.
     if (name.length > MAX_TOPIC_NAME_LENGTH) return;
     const { index } = this.#view.image.acls;
     const { principal } = connection;
@@ -164,7 +164,7 @@ function isForAll(acl: Acl): boolean {
   return isLiteral(acl) && acl.resourceName === WILDCARD;
 }
 
-/** True if the name begins with one of the texts, or is one. */
+/** Whether `name` starts with or equals any of the prefixes. */
 function hasBeginning(name: string, beginnings: ReadonlySet<string>): boolean {
   for (let end = 1; beginnings.size > 0 && end <= name.length; end++)
     if (beginnings.has(name.slice(0, end))) return true;

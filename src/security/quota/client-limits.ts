@@ -2,19 +2,18 @@ import { principalParts } from '../../protocol/principal-bytes.ts';
 import type { MeteredRequest } from '../quotas.ts';
 import { findQuota, type FoundQuota, type QuotaName, type QuotaTable } from './find-quota.ts';
 
-/** What the client of a connection was found to be held to, in the quotas of that time. */
+/** The quotas resolved for a connection, valid for one quota table, principal and client ID. */
 interface Limits {
   readonly table: QuotaTable;
   readonly principal: string;
   readonly clientId: string;
-  /** By name, as far as they were asked for; null where none holds. */
+  /** Filled in lazily. Null means that no quota applies. */
   readonly found: Partial<Record<QuotaName, FoundQuota | null>>;
 }
 
 /**
- * The quota `name` for the request's client; null without one. Each connection remembers its own, so that a
- * request costs no search. A change of the quotas costs nothing here; each connection looks its own up again
- * with its next request.
+ * Returns the named quota for the request's client, or null if none applies. The result is cached on the
+ * connection to avoid a lookup per request, and is recomputed on the next request after the quotas change.
  */
 export function limitOf(
   { clientId, connection }: MeteredRequest,

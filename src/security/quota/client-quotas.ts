@@ -11,14 +11,14 @@ import { QuotaMeters } from './quota-meters.ts';
 import { TokenBucket } from './token-bucket.ts';
 import { MeteredTopicChanges } from './topic-changes.ts';
 
-/** Processor time of a whole second that 1 % stands for. */
+/** CPU milliseconds per second that correspond to a `request_percentage` of 1. */
 const MS_A_PERCENT = 10;
-/** Versions that only brokers use among themselves begin here. */
+/** AddPartitionsToTxn is an inter-broker request from this version on. */
 const FIRST_ADD_PARTITIONS_OF_BROKERS = 4;
 
 /**
- * Quotas of clients as the newest metadata has them.
- * @param mayActAsBroker whether a client may ask what brokers ask each other
+ * Creates the client quota manager, backed by the latest metadata image.
+ * @param mayActAsBroker whether a client is authorized to send inter-broker requests.
  */
 export function clientQuotas(
   config: BrokerConfig,
@@ -40,13 +40,12 @@ export function clientQuotas(
   });
 }
 
-/** What `ClientQuotas` is made of. */
 export interface ClientQuotasOptions {
   readonly view: { readonly image: MetadataImage };
-  /** See `clientQuotas`. */
+  /** See `createClientQuotas`. */
   readonly mayActAsBroker: (requester: Requester) => boolean;
   readonly monotonicMs: () => number;
-  /** `quota.window.num`, and `quota.window.size.seconds` in ms. */
+  /** `quota.window.num`, and `quota.window.size.seconds` converted to milliseconds. */
   readonly sampleCount: number;
   readonly sampleMs: number;
   /** `controller.quota.window.num` times `controller.quota.window.size.seconds`. */
@@ -56,8 +55,8 @@ export interface ClientQuotasOptions {
 }
 
 /**
- * Measures what clients use by the rules of Kafka's `ClientQuotaManager`, each quota for itself. Brokers
- * among themselves are exempt. While the metadata has no quotas nothing is kept.
+ * Measures client usage and computes throttle times by the rules of Kafka's `ClientQuotaManager`, separately
+ * for each quota type. Inter-broker requests are exempt. No state is kept while no quotas are defined.
  */
 export class ClientQuotas implements Quotas {
   readonly #options: ClientQuotasOptions;
@@ -82,12 +81,11 @@ export class ClientQuotas implements Quotas {
     });
   }
 
-  /** Clients whose use is remembered, over all quotas. */
+  /** The total number of meters across all quota types. */
   get meterCount(): number {
     return this.#produce.size + this.#fetch.size + this.#time.size + this.#changes.size;
   }
 
-  /** See `Quotas`. */
   produceThrottleMs(request: MeteredRequest): number {
     const quota = this.#quotaOf(request, 'producer_byte_rate');
     if (quota === null) return request.throttleMs;
@@ -97,7 +95,9 @@ export class ClientQuotas implements Quotas {
     return longer(request.throttleMs, meter.delayMs(quota.limit, nowMs));
   }
 
-  /** See `Quotas`. A rate is measured over at least all samples but the current one. */
+  /**
+   * Rates are measured over at least `sampleCount - 1` samples, so this is the most that fits in one window.
+   */
   maxFetchBytes(request: MeteredRequest): number {
     const quota = request.connection.isReplica ? null : this.#quotaOf(request, 'consumer_byte_rate');
     if (quota === null) return Number.POSITIVE_INFINITY;
@@ -106,8 +106,8 @@ export class ClientQuotas implements Quotas {
   }
 
   /**
-   * See `Quotas`. A client within its quota gets the whole response and is throttled at its next fetch;
-   * otherwise it could never read a batch that is larger than the quota window.
+   * A client within its quota gets the entire response and is throttled on its next fetch. Otherwise it could
+   * never read a batch that is larger than the quota window.
    */
   fetchThrottleMs(request: MeteredRequest, recordBytes: number): number {
     if (request.connection.isReplica) return 0;
@@ -120,7 +120,7 @@ export class ClientQuotas implements Quotas {
     return throttleMs;
   }
 
-  /** See `Quotas`. At most the length of a sample, as in Kafka. */
+  /** As in Kafka, the throttle time is capped at the length of one sample. */
   requestThrottleMs(request: MeteredRequest): number | null {
     const quota = this.#quotaOf(request, 'request_percentage');
     if (quota === null || this.#isOfBroker(request)) return null;
@@ -129,7 +129,6 @@ export class ClientQuotas implements Quotas {
     return Math.min(this.#time.of(quota, nowMs).delayMs(quota.limit * MS_A_PERCENT, nowMs), sampleMs);
   }
 
-  /** See `Quotas`. */
   requestHandled(request: MeteredRequest, processorMs: number): void {
     const quota = this.#quotaOf(request, 'request_percentage');
     if (quota === null) return;
@@ -137,7 +136,6 @@ export class ClientQuotas implements Quotas {
     this.#time.of(quota, nowMs).record(processorMs, nowMs);
   }
 
-  /** See `Quotas`. */
   topicChanges(request: MeteredRequest): TopicChanges | null {
     const quota = this.#quotaOf(request, 'controller_mutation_rate');
     if (quota === null) return null;
@@ -146,18 +144,21 @@ export class ClientQuotas implements Quotas {
     return new MeteredTopicChanges({ request, metered, image: view.image, defaultPartitions, monotonicMs });
   }
 
-  /** The quota that the request's client is held to; null without one. */
+  /** Returns the quota that applies to the request's client, or null if there is none. */
   #quotaOf(request: MeteredRequest, name: QuotaName): FoundQuota | null {
     const table = this.#quotas();
     return table === null ? null : limitOf(request, table, name);
   }
 
-  /** True for what brokers ask each other, from those who may: others are refused, and pay for that. */
+  /**
+   * Whether this is an authorized inter-broker request. Unauthorized ones are rejected but still charged to
+   * the quota.
+   */
   #isOfBroker(request: MeteredRequest): boolean {
     return request.connection.isReplica || (isForBrokers(request) && this.#options.mayActAsBroker(request));
   }
 
-  /** The quotas in force, null without any. */
+  /** Returns the current quota table, or null if no quotas are defined. */
   #quotas(): QuotaTable | null {
     const table = this.#options.view.image.clientQuotas;
     if (table.records.size > 0) return (this.#table = table);
@@ -168,7 +169,6 @@ export class ClientQuotas implements Quotas {
   }
 }
 
-/** True for requests that are for brokers among themselves. */
 function isForBrokers({ apiKey, apiVersion }: MeteredRequest): boolean {
   if (apiKey === ApiKey.WRITE_TXN_MARKERS) return true;
   return apiKey === ApiKey.ADD_PARTITIONS_TO_TXN && apiVersion >= FIRST_ADD_PARTITIONS_OF_BROKERS;
