@@ -43,7 +43,7 @@ async function writeNumbers(
 async function readValues(world: ClientWorld, consumer: Consumer, count: number): Promise<string[]> {
   const values: string[] = [];
   for (let polls = 0; values.length < count; polls++) {
-    assert.ok(polls < 1_000, `only ${values.length} records came`);
+    assert.ok(polls < 1_000, `received only ${values.length} records`);
     for (const chunk of await poll(world, consumer)) {
       for (const record of chunk.records) values.push(String(record.value));
     }
@@ -57,7 +57,7 @@ function poll(world: ClientWorld, consumer: Consumer, timeoutMs = 5_000): Promis
 
 const numbers = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => String(from + i));
 
-test('records of every codec come out in order from the earliest offset', async () => {
+test('consumes records in order from the earliest offset with every compression codec', async () => {
   for (const compression of [0, 1, 2, 3, 4] as const) {
     const world = clientWorld();
     await writeNumbers(world, 200, { compression });
@@ -70,7 +70,7 @@ test('records of every codec come out in order from the earliest offset', async 
   }
 });
 
-test('reading begins at the offset that was asked for, also in the middle of a batch', async () => {
+test('starts at the requested offset, even in the middle of a batch', async () => {
   const world = clientWorld();
   await writeNumbers(world, 100);
   const consumer = newConsumer(world);
@@ -85,7 +85,7 @@ test('reading begins at the offset that was asked for, also in the middle of a b
   consumer.close();
 });
 
-test('several partitions are read side by side in one fetch session that names only what changes', async () => {
+test('fetches several partitions in one incremental fetch session', async () => {
   const world = clientWorld();
   for (let partition = 0; partition < 4; partition++) await writeNumbers(world, 50, { partition });
   world.broker.seen.length = 0;
@@ -109,11 +109,11 @@ test('several partitions are read side by side in one fetch session that names o
   assert.equal(fetches[1]?.sessionEpoch, 1);
   const last = fetches.at(-1) as FetchRequest;
   assert.ok(last.sessionEpoch > 1);
-  assert.deepEqual(last.topics, [], 'nothing changed, so nothing is named');
+  assert.deepEqual(last.topics, [], 'an incremental fetch omits unchanged partitions');
   consumer.close();
 });
 
-test('lost connections, lost sessions and passing errors neither lose nor repeat a record', async () => {
+test('neither loses nor repeats records after disconnects, evicted sessions and retriable errors', async () => {
   const world = clientWorld();
   await writeNumbers(world, 300);
   const script: Meddling[] = [
@@ -136,7 +136,7 @@ test('lost connections, lost sessions and passing errors neither lose nor repeat
   consumer.close();
 });
 
-test('an offset that is not in the log fails the poll, or is reset as told', async () => {
+test('an out-of-range offset fails the poll or is reset, depending on offsetReset', async () => {
   const world = clientWorld();
   await writeNumbers(world, 20);
   const strict = newConsumer(world);
@@ -151,7 +151,7 @@ test('an offset that is not in the log fails the poll, or is reset as told', asy
   lenient.close();
 });
 
-test('a log that was cut behind what was read fails the poll, or is read again from there', async () => {
+test("log truncation below the consumer's position fails the poll or rewinds, depending on offsetReset", async () => {
   const world = clientWorld();
   await writeNumbers(world, 50);
   const strict = newConsumer(world);
@@ -170,7 +170,7 @@ test('a log that was cut behind what was read fails the poll, or is read again f
   assert.equal(lenient.position('t', 0), cutOffset + 60);
   const cut = {
     reason: 'LOG_TRUNCATED',
-    message: `t-0 was cut at offset ${cutOffset}; it was read up to 50`,
+    message: `t-0 was truncated to offset ${cutOffset}, but had been consumed up to 50`,
   };
   await assert.rejects(poll(world, strict), cut);
   await assert.rejects(poll(world, strict), cut);
@@ -183,7 +183,7 @@ test('a log that was cut behind what was read fails the poll, or is read again f
   lenient.close();
 });
 
-test('a log whose epochs have lower numbers than what was read before is read on', async () => {
+test('keeps consuming a log whose leader epochs are lower than the last fetched epoch', async () => {
   const world = clientWorld();
   await writeNumbers(world, 50);
   const consumer = newConsumer(world);
@@ -192,7 +192,7 @@ test('a log whose epochs have lower numbers than what was read before is read on
   consumer.close();
 });
 
-test('a broker that is away and comes back is read from again; a topic that is not there fails the poll', async () => {
+test('resumes after a broker outage and fails the poll for an unknown topic', async () => {
   const world = clientWorld();
   await writeNumbers(world, 20);
   const consumer = newConsumer(world);
@@ -210,7 +210,7 @@ test('a broker that is away and comes back is read from again; a topic that is n
   consumer.close();
 });
 
-test('records that do not match their checksum fail the poll', async () => {
+test('a CRC mismatch fails the poll', async () => {
   const world = clientWorld();
   await writeNumbers(world, 5);
   const batch = world.broker.batches('t', 0)[0] as Buffer;
@@ -221,7 +221,7 @@ test('records that do not match their checksum fail the poll', async () => {
   consumer.close();
 });
 
-test('an older broker is fetched from by topic name', async () => {
+test('fetches by topic name from an older broker', async () => {
   const world = clientWorld({ [ApiKey.FETCH]: 12, [ApiKey.PRODUCE]: 12, [ApiKey.METADATA]: 9 });
   await writeNumbers(world, 30);
   const consumer = newConsumer(world);
@@ -230,7 +230,7 @@ test('an older broker is fetched from by topic name', async () => {
   consumer.close();
 });
 
-test('one poll at a time, and closing fails it', async () => {
+test('rejects a concurrent poll and fails the pending poll on close', async () => {
   const world = clientWorld();
   world.broker.createTopic('t', 1);
   const consumer = newConsumer(world);

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { CREATE_TOPICS, DELETE_TOPICS, DESCRIBE_CONFIGS, METADATA } from './apis.ts';
 import { assertReadOnly } from './dry-run.ts';
 
-test('a dry run may read and validate, and nothing else', () => {
+test('a dry run allows only read-only and validate-only requests', () => {
   assertReadOnly(DESCRIBE_CONFIGS, () => ({}));
   assertReadOnly(CREATE_TOPICS, () => ({ topics: [], validateOnly: true }));
   assertReadOnly(METADATA, () => ({ topics: null, allowAutoTopicCreation: false }));

@@ -15,7 +15,7 @@ function target(partition: number, fetchOffset: number): FetchTarget {
   };
 }
 
-test('a session names everything once, then what changed and what is not wanted any more', () => {
+test('sends a full request first, then only changed and removed partitions', () => {
   const session = new ClientFetchSession();
   const first = session.next([target(0, 0), target(1, 0)]);
   assert.deepEqual([first.sessionId, first.sessionEpoch, first.targets.length], [0, 0, 2]);
@@ -29,7 +29,7 @@ test('a session names everything once, then what changed and what is not wanted 
   assert.deepEqual(third.forgotten, [target(0, 5)]);
 });
 
-test('an error begins anew: with the old id, to close it, unless the broker does not know it', () => {
+test('restarts the session after an error, reusing the old ID unless the broker does not know it', () => {
   const session = new ClientFetchSession();
   session.next([target(0, 0)]);
   session.onAnswer(0, 77);
@@ -43,7 +43,7 @@ test('an error begins anew: with the old id, to close it, unless the broker does
   assert.equal(session.next([]).sessionId, 0);
 });
 
-test('a broker that gives no session, or no answer, is asked for everything every time', () => {
+test('sends full requests if the broker creates no session or does not respond', () => {
   const session = new ClientFetchSession();
   for (let i = 0; i < 3; i++) {
     const request = session.next([target(0, 0)]);

@@ -12,7 +12,7 @@ import { GroupMember } from './group-member.ts';
 const CHORES = { checkpointMs: 60_000, highWatermarkMs: 60_000, retentionMs: 60_000 };
 const OPTIONS = { bootstrap: [`${BROKER_ADDRESS.host}:${BROKER_ADDRESS.port}`], requestTimeoutMs: 500 };
 
-test('a member whose heartbeats failed for a while commits again once it has joined again', async () => {
+test('a member whose heartbeats failed can commit again after rejoining', async () => {
   const world = new World(new Random(1), {
     print: null,
     isIdempotent: () => false,

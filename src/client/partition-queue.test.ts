@@ -34,14 +34,14 @@ function knownQueue(count: number): PartitionQueue<Error> {
   return queue;
 }
 
-test('a batch is closed when the next record does not fit, and an open one lingers', () => {
+test('closes a batch when the next record does not fit, and lingers on an open batch', () => {
   const queue = newQueue();
   assert.equal(
     queue.append(RECORD, 60, 0, () => undefined),
     false,
   );
   assert.equal(queue.sendable(9, false), null);
-  assert.ok(queue.sendable(9, true) !== null, 'flushing does not linger');
+  assert.ok(queue.sendable(9, true) !== null, 'flushing skips the linger time');
   assert.ok(queue.sendable(10, false) !== null);
   assert.equal(
     queue.append(RECORD, 60, 5, () => undefined),
@@ -51,7 +51,7 @@ test('a batch is closed when the next record does not fit, and an open one linge
   assert.equal(queue.size, 2);
 });
 
-test('batches take consecutive sequences when they are first sent, and as many are in flight as allowed', () => {
+test('assigns consecutive sequences on first send and limits the batches in flight', () => {
   const queue = knownQueue(5);
   for (let i = 0; i < 4; i++) fill(queue, 5);
   const batches = [send(queue), send(queue), send(queue)];
@@ -64,7 +64,7 @@ test('batches take consecutive sequences when they are first sent, and as many a
   assert.equal(send(queue).baseSequence, 20);
 });
 
-test('the first batch of a producer id travels alone', () => {
+test('sends nothing else while the first batch of a producer ID is in flight', () => {
   const queue = newQueue();
   for (let i = 0; i < 3; i++) fill(queue, 5);
   const first = send(queue);
@@ -75,7 +75,7 @@ test('the first batch of a producer id travels alone', () => {
   assert.deepEqual([send(queue).baseSequence, send(queue).baseSequence], [5, 10]);
 });
 
-test('what is sent again keeps its sequence and its place, and nothing overtakes it', () => {
+test('a retried batch keeps its sequence and is not overtaken', () => {
   const queue = knownQueue(2);
   for (let i = 0; i < 4; i++) fill(queue, 2);
   const [a, b, c] = [send(queue), send(queue), send(queue)];
@@ -85,7 +85,7 @@ test('what is sent again keeps its sequence and its place, and nothing overtakes
   queue.giveBack(c, 0, false);
   queue.giveBack(b, 0, false);
   const first = send(queue);
-  assert.equal(queue.sendable(100, false), null, 'what the broker may hold already travels alone');
+  assert.equal(queue.sendable(100, false), null, 'a batch with an unknown outcome blocks further sends');
   queue.complete(first);
   const again = [first, send(queue), send(queue)];
   assert.deepEqual(again, [a, b, c]);
@@ -100,7 +100,7 @@ test('what is sent again keeps its sequence and its place, and nothing overtakes
   assert.ok(!queue.hasGapBefore(a));
 });
 
-test('a batch that is sent again waits for its pause', () => {
+test('a retried batch waits for its backoff', () => {
   const queue = newQueue();
   fill(queue, 2);
   queue.giveBack(send(queue), 500, false);
@@ -108,13 +108,13 @@ test('a batch that is sent again waits for its pause', () => {
   assert.ok(queue.sendable(500, false) !== null);
 });
 
-test('batches behind one that was refused for good move down into its sequences and are built anew', () => {
+test('renumbers and rebuilds the batches after a permanently rejected one', () => {
   const queue = knownQueue(5);
   for (let i = 0; i < 4; i++) fill(queue, 5);
   const [a, b, c] = [send(queue), send(queue), send(queue)];
   queue.complete(a);
   queue.drop(b);
-  assert.equal(queue.sendable(100, false), null, 'c has to come back first');
+  assert.equal(queue.sendable(100, false), null, 'c is still in flight');
   queue.giveBack(c, 0, false);
   assert.equal(c.baseSequence, 10);
   assert.equal(c.bytes, null);
@@ -122,7 +122,7 @@ test('batches behind one that was refused for good move down into its sequences 
   assert.equal(send(queue).baseSequence, 15);
 });
 
-test('a refused batch that was never sent frees its sequence too', () => {
+test('reuses the sequence of a batch that is dropped before it is sent', () => {
   const queue = newQueue();
   fill(queue, 5);
   fill(queue, 5);
@@ -132,7 +132,7 @@ test('a refused batch that was never sent frees its sequence too', () => {
   assert.equal(send(queue).baseSequence, 0);
 });
 
-test('a batch that the broker may hold keeps its sequence when it is dropped, until a new producer id begins at 0', () => {
+test('does not reuse the sequence of a dropped batch with an unknown outcome until sequences are reset', () => {
   const queue = newQueue();
   fill(queue, 5);
   fill(queue, 5);

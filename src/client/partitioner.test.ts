@@ -15,19 +15,19 @@ const KNOWN: readonly (readonly [string, number, number])[] = [
   ['my-transactional-id', -1969721102, 6],
 ];
 
-test('keys go where every Kafka client sends them', () => {
+test("hashes keys to the same partitions as Kafka's default partitioner", () => {
   for (const [text, hash, partition] of KNOWN) {
     assert.equal(murmur2(Buffer.from(text)), hash, text);
     assert.equal(partitionOfKey(Buffer.from(text), 10), partition, text);
   }
 });
 
-test('records without a key stay on a partition until its batch is closed, and then go to another', () => {
+test('sticks to one partition for records without a key until its batch is closed', () => {
   const sticky = new StickyPartitioner(new Random(1));
   const first = sticky.partition('t', 4);
   for (let i = 0; i < 10; i++) assert.equal(sticky.partition('t', 4), first);
   sticky.onBatchClosed('t', (first + 1) % 4, 4);
-  assert.equal(sticky.partition('t', 4), first, 'another partition is none of its business');
+  assert.equal(sticky.partition('t', 4), first, "closing another partition's batch has no effect");
   const visited = new Set<number>();
   for (let i = 0; i < 100; i++) {
     const partition = sticky.partition('t', 4);

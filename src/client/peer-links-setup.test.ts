@@ -8,7 +8,7 @@ import { ClientError } from './client-error.ts';
 import { PeerLinks } from './peer-links.ts';
 import { UNSECURED } from '../security/peer-security.ts';
 
-test('connecting to a silent peer fails at the setup timeout, which doubles up to its maximum', () => {
+test('the setup timeout for an unreachable peer doubles up to its maximum', () => {
   const clock = new VirtualClock();
   const internet = new VirtualInternet({ clock, random: new Random(1) });
   const network = internet.host('a');

@@ -18,12 +18,12 @@ function after(before: readonly PlacedPartition[], plan: readonly PlacedPartitio
   );
 }
 
-test('what is placed well stays', () => {
+test('leaves a balanced placement unchanged', () => {
   const before = topic([1, 2], [2, 3], [3, 1]);
   assert.deepEqual(planPlacement(before, { brokers: brokers(1, 2, 3), replicationFactor: null }), []);
 });
 
-test('a new broker gets its share, and a broker that is to leave loses all', () => {
+test('gives a new broker its share and drains an excluded broker', () => {
   const before = topic([1, 2], [2, 1], [1, 2], [2, 1]);
   const grown = planPlacement(before, { brokers: brokers(1, 2, 3, 4), replicationFactor: null });
   const counts = [1, 2, 3, 4].map(
@@ -37,14 +37,14 @@ test('a new broker gets its share, and a broker that is to leave loses all', () 
   assert.ok(after(before, emptied).every((replicas) => replicas.toSorted((a, b) => a - b).join() === '1,3'));
 });
 
-test('more replicas go to other racks', () => {
+test('places additional replicas in other racks', () => {
   const racked = [1, 2, 3, 4].map((id) => ({ id, rack: id < 3 ? 'a' : 'b' }));
   const [plan] = planPlacement(topic([1]), { brokers: racked, replicationFactor: 2 });
   assert.equal(plan?.replicas[0], 1);
   assert.ok((plan?.replicas[1] ?? 0) > 2);
 });
 
-test('any plan has as many replicas as are wanted, on other brokers each, and is even', () => {
+test('every plan has the requested replication factor, uses distinct brokers and is balanced', () => {
   const layout = fc.array(fc.uniqueArray(fc.integer({ min: 1, max: 6 }), { minLength: 1, maxLength: 3 }), {
     minLength: 1,
     maxLength: 40,
@@ -63,7 +63,11 @@ test('any plan has as many replicas as are wanted, on other brokers each, and is
       const loads = ids.map((id) => placed.filter((of) => of.includes(id)).length);
       assert.ok(Math.max(...loads) - Math.min(...loads) <= 1, `loads ${loads.join()}`);
       const again = before.map((one, i) => ({ ...one, replicas: placed[i] ?? [] }));
-      assert.deepEqual(planPlacement(again, { ...goal, replicationFactor: null }), [], 'a plan is a plan');
+      assert.deepEqual(
+        planPlacement(again, { ...goal, replicationFactor: null }),
+        [],
+        'planning again changes nothing',
+      );
     }),
   );
 });

@@ -54,7 +54,7 @@ function meddleWith(world: ClientWorld, apiKey: number, script: Meddling[]): voi
   world.broker.meddle = (request) => (request.apiKey === apiKey ? (script.shift() ?? null) : null);
 }
 
-test('records go out in batches, in order, and each is told its offset', () => {
+test("sends records in order in batches and reports each record's offset", () => {
   const world = clientWorld();
   const producer = newProducer(world, { batchBytes: 300 });
   const outcomes = produceNumbers(producer, 100);
@@ -68,7 +68,7 @@ test('records go out in batches, in order, and each is told its offset', () => {
   assert.equal(producer.roomBytes, 64 * 1024 * 1024);
 });
 
-test('keys decide the partition, headers and timestamps arrive', () => {
+test('partitions by key and preserves headers and timestamps', () => {
   const world = clientWorld();
   world.broker.createTopic('t', 10);
   const producer = newProducer(world);
@@ -85,7 +85,7 @@ test('keys decide the partition, headers and timestamps arrive', () => {
   assert.deepEqual(valuesIn(world, 't', 4), ['one']);
 });
 
-test('an idempotent producer survives any loss of requests and answers without loss, duplicate or disorder', () => {
+test('an idempotent producer never loses, duplicates or reorders records when requests or responses are lost', () => {
   const meddling = fc.constantFrom<Meddling>(
     null,
     null,
@@ -138,7 +138,7 @@ test('an idempotent producer survives any loss of requests and answers without l
   );
 });
 
-test('a batch that is refused for good fails alone; those behind it are written without a gap in sequence', () => {
+test('a permanently rejected batch fails alone, and later batches are written without a sequence gap', () => {
   const world = clientWorld();
   const producer = newProducer(world, { batchBytes: 100 });
   meddleWith(world, 0, [null, { errorCode: ErrorCode.MESSAGE_TOO_LARGE }]);
@@ -151,10 +151,10 @@ test('a batch that is refused for good fails alone; those behind it are written 
     valuesIn(world),
     numbers(60).filter((number) => !failed.includes(number)),
   );
-  assert.equal(producer.producerId, 100, 'the producer id is kept');
+  assert.equal(producer.producerId, 100, 'the producer ID is unchanged');
 });
 
-test('records that were not acknowledged in time fail, and a new producer id is taken before more is sent', () => {
+test('fails records after the delivery timeout and gets a new producer ID before sending more', () => {
   const world = clientWorld();
   const producer = newProducer(world, { deliveryTimeoutMs: 2_000, requestTimeoutMs: 500 });
   world.broker.meddle = ({ apiKey }) => (apiKey === ApiKey.PRODUCE ? 'lose-answer' : null);
@@ -176,7 +176,7 @@ test('records that were not acknowledged in time fail, and a new producer id is 
   assert.deepEqual(valuesIn(world), [...numbers(5), ...numbers(3)]);
 });
 
-test('a batch may be in the log of a leader that is none any more, and what follows is written after all', () => {
+test('keeps producing after a timed-out batch was appended by a deposed leader', () => {
   const world = clientWorld();
   const producer = newProducer(world, { deliveryTimeoutMs: 2_000 });
   const moved = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, isAppended: true };
@@ -194,7 +194,7 @@ test('a batch may be in the log of a leader that is none any more, and what foll
   assert.deepEqual(valuesIn(world), [...numbers(5), ...numbers(5)]);
 });
 
-test('a broker that lost the producer fails the batch and gives a new id for the rest', () => {
+test('UNKNOWN_PRODUCER_ID fails the batch, and the remaining batches use a new producer ID', () => {
   const world = clientWorld();
   const producer = newProducer(world, { batchBytes: 100 });
   meddleWith(world, 0, [{ errorCode: ErrorCode.UNKNOWN_PRODUCER_ID }]);
@@ -211,7 +211,7 @@ test('a broker that lost the producer fails the batch and gives a new id for the
   assert.equal(producer.producerId, 101);
 });
 
-test('a broker that is away and comes back is found again', () => {
+test('reconnects after a broker outage', () => {
   const world = clientWorld();
   world.network.setHost(MODEL_PORT, null);
   const producer = newProducer(world);
@@ -224,7 +224,7 @@ test('a broker that is away and comes back is found again', () => {
   assert.ok(outcomes.every(({ error }) => error === null));
 });
 
-test('a leader that is missing when a batch is ready is asked for until there is one', () => {
+test('refreshes metadata until a leaderless partition has a leader', () => {
   const world = clientWorld();
   world.broker.hasLeaders = false;
   const producer = newProducer(world, { lingerMs: 500 });
@@ -236,7 +236,7 @@ test('a leader that is missing when a batch is ready is asked for until there is
   assert.deepEqual(valuesIn(world), numbers(10));
 });
 
-test('with acks 0 nothing is awaited and no producer id is asked for', () => {
+test('with acks=0 the producer awaits no response and requests no producer ID', () => {
   const world = clientWorld();
   const producer = newProducer(world, { acks: 0 });
   const outcomes = produceNumbers(producer, 10);
@@ -249,7 +249,7 @@ test('with acks 0 nothing is awaited and no producer id is asked for', () => {
   assert.ok(!world.broker.seen.some(({ apiKey }) => apiKey === ApiKey.INIT_PRODUCER_ID));
 });
 
-test('with acks 0 the leader is looked up again when its connection ends', () => {
+test('with acks=0 the producer refreshes metadata when the leader disconnects', () => {
   const world = clientWorld();
   const producer = newProducer(world, { acks: 0 });
   produceNumbers(producer, 1);
@@ -265,7 +265,7 @@ test('with acks 0 the leader is looked up again when its connection ends', () =>
   assert.equal(valuesIn(world).length, 2);
 });
 
-test('without idempotence one request is in flight at a time, so that order holds when it is sent again', () => {
+test('without idempotence, a single in-flight request preserves order across retries', () => {
   const world = clientWorld();
   const producer = newProducer(world, { acks: 1, batchBytes: 100 });
   meddleWith(world, 0, [null, { errorCode: ErrorCode.LEADER_NOT_AVAILABLE }, 'lose-request']);
@@ -274,7 +274,7 @@ test('without idempotence one request is in flight at a time, so that order hold
   assert.deepEqual(valuesIn(world), numbers(40));
 });
 
-test('topics that cannot be, partitions that are not there and full buffers fail the record', () => {
+test('fails a record for an unknown topic, an unknown partition or a full buffer', () => {
   const world = clientWorld();
   world.broker.createTopic('t', 2);
   const producer = newProducer(world, {
@@ -286,7 +286,7 @@ test('topics that cannot be, partitions that are not there and full buffers fail
   const note = (error: ClientError | null) => reasons.push(error?.reason ?? 'none');
   producer.produce({ topic: 't', partition: 0, value: 'fits' }, note);
   producer.produce({ topic: 't', partition: 0, value: Buffer.alloc(200) }, note);
-  assert.deepEqual(reasons, [], 'not before the call returns');
+  assert.deepEqual(reasons, [], 'callbacks must be asynchronous');
   world.clock.runUntilTrue(() => producer.outstandingCount === 0);
   assert.deepEqual(reasons, ['BUFFER_FULL', 'none']);
   producer.produce({ topic: 't', partition: 2, value: 'x' }, note);
@@ -296,7 +296,7 @@ test('topics that cannot be, partitions that are not there and full buffers fail
   assert.deepEqual(reasons.slice(2), ['BROKER_ANSWER', 'DELIVERY_TIMEOUT']);
 });
 
-test('flush hurries what lingers, and closing fails what is outstanding', async () => {
+test('flush skips the linger time, and close fails outstanding records', async () => {
   const world = clientWorld();
   const producer = newProducer(world, { lingerMs: 60_000 });
   const outcomes = produceNumbers(producer, 3);
@@ -312,7 +312,7 @@ test('flush hurries what lingers, and closing fails what is outstanding', async 
   world.clock.runUntilIdle();
 });
 
-test('a user who closes the producer from inside an acknowledgement is not called twice', () => {
+test('closing the producer from a delivery callback invokes no callback twice', () => {
   const world = clientWorld();
   world.broker.createTopic('t', 3);
   const producer = newProducer(world);
@@ -327,7 +327,7 @@ test('a user who closes the producer from inside an acknowledgement is not calle
   assert.equal(calls, 30);
 });
 
-test('batches of several partitions travel in one request', () => {
+test('combines batches for several partitions into one request', () => {
   const world = clientWorld();
   world.broker.createTopic('t', 3);
   const producer = newProducer(world);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { formatEndpoint, parseEndpoint } from './quorum-admin.ts';
 
-test('an endpoint has a listener, a host and a port, also where the host is an IPv6 address', () => {
+test('parses and formats endpoints, including IPv6 hosts', () => {
   for (const [text, endpoint] of [
     ['CONTROLLER://127.0.0.1:9093', { name: 'CONTROLLER', host: '127.0.0.1', port: 9093 }],
     ['c-1.x://[::1]:65535', { name: 'c-1.x', host: '::1', port: 65_535 }],

@@ -15,7 +15,7 @@ const member = (memberId: string, topics: string[], instanceId: string | null = 
   instanceId,
 });
 
-test('neighbouring partitions go to the members in order, static ones first', () => {
+test('assigns contiguous ranges in member order, with static members first', () => {
   const assigned = assignRange(
     [member('b', ['t', 'u']), member('a', ['t']), member('z', ['t', 'u'], 'i')],
     new Map([
@@ -33,7 +33,7 @@ test('neighbouring partitions go to the members in order, static ones first', ()
   assert.equal(text('b'), 't3 u2');
 });
 
-test('every partition that somebody wants has exactly one owner who wants it', () => {
+test('assigns every subscribed partition to exactly one of its subscribers', () => {
   const members = fc.array(
     fc.record({
       memberId: fc.string({ minLength: 1, maxLength: 3 }),
@@ -68,7 +68,7 @@ test('every partition that somebody wants has exactly one owner who wants it', (
   );
 });
 
-test('subscriptions and assignments survive their encoding; the empty assignment is none', () => {
+test('subscriptions and assignments round-trip, and an empty buffer decodes as no partitions', () => {
   assert.deepEqual(decodeSubscription(encodeSubscription(['a', 'b'])), ['a', 'b']);
   const partitions = [
     { topic: 'a', partition: 1 },

@@ -10,13 +10,13 @@ function metadataWith(nodeIds: readonly number[]): MetadataCache {
   return metadata;
 }
 
-test('a replica is read until its time is over, it fails, or the cluster has it no more', () => {
+test('uses a preferred replica until it expires, fails or leaves the cluster', () => {
   const metadata = metadataWith([1, 2]);
   const source = new ReadSource(6_000);
   const nodeAt = (nowMs: number) => source.nodeOf('t', 0, metadata, nowMs);
   assert.equal(nodeAt(0), -1, 'the topic has no leader');
   source.moveTo(2);
-  assert.equal(nodeAt(99_999), 2, 'also if the first fetch has to wait');
+  assert.equal(nodeAt(99_999), 2, 'the replica does not expire before the first fetch');
   source.fetches(-5_900);
   source.fetches(50);
   assert.deepEqual([nodeAt(99), nodeAt(100)], [2, -1]);
@@ -25,7 +25,7 @@ test('a replica is read until its time is over, it fails, or the cluster has it 
   source.moveTo(2);
   assert.equal(source.failed(150), true);
   assert.equal(nodeAt(150), -1);
-  assert.equal(source.failed(150), false, 'the leader failed then');
+  assert.equal(source.failed(150), false, "the second failure is the leader's");
   assert.deepEqual([source.mayMove(5_149), source.mayMove(5_150)], [false, true]);
 
   source.moveTo(3);

@@ -20,7 +20,7 @@ function login(): SaslLogin {
     first: () => Buffer.from(sent),
     next(challenge, done) {
       sent += 'a';
-      if (challenge.toString() === 'lie') done(new Error('it lies'));
+      if (challenge.toString() === 'lie') done(new Error('invalid server proof'));
       else done(challenge.length === 0 ? null : Buffer.from(sent));
     },
   };
@@ -52,8 +52,8 @@ const answer = (text: string, sessionLifetimeMs = 0) => ({
   sessionLifetimeMs,
 });
 
-test('tokens go to and fro until the login is complete, which may hold for a time', () => {
-  const { sent, outcome } = outcomeOf([AGREED, answer('go on'), answer('', 1000)]);
+test('exchanges tokens until authentication completes and schedules re-authentication', () => {
+  const { sent, outcome } = outcomeOf([AGREED, answer('continue'), answer('', 1000)]);
   assert.deepEqual(sent, [
     { mechanism: 'TEST' },
     { authBytes: Buffer.from('a') },
@@ -63,7 +63,7 @@ test('tokens go to and fro until the login is complete, which may hold for a tim
   assert.equal(outcomeOf([AGREED, answer('')]).outcome, Number.POSITIVE_INFINITY);
 });
 
-test('a refusal is told in the words of the broker', () => {
+test("includes the broker's message in an authentication error", () => {
   const other = { errorCode: ErrorCode.UNSUPPORTED_SASL_MECHANISM, mechanisms: ['PLAIN'] };
   assert.match(
     String(outcomeOf([other]).outcome),
@@ -73,7 +73,7 @@ test('a refusal is told in the words of the broker', () => {
   assert.match(String(outcomeOf([AGREED, refused]).outcome), /SASL_AUTHENTICATION_FAILED: no/);
 });
 
-test('a server that lies, never ends or knows no SASL is left', () => {
+test('fails on an invalid server proof, an endless exchange or missing SASL support', () => {
   assert.match(String(outcomeOf([AGREED, answer('lie')]).outcome), /by TEST failed: it lies/);
   assert.match(String(outcomeOf([AGREED, answer('more')]).outcome), /it does not end/);
   assert.match(String(outcomeOf([AGREED], []).outcome), /no SaslAuthenticate/);

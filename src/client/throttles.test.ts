@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { throttledList } from './throttles.ts';
 
-test('a list names the replicas that copy, and all where it would be longer than a config may be', () => {
+test('lists the throttled replicas, or uses * if the list would exceed the config length limit', () => {
   const copy = (partition: number, to: readonly number[]) => ({
     topic: 'orders',
     partition,
