@@ -20,7 +20,7 @@ function login(): SaslLogin {
     first: () => Buffer.from(sent),
     next(challenge, done) {
       sent += 'a';
-      if (challenge.toString() === 'lie') done(new Error('invalid server proof'));
+      if (challenge.toString() === 'bad') done(new Error('invalid server proof'));
       else done(challenge.length === 0 ? null : Buffer.from(sent));
     },
   };
@@ -67,14 +67,14 @@ test("includes the broker's message in an authentication error", () => {
   const other = { errorCode: ErrorCode.UNSUPPORTED_SASL_MECHANISM, mechanisms: ['PLAIN'] };
   assert.match(
     String(outcomeOf([other]).outcome),
-    /login by TEST: UNSUPPORTED_SASL_MECHANISM: it takes PLAIN/,
+    /TEST authentication with h:1 failed: UNSUPPORTED_SASL_MECHANISM: enabled mechanisms are PLAIN/,
   );
   const refused = { ...answer(''), errorCode: ErrorCode.SASL_AUTHENTICATION_FAILED, errorMessage: 'no' };
   assert.match(String(outcomeOf([AGREED, refused]).outcome), /SASL_AUTHENTICATION_FAILED: no/);
 });
 
 test('fails on an invalid server proof, an endless exchange or missing SASL support', () => {
-  assert.match(String(outcomeOf([AGREED, answer('lie')]).outcome), /by TEST failed: it lies/);
-  assert.match(String(outcomeOf([AGREED, answer('more')]).outcome), /it does not end/);
-  assert.match(String(outcomeOf([AGREED], []).outcome), /no SaslAuthenticate/);
+  assert.match(String(outcomeOf([AGREED, answer('bad')]).outcome), /with h:1 failed: invalid server proof/);
+  assert.match(String(outcomeOf([AGREED, answer('more')]).outcome), /too many steps/);
+  assert.match(String(outcomeOf([AGREED], []).outcome), /does not support SaslAuthenticate/);
 });
