@@ -1,4 +1,4 @@
-// The bytes that Kafka's own classes wrote for every message and record at every version.
+// Golden vectors written by Kafka's generated classes, for every version of every message and record.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {

@@ -15,18 +15,18 @@ import { numberOfHalves, readInt64, writeInt64 } from './int64.ts';
  * The crc (CRC-32C) covers everything from `attributes` on, so offset and epoch can be patched without it.
  */
 
-/** Bytes of the header of a batch with magic 2. */
+/** Header size of a batch with magic 2. */
 export const BATCH_HEADER_BYTES = 61;
-/** Bytes before the part that `batchLength` counts. */
+/** Size of the base offset and length fields, which `batchLength` does not include. */
 export const BATCH_OVERHEAD_BYTES = 12;
-/** Bytes from the start of a batch, of any magic, to the end of its magic byte. */
+/** Size of the header up to and including the magic byte. The same for every magic. */
 export const HEADER_BYTES_TO_MAGIC = 17;
-/** The magic of batches that are accepted and written. */
+/** The only magic that is accepted and written. */
 export const CURRENT_MAGIC = 2;
-/** Least `batchLength` of anything with a magic: a record of magic 0. */
+/** Minimum valid `batchLength` for any magic, the size of an empty magic 0 record. */
 export const MIN_LEGACY_LENGTH = 14;
 
-/** Where the fields lie, in bytes from the start of the batch. */
+/** Byte positions of the header fields, relative to the start of the batch. */
 export const BatchField = {
   baseOffset: 0,
   batchLength: 8,
@@ -52,34 +52,34 @@ export const BatchAttribute = {
   deleteHorizon: 0x40,
 } as const;
 
-/** "No producer id", epoch, sequence or timestamp. */
+/** Sentinel for an absent producer ID, epoch, sequence or timestamp. */
 export const NONE = -1;
-/** The sequence after 2147483647 is 0. */
+/** Sequence numbers wrap from 2147483647 to 0. */
 const SEQUENCES = 0x8000_0000;
 
-/** `sequence + increment` in the ring of sequence numbers, 0..2147483647. */
+/** Returns `sequence + increment`, wrapped to 0..2147483647. */
 export function addToSequence(sequence: number, increment: number): number {
   const sum = sequence + increment;
   return sum < SEQUENCES ? sum : sum - SEQUENCES;
 }
 
 /**
- * A view of one batch's header. It holds no copy: getters read the bytes, so it is valid as long as they are.
- * One view is moved from batch to batch (`at`), nothing is allocated.
+ * A flyweight view of a batch header. Getters read directly from the buffer, so the view is valid only as
+ * long as the bytes are. Use `at` to move it between batches without allocating.
  */
 export class BatchView {
   buffer: Buffer = EMPTY;
-  /** First byte of the batch in `buffer`. */
+  /** Position of the batch in `buffer`. */
   start = 0;
 
-  /** Points the view at the batch that starts at `start`; at least the header must be there. */
+  /** Points the view at the batch at `start`. The buffer must contain at least the header. */
   at(buffer: Buffer, start: number): this {
     this.buffer = buffer;
     this.start = start;
     return this;
   }
 
-  /** Lets go of the bytes: a view that lives long must not keep a large buffer alive. */
+  /** Drops the buffer reference so that a long-lived view does not pin a large buffer. */
   release(): void {
     this.buffer = EMPTY;
     this.start = 0;
@@ -89,7 +89,7 @@ export class BatchView {
     return readInt64(this.buffer, this.start + BatchField.baseOffset);
   }
 
-  /** Bytes of the whole batch, header included. */
+  /** Size of the batch, including the header. */
   get sizeBytes(): number {
     return this.buffer.readInt32BE(this.start + BatchField.batchLength) + BATCH_OVERHEAD_BYTES;
   }
@@ -102,7 +102,7 @@ export class BatchView {
     return this.buffer.readInt8(this.start + BatchField.magic);
   }
 
-  /** The stored crc, unsigned. */
+  /** The stored CRC, unsigned. */
   get crc(): number {
     return this.buffer.readUInt32BE(this.start + BatchField.crc);
   }
@@ -115,22 +115,22 @@ export class BatchView {
     return this.buffer.readInt32BE(this.start + BatchField.lastOffsetDelta);
   }
 
-  /** Offset of the last record the batch had when it was written; compaction keeps it. */
+  /** Offset of the last record originally in the batch. Compaction preserves it. */
   get lastOffset(): number {
     return this.baseOffset + this.lastOffsetDelta;
   }
 
-  /** Offset after the batch. */
+  /** The offset after the batch's last record. */
   get endOffset(): number {
     return this.lastOffset + 1;
   }
 
-  /** Nearest double; see `readInt64`. */
+  /** Rounded to the nearest double; see `readInt64`. */
   get baseTimestamp(): number {
     return readInt64(this.buffer, this.start + BatchField.baseTimestamp);
   }
 
-  /** Nearest double; exact as `maxTimestampHigh` and `maxTimestampLow`. */
+  /** Rounded to the nearest double. Use `maxTimestampHigh` and `maxTimestampLow` for the exact value. */
   get maxTimestamp(): number {
     return numberOfHalves(this.maxTimestampHigh, this.maxTimestampLow);
   }
@@ -143,7 +143,7 @@ export class BatchView {
     return this.buffer.readUInt32BE(this.start + BatchField.maxTimestamp + 4);
   }
 
-  /** -1 for none. */
+  /** -1 if the batch has no producer ID. */
   get producerId(): number {
     return readInt64(this.buffer, this.start + BatchField.producerId);
   }
@@ -156,7 +156,7 @@ export class BatchView {
     return this.buffer.readInt32BE(this.start + BatchField.baseSequence);
   }
 
-  /** Sequence of the last record, wrapped; -1 without sequences. */
+  /** Sequence number of the last record, or -1 if the batch has no sequence. */
   get lastSequence(): number {
     const first = this.baseSequence;
     return first < 0 ? NONE : addToSequence(first, this.lastOffsetDelta);
@@ -166,7 +166,7 @@ export class BatchView {
     return this.buffer.readInt32BE(this.start + BatchField.recordCount);
   }
 
-  /** Codec id 0..7; only 0..4 exist. */
+  /** Compression codec ID in 0..7, of which only 0..4 are defined. */
   get codec(): number {
     return this.attributes & BatchAttribute.codecMask;
   }
@@ -179,7 +179,7 @@ export class BatchView {
     return (this.attributes & BatchAttribute.control) !== 0;
   }
 
-  /** True if readers take `maxTimestamp` as the timestamp of every record. */
+  /** Whether `maxTimestamp` overrides the timestamp of every record. */
   get isLogAppendTime(): boolean {
     return (this.attributes & BatchAttribute.logAppendTime) !== 0;
   }
@@ -194,26 +194,25 @@ export class BatchView {
 
 const EMPTY = Buffer.alloc(0);
 
-/** CRC-32C of the batch that lies in `[start, start + sizeBytes)`, unsigned. */
+/** Computes the unsigned CRC-32C of the batch in `[start, start + sizeBytes)`. */
 export function computeBatchCrc(compute: Compute, buffer: Buffer, start: number, sizeBytes: number): number {
   return compute.crc32c(buffer, start + BatchField.attributes, start + sizeBytes);
 }
 
-/** True if the stored crc fits the bytes. The whole batch must be in the buffer. */
+/** Whether the stored CRC matches. The buffer must contain the entire batch. */
 export function isCrcValid(compute: Compute, buffer: Buffer, start: number, sizeBytes: number): boolean {
   return computeBatchCrc(compute, buffer, start, sizeBytes) === buffer.readUInt32BE(start + BatchField.crc);
 }
 
-/** Patches what a leader assigns, in place; outside the crc. */
+/** Sets the base offset and leader epoch in place. The CRC does not cover these fields. */
 export function assignOffsetAndEpoch(buffer: Buffer, start: number, baseOffset: number, epoch: number): void {
   writeInt64(buffer, start + BatchField.baseOffset, baseOffset);
   buffer.writeInt32BE(epoch, start + BatchField.partitionLeaderEpoch);
 }
 
 /**
- * Sets timestamp type and max timestamp in place and brings the crc up to date; touches nothing if they are
- * so already.
- * @returns true if something was changed.
+ * Sets the timestamp type and max timestamp in place and recomputes the CRC, unless they already match.
+ * @returns Whether the batch was modified.
  */
 export function assignMaxTimestamp(
   compute: Compute,
@@ -238,7 +237,6 @@ export function assignMaxTimestamp(
   return true;
 }
 
-/** True for the codec ids that exist. */
 export function isKnownCodec(codec: number): codec is CompressionCodec {
   return codec >= 0 && codec <= 4;
 }

@@ -1,8 +1,7 @@
 import { assert } from '../base/assert.ts';
 
 /**
- * Most bytes of decompressed blocks, and of batches rebuilt from them and not yet written, that one broker
- * holds, over all partitions.
+ * Broker-wide limit on the memory held by decompressed blocks and by rebuilt batches awaiting their write.
  */
 export const MAX_BLOCK_BYTES_HELD = 256 * 1024 * 1024;
 
@@ -12,9 +11,9 @@ interface Waiting {
 }
 
 /**
- * Bytes that validators share. Who asks for more than there is waits; requests are granted in order, so that
- * a large one is not overtaken for ever. A request is never larger than the budget. How many wait is bounded
- * by the partitions: each has one at most.
+ * A memory budget shared by produce validators. Requests that do not fit are queued and granted in FIFO
+ * order, so large requests cannot starve. A request must not exceed the whole budget. The queue is bounded
+ * because each partition has at most one pending request.
  */
 export class BlockBudget {
   readonly #maxBytes: number;
@@ -26,12 +25,12 @@ export class BlockBudget {
     this.#maxBytes = maxBytes;
   }
 
-  /** Granted and not given back; may exceed the budget by what was `charge`d. */
+  /** Bytes acquired and not yet released. */
   get heldBytes(): number {
     return this.#heldBytes;
   }
 
-  /** Calls `granted` when `bytes` are there: before it returns, or later. */
+  /** Calls `onGranted`, synchronously or later, once `bytes` have been reserved. */
   acquire(bytes: number, granted: () => void): void {
     assert(bytes <= this.#maxBytes, 'a request fits in the budget');
     if (this.#waiting.length === 0 && !this.#granting && this.#fits(bytes)) {
@@ -42,7 +41,6 @@ export class BlockBudget {
     return undefined;
   }
 
-  /** Gives bytes back. */
   release(bytes: number): void {
     this.#heldBytes -= bytes;
     assert(this.#heldBytes >= 0, 'what is given back was granted');
@@ -53,7 +51,10 @@ export class BlockBudget {
     return this.#heldBytes + bytes <= this.#maxBytes;
   }
 
-  /** Callbacks may give back and ask again: the loop takes that up, not a recursion. */
+  /**
+   * Callbacks may release and acquire re-entrantly. The loop handles that iteratively to avoid deep
+   * recursion.
+   */
   #grant(): void {
     if (this.#granting) return;
     this.#granting = true;

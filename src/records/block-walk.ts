@@ -2,12 +2,12 @@ import { readVarint, varintEnd } from '../base/varint.ts';
 import { type Compute, emptyRecordWalk, type RecordWalk } from '../io/compute.ts';
 import type { Steps } from '../base/steps.ts';
 
-/** Most bytes that are walked in one turn: about 2 ms of the smallest records. */
+/** Maximum bytes scanned per event loop iteration, about 2 ms for minimal records. */
 export const MAX_WALK_BYTES = 1024 * 1024;
 
 /**
- * As `Compute.walkRecords` of `[start, end)`, in steps; `offsetDeltaOfMaxTimestamp` is not told. The result
- * is the caller's.
+ * Incremental version of `Compute.walkRecords` for `[start, end)`. It does not compute
+ * `offsetDeltaOfMaxTimestamp`. The caller owns the result.
  */
 export function* walkLargeBlock(
   compute: Compute,
@@ -29,7 +29,10 @@ export function* walkLargeBlock(
   return whole;
 }
 
-/** Whole records from `start` on, by their lengths alone; null where one cannot be whole. */
+/**
+ * Finds the next chunk of complete records using only their length prefixes. Returns null if a length is
+ * invalid.
+ */
 function partFrom(block: Buffer, start: number, end: number): { end: number; count: number } | null {
   let at = start;
   let count = 0;

@@ -12,18 +12,17 @@ import {
 } from './batch.ts';
 import { writeInt64 } from './int64.ts';
 
-/** A record to be written. */
 export interface RecordInput {
   readonly key: Buffer | null;
   readonly value: Buffer | null;
   readonly headers?: readonly { readonly key: string; readonly value: Buffer | null }[];
-  /** ms since the epoch, -1 for none; a safe integer. */
+  /** Milliseconds since the epoch, or -1 for none. Must be a safe integer. */
   readonly timestampMs: number;
 }
 
-/** A batch to be written; what is left out takes the value a client sends. */
+/** Input for `buildBatch`. Omitted fields default to the values that a plain producer sends. */
 export interface BatchInput {
-  /** At least one; offsets count from `baseOffset`. */
+  /** Must not be empty. Offsets are assigned consecutively from `baseOffset`. */
   readonly records: readonly RecordInput[];
   readonly baseOffset?: number;
   readonly partitionLeaderEpoch?: number;
@@ -32,13 +31,11 @@ export interface BatchInput {
   readonly baseSequence?: number;
   readonly transactional?: boolean;
   readonly control?: boolean;
-  /** Makes a LogAppendTime batch with this timestamp, ms. */
+  /** If set, the batch uses LogAppendTime with this timestamp. */
   readonly logAppendTimeMs?: number;
 }
 
-/**
- * Builds an uncompressed batch of magic 2 with its crc, in a buffer of just its size that the caller owns.
- */
+/** Builds an uncompressed batch with magic 2. Returns an exactly sized buffer that the caller owns. */
 export function buildBatch(input: BatchInput, compute: Compute): Buffer {
   const first = input.records[0];
   assert(first !== undefined, 'a batch has at least one record');
@@ -60,8 +57,8 @@ export function buildBatch(input: BatchInput, compute: Compute): Buffer {
 }
 
 /**
- * Builds a compressed batch; `level` null takes the codec's default. `done` is called once, before the call
- * returns or later, with exactly one argument that is not null.
+ * Builds a compressed batch. A null `level` selects the codec's default. `done` is called once, synchronously
+ * or later, with exactly one non-null argument.
  */
 export function buildCompressedBatch(
   input: BatchInput,
@@ -83,8 +80,8 @@ export function buildCompressedBatch(
 }
 
 /**
- * A new batch with the header of the one at `start`, another block of records and another codec; crc and
- * length are made to fit.
+ * Builds a new batch from the header of the batch at `start` and a different records block and codec.
+ * Recomputes the length and CRC.
  */
 export function replaceBlock(
   buffer: Buffer,
@@ -102,7 +99,7 @@ export function replaceBlock(
   return out;
 }
 
-/** Sets length and crc of a batch that fills `batch`. */
+/** Writes the length and CRC of a batch that occupies the entire buffer. */
 function sealBatch(batch: Buffer, compute: Compute): void {
   batch.writeInt32BE(batch.length - BATCH_OVERHEAD_BYTES, BatchField.batchLength);
   batch.writeUInt32BE(computeBatchCrc(compute, batch, 0, batch.length), BatchField.crc);
@@ -129,7 +126,7 @@ function writeHeader(out: Buffer, input: BatchInput, codec: CompressionCodec): v
   out.writeInt32BE(records.length, BatchField.recordCount);
 }
 
-/** Bytes of a record after its length. */
+/** Size of a record, excluding its length prefix. */
 function bodySize(record: RecordInput, offsetDelta: number, baseTimestamp: number): number {
   const headers = record.headers ?? [];
   let size = 1 + varlongSize(record.timestampMs - baseTimestamp) + varintSize(offsetDelta);

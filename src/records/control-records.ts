@@ -7,9 +7,9 @@ import { readInt64, writeInt64 } from './int64.ts';
 import { RecordFormatError } from './reader.ts';
 
 /**
- * Control records (formats §7). Key: version int16 (0), type int16. Values of types 2–6 begin with a version
- * of their own and have the flexible form of schema version 0; the values of transaction markers are an int16
- * version and the coordinator's epoch.
+ * Control record types. The key is an int16 version (0) followed by the int16 type. For transaction markers
+ * the value is an int16 version and the coordinator epoch. For types 2–6 it is version 0 of a flexible schema
+ * whose first field is a version.
  */
 export const ControlType = {
   ABORT: 0,
@@ -21,7 +21,7 @@ export const ControlType = {
   KRAFT_VOTERS: 6,
 } as const;
 
-/** A voter of the metadata quorum as KRAFT_VOTERS has it. */
+/** A metadata quorum voter in a KRAFT_VOTERS record. */
 export interface VoterEntry {
   readonly voterId: number;
   readonly voterDirectoryId: Uuid;
@@ -30,7 +30,7 @@ export interface VoterEntry {
   readonly maxSupportedVersion: number;
 }
 
-/** A control record, decoded. Types this program does not know must be ignored: `UNKNOWN` stands for them. */
+/** A decoded control record. Unrecognized types decode to `UNKNOWN` and must be ignored. */
 export type ControlRecord =
   | { readonly type: 'ABORT' | 'COMMIT'; readonly coordinatorEpoch: number }
   | {
@@ -45,18 +45,17 @@ export type ControlRecord =
   | { readonly type: 'KRAFT_VOTERS'; readonly voters: readonly VoterEntry[] }
   | { readonly type: 'UNKNOWN'; readonly typeId: number };
 
-/** A control batch to be written. */
 export interface ControlBatchInput {
   readonly records: readonly Exclude<ControlRecord, { type: 'UNKNOWN' }>[];
   readonly timestampMs: number;
   readonly baseOffset?: number;
   readonly partitionLeaderEpoch?: number;
-  /** For transaction markers: the transaction's producer. */
+  /** The transaction's producer. Only set for transaction markers. */
   readonly producerId?: number;
   readonly producerEpoch?: number;
 }
 
-/** Builds a control batch; markers make it transactional. */
+/** Builds a control batch, which is transactional if it contains a transaction marker. */
 export function buildControlBatch(input: ControlBatchInput, compute: Compute): Buffer {
   const { producerId = NONE, producerEpoch = NONE } = input;
   return buildBatch(
@@ -78,7 +77,8 @@ export function buildControlBatch(input: ControlBatchInput, compute: Compute): B
 }
 
 /**
- * Decodes a record of a control batch. @throws RecordFormatError when the bytes are not what the type says.
+ * Decodes one record of a control batch.
+ * @throws RecordFormatError if the key or value is malformed.
  */
 export function decodeControlRecord(key: Buffer | null, value: Buffer | null): ControlRecord {
   if (key === null || key.length < 4 || key.readInt16BE(0) < 0) throw malformed();
@@ -194,7 +194,7 @@ function malformed(): RecordFormatError {
   return new RecordFormatError('malformed control record');
 }
 
-/** Collects the few primitive types that control records use. */
+/** Writes the few primitive types that control records use. */
 class ValueWriter {
   readonly #parts: Buffer[] = [];
 
@@ -248,7 +248,7 @@ class ValueWriter {
   }
 }
 
-/** Reads them back; every read past the end is a RecordFormatError. */
+/** Counterpart of `ValueWriter`. Reading past the end throws RecordFormatError. */
 class ValueReader {
   readonly #buffer: Buffer;
   #position = 0;
@@ -289,7 +289,7 @@ class ValueReader {
 
   array<T>(readItem: (reader: ValueReader) => T): T[] {
     const count = this.unsignedVarint() - 1;
-    // Every item takes a byte at least: an absurd count is refused before anything is made for it.
+    // Every item takes at least one byte, so a bogus count can be rejected before allocating.
     if (count < 0 || count > this.#buffer.length - this.#position) throw malformed();
     const items: T[] = [];
     for (let i = 0; i < count; i++) items.push(readItem(this));

@@ -8,7 +8,7 @@ import {
   MIN_LEGACY_LENGTH,
 } from './batch.ts';
 
-/** Why bytes are not one batch that a Produce request may bring. */
+/** Describes why a partition's data in a Produce request is not exactly one valid batch. */
 export interface FrameProblem {
   readonly code: ErrorCode;
   readonly message: string;
@@ -18,7 +18,7 @@ const NO_BATCH = problem(
   ErrorCode.INVALID_RECORD,
   'There must be one record batch per partition, found none',
 );
-// Kafka's reader takes a batch that is cut short for none at all.
+// Kafka treats a truncated batch like a missing one, so the error code is the same.
 const TRUNCATED = problem(ErrorCode.INVALID_RECORD, 'The record batch is cut short');
 const BAD_LENGTH = problem(ErrorCode.CORRUPT_MESSAGE, 'The record batch has an impossible length');
 const BAD_MAGIC = problem(ErrorCode.CORRUPT_MESSAGE, 'The magic of the record batch is unknown');
@@ -33,9 +33,9 @@ function problem(code: ErrorCode, message: string): FrameProblem {
 }
 
 /**
- * Null if `[start, end)` begins with one whole batch of magic 2 and no other whole batch follows. The
- * beginning of another may follow: readers of a log drop such a tail too. Codes and their order are what
- * Apache Kafka 4.2.1 was seen to answer (`test/interop/kafka-differences.test.ts`).
+ * Returns null if `[start, end)` holds exactly one complete batch with magic 2. A trailing partial batch is
+ * allowed, because log readers ignore one too. The error codes and their precedence match Apache Kafka 4.2.1
+ * (see `test/interop/kafka-differences.test.ts`).
  */
 export function frameProblem(buffer: Buffer, start: number, end: number): FrameProblem | null {
   const available = end - start;

@@ -2,8 +2,8 @@ import { FastCompute } from '../../sim/virtual/compute.ts';
 import type { CompressionCodec, ComputeCallback } from '../io/compute.ts';
 
 /**
- * The portable implementation for tests of this room and of the log: with `hold` set, codec work waits for
- * `release`, as if it had left the thread.
+ * A portable `Compute` for record and log tests. While `paused` is set, compression and decompression are
+ * queued until `runPending`, as if they were running on a worker thread.
  */
 export class HeldCompute extends FastCompute {
   hold = false;
@@ -29,7 +29,7 @@ export class HeldCompute extends FastCompute {
     this.#run(() => super.compress(codec, input, level, done));
   }
 
-  /** Does what was held back. */
+  /** Runs the queued work. */
   release(): void {
     for (const run of this.#held.splice(0)) run();
   }

@@ -1,20 +1,20 @@
 /**
- * 64-bit integers as two halves: the high one signed, the low one unsigned. Offsets and ids are safe integers
- * and read as plain numbers; record timestamps may be any int64, so they are compared, copied and written as
- * halves.
+ * Helpers for 64-bit integers, split into a signed high half and an unsigned low half. Offsets and IDs are
+ * safe integers and are read as plain numbers. Record timestamps can be any int64, so they are compared,
+ * copied and written as halves.
  */
 
 const TWO_32 = 0x1_0000_0000;
 
-/** Reads an int64 as a number: exact within ±2^53, else the nearest double (which keeps the order). */
+/**
+ * Reads an int64 as a number. Values beyond ±2^53 are rounded to the nearest double, which preserves
+ * ordering.
+ */
 export function readInt64(buffer: Buffer, position: number): number {
   return buffer.readInt32BE(position) * TWO_32 + buffer.readUInt32BE(position + 4);
 }
 
-/**
- * Writes a whole number as an int64; past the range of an int64 the nearest one. Exact for everything a
- * double holds exactly.
- */
+/** Writes an integer as an int64. Values outside the int64 range are clamped. */
 export function writeInt64(buffer: Buffer, position: number, value: number): void {
   if (value >= 2 ** 63) {
     buffer.writeInt32BE(0x7fffffff, position);
@@ -26,22 +26,22 @@ export function writeInt64(buffer: Buffer, position: number, value: number): voi
   buffer.writeUInt32BE(value - high * TWO_32, position + 4);
 }
 
-/** The number that two halves stand for; see `readInt64`. */
+/** Combines two halves into a number, rounding like `readInt64`. */
 export function numberOfHalves(high: number, low: number): number {
   return high * TWO_32 + low;
 }
 
-/** The high half of a whole number within the range of an int64. */
+/** Returns the high half of an integer in the int64 range. */
 export function highHalf(value: number): number {
   return Math.floor(value / TWO_32);
 }
 
-/** The low half of a whole number within the range of an int64. */
+/** Returns the low half of an integer in the int64 range. */
 export function lowHalf(value: number): number {
   return value - Math.floor(value / TWO_32) * TWO_32;
 }
 
-/** Negative, 0 or positive as `(aHigh, aLow)` is below, equal to or above `(bHigh, bLow)`. */
+/** Returns a negative number, zero or a positive number if `a` is less than, equal to or greater than `b`. */
 export function compareHalves(aHigh: number, aLow: number, bHigh: number, bLow: number): number {
   return aHigh !== bHigh ? aHigh - bHigh : aLow - bLow;
 }

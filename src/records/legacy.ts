@@ -13,17 +13,17 @@ import { readInt64 } from './int64.ts';
  */
 
 /**
- * One entry of a legacy message set; a compressed one is a wrapper whose offset is that of its last inner
+ * An entry in a legacy message set. A compressed entry is a wrapper that has the offset of its last inner
  * message.
  */
 export interface LegacyEntry {
   readonly lastOffset: number;
   readonly sizeBytes: number;
-  /** -1 with magic 0. */
+  /** -1 for magic 0. */
   readonly maxTimestampMs: number;
 }
 
-/** The entry at `start`; at least 26 bytes must be there. */
+/** Reads the entry at `start`. At least 26 bytes must be available. */
 export function legacyEntryAt(buffer: Buffer, start: number): LegacyEntry {
   return {
     lastOffset: readInt64(buffer, start),
@@ -32,7 +32,7 @@ export function legacyEntryAt(buffer: Buffer, start: number): LegacyEntry {
   };
 }
 
-/** True if the entry's CRC fits its bytes, which must all be in the buffer. */
+/** Whether the entry's CRC matches. The buffer must contain the entire entry. */
 export function isLegacyCrcValid(buffer: Buffer, start: number): boolean {
   const end = start + buffer.readInt32BE(start + 8) + BATCH_OVERHEAD_BYTES;
   let crc = -1;

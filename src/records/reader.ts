@@ -3,36 +3,33 @@ import type { Compute } from '../io/compute.ts';
 import { BATCH_HEADER_BYTES, BatchView, isKnownCodec } from './batch.ts';
 import { RecordCursor } from './record-cursor.ts';
 
-/** A header of a record; names may repeat. */
+/** A record header. Keys need not be unique. */
 export interface RecordHeader {
   readonly key: string;
   readonly value: Buffer | null;
 }
 
-/**
- * One record as applications see it. Key, value and header values are views of the batch's bytes (or of the
- * decompressed block).
- */
+/** A decoded record. The key, value and header values are views into the batch or its decompressed block. */
 export interface RecordView {
   readonly offset: number;
-  /** ms since the epoch, -1 for none; the nearest double beyond 2^53. */
+  /** Milliseconds since the epoch, or -1 for none. Rounded to the nearest double beyond 2^53. */
   readonly timestampMs: number;
   readonly key: Buffer | null;
   readonly value: Buffer | null;
   readonly headers: readonly RecordHeader[];
 }
 
-/** The bytes of a batch do not have the form they should. */
+/** Thrown when a batch or record is malformed. */
 export class RecordFormatError extends Error {
   override readonly name = 'RecordFormatError';
 }
 
-/** Largest block of records that is decompressed for reading. */
+/** Maximum decompressed size of a batch when reading. */
 const MAX_DECOMPRESSED_BYTES = 256 * 1024 * 1024;
 
 /**
- * The records of an uncompressed batch that lies whole at `start`.
- * @throws RecordFormatError when a record is malformed or the count is wrong.
+ * Reads the records of the complete, uncompressed batch at `start`.
+ * @throws RecordFormatError if a record is malformed or the record count is wrong.
  */
 export function readRecords(buffer: Buffer, start: number): RecordView[] {
   const view = new BatchView().at(buffer, start);
@@ -41,8 +38,8 @@ export function readRecords(buffer: Buffer, start: number): RecordView[] {
 }
 
 /**
- * The records of a batch of any codec. `done` is called once, before the call returns or later; the bytes
- * must stay until then. Exactly one of its arguments is null.
+ * Reads the records of a batch, decompressing it if necessary. `done` is called once, synchronously or later,
+ * with exactly one non-null argument. The buffer must remain valid until then.
  */
 export function openRecords(
   buffer: Buffer,
@@ -64,7 +61,7 @@ export function openRecords(
   });
 }
 
-/** Uncompressed records of one batch. */
+/** The uncompressed records of one batch. */
 export interface RecordBlock {
   readonly buffer: Buffer;
   readonly start: number;
@@ -72,8 +69,8 @@ export interface RecordBlock {
 }
 
 /**
- * Gives the uncompressed records of a batch: where they lie, or a new buffer. `done` is called once, inline
- * if the batch is not compressed.
+ * Provides the uncompressed records of a batch, in place or in a new buffer. `done` is called once, and
+ * synchronously if the batch is not compressed.
  */
 export function openBlock(
   buffer: Buffer,
@@ -86,7 +83,7 @@ export function openBlock(
   const end = start + view.sizeBytes;
   if (codec === 0) return done(null, { buffer, start: start + BATCH_HEADER_BYTES, end });
   if (!isKnownCodec(codec)) return done(new RecordFormatError(`unknown compression codec ${codec}`), null);
-  // A compacted batch may hold no records, and then not even the frame of its codec.
+  // A compacted batch may have no records, in which case it has no compression frame either.
   if (start + BATCH_HEADER_BYTES === end) return done(null, { buffer, start: end, end });
   return compute.decompress(
     codec,
@@ -99,15 +96,17 @@ export function openBlock(
   );
 }
 
-/** Reads the records of a block with the header `batch`. @throws RecordFormatError */
+/**
+ * Reads the records of a block that belongs to `batch`.
+ * @throws RecordFormatError if a record is malformed or the record count is wrong.
+ */
 export function readBlock(batch: BatchView, block: Buffer, start: number, end: number): RecordView[] {
   return [...recordsInBlock(batch, block, start, end)];
 }
 
 /**
- * The records of an uncompressed batch that lies whole at `start`, one after the other, for who does not want
- * all of a large batch at once. The bytes must stay until the last.
- * @throws RecordFormatError as `readRecords`, but only when it comes to what is wrong
+ * Lazy version of `readRecords`, for large batches. The buffer must remain valid until iteration ends.
+ * @throws RecordFormatError when iteration reaches a malformed record or finds the record count wrong.
  */
 export function* recordsOf(buffer: Buffer, start: number): Generator<RecordView, void, void> {
   const view = new BatchView().at(buffer, start);

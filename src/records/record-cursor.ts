@@ -15,17 +15,17 @@ import { readVarint, readVarlong, readVarlongWide, varintEnd } from '../base/var
  */
 export class RecordCursor {
   buffer: Buffer = EMPTY;
-  /** True once a malformed record was met; `next` answers false from then on. */
+  /** Set when a malformed record is found, after which `next` always returns false. */
   corrupt = false;
-  /** First byte of the current record (its length), and the byte after it. */
+  /** Bounds of the current record, including its length prefix. The end is exclusive. */
   recordStart = 0;
   recordEnd = 0;
-  /** Nearest double; exact when `wideTimestampDelta` is null. */
+  /** Exact if `wideTimestampDelta` is null, otherwise rounded to the nearest double. */
   timestampDelta = 0;
-  /** The exact delta when it is no safe integer. */
+  /** The exact delta if it is not a safe integer. */
   wideTimestampDelta: bigint | null = null;
   offsetDelta = 0;
-  /** First byte of the encoded offset delta, and the byte after it. */
+  /** Bounds of the encoded offset delta. The end is exclusive. */
   offsetDeltaStart = 0;
   offsetDeltaEnd = 0;
   /** `[keyStart, keyEnd)`; `keyStart` is -1 for a null key. */
@@ -35,12 +35,12 @@ export class RecordCursor {
   valueStart = -1;
   valueEnd = -1;
   headerCount = 0;
-  /** First byte of the first header. */
+  /** Position of the first header. */
   headersStart = 0;
   #end = 0;
   #position = 0;
 
-  /** Points the cursor before the first record of the block `[start, end)`. */
+  /** Positions the cursor before the first record of the block `[start, end)`. */
   over(buffer: Buffer, start: number, end: number): this {
     this.buffer = buffer;
     this.#position = start;
@@ -49,7 +49,7 @@ export class RecordCursor {
     return this;
   }
 
-  /** Moves to the next record; false at the end of the block or at a malformed record. */
+  /** Advances to the next record. Returns false at the end of the block or on a malformed record. */
   next(): boolean {
     if (this.corrupt || this.#position >= this.#end) return false;
     this.recordStart = this.#position;
@@ -61,12 +61,12 @@ export class RecordCursor {
     return true;
   }
 
-  /** The current record's key, a view. */
+  /** Returns a view of the current record's key. */
   key(): Buffer | null {
     return this.keyStart < 0 ? null : this.buffer.subarray(this.keyStart, this.keyEnd);
   }
 
-  /** The current record's value, a view. */
+  /** Returns a view of the current record's value. */
   value(): Buffer | null {
     return this.valueStart < 0 ? null : this.buffer.subarray(this.valueStart, this.valueEnd);
   }
@@ -120,8 +120,8 @@ export class RecordCursor {
   }
 
   /**
-   * Position after the last header, -1 when one is malformed. Each takes two bytes at least, so an absurd
-   * count ends quickly.
+   * Returns the position after the last header, or -1 if a header is malformed. Each header takes at least
+   * two bytes, so a bogus count fails quickly.
    */
   #skipHeaders(start: number, end: number): number {
     let position = start;

@@ -1,7 +1,7 @@
-/** One record that was the reason for refusing a batch; goes into the Produce response (v8+). */
+/** Identifies a record that caused its batch to be rejected. Returned in Produce responses (v8+). */
 export interface RecordError {
   /** Index of the record within its batch. */
   readonly batchIndex: number;
-  /** For the user of the client. */
+  /** Error message for the client. */
   readonly message: string;
 }

@@ -6,12 +6,11 @@ import type { RecordError } from './record-error.ts';
 import type { Steps } from '../base/steps.ts';
 
 /**
- * The second look at records: for batches that are about to be refused, so that the client learns which
- * records were the reason; for timestamps past 2^53, which need 64-bit arithmetic; and for offset deltas that
- * must be renumbered. Not on the hot path.
+ * The slow path of record validation. It identifies the offending records of a batch that is about to be
+ * rejected, handles timestamps beyond 2^53 with 64-bit arithmetic, and renumbers offset deltas.
  */
 
-/** What `inspectRecords` needs of a topic's rules. */
+/** The subset of `ProduceRules` that `inspectRecords` needs. */
 export interface InspectionRules {
   readonly name: string;
   readonly compacted: boolean;
@@ -20,29 +19,29 @@ export interface InspectionRules {
   readonly timestampAfterMaxMs: number;
 }
 
-/** What was found in a block of well-formed records. */
+/** Result of inspecting a block of well-formed records. */
 export interface Inspection {
   readonly recordErrors: readonly RecordError[];
-  /** True if some record error is about a timestamp. */
+  /** Whether any record error concerns a timestamp. */
   readonly invalidTimestamp: boolean;
-  /** Largest timestamp of the records, -1 at least, as halves. */
+  /** High and low halves of the largest record timestamp, which is at least -1. */
   readonly maxTimestampHigh: number;
   readonly maxTimestampLow: number;
   readonly sequentialOffsets: boolean;
 }
 
-/** Most record errors that are reported; a refused batch needs no longer list. */
+/** Maximum number of record errors reported per batch. */
 const MAX_RECORD_ERRORS = 1000;
 
-/** Records, and bytes of copied records, after which others have a turn. */
+/** Yield to the event loop after this many records or copied bytes. */
 const RECORDS_PER_STEP = 4096;
 const BYTES_PER_STEP = 1024 * 1024;
-/** By how much a record may grow with another offset delta: four bytes of the delta, one of its length. */
+/** Maximum growth of a renumbered record: four bytes for the offset delta and one for the length. */
 const MAX_GROWTH_BYTES = 5;
 
 /**
- * Looks at every record of `block`, which `walkRecords` has found well formed; at no more once the list of
- * errors is full.
+ * Checks each record of `block`, which must have passed `walkRecords`. Stops after `MAX_RECORD_ERRORS`
+ * errors.
  */
 export function* inspectRecords(
   batch: BatchView,
@@ -101,7 +100,8 @@ function timestampProblem(
 }
 
 /**
- * A copy of `count` well-formed records whose offset deltas are 0, 1, 2, …; all else is kept byte for byte.
+ * Copies `count` well-formed records, renumbering their offset deltas to 0, 1, 2, … All other bytes are
+ * preserved.
  */
 export function* resequence(block: Buffer, count: number): Steps<Buffer> {
   const cursor = new RecordCursor().over(block, 0, block.length);
@@ -125,7 +125,7 @@ export function* resequence(block: Buffer, count: number): Steps<Buffer> {
   return out.subarray(0, position);
 }
 
-/** First byte after the record's length. */
+/** Returns the position after the record's length prefix. */
 function bodyStart(cursor: RecordCursor): number {
   let position = cursor.recordStart;
   while ((cursor.buffer[position] as number) > 0x7f) position++;

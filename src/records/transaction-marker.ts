@@ -3,16 +3,13 @@ import { ControlType, decodeControlRecord } from './control-records.ts';
 import { RecordFormatError } from './reader.ts';
 import { RecordCursor } from './record-cursor.ts';
 
-/** What ends a transaction in a partition (formats §7); producer and epoch are those of its batch. */
+/** A marker that ends a transaction in a partition. The producer ID and epoch are in the batch header. */
 export interface TransactionMarker {
   readonly type: 'ABORT' | 'COMMIT';
   readonly coordinatorEpoch: number;
 }
 
-/**
- * The transaction marker in a control batch that lies whole under `view`; null if it holds another kind of
- * control record, or none.
- */
+/** Returns the transaction marker in the complete batch under `view`, or null if it does not contain one. */
 export function markerOf(view: BatchView): TransactionMarker | null {
   if (!view.isControl || !view.hasProducerId) return null;
   const { buffer, start } = view;

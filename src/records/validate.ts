@@ -20,33 +20,33 @@ import type { RecordError } from './record-error.ts';
 import { inspectRecords, resequence } from './record-inspection.ts';
 
 /**
- * What a leader checks before it appends a produced batch, and the edits it makes in place (formats §9). One
- * pass over the bytes for the crc, one for the records; the bytes are read again only for what is about to be
- * refused or has timestamps past 2^53.
+ * Validates a produced batch before the leader appends it, and applies in-place edits. The fast path makes
+ * one pass for the CRC and one for the records. A third pass is needed only for batches that may be rejected
+ * or that have timestamps beyond 2^53.
  */
 
-/** A topic's rules for produced batches; made once per configuration. */
+/** A topic's validation rules for produced batches, built once per config change. */
 export interface ProduceRules {
-  /** `topic-partition`, for messages. */
+  /** `topic-partition`, for error messages. */
   readonly name: string;
   readonly maxMessageBytes: number;
   /** The batch must fit in a segment. */
   readonly segmentBytes: number;
-  /** True if every record needs a key. */
+  /** Whether every record must have a key. */
   readonly compacted: boolean;
-  /** True if the broker's clock gives the timestamps. */
+  /** Whether the broker assigns the timestamps. */
   readonly logAppendTime: boolean;
   readonly timestampBeforeMaxMs: number;
   readonly timestampAfterMaxMs: number;
-  /** Codec the topic stores; null keeps the producer's. */
+  /** The topic's compression codec, or null to keep the producer's. */
   readonly targetCodec: CompressionCodec | null;
-  /** Null takes the codec's default. */
+  /** Compression level, or null for the codec's default. */
   readonly targetLevel: number | null;
 }
 
-/** The bytes of one partition in a Produce request. */
+/** One partition's data in a Produce request. */
 export interface ProducedBytes {
-  /** `[start, end)`; edited in place. */
+  /** The batch is in `[start, end)` and is modified in place. */
   readonly buffer: Buffer;
   readonly start: number;
   readonly end: number;
@@ -54,19 +54,20 @@ export interface ProducedBytes {
   readonly nowMs: number;
 }
 
-/** Largest block of records a produced batch may decompress to. */
+/** Maximum decompressed size of a produced batch. */
 export const MAX_PRODUCED_BLOCK_BYTES = 128 * 1024 * 1024;
 /**
- * What is asked of the budget at first for a block of unknown size: the larger of this and so many times its
- * input. Hardly a batch of records is denser; one that is is begun anew.
+ * The initial budget reservation for decompression is the larger of `INITIAL_BLOCK_BYTES` and
+ * `EXPECTED_COMPRESSION_RATIO` times the input. The rare batch that exceeds it is decompressed again with the
+ * maximum reservation.
  */
 const USUAL_BLOCK_BYTES = 1024 * 1024;
 const USUAL_EXPANSION = 8;
 
-/** What the validators of one broker share. */
+/** Resources shared by all validators of a broker. */
 export interface ValidationResources {
   readonly compute: Compute;
-  /** At least `MAX_PRODUCED_BLOCK_BYTES`. */
+  /** Must allow at least `MAX_PRODUCED_BLOCK_BYTES`. */
   readonly budget: BlockBudget;
   readonly defer: Defer;
 }
@@ -74,17 +75,17 @@ export interface ValidationResources {
 const NO_RECORD_ERRORS: readonly RecordError[] = [];
 
 /**
- * Validates one batch at a time and holds the result until the next. Used by one lane, so that nothing is
- * allocated for an uncompressed batch that is right.
+ * Validates one batch at a time and keeps the result in its fields until the next call. Each append lane
+ * reuses one instance, so a valid uncompressed batch causes no allocation.
  */
 export class ProduceValidator {
-  /** `NONE`, or why the batch is refused. */
+  /** `NONE` if the batch is valid, otherwise the reason for rejecting it. */
   errorCode: ErrorCode = ErrorCode.NONE;
   errorMessage: string | null = null;
   recordErrors: readonly RecordError[] = NO_RECORD_ERRORS;
   /**
-   * Where the batch lies now: the bytes that were given, or a new buffer if it had to be rebuilt. One whole
-   * batch, nothing after it.
+   * The validated batch is exactly `[start, end)` of this buffer, which is the input or, if the batch was
+   * rebuilt, a new buffer.
    */
   buffer: Buffer = EMPTY;
   start = 0;
@@ -94,7 +95,7 @@ export class ProduceValidator {
   readonly #budget: BlockBudget;
   readonly #defer: Defer;
   readonly #view = new BatchView();
-  /** Bytes of the budget that are held. */
+  /** Bytes currently reserved from the budget. */
   #heldBytes = 0;
   #rules: ProduceRules | null = null;
   #nowMs = 0;
@@ -107,7 +108,8 @@ export class ProduceValidator {
   }
 
   /**
-   * Calls `done` once, inline or later, when the fields above hold the result. Not to be called again before.
+   * Calls `done` once, synchronously or later, when the result fields are set. Must not be called again
+   * before then.
    */
   validate(bytes: ProducedBytes, rules: ProduceRules, done: () => void): void {
     this.errorCode = ErrorCode.NONE;
@@ -124,8 +126,9 @@ export class ProduceValidator {
   }
 
   /**
-   * Lets go of the batch. @returns the bytes of the budget that a rebuilt batch holds: the caller gives them
-   * back when it is done with it
+   * Drops the references to the batch.
+   * @returns The bytes still reserved for a rebuilt batch. The caller must release them to the budget when it
+   * is done with the batch.
    */
   release(): number {
     const heldBytes = this.#heldBytes;
@@ -136,7 +139,7 @@ export class ProduceValidator {
     return heldBytes;
   }
 
-  /** Keeps at most `bytes` of what is held. */
+  /** Shrinks the reservation to at most `bytes`. */
   #keep(bytes: number): void {
     const heldBytes = this.#heldBytes;
     this.#heldBytes = Math.min(heldBytes, bytes);
@@ -151,7 +154,7 @@ export class ProduceValidator {
     });
   }
 
-  /** The batch is refused: nothing of it is held any more. */
+  /** Releases all memory and completes the validation after a rejection. */
   #refused(): void {
     this.#block = EMPTY;
     this.#keep(0);
@@ -164,7 +167,7 @@ export class ProduceValidator {
     return false;
   }
 
-  /** One whole batch, of a magic and codec that this request may bring. */
+  /** Checks that the data is one complete batch with a magic and codec that the request version allows. */
   #checkFrame(bytes: ProducedBytes): boolean {
     const problem = frameProblem(bytes.buffer, bytes.start, bytes.end);
     if (problem !== null) return this.#refuse(problem.code, problem.message);
@@ -265,8 +268,8 @@ export class ProduceValidator {
   #maxLow = 0xffffffff;
 
   /**
-   * Walks the uncompressed records: at once where they are few and right, as they are in general, else in
-   * turns.
+   * Validates the uncompressed records. Small valid blocks, the common case, are handled synchronously; all
+   * others are processed in steps.
    */
   #look(buffer: Buffer, start: number, end: number): void {
     const rules = this.#rules as ProduceRules;
@@ -301,7 +304,7 @@ export class ProduceValidator {
     this.#maxLow = lowHalf(maxTimestamp);
   }
 
-  /** False if the batch is refused. */
+  /** Returns false if the batch is rejected. */
   *#inspect(rules: ProduceRules, block: Buffer): Steps<boolean> {
     const view = this.#view;
     if (block.length > MAX_WALK_BYTES) {
@@ -331,9 +334,7 @@ export class ProduceValidator {
         );
   }
 
-  /**
-   * True if what the walk found says that no record can be refused, and gives the largest timestamp exactly.
-   */
+  /** Whether the walk alone proves that all records are valid and yields the exact max timestamp. */
   #isPlain(rules: ProduceRules, walk: RecordWalk): boolean {
     const view = this.#view;
     if (walk.status !== 'ok' || (rules.compacted && walk.hasNullKey) || view.isLogAppendTime) return false;
@@ -348,14 +349,11 @@ export class ProduceValidator {
     );
   }
 
-  /**
-   * The records are right: the batch is kept as it is, or rebuilt of them where its codec or its offset
-   * deltas must change.
-   */
+  /** Accepts a valid batch, rebuilding it if the codec or the offset deltas must change. */
   #store(rules: ProduceRules, buffer: Buffer, start: number, end: number): void {
     const source = this.#view.codec as CompressionCodec;
     const target = rules.targetCodec ?? source;
-    // As in Apache Kafka, deltas of what stays uncompressed are the producer's own affair.
+    // As in Apache Kafka, offset deltas are not corrected in a batch that stays uncompressed.
     if (target === source && (source === 0 || this.#sequential)) {
       this.#block = EMPTY;
       this.#keep(0);
@@ -430,7 +428,7 @@ const ZSTD = 4;
 
 function nothing(): void {}
 
-/** What is wrong with the numbers of a client's header, null if nothing. */
+/** Returns an error message if the header of a client's batch is invalid, otherwise null. */
 function headerProblem(view: BatchView): string | null {
   if (view.magic !== CURRENT_MAGIC) return `magic ${view.magic}`;
   const { recordCount, lastOffsetDelta } = view;
@@ -442,7 +440,7 @@ function headerProblem(view: BatchView): string | null {
   if (!view.hasProducerId) return null;
   if (view.baseSequence < 0)
     return `Invalid sequence number ${view.baseSequence} in a batch with a producer id`;
-  // An id that a double cannot hold was never given out by a controller.
+  // The controller never allocates IDs outside the safe integer range.
   if (!Number.isSafeInteger(view.producerId) || view.producerId < 0) return 'Producer id out of range';
   return view.producerEpoch < 0 ? `Invalid producer epoch ${view.producerEpoch}` : null;
 }
