@@ -17,7 +17,7 @@ const vectors = readVectors<MessageVector>('messages.jsonl');
 
 function codecFor(vector: MessageVector): Codec<MessageSpec> {
   const schema = schemas.get(vector.name);
-  assert(schema !== undefined, `no schema ${vector.name}`);
+  assert(schema !== undefined, `no schema named ${vector.name}`);
   return codecOf(schema, vector.version);
 }
 
@@ -32,7 +32,7 @@ test('the vectors cover every version of every schema', () => {
   assert.deepEqual([...covered].sort(), versions.sort());
 });
 
-test('every vector is encoded to its bytes, which are as many as were predicted', () => {
+test('every vector encodes to the expected bytes and size', () => {
   for (const vector of vectors) {
     const codec = codecFor(vector);
     const value = valueOf(vector);
@@ -45,7 +45,7 @@ test('every vector is encoded to its bytes, which are as many as were predicted'
   }
 });
 
-test('every vector is decoded to its value, and encoded again to its bytes', () => {
+test('every vector decodes to the expected value and re-encodes to the same bytes', () => {
   for (const vector of vectors) {
     const codec = codecFor(vector);
     const where = `${vector.name} v${vector.version} ${vector.case}`;
@@ -58,7 +58,7 @@ test('every vector is decoded to its value, and encoded again to its bytes', () 
   }
 });
 
-test('a decoded message has every field of every version', () => {
+test('a decoded message has the fields of all versions', () => {
   for (const vector of vectors) {
     const codec = codecFor(vector);
     const decoded = codec.decode(Buffer.from(vector.hex, 'hex'));

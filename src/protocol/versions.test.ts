@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hasVersion, MAX_VERSION, parseVersions } from './versions.ts';
 
-test('the four notations of a range are understood', () => {
+test('parses all four version range notations', () => {
   assert.deepEqual(parseVersions('2+'), { low: 2, high: MAX_VERSION });
   assert.deepEqual(parseVersions('0-13'), { low: 0, high: 13 });
   assert.deepEqual(parseVersions('4'), { low: 4, high: 4 });
@@ -10,7 +10,7 @@ test('the four notations of a range are understood', () => {
   assert.ok(none.low > none.high);
 });
 
-test('both ends of a range belong to it', () => {
+test('version ranges are inclusive', () => {
   assert.deepEqual(
     [1, 2, 3, 4, 5].filter((version) => hasVersion('2-4', version)),
     [2, 3, 4],
@@ -25,7 +25,7 @@ test('both ends of a range belong to it', () => {
   );
 });
 
-test('anything else is a mistake in a schema', () => {
+test('rejects malformed version ranges', () => {
   for (const text of ['', '+', '2-', '-3', 'all', '1+2'])
     assert.throws(() => parseVersions(text), /not a range/);
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BlockBudget } from './block-budget.ts';
 
-test('who asks for more than is left waits, and nobody overtakes', () => {
+test('requests that do not fit wait and are granted in FIFO order', () => {
   const budget = new BlockBudget(100);
   const granted: string[] = [];
   budget.acquire(60, () => granted.push('a'));
@@ -17,7 +17,7 @@ test('who asks for more than is left waits, and nobody overtakes', () => {
   assert.equal(budget.heldBytes, 70);
 });
 
-test('what is granted may be given back, and more be asked for, at once', () => {
+test('a grant callback can release and acquire again without recursion', () => {
   const budget = new BlockBudget(10);
   let grants = 0;
   const again = (): void => {
@@ -33,6 +33,6 @@ test('what is granted may be given back, and more be asked for, at once', () => 
   assert.equal(budget.heldBytes, 0);
 });
 
-test('more than the whole budget is nothing that anybody may ask for', () => {
+test('a request larger than the budget is rejected', () => {
   assert.throws(() => new BlockBudget(10).acquire(11, () => undefined));
 });

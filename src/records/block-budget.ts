@@ -32,7 +32,7 @@ export class BlockBudget {
 
   /** Calls `onGranted`, synchronously or later, once `bytes` have been reserved. */
   acquire(bytes: number, granted: () => void): void {
-    assert(bytes <= this.#maxBytes, 'a request fits in the budget');
+    assert(bytes <= this.#maxBytes, 'a request must not exceed the budget');
     if (this.#waiting.length === 0 && !this.#granting && this.#fits(bytes)) {
       this.#heldBytes += bytes;
       return granted();
@@ -43,7 +43,7 @@ export class BlockBudget {
 
   release(bytes: number): void {
     this.#heldBytes -= bytes;
-    assert(this.#heldBytes >= 0, 'what is given back was granted');
+    assert(this.#heldBytes >= 0, 'released more bytes than were acquired');
     this.#grant();
   }
 

@@ -38,7 +38,7 @@ export interface BatchInput {
 /** Builds an uncompressed batch with magic 2. Returns an exactly sized buffer that the caller owns. */
 export function buildBatch(input: BatchInput, compute: Compute): Buffer {
   const first = input.records[0];
-  assert(first !== undefined, 'a batch has at least one record');
+  assert(first !== undefined, 'a batch must have at least one record');
   const baseTimestamp = first.timestampMs;
   let sizeBytes = BATCH_HEADER_BYTES;
   for (let i = 0; i < input.records.length; i++) {
@@ -50,7 +50,7 @@ export function buildBatch(input: BatchInput, compute: Compute): Buffer {
   for (let i = 0; i < input.records.length; i++) {
     position = writeRecord(out, position, input.records[i] as RecordInput, i, baseTimestamp);
   }
-  assert(position === sizeBytes, 'records take the bytes that were counted');
+  assert(position === sizeBytes, 'the encoded size must match the computed size');
   writeHeader(out, input, 0);
   sealBatch(out, compute);
   return out;

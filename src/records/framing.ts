@@ -19,9 +19,9 @@ const NO_BATCH = problem(
   'There must be one record batch per partition, found none',
 );
 // Kafka treats a truncated batch like a missing one, so the error code is the same.
-const TRUNCATED = problem(ErrorCode.INVALID_RECORD, 'The record batch is cut short');
-const BAD_LENGTH = problem(ErrorCode.CORRUPT_MESSAGE, 'The record batch has an impossible length');
-const BAD_MAGIC = problem(ErrorCode.CORRUPT_MESSAGE, 'The magic of the record batch is unknown');
+const TRUNCATED = problem(ErrorCode.INVALID_RECORD, 'The record batch is truncated');
+const BAD_LENGTH = problem(ErrorCode.CORRUPT_MESSAGE, 'The record batch has an invalid length');
+const BAD_MAGIC = problem(ErrorCode.CORRUPT_MESSAGE, 'The record batch has an unknown magic value');
 const OTHER_MAGIC = problem(ErrorCode.INVALID_RECORD, 'Only record batches with magic 2 can be produced');
 const SEVERAL = problem(
   ErrorCode.INVALID_RECORD,

@@ -33,7 +33,7 @@ const MAX_DECOMPRESSED_BYTES = 256 * 1024 * 1024;
  */
 export function readRecords(buffer: Buffer, start: number): RecordView[] {
   const view = new BatchView().at(buffer, start);
-  if (view.codec !== 0) throw new RecordFormatError('the batch is compressed: openRecords can read it');
+  if (view.codec !== 0) throw new RecordFormatError('the batch is compressed; use openRecords to read it');
   return readBlock(view, buffer, start + BATCH_HEADER_BYTES, start + view.sizeBytes);
 }
 
@@ -110,7 +110,7 @@ export function readBlock(batch: BatchView, block: Buffer, start: number, end: n
  */
 export function* recordsOf(buffer: Buffer, start: number): Generator<RecordView, void, void> {
   const view = new BatchView().at(buffer, start);
-  if (view.codec !== 0) throw new RecordFormatError('the batch is compressed: openRecords can read it');
+  if (view.codec !== 0) throw new RecordFormatError('the batch is compressed; use openRecords to read it');
   yield* recordsInBlock(view, buffer, start + BATCH_HEADER_BYTES, start + view.sizeBytes);
 }
 
@@ -137,7 +137,7 @@ function* recordsInBlock(
     throw new RecordFormatError(`record ${count} of the batch at offset ${baseOffset} is malformed`);
   if (count !== recordCount) {
     throw new RecordFormatError(
-      `the batch at offset ${baseOffset} has ${count} records and says ${recordCount}`,
+      `the batch at offset ${baseOffset} has ${count} records, but its header declares ${recordCount}`,
     );
   }
 }

@@ -94,7 +94,7 @@ function timestampProblem(
     if (behindMs <= rules.timestampBeforeMaxMs && -behindMs <= rules.timestampAfterMaxMs) return null;
     const limit =
       behindMs > 0 ? `${rules.timestampBeforeMaxMs} ms before` : `${rules.timestampAfterMaxMs} ms after`;
-    return `Timestamp ${timestamp} is out of range: more than ${limit} the broker's clock, which says ${nowMs}`;
+    return `Timestamp ${timestamp} is out of range: more than ${limit} the broker's current time ${nowMs}`;
   }
   return isLogAppendTime ? 'A producer must not set the timestamp type to LogAppendTime' : null;
 }
@@ -121,7 +121,7 @@ export function* resequence(block: Buffer, count: number): Steps<Buffer> {
       yield;
     }
   }
-  assert(!cursor.corrupt, 'only records that were found well formed are renumbered');
+  assert(!cursor.corrupt, 'only well-formed records can be renumbered');
   return out.subarray(0, position);
 }
 

@@ -147,7 +147,7 @@ export class ProduceValidator {
   }
 
   #hold(bytes: number, held: () => void): void {
-    assert(this.#heldBytes === 0, 'a validator asks the budget for one block at a time');
+    assert(this.#heldBytes === 0, 'a validator must hold at most one reservation');
     this.#budget.acquire(bytes, () => {
       this.#heldBytes = bytes;
       held();
@@ -198,7 +198,7 @@ export class ProduceValidator {
       );
     }
     if (!isCrcValid(this.#compute, view.buffer, view.start, sizeBytes)) {
-      return this.#refuse(ErrorCode.CORRUPT_MESSAGE, `The batch for ${rules.name} has a wrong CRC`);
+      return this.#refuse(ErrorCode.CORRUPT_MESSAGE, `The batch for ${rules.name} has an invalid CRC`);
     }
     const problem = headerProblem(view);
     if (problem !== null) return this.#refuse(ErrorCode.INVALID_RECORD, `${problem} (${rules.name})`);
@@ -293,7 +293,7 @@ export class ProduceValidator {
   };
 
   #refuseMalformed(rules: ProduceRules): void {
-    this.#refuse(ErrorCode.INVALID_RECORD, `The batch for ${rules.name} holds malformed records`);
+    this.#refuse(ErrorCode.INVALID_RECORD, `The batch for ${rules.name} contains malformed records`);
     this.#refused();
   }
 
@@ -311,7 +311,10 @@ export class ProduceValidator {
       const range = { start: 0, end: block.length };
       const walk = yield* walkLargeBlock(this.#compute, block, range, view.recordCount);
       if (walk.status === 'corrupt')
-        return this.#refuse(ErrorCode.INVALID_RECORD, `The batch for ${rules.name} holds malformed records`);
+        return this.#refuse(
+          ErrorCode.INVALID_RECORD,
+          `The batch for ${rules.name} contains malformed records`,
+        );
       if (this.#isPlain(rules, walk)) {
         this.#takePlain(walk);
         return true;
@@ -411,7 +414,8 @@ export class ProduceValidator {
     if (sizeBytes > rules.segmentBytes) {
       this.#refuse(
         ErrorCode.RECORD_LIST_TOO_LARGE,
-        `The batch for ${rules.name} is ${sizeBytes} bytes, more than a segment of ${rules.segmentBytes}`,
+        `The batch for ${rules.name} is ${sizeBytes} bytes, more than the segment size of ` +
+          `${rules.segmentBytes}`,
       );
       return this.#refused();
     }
