@@ -30,43 +30,40 @@ import { quorumStatePath } from './raft-start.ts';
 import type { PeerAnswer, PeerRequest, RaftReply, RaftTransport } from './raft-transport.ts';
 import type { QuorumFile, WriteOutage } from './write-outage.ts';
 
-/** Where a batch goes. */
+/** The offset range, epoch and timestamp assigned to a batch. */
 export interface BatchPosition {
   readonly baseOffset: number;
   /** Exclusive. */
   readonly endOffset: number;
   readonly epoch: number;
-  /** Wall clock, ms. */
+  /** Wall-clock time. */
   readonly timestampMs: number;
 }
 
-/** What a node tells the one who runs the controller on it. */
+/** Callbacks from the Raft client to the controller or observer that owns it. */
 export interface RaftClientListener {
-  /** It leads an epoch. */
+  /** Called when this node becomes the leader. */
   onLead(epoch: number, epochStartOffset: number): void;
-  /** It does no more: what is not committed may be lost. */
+  /** Called when this node loses leadership. Uncommitted records may be lost. */
   onStopLeading(): void;
-  /** The leader or the epoch has changed. */
+  /** Called when the leader or the epoch changes. */
   onLeaderChange(): void;
-  /** A batch of its own is about to be written; control batches too. */
+  /** Called before this leader writes a batch, including a control batch. */
   onOwnBatch(buffer: Buffer, position: BatchPosition): void;
-  /** High watermark, written end or role may have changed. */
+  /** Called when the high watermark, written end offset or role may have changed. */
   onProgress(): void;
-  /** The disk is full. */
+  /** Called when a write fails for a transient reason such as a full disk. */
   onCannotWrite(why: string): void;
-  /** The node has stopped for good. */
+  /** Called after an unrecoverable failure. */
   onBroken(error: Error): void;
 }
 
-/** What is wrong in a quorum is noticed with every request. */
+/** Warnings are rate limited because a misconfigured quorum triggers them on every request. */
 const WARNINGS = { maxPerInterval: 1, intervalMs: 60_000 };
-/** Longest time that a leader which stops waits for the other voters to hear of it. */
+/** Maximum time that a leader waits during shutdown for the other voters to acknowledge its resignation. */
 const HAND_OVER_TIMEOUT_MS = 2_000;
 
-/**
- * A member of the metadata quorum: runs the Raft machine on the log, `quorum-state`, the clock and the other
- * members.
- */
+/** Drives the Raft machine, connecting it to the log, the `quorum-state` file, the clock and the network. */
 export class RaftClient {
   readonly machine: RaftMachine;
   readonly #environment: LogEnvironment;
@@ -78,18 +75,18 @@ export class RaftClient {
   readonly #raftLog: RaftLog;
   readonly #quorumState: QuorumStateWriter;
   readonly #downloads: RaftDownloads;
-  /** Who waits for which answer. */
+  /** Response callbacks of inbound requests, keyed by request ID. */
   readonly #answers = new Map<number, PeerAnswer>();
-  /** Bytes of the answer whose event is carried out. */
+  /** The payload of the response that is currently being processed. */
   #received: { readonly correlationId: number; readonly bytes: Buffer | null } | null = null;
   #requestId = 0;
   #isDraining = false;
   #closed = false;
-  /** Called when the other voters know that this node leads no longer. */
+  /** Called when the other voters have acknowledged this node's resignation. */
   #handedOver: (() => void) | null = null;
   #timer: { readonly handle: TimerHandle; readonly deadlineMs: number } | null = null;
 
-  /** @param options.transport null for a quorum of one node */
+  /** @param options.transport null for a single-node quorum */
   constructor(options: {
     readonly environment: LogEnvironment;
     readonly log: PartitionLog;
@@ -99,7 +96,7 @@ export class RaftClient {
     readonly start: RaftStart;
     readonly listener: RaftClientListener;
     readonly outage: WriteOutage;
-    /** Told of a disk error that is no shortage. */
+    /** Called for disk errors that are not transient. */
     readonly onDiskError: (error: DiskError) => void;
   }) {
     const { environment, log, store, listener, outage } = options;
@@ -113,7 +110,7 @@ export class RaftClient {
     this.#listener = listener;
     const cannotWrite = (file: QuorumFile, why: string): void => {
       listener.onCannotWrite(why);
-      // No metadata changes without the only voter, so it can wait for disk space.
+      // Metadata cannot change without the only voter, so it can safely wait for disk space.
       if (!this.machine.isOnlyVoter) outage.failed(file, why);
     };
     this.#raftLog = new RaftLog(log, clock, {
@@ -156,18 +153,18 @@ export class RaftClient {
     this.machine = new RaftMachine(options.raft, options.start, clock.monotonicMs());
   }
 
-  /** Begins to take part; nothing happens before. */
+  /** Starts participating in the quorum. The client is idle until this is called. */
   begin(): void {
     this.#transport?.serve((request, done) => this.handle(request, done));
     this.on(() => undefined);
   }
 
-  /** What is committed and can be read (exclusive). */
+  /** Exclusive end offset of the records that are both committed and written locally. */
   get readableEndOffset(): number {
     return Math.min(this.machine.highWatermark, this.#raftLog.writtenEndOffset);
   }
 
-  /** Gives the machine an event, and carries out what it answers. */
+  /** Delivers an event to the machine and executes the resulting effects. */
   on(event: (nowMs: number) => void): void {
     if (this.#closed) return;
     event(this.#environment.clock.monotonicMs());
@@ -176,14 +173,12 @@ export class RaftClient {
     if (this.#handedOver !== null && this.machine.hasHandedOver) this.#handedOver();
   }
 
-  /** Reserves offsets for records of the controller, which `write` must be given next. @returns the first */
+  /** Reserves offsets for `count` records and returns the base offset. The caller must call `write` next. */
   reserve(count: number): number {
     return this.machine.append(count, this.#environment.clock.monotonicMs());
   }
 
-  /**
-   * See `RaftMachine.upgradeKraftVersion`. The control records are on their way to the disk when it returns.
-   */
+  /** See `RaftMachine.upgradeKraftVersion`. On return, the append of the control records has been started. */
   upgradeKraftVersion(level: number, validateOnly: boolean): UpgradeOutcome {
     let outcome: UpgradeOutcome = { errorCode: ErrorCode.NOT_CONTROLLER, errorMessage: null };
     this.on((nowMs) => {
@@ -192,7 +187,7 @@ export class RaftClient {
     return outcome;
   }
 
-  /** Writes a batch of this leader at the offsets reserved for it. */
+  /** Appends a batch at the offsets reserved by `reserve`. */
   write(buffer: Buffer, position: BatchPosition): void {
     const { baseOffset, endOffset, epoch, timestampMs } = position;
     this.#listener.onOwnBatch(buffer, position);
@@ -200,7 +195,7 @@ export class RaftClient {
     this.#drain();
   }
 
-  /** A request of another member; `done` is called once. */
+  /** Handles an inbound request. `done` is called exactly once. */
   handle(request: PeerRequest, done: PeerAnswer): void {
     if (this.#closed) return done(null);
     const { clock } = this.#environment;
@@ -210,11 +205,11 @@ export class RaftClient {
     this.on((nowMs) => this.machine.request({ requestId, ...request } as RaftRequest, nowMs, aheadMs));
   }
 
-  /** Has the machine know of snapshots that were written, or dropped with the log before them. */
+  /** Notifies the machine of newly written snapshots and of changes to the log start offset. */
   snapshotsChanged(): void {
     const { machine } = this;
     this.on((nowMs) => {
-      // One that is further was fetched, and the machine decides whether it is taken.
+      // A snapshot beyond the high watermark was fetched, and the machine decides whether to install it.
       const latest = this.#store.ids.findLast(({ endOffset }) => endOffset <= machine.highWatermark);
       if (latest !== undefined && latest.endOffset > machine.latestSnapshotEndOffset) {
         machine.snapshotWritten({ id: latest, sizeBytes: this.#store.sizeOf(latest) }, nowMs);
@@ -225,8 +220,8 @@ export class RaftClient {
   }
 
   /**
-   * Before `close`: a leader of other voters has them elect another one, without an election timeout. `done`
-   * is called once, when they have heard of it or after `HAND_OVER_TIMEOUT_MS`.
+   * Call before `close`. A leader resigns so that the other voters can elect a successor without waiting for
+   * an election timeout. `done` is called once, when they have acknowledged or after `HAND_OVER_TIMEOUT_MS`.
    */
   handOver(done: () => void): void {
     const { clock } = this.#environment;
@@ -243,7 +238,7 @@ export class RaftClient {
     return this.on((nowMs) => machine.shutdown(nowMs));
   }
 
-  /** Stops at once. */
+  /** Stops immediately, without resigning. */
   close(): void {
     this.#closed = true;
     this.#raftLog.close();
@@ -261,7 +256,7 @@ export class RaftClient {
     this.#listener.onProgress();
   }
 
-  /** Carries out the machine's effects, in order; those of events that come meanwhile too. */
+  /** Executes the machine's effects in order, including those produced while draining. */
   #drain(): void {
     if (this.#isDraining) return;
     const { machine } = this;
@@ -327,7 +322,7 @@ export class RaftClient {
       case 'leader':
         return this.#environment.clock.defer(() => this.#listener.onLeaderChange());
       case 'high-watermark':
-        // `onProgress` follows.
+        // Reported by the `onProgress` call that follows.
         return undefined;
       case 'warn':
         return this.#logger.warn(effect.message, effect.fields);
@@ -347,7 +342,7 @@ export class RaftClient {
 
   #send(effect: RequestToSend): void {
     if (this.#transport === null) {
-      // A node alone has nobody to ask but one that shall become a voter, and no way to it.
+      // A single-node quorum has no transport. It only sends requests to a voter being added, and they fail.
       const { correlationId } = effect;
       this.#environment.clock.defer(() =>
         this.on((nowMs) => this.machine.failed(correlationId, ErrorCode.BROKER_NOT_AVAILABLE, nowMs)),
@@ -385,7 +380,7 @@ export class RaftClient {
     }
   }
 
-  /** Keeps a timer at the machine's next deadline, or before it. */
+  /** Ensures that a timer fires no later than the machine's next deadline. */
   #armTimer(): void {
     const deadlineMs = this.machine.nextDeadlineMs;
     if (deadlineMs === Infinity || (this.#timer !== null && this.#timer.deadlineMs <= deadlineMs)) return;
@@ -399,7 +394,7 @@ export class RaftClient {
   }
 }
 
-/** Records of a Fetch answer, or the piece of a snapshot. */
+/** Returns the records of a Fetch response or the snapshot chunk of a FetchSnapshot response. */
 function bytesIn(apiKey: number, body: RaftApis[keyof RaftApis]['response']): Buffer | null {
   if (apiKey === ApiKey.FETCH)
     return (body as RaftApis[typeof ApiKey.FETCH]['response']).responses[0]?.partitions[0]?.records ?? null;

@@ -5,10 +5,10 @@ import { LogHarness, readAll } from '../log/log-harness.test.ts';
 import { RaftLog } from './raft-log.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 
-/** No write is done within its call. */
+/** Makes every write complete asynchronously. */
 const DEFERRED: DiskLatency = { ...SSD_LATENCY, inlineAppends: 0 };
 
-/** A log on a disk that takes its time, and what it told. */
+/** Opens a `RaftLog` on a disk with latency and records its callbacks. */
 function openRaftLog(seed: number, latency: DiskLatency = SSD_LATENCY) {
   const harness = new LogHarness({ seed, disk: { latency } }).open();
   const log = harness.log();
@@ -59,7 +59,7 @@ test('an append that fails before a cut leaves no gap behind it', () => {
     append(cutAt, 2);
     raftLog.flush(cutAt + 1, 1);
     harness.clock.runFor(1_000);
-    // Without the record at 1 the one at 2 has nothing to continue.
+    // The append at offset 2 is discarded if offset 1 is missing.
     const expected = cutAt === 1 ? [['0@1', '1@2'], [], [1]] : [['0@1'], [1], []];
     assert.deepEqual([places(), failures, flushed], expected);
   }

@@ -6,36 +6,34 @@ import type { AppendOutcome } from '../log/append-request.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { LogFacts, SnapshotFact } from '../raft/log-state.ts';
 
-/**
- * What the log tells its driver; never within a call of the driver's, but for an append that is done at once.
- */
+/** Callbacks from `RaftLog`. They are asynchronous, except for an append that completes inline. */
 export interface RaftLogListener {
-  /** More is written. */
+  /** Called when the written end offset advances. */
   onWritten(): void;
-  /** The flush of this ticket is done. */
+  /** Called when the flush identified by `ticket` completes. */
   onFlushed(ticket: number): void;
   /**
-   * An append was not written; the log ends at `endOffset`, and all that was appended after it is gone too.
+   * Called when an append fails. The log now ends at `endOffset`, and all later appends have been discarded.
    */
   onWriteFailed(endOffset: number, why: string): void;
-  /** A flush or a cut failed: nobody can know what is on the device. */
+  /** Called when a flush or truncation fails, leaving the on-disk state unknown. */
   onBroken(error: Error): void;
 }
 
-/** A batch, or several, to be appended. */
+/** One or more batches to append. */
 export interface RaftAppend {
   readonly buffer: Buffer;
   readonly baseOffset: number;
   /** Exclusive. */
   readonly endOffset: number;
   readonly epoch: number;
-  /** `raft` for a leader's own batches, `replica` for those of another. */
+  /** `raft` for batches written by this node as leader, `replica` for fetched batches. */
   readonly origin: 'raft' | 'replica';
-  /** Wall clock, ms. */
+  /** Wall-clock time. */
   readonly nowMs: number;
 }
 
-/** A cut at `endOffset`, or a new beginning there. */
+/** A truncation to `endOffset`, or a reset that empties the log and restarts it at `endOffset`. */
 interface Cut {
   readonly type: 'cut';
   readonly endOffset: number;
@@ -44,9 +42,9 @@ interface Cut {
 }
 
 /**
- * The metadata log as the Raft machine's effects use it: appends, flushes and cuts one after the other, as
- * through a queue. A cut begins when the log is idle, which may take a flush: what comes after it waits here,
- * or it would be cut off, too. A flush begins in a later turn, once all it is for is written.
+ * Applies the Raft machine's appends, flushes and truncations to the metadata log in order. A truncation
+ * starts only when the log is idle, which may require a flush to finish, so later appends are queued here to
+ * avoid being truncated as well. A flush is deferred until all the records it covers have been written.
  */
 export class RaftLog {
   readonly #log: PartitionLog;
@@ -55,9 +53,9 @@ export class RaftLog {
   #writtenEndOffset: number;
   #flush: { readonly endOffset: number; readonly ticket: number } | null = null;
   #isFlushing = false;
-  /** A cut that is not done yet, and what comes after it. */
+  /** A pending truncation and the operations queued after it. */
   #steps: (Cut | { readonly type: 'append'; readonly append: RaftAppend })[] = [];
-  /** Rises with each failure: what was appended before it is gone. */
+  /** Incremented on each write failure, so that completions of earlier appends are ignored. */
   #generation = 0;
   #closed = false;
 
@@ -68,7 +66,9 @@ export class RaftLog {
     this.#writtenEndOffset = log.logEndOffset;
   }
 
-  /** End of what can be read. Records that wait to be truncated are left out: they were never committed. */
+  /**
+   * The end offset of the readable records. Excludes records pending truncation, which were never committed.
+   */
   get writtenEndOffset(): number {
     let endOffset = this.#writtenEndOffset;
     for (const step of this.#steps) {
@@ -99,18 +99,18 @@ export class RaftLog {
     });
   }
 
-  /** Has all below `endOffset` made durable. It replaces one that waits. */
+  /** Requests a flush of all records below `endOffset`, replacing any flush that has not started yet. */
   flush(endOffset: number, ticket: number): void {
     this.#flush = { endOffset, ticket };
     this.#clock.defer(() => this.#flushIfDue());
   }
 
-  /** Cuts everything at and past `endOffset`. */
+  /** Removes all records at or above `endOffset`. */
   truncate(endOffset: number): void {
     this.#cut(endOffset, false);
   }
 
-  /** Drops all of the log; it goes on at `offset`, where a snapshot ends. */
+  /** Empties the log and restarts it at `offset`, the end offset of a snapshot. */
   restartAt(offset: number): void {
     this.#cut(offset, true);
   }
@@ -121,7 +121,7 @@ export class RaftLog {
     if (this.#steps.length === 1) this.#goOn();
   }
 
-  /** Begins the cut that is next, and the appends before it. */
+  /** Starts the queued appends up to the next truncation, and then that truncation. */
   #goOn(): void {
     for (let [next] = this.#steps; next !== undefined; [next] = this.#steps) {
       if (next.type === 'cut') return this.#beginCut(next);
@@ -139,7 +139,7 @@ export class RaftLog {
     else this.#log.truncateTo(cut.endOffset, done);
   }
 
-  /** Stops; nobody is told anything any more. */
+  /** Stops all further callbacks. */
   close(): void {
     this.#closed = true;
   }
@@ -164,8 +164,8 @@ export class RaftLog {
   }
 
   /**
-   * The log ends at `endOffset` after a failure: leaves out the appends that have nothing to continue.
-   * @returns true if a cut that is still to come leaves no more than that
+   * Discards the queued appends that would leave a gap after a failure left the log at `endOffset`.
+   * @returns true if a pending truncation would have removed the failed records anyway
    */
   #isCutAnyway(endOffset: number): boolean {
     const last = this.#steps.findLastIndex(
@@ -199,7 +199,7 @@ export class RaftLog {
   }
 }
 
-/** What the machine is told of a log and its snapshots. */
+/** Summarizes a log and its snapshots for the Raft machine. */
 export function logFacts(log: PartitionLog, snapshots: readonly SnapshotFact[]): LogFacts {
   const { logStartOffset: startOffset, logEndOffset: endOffset } = log;
   const epochs: { epoch: number; startOffset: number }[] = [];

@@ -9,12 +9,10 @@ import { BATCH_HEADER_BYTES, BatchView, isCrcValid } from '../records/batch.ts';
 import { decodeControlRecord } from '../records/control-records.ts';
 import { readRecords, RecordFormatError } from '../records/reader.ts';
 
-/** Bytes read at a time. */
 const READ_BYTES = 256 * 1024;
 
 /**
- * The whole batches in bytes of a log, with the quorum records in them; what follows the last whole one, or a
- * damaged one, is left out.
+ * Parses batches and extracts their quorum control records. Stops at the first incomplete or corrupt batch.
  */
 export function batchesIn(bytes: Buffer, compute: Compute): FetchedBatch[] {
   const batches: FetchedBatch[] = [];
@@ -39,7 +37,7 @@ export function batchesIn(bytes: Buffer, compute: Compute): FetchedBatch[] {
   return batches;
 }
 
-/** The bytes of the batches from `baseOffset` to `endOffset`. */
+/** Returns the bytes of the batches from `baseOffset` up to `endOffset`. */
 export function sliceOf(bytes: Buffer, baseOffset: number, endOffset: number): Buffer {
   const view = new BatchView();
   let start = -1;
@@ -62,7 +60,7 @@ function quorumRecords(bytes: Buffer, at: number): { offset: number; record: Quo
   return found;
 }
 
-/** The quorum records of a log from an offset on, in steps. */
+/** Scans the log from `fromOffset` for quorum control records. */
 export function* quorumRecordsOf(
   log: PartitionLog,
   fromOffset: number,
@@ -74,7 +72,7 @@ export function* quorumRecordsOf(
     const bytes = readRange(log, offset, log.logEndOffset, READ_BYTES);
     const batches = bytes === null ? [] : batchesIn(bytes, compute);
     const last = batches.at(-1);
-    // What cannot be read here is refused by name when it is replayed.
+    // Unreadable data is reported with a specific error when the log is replayed.
     if (last === undefined) break;
     for (const batch of batches) found.push(...batch.controlRecords);
     offset = last.endOffset;
@@ -83,7 +81,9 @@ export function* quorumRecordsOf(
   return found;
 }
 
-/** Batches of the log from `fromOffset` on, whole ones but for the last; null when there are none. */
+/**
+ * Reads batches starting at `fromOffset`, or returns null if there are none. The last one may be incomplete.
+ */
 function readRange(
   log: PartitionLog,
   fromOffset: number,
@@ -107,8 +107,8 @@ function readRange(
 }
 
 /**
- * An answer of the machine with the records or snapshot bytes that it asks for. @throws DiskError when a
- * snapshot cannot be read
+ * Completes a response from the machine by reading the records or snapshot chunk that it refers to.
+ * @throws DiskError if the snapshot cannot be read
  */
 export function filledAnswer(
   effect: AnswerToSend,

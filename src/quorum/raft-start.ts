@@ -18,41 +18,42 @@ import { readSnapshotPreamble } from './snapshot-format.ts';
 import { logFacts } from './raft-log.ts';
 import type { RaftTransport } from './raft-transport.ts';
 
-/** What a node's copy of the metadata log is opened with. */
 export interface QuorumOptions {
   readonly environment: LogEnvironment;
   readonly config: BrokerConfig;
-  /** The directory of the metadata log; stays the caller's, the log in it is the driver's. */
-  readonly directory: LogDirectory;
   /**
-   * Where this node's controller listeners are reached; left out, what `advertised.listeners` and `listeners`
-   * say.
+   * The directory that holds the metadata log. The caller owns the directory; the Raft client owns the log.
    */
+  readonly directory: LogDirectory;
+  /** This node's controller endpoints. Defaults to those in `advertised.listeners` and `listeners`. */
   readonly endpoints?: readonly Endpoint[];
-  /** The other members and how they are reached; left out for a quorum of one node. */
+  /** Omitted for a single-node quorum. */
   readonly quorum?: QuorumMembership;
-  /** Called when this node can no longer apply metadata; the owner must stop it. May be called again. */
+  /**
+   * Called, possibly more than once, when this node can no longer apply metadata. The owner must stop the
+   * node.
+   */
   readonly onFailed?: (error: BrokerError) => void;
-  /** Called in a later turn when the leader or the epoch of the quorum has changed. */
+  /** Called asynchronously when the quorum's leader or epoch changes. */
   readonly onLeaderChange?: () => void;
 }
 
-/** The quorum that a node is a part of. */
+/** Describes the other members of the quorum and how to reach them. */
 export interface QuorumMembership {
   readonly transport: RaftTransport;
-  /** Fixed voters; empty when they are in the log. */
+  /** The static voters, or empty for a dynamic quorum. */
   readonly voters: readonly Voter[];
-  /** Where this node listens for the others. */
+  /** The endpoints on which this node accepts Raft requests. */
   readonly endpoints: readonly Endpoint[];
   readonly listenerName: string;
   readonly bootstrapServers: readonly { readonly host: string; readonly port: number }[];
-  /** False for a broker that only follows. */
+  /** False for a broker-only node. */
   readonly canBecomeVoter: boolean;
 }
 
 /**
- * How the metadata log is kept: it is dropped only where a snapshot stands for it, and its flushes are the
- * driver's.
+ * Retention is disabled, because the metadata log may be deleted only where a snapshot covers it. The Raft
+ * client flushes it explicitly.
  */
 export function metadataLogConfig(config: BrokerConfig): LogConfig {
   return {
@@ -65,22 +66,21 @@ export function metadataLogConfig(config: BrokerConfig): LogConfig {
   };
 }
 
-/** The error of a node whose metadata log went offline. */
+/** Wraps the error that took the metadata log offline. */
 export function metadataLogFailure({ directory }: QuorumOptions, cause: Error): BrokerError {
   if (cause instanceof BrokerError) return cause;
   const message = `the metadata log in ${directory.path} failed: ${cause.message}`;
   return new BrokerError('DISK_FAILED', message, { cause });
 }
 
-/** Where `quorum-state` is. */
 export function quorumStatePath(log: PartitionLog): string {
   return `${log.path}/${QUORUM_STATE_FILE}`;
 }
 
 /**
- * What `quorum-state` says; null when there is none.
- * @throws BrokerError when the file is damaged, or is that of a quorum with others, which need a network this
- * driver has not
+ * Reads `quorum-state`, or returns null if it does not exist.
+ * @throws BrokerError if the file is corrupt, or lists other voters although this node has no quorum
+ * configured
  */
 export function readElection(disk: Disk, log: PartitionLog, options: QuorumOptions): ElectionState | null {
   const path = quorumStatePath(log);
@@ -97,7 +97,7 @@ export function readElection(disk: Disk, log: PartitionLog, options: QuorumOptio
   return election;
 }
 
-/** @throws BrokerError when the quorum is not this node alone and there is no network to reach the others */
+/** @throws BrokerError if this node is configured as a single-node quorum but is not the only voter */
 export function refuseOthers(machine: RaftMachine, log: PartitionLog, options: QuorumOptions): void {
   if (options.quorum !== undefined) return;
   const { nodeId } = options.config;
@@ -115,10 +115,7 @@ export function refuseOthers(machine: RaftMachine, log: PartitionLog, options: Q
   );
 }
 
-/**
- * @param election what `quorum-state` says.
- * @throws BrokerError for a node without the role controller that has the only vote of its quorum
- */
+/** @throws BrokerError if this node is the only voter of its quorum but lacks the controller role */
 export function refuseLoneVoter(
   machine: RaftMachine,
   election: ElectionState | null,
@@ -126,14 +123,13 @@ export function refuseLoneVoter(
 ): void {
   if (quorum === undefined || quorum.canBecomeVoter) return;
   const { nodeId } = config;
-  // Voters that are fixed by the settings are in this file, others in the log.
+  // Static voters are recorded in `quorum-state`, and dynamic voters in the log.
   const isFixed = election?.voterIds.length === 1 && election.voterIds[0] === nodeId;
   if (!isFixed && !machine.voters.isOnlyVoter({ id: nodeId, directoryId: directory.directoryId })) return;
   const problem = `node ${nodeId} is the only controller of its cluster: write broker,controller, or have another node take its place before (odradek cluster add-controller and remove-controller)`;
   throw new BrokerError('CONFIG_INVALID', config.complaint('process.roles', problem));
 }
 
-/** The machine's options. @param election what `quorum-state` says */
 export function raftOptions(options: QuorumOptions, election: ElectionState | null): RaftOptions {
   const { config, directory, environment, quorum } = options;
   const { nodeId } = config;
@@ -171,24 +167,24 @@ export function raftOptions(options: QuorumOptions, election: ElectionState | nu
 }
 
 /**
- * True for the sole voter of a quorum whose settings do not name it: that of a development cluster. All
- * others learn the voters from the settings, from the log or from a bootstrap server.
+ * Whether this node is the only voter without being configured as one, as in a development cluster. Other
+ * nodes learn the voters from the config, the log or a bootstrap server.
  */
 function isAlone(options: QuorumOptions, election: ElectionState | null): boolean {
   const { config, quorum, environment, directory } = options;
   if (quorum === undefined) return true;
   if (quorum.voters.length > 0 || !quorum.canBecomeVoter) return false;
   if (quorum.bootstrapServers.length === 0) return true;
-  // A directory that a command has formatted has this file: without voters its node waits to be added.
+  // An explicitly formatted directory has a bootstrap file. If it has no voters, the node waits to be added.
   const isNew = !environment.disk.exists(`${directory.path}/${BOOTSTRAP_FILE}`);
   if (isNew && config.get('odradek.auto.format')) return true;
   return election?.voterIds.length === 1 && election.voterIds[0] === config.nodeId;
 }
 
 /**
- * What the machine begins with. `loadedEndOffset` is where the snapshot ends that was loaded, 0 for none;
- * `controlRecords` are those of the log after it.
- * @throws BrokerError, DiskError when a snapshot cannot be read
+ * Builds the machine's initial state. `loadedEndOffset` is the end offset of the loaded snapshot, or 0 if
+ * there is none. `controlRecords` are the control records in the log after that offset.
+ * @throws BrokerError, DiskError if a snapshot cannot be read
  */
 export function raftStart(
   environment: LogEnvironment,
@@ -213,7 +209,7 @@ export function raftStart(
   };
 }
 
-/** What a snapshot says about the quorum. */
+/** Reads the kraft.version and voter set from a snapshot. */
 function factsOf(environment: LogEnvironment, store: MetadataSnapshotStore, id: SnapshotId): QuorumFacts {
   const reader = store.openReader(id);
   try {

@@ -1,32 +1,32 @@
 import type { ErrorCode } from '../base/errors.ts';
 import type { RaftApis, RequestToSend, ServedApiKey } from '../raft/raft-api.ts';
 
-/** What became of a request. */
+/** The outcome of an outbound request. */
 export type RaftReply =
-  /** The decoded answer; all buffers in it are the receiver's. */
+  /** The decoded response. The receiver owns all buffers in it. */
   | { readonly body: RaftApis[keyof RaftApis]['response'] }
-  /**
-   * There is none: no connection, no answer in time, or UNSUPPORTED_VERSION when the peer does not speak
-   * `minVersion`.
-   */
+  /** No response: a connection failure, a timeout, or UNSUPPORTED_VERSION if the peer lacks `minVersion`. */
   | { readonly body: null; readonly errorCode: ErrorCode };
 
-/** How the members of a quorum reach each other. */
+/** Carries requests between the members of a quorum. */
 export interface RaftTransport {
-  /** Sends a request to its destination; `done` is called once at most, in a later turn. */
+  /** `done` is called asynchronously and at most once. */
   send(request: RequestToSend, done: (reply: RaftReply) => void): void;
-  /** Called once, when the node begins to take part: from then on requests of the others go to `handle`. */
+  /** Registers the handler for inbound requests. Called once, when the node joins the quorum. */
   serve(handle: (request: PeerRequest, done: PeerAnswer) => void): void;
-  /** True if the last request to that address got no answer. */
+  /** Whether the last request to this address failed. */
   isFailing(host: string, port: number): boolean;
 }
 
-/** A request that another member sent. */
+/** An inbound request from another member. */
 export interface PeerRequest<K extends ServedApiKey = ServedApiKey> {
   readonly apiKey: K;
   readonly apiVersion: number;
   readonly body: RaftApis[K]['request'];
 }
 
-/** Told once what to answer, with records and snapshot bytes in it; null when this node has stopped. */
+/**
+ * Called once with the complete response, including records or snapshot bytes, or with null if the node has
+ * stopped.
+ */
 export type PeerAnswer = (body: RaftApis[ServedApiKey]['responseInput'] | null) => void;

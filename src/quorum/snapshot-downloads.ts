@@ -24,9 +24,9 @@ interface Download {
 }
 
 /**
- * The snapshot that is fetched from the leader: writes its pieces one after the other, and freezes it when
- * all are there. One at a time. One that is discarded while it is being frozen is removed when that is over,
- * and no other is frozen before: it may be the same snapshot again, under the same name.
+ * Stores a snapshot fetched from the leader, writing its chunks in order and then freezing it. Only one
+ * download is active at a time. A download discarded while freezing is deleted once the freeze completes. The
+ * next freeze waits for that, because it may be for the same snapshot and file name.
  */
 export class RaftDownloads {
   readonly #environment: LogEnvironment;
@@ -38,8 +38,8 @@ export class RaftDownloads {
   #isFreezing = false;
 
   /**
-   * `frozen` is told what `freeze` came to; null when the file could not be written or is not a snapshot.
-   * `writeFailed` gets every disk error.
+   * `onFrozen` receives the result of `freeze`, or null if the file could not be written or is not a valid
+   * snapshot. `onWriteFailed` receives every disk error.
    */
   constructor(
     environment: LogEnvironment,
@@ -83,7 +83,7 @@ export class RaftDownloads {
     return this.#next(download);
   }
 
-  /** Removes what was fetched; also a snapshot that was frozen and is not to be used. */
+  /** Deletes a partial download, or a frozen snapshot that will not be installed. */
   discard(id: SnapshotId): void {
     const download = this.#download;
     this.#download = null;

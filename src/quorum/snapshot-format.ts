@@ -14,46 +14,39 @@ import { RecordFormatError, recordsOf } from '../records/reader.ts';
 import { MAX_METADATA_BATCH_BYTES, MAX_RECORDS_A_BATCH, MetadataBatchBuilder } from './metadata-batches.ts';
 
 /**
- * The content of a metadata snapshot, and of `bootstrap.checkpoint` (formats §16): uncompressed batches of
- * magic 2 whose offsets count from 0 within the file.
+ * The format of metadata snapshots and `bootstrap.checkpoint`: uncompressed magic 2 batches, with offsets
+ * starting at 0 in each file.
  *
- *     control batch   SNAPSHOT_HEADER, and with kraft.version >= 1 KRAFT_VERSION and, if known, KRAFT_VOTERS
- *     data batches    metadata records that make the state out of nothing
+ *     control batch   SNAPSHOT_HEADER; with kraft.version >= 1 also KRAFT_VERSION and, if known, KRAFT_VOTERS
+ *     data batches    metadata records that rebuild the state from an empty image
  *     control batch   SNAPSHOT_FOOTER
  */
 
-/** What a snapshot says besides metadata records. */
+/** The contents of a snapshot's leading control batch. */
 export interface SnapshotPreamble {
-  /** Timestamp of the last record of the log that is in it, ms; 0 in a bootstrap file. */
+  /** Timestamp of the last log record included in the snapshot, or 0 in a bootstrap file. */
   readonly lastContainedLogTimestampMs: number;
-  /** `kraft.version`, 0 where it is not named. */
+  /** 0 if the snapshot has no KRAFT_VERSION record. */
   readonly kraftVersion: number;
-  /** Null where the voters are not named (kraft.version 0). */
+  /** Null if the snapshot has no voter set (kraft.version 0). */
   readonly voters: readonly VoterEntry[] | null;
 }
 
-/** What stands in the header of each batch of the file. */
+/** Header fields shared by all batches in a snapshot. */
 export interface SnapshotStamp {
-  /** Epoch of the last record contained; 0 in a bootstrap file. */
+  /** Epoch of the last record included in the snapshot, or 0 in a bootstrap file. */
   readonly epoch: number;
-  /** Wall clock, ms. */
+  /** Wall-clock time. */
   readonly nowMs: number;
 }
 
-/** Records taken between two points where the loop may have its turn. */
+/** Number of records to read before yielding to the event loop. */
 const RECORDS_A_STEP = 64;
-/** Bytes read at a time. */
 const READ_BYTES = 256 * 1024;
-/**
- * A batch of this size or more is not one of a snapshot: Kafka's writer splits at 8 MiB, whatever its
- * configuration.
- */
+/** A larger batch indicates corruption, since Kafka always splits snapshot batches at 8 MiB. */
 const MAX_BATCH_BYTES = 2 * MAX_METADATA_BATCH_BYTES;
 
-/**
- * The batches of a snapshot, in order; each buffer is the caller's. One batch of records at most is in
- * memory.
- */
+/** Encodes a snapshot lazily, holding at most one batch in memory. The caller owns each yielded buffer. */
 export function* snapshotBatches(
   preamble: SnapshotPreamble,
   records: Iterable<MetadataRecord>,
@@ -101,22 +94,23 @@ function controlBatch(
   );
 }
 
-/** Where the bytes of a snapshot come from. */
 export interface SnapshotSource {
-  /** For messages. */
+  /** Used in error messages. */
   readonly path: string;
   readonly sizeBytes: number;
   /**
-   * Reads up to `lengthBytes` from `position` into the start of `target`; returns how many, 0 at the end.
+   * Reads up to `lengthBytes` at `position` into `target`. Returns the number of bytes read, or 0 at end of
+   * file.
    * @throws DiskError
    */
   read(position: number, target: Buffer, lengthBytes: number): number;
 }
 
 /**
- * Reads a snapshot in steps, and checks all of it: crc, form, offsets without a gap, header first and footer
- * last. `take` gets the metadata records in order, with their offsets in the file.
- * @throws BrokerError `METADATA_CORRUPT` or `METADATA_UNSUPPORTED`, with the file's name; DiskError
+ * Reads a snapshot incrementally and validates its CRCs, record format, offset continuity, header and footer.
+ * `onRecord` receives the metadata records in order, with their offsets in the file.
+ * @throws BrokerError `METADATA_CORRUPT` or `METADATA_UNSUPPORTED`, naming the file
+ * @throws DiskError
  */
 export function* readSnapshot(
   source: SnapshotSource,
@@ -155,8 +149,8 @@ export function* readSnapshot(
 }
 
 /**
- * What a snapshot says at its beginning; the rest is not looked at.
- * @throws BrokerError as `readSnapshot`; DiskError
+ * Reads only the leading control batch of a snapshot.
+ * @throws BrokerError, DiskError as for `readSnapshot`
  */
 export function readSnapshotPreamble(source: SnapshotSource, compute: Compute): SnapshotPreamble {
   const batches = new SnapshotBatches(source, compute);
@@ -179,7 +173,7 @@ function readPreamble(controls: readonly ControlRecord[]): SnapshotPreamble | nu
   };
 }
 
-/** The batches of a snapshot one after the other, each checked before it is shown. */
+/** Iterates over the batches of a snapshot, validating each one. */
 class SnapshotBatches {
   readonly #source: SnapshotSource;
   readonly #compute: Compute;
@@ -193,7 +187,10 @@ class SnapshotBatches {
     this.#compute = compute;
   }
 
-  /** Goes to the next batch; false at the end of the file. @throws BrokerError, DiskError */
+  /**
+   * Advances to the next batch, or returns false at end of file.
+   * @throws BrokerError, DiskError
+   */
   next(): boolean {
     if (this.#position === this.#source.sizeBytes) return false;
     if (!this.#fill(BATCH_HEADER_BYTES)) throw this.damaged('a batch is cut short');
@@ -213,24 +210,22 @@ class SnapshotBatches {
     return true;
   }
 
-  /** True if the present batch is one of control records. */
   get isControl(): boolean {
     return this.#view.isControl;
   }
 
-  /** The present batch's records, on bytes of their own; to be moved on within `check`. */
+  /** Iterates over a copy of the current batch. Advance the iterator inside `withFileContext`. */
   records(): ReturnType<typeof recordsOf> {
     const bytes = Buffer.from(this.#buffer.subarray(0, this.#view.sizeBytes));
     return recordsOf(bytes, 0);
   }
 
-  /** The present batch's control records. */
   controls(): ControlRecord[] {
     const records = this.check(() => [...this.records()]);
     return records.map(({ key, value }) => this.check(() => decodeControlRecord(key, value)));
   }
 
-  /** What `read` returns; what it finds wrong with the bytes names the file. */
+  /** Calls `read` and adds the file name to any format error that it throws. */
   check<T>(read: () => T): T {
     try {
       return read();
@@ -249,7 +244,7 @@ class SnapshotBatches {
     );
   }
 
-  /** Has the next `lengthBytes` at the start of the buffer; false if the file has fewer. */
+  /** Reads the next `lengthBytes` into the start of the buffer. Returns false if the file is too short. */
   #fill(lengthBytes: number): boolean {
     if (this.#position + lengthBytes > this.#source.sizeBytes) return false;
     if (lengthBytes > this.#buffer.length) this.#buffer = Buffer.allocUnsafe(lengthBytes);

@@ -1,13 +1,13 @@
 import { BrokerError } from '../base/broker-error.ts';
 import type { QuorumOptions } from './raft-start.ts';
 
-/** What a quorum member must write to follow the leader; `log` includes fetched snapshots. */
+/** The files that a quorum member must write to follow the leader. `log` includes fetched snapshots. */
 export type QuorumFile = 'log' | 'quorum-state';
 
 /**
- * Fails a node whose metadata disk stays full. Its metadata is frozen meanwhile, so it would go on acting as
- * the leader of partitions that have moved. The limit is the time for which the cluster also tolerates a
- * silent broker.
+ * Fails the node if its metadata disk stays full. The node's metadata is frozen during the outage, so it
+ * would otherwise keep acting as leader of partitions that have moved. The limit is the broker session
+ * timeout, which is also how long the cluster tolerates an unresponsive broker.
  */
 export class WriteOutage {
   readonly #options: QuorumOptions;

@@ -4,10 +4,10 @@ import { NO_NODE } from './election-state.ts';
 import type { Quorum } from './quorum.ts';
 import type { Endpoint } from './voter-set.ts';
 
-/** The one topic whose log the quorum keeps; it has one partition, 0. */
+/** The metadata topic, which has the single partition 0. */
 export const METADATA_TOPIC_NAME = '__cluster_metadata';
 
-/** The one partition a message of the quorum may be about; null when it is about anything else or more. */
+/** Returns the message's only partition if it is the metadata partition, and null otherwise. */
 export function onlyPartition<P>(
   topics: readonly { readonly partitions: readonly P[] }[],
   nameOf: (index: number) => string,
@@ -21,7 +21,7 @@ export function onlyPartition<P>(
   return name === METADATA_TOPIC_NAME || name === METADATA_TOPIC_ID ? partition : null;
 }
 
-/** `onlyPartition` of the messages in which topics have `topicName` and partitions `partitionIndex`. */
+/** `singlePartition` for messages that use the field names `topicName` and `partitionIndex`. */
 export function onlyNamedPartition<P extends { readonly partitionIndex: number }>(
   topics: readonly { readonly topicName: string; readonly partitions: readonly P[] }[],
 ): P | null {
@@ -32,23 +32,23 @@ export function onlyNamedPartition<P extends { readonly partitionIndex: number }
   );
 }
 
-/** True if a message speaks of this node; one that names no directory may speak of any. */
+/** Whether the replica key identifies this node. A zero directory ID matches any directory. */
 export function isThisReplica(quorum: Quorum, id: number, directoryId: Uuid): boolean {
   const { options } = quorum;
   return id === options.nodeId && (directoryId === ZERO_UUID || directoryId === options.directoryId);
 }
 
-/** True if a request is meant for this voter; one that names no voter may be for any. */
+/** Whether a request is addressed to this voter. A request without a voter ID matches any voter. */
 export function isMeantForThis(quorum: Quorum, voterId: number, directoryId: Uuid): boolean {
   return voterId === NO_NODE || isThisReplica(quorum, voterId, directoryId);
 }
 
-/** True if the request may be for this cluster; one that names none may. */
+/** A request without a cluster ID matches any cluster. */
 export function isOwnCluster(quorum: Quorum, clusterId: string | null): boolean {
   return clusterId === null || clusterId === quorum.options.clusterId;
 }
 
-/** What is wrong with a request that only the leader of its epoch answers; NONE for nothing. */
+/** Validates a request that only the leader of `requestEpoch` may handle. */
 export function checkLeaderOnly(quorum: Quorum, requestEpoch: number): ErrorCode {
   if (requestEpoch < quorum.epoch) return ErrorCode.FENCED_LEADER_EPOCH;
   if (requestEpoch > quorum.epoch) return ErrorCode.UNKNOWN_LEADER_EPOCH;
@@ -57,32 +57,32 @@ export function checkLeaderOnly(quorum: Quorum, requestEpoch: number): ErrorCode
   return ErrorCode.NONE;
 }
 
-/** What is wrong with a request among voters; NONE for nothing. */
+/** Validates a request sent between voters. */
 export function checkVoterOnly(quorum: Quorum, senderId: number, requestEpoch: number): ErrorCode {
   if (requestEpoch < quorum.epoch) return ErrorCode.FENCED_LEADER_EPOCH;
   return senderId < 0 ? ErrorCode.INVALID_REQUEST : ErrorCode.NONE;
 }
 
-/** The leader's address on the voters' listener, as answers carry it; empty while it is not known. */
+/** Returns the leader's address for the node endpoints field of a response, or an empty list if unknown. */
 export function leaderNode(quorum: Quorum): { nodeId: number; host: string; port: number }[] {
   const endpoint = pickEndpoint(quorum, quorum.leaderEndpoints);
   if (quorum.leaderId === NO_NODE || endpoint === null) return [];
   return [{ nodeId: quorum.leaderId, host: endpoint.host, port: endpoint.port }];
 }
 
-/** The endpoint of the voters' listener; null when it is not among them. */
+/** Returns the endpoint for the controller listener, or null if there is none. */
 export function pickEndpoint(quorum: Quorum, endpoints: readonly Endpoint[]): Endpoint | null {
   return endpoints.find(({ name }) => name === quorum.options.listenerName) ?? null;
 }
 
-/** A node as answers carry it. */
+/** A node endpoint as encoded in responses. */
 interface NodeAddress {
   readonly nodeId: number;
   readonly host: string;
   readonly port: number;
 }
 
-/** Endpoints of the leader that an answer names: those it carries, else those of the voter. */
+/** Returns the leader's endpoint from the response, falling back to the voter set. */
 function namedEndpoints(
   quorum: Quorum,
   leaderId: number,
@@ -94,32 +94,32 @@ function namedEndpoints(
   return [{ name: quorum.options.listenerName, host: node.host, port: node.port }];
 }
 
-/** A leader and epoch that a message tells of. */
+/** The leader and epoch reported by a peer. */
 export interface ToldLeader {
   readonly leaderId: number;
   readonly epoch: number;
   readonly endpoints: readonly Endpoint[];
 }
 
-/** True if the message does not say that an epoch has another leader than this node knows. */
+/** Whether the reported leader is consistent with the leader that this node knows for that epoch. */
 function isConsistent(quorum: Quorum, told: ToldLeader): boolean {
   if (told.leaderId === quorum.options.nodeId) {
-    // Whoever says so after a restart or resignation speaks of a past this node has given up.
+    // A peer may still report this node as leader of an old epoch after a restart or resignation.
     return told.epoch <= quorum.epoch && (told.epoch < quorum.epoch || quorum.leaderId === told.leaderId);
   }
   if (told.epoch !== quorum.epoch || told.leaderId === NO_NODE || quorum.leaderId === NO_NODE) return true;
   return told.leaderId === quorum.leaderId;
 }
 
-/** True if this node leads fixed voters, and one that is none of them leads an epoch that is no older. */
+/** Whether this node leads a static quorum while a non-voter leads the same or a newer epoch. */
 function isLedByOthers({ leading, voters, history, epoch }: Quorum, told: ToldLeader): boolean {
   if (leading === null || history.kraftVersion > 0 || told.leaderId === NO_NODE) return false;
   return told.epoch >= epoch && voters.get(told.leaderId) === null;
 }
 
 /**
- * Follows what a message says about the quorum, if that is news. False, and nothing changed, when it
- * contradicts what is known.
+ * Transitions to the reported epoch and leader if they are new. Returns false without a transition if the
+ * report contradicts the local state.
  */
 export function adopt(quorum: Quorum, told: ToldLeader): boolean {
   if (isLedByOthers(quorum, told)) {
@@ -157,15 +157,15 @@ export function adopt(quorum: Quorum, told: ToldLeader): boolean {
 }
 
 /**
- * What an answer of a peer comes to before its own content is looked at.
- * - `done`: there is nothing more to do with it
- * - `failed`: the peer is left alone for a while
- * - `read`: the answer is of this epoch and its content counts
+ * The result of handling the fields common to all responses.
+ * - `done`: the response has been fully handled
+ * - `failed`: back off before retrying this peer
+ * - `read`: the response is for the current epoch, and the caller should process its body
  */
 export type Reading = 'done' | 'failed' | 'read';
 
 /**
- * `readCommon` of an answer about a partition: that names its leader, and the answer the addresses of nodes.
+ * `handleCommonResponse` for a response with a per-partition leader and a top-level list of node endpoints.
  */
 export function readLeader(
   quorum: Quorum,
@@ -182,8 +182,8 @@ export function readLeader(
 }
 
 /**
- * Reads error, epoch and leader of an answer, as all answers of the quorum carry them. A rejection counts as
- * failed unless it changes this node's role, because an immediate retry would be rejected again.
+ * Handles the error code, epoch and leader that every Raft response carries. A rejection is treated as a
+ * failure unless it changes this node's role, because an immediate retry would be rejected again.
  */
 export function readCommon(quorum: Quorum, errorCode: ErrorCode, told: ToldLeader): Reading {
   if (told.epoch < quorum.epoch || errorCode === ErrorCode.UNKNOWN_LEADER_EPOCH) return 'failed';

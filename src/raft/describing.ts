@@ -8,12 +8,12 @@ import type { ReplicaProgress } from './role-states.ts';
 import { forgetObservers } from './roles/leader.ts';
 
 type QuorumAnswer = RaftApis[typeof ApiKey.DESCRIBE_QUORUM]['responseInput'];
-/** First version with directory ids and the voters' endpoints. */
+/** The first version that includes directory IDs and voter endpoints. */
 const FIRST_VERSION_WITH_DIRECTORIES = 2;
 
 /**
- * Answers DescribeQuorum: how far every replica is. `wallClockAheadMs` turns the machine's times into those
- * of the wall clock.
+ * Reports the progress of every replica. `wallClockOffsetMs` converts the machine's monotonic times to
+ * wall-clock timestamps.
  */
 export function handleDescribeQuorum(
   quorum: Quorum,
@@ -105,11 +105,11 @@ function unknownPartition(partitionIndex: number, errorCode: ErrorCode) {
 
 function describeReplica(quorum: Quorum, progress: ReplicaProgress, wallClockAheadMs: number) {
   const isSelf = progress.key.id === quorum.options.nodeId;
-  // A machine's times may have fractions, timestamps have none.
+  // Monotonic times may be fractional, but timestamps are integers.
   const wall = (timeMs: number): number => (timeMs < 0 ? -1 : Math.round(timeMs + wallClockAheadMs));
   return {
     replicaId: progress.key.id,
-    // With fixed voters nobody says in which directory a voter keeps its log, as in Kafka.
+    // As in Kafka, the directory IDs of static voters are unknown.
     replicaDirectoryId: progress.key.directoryId,
     logEndOffset: isSelf ? quorum.log.endOffset : progress.endOffset,
     lastFetchTimestamp: wall(isSelf ? quorum.nowMs : progress.lastFetchMs),

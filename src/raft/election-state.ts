@@ -1,26 +1,26 @@
 import { ZERO_UUID, type Uuid } from '../base/uuid.ts';
 
-/** "No node", where a message or a file names a leader or a vote. */
+/** Sentinel for an unknown leader or no vote, in messages and in `quorum-state`. */
 export const NO_NODE = -1;
 
 /**
- * What a voter must not forget (formats §17): the epoch it has seen, the leader it follows in it, and whom it
- * gave its vote. The driver writes it as `quorum-state`, with data version 0 or 1 by `kraftVersion`.
+ * The state that a voter must persist: its current epoch, that epoch's leader, and its vote. The driver
+ * writes it to `quorum-state`, using data version 0 or 1 depending on `kraftVersion`.
  */
 export interface ElectionState {
   readonly epoch: number;
-  /** -1 for none. */
+  /** -1 if unknown. */
   readonly leaderId: number;
-  /** -1 for none. */
+  /** -1 if this node has not voted. */
   readonly votedId: number;
-  /** `ZERO_UUID` when the vote was given without one. */
+  /** `ZERO_UUID` if the candidate's directory ID is unknown. */
   readonly votedDirectoryId: Uuid;
   readonly kraftVersion: number;
-  /** What data version 0 also writes. */
+  /** Written only in data version 0. */
   readonly voterIds: readonly number[];
 }
 
-/** The state of a node that has never been in a quorum. */
+/** The state of a node that has never joined a quorum. */
 export const FIRST_ELECTION_STATE: ElectionState = {
   epoch: 0,
   leaderId: NO_NODE,
@@ -30,7 +30,7 @@ export const FIRST_ELECTION_STATE: ElectionState = {
   voterIds: [],
 };
 
-/** True if nothing in it differs that must survive a restart. */
+/** Compares the fields that must survive a restart. */
 export function sameElection(a: ElectionState, b: ElectionState): boolean {
   return (
     a.epoch === b.epoch &&
