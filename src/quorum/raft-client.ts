@@ -335,7 +335,7 @@ export class RaftClient {
     const received = this.#received;
     assert(
       received?.correlationId === correlationId && received.bytes !== null,
-      'bytes are of the last answer',
+      'the payload must belong to the response being processed',
     );
     return received.bytes;
   }

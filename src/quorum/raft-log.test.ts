@@ -29,7 +29,7 @@ function openRaftLog(seed: number, latency: DiskLatency = SSD_LATENCY) {
   return { harness, log, raftLog, append, places, failures, flushed };
 }
 
-test('what is appended after a cut stays, also when the cut has to wait for a flush', () => {
+test('appends queued after a truncation are kept, even if the truncation waits for a flush', () => {
   for (let seed = 1; seed <= 30; seed++) {
     const { harness, raftLog, append, places, flushed } = openRaftLog(seed);
     for (const offset of [0, 1, 2]) append(offset, 1);
@@ -46,7 +46,7 @@ test('what is appended after a cut stays, also when the cut has to wait for a fl
   }
 });
 
-test('an append that fails before a cut leaves no gap behind it', () => {
+test('an append that fails before a truncation does not leave a gap', () => {
   expectErrors('log.append_failed');
   for (const cutAt of [1, 2]) {
     const { harness, log, raftLog, append, places, failures, flushed } = openRaftLog(1, DEFERRED);
@@ -65,7 +65,7 @@ test('an append that fails before a cut leaves no gap behind it', () => {
   }
 });
 
-test('records that wait to be truncated are not readable', () => {
+test('records pending truncation are not readable', () => {
   const { harness, log, raftLog, append } = openRaftLog(1, DEFERRED);
   for (const offset of [0, 1, 2]) append(offset, 1);
   harness.whenIdle(log);

@@ -156,7 +156,7 @@ export class RaftLog {
     }
     assert(
       outcome.baseOffset === append.baseOffset,
-      'a batch of the metadata log is where it was meant to be',
+      'a metadata batch must be appended at its reserved offset',
     );
     this.#writtenEndOffset = append.endOffset;
     this.#flushIfDue();
@@ -207,7 +207,7 @@ export function logFacts(log: PartitionLog, snapshots: readonly SnapshotFact[]):
   while (offset < endOffset) {
     const epoch = log.epochOfOffset(offset);
     const end = log.endOffsetForEpoch(epoch)?.endOffset ?? endOffset;
-    assert(end > offset, 'an epoch in the log has records');
+    assert(end > offset, 'every epoch in the log must contain records');
     epochs.push({ epoch, startOffset: offset });
     offset = end;
   }

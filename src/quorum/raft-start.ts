@@ -91,7 +91,8 @@ export function readElection(disk: Disk, log: PartitionLog, options: QuorumOptio
   if (others.length > 0) {
     throw new BrokerError(
       'METADATA_UNSUPPORTED',
-      `${path} names other voters (${others.join(', ')}): this version leads a quorum of one node only`,
+      `${path} lists other voters (${others.join(', ')}), but this node is configured as a single-node ` +
+        'quorum',
     );
   }
   return election;
@@ -105,13 +106,15 @@ export function refuseOthers(machine: RaftMachine, log: PartitionLog, options: Q
   if (others.length > 0) {
     throw new BrokerError(
       'METADATA_UNSUPPORTED',
-      `${log.path} names other voters (${others.join(', ')}): this version leads a quorum of one node only`,
+      `${log.path} lists other voters (${others.join(', ')}), but this node is configured as a ` +
+        'single-node quorum',
     );
   }
   if (machine.isVoter) return;
   throw new BrokerError(
     'METADATA_UNSUPPORTED',
-    `${log.path} names node ${nodeId} with another directory id than ${options.directory.directoryId} as its voter: this directory is not that of the quorum`,
+    `${log.path} lists voter ${nodeId} with a directory ID other than ` +
+      `${options.directory.directoryId}: this directory does not belong to the quorum`,
   );
 }
 
@@ -126,7 +129,9 @@ export function refuseLoneVoter(
   // Static voters are recorded in `quorum-state`, and dynamic voters in the log.
   const isFixed = election?.voterIds.length === 1 && election.voterIds[0] === nodeId;
   if (!isFixed && !machine.voters.isOnlyVoter({ id: nodeId, directoryId: directory.directoryId })) return;
-  const problem = `node ${nodeId} is the only controller of its cluster: write broker,controller, or have another node take its place before (odradek cluster add-controller and remove-controller)`;
+  const problem =
+    `node ${nodeId} is the only controller of its cluster: use broker,controller, or replace it with ` +
+    'another controller first (odradek cluster add-controller and remove-controller)';
   throw new BrokerError('CONFIG_INVALID', config.complaint('process.roles', problem));
 }
 

@@ -15,7 +15,7 @@ const ID = { endOffset: 40, epoch: 3 };
 const PREAMBLE = { lastContainedLogTimestampMs: 5, kraftVersion: 0, voters: null };
 const BYTES = Buffer.concat([...snapshotBatches(PREAMBLE, [], { epoch: 3, nowMs: 5 }, compute)]);
 
-test('a snapshot that is given up while it is frozen, and fetched once more, is there in the end', () => {
+test('a snapshot that is discarded while freezing can be downloaded again', () => {
   for (let seed = 1; seed <= 60; seed++) {
     const clock = new VirtualClock();
     const random = new Random(seed);
@@ -39,8 +39,8 @@ test('a snapshot that is given up while it is frozen, and fetched once more, is 
     clock.runUntilIdle();
     assert.equal(told.length, isGivenUp ? 1 : 2, `seed ${seed}`);
     assert.deepEqual(told.at(-1)?.fact, { id: ID, sizeBytes: BYTES.length }, `seed ${seed}`);
-    assert.ok(store.has(ID), `seed ${seed}: the snapshot is there`);
+    assert.ok(store.has(ID), `seed ${seed}: the snapshot must be in the store`);
     assert.equal(store.sizeOf(ID), BYTES.length);
-    assert.equal([...disk.list('/log')].length, 1, `seed ${seed}: and nothing else`);
+    assert.equal([...disk.list('/log')].length, 1, `seed ${seed}: no other files may remain`);
   }
 });

@@ -66,7 +66,7 @@ export function* snapshotBatches(
   for (const record of records) {
     if (builder.recordCount < MAX_RECORDS_A_BATCH && builder.add(record)) continue;
     if (builder.recordCount > 0) yield finish();
-    assert(builder.add(record), 'a record that was in a batch of the log fits one of a snapshot');
+    assert(builder.add(record), 'a record from the log must fit in a snapshot batch');
   }
   if (builder.recordCount > 0) yield finish();
   yield controlBatch([{ type: 'SNAPSHOT_FOOTER' }], offset, stamp, compute);
@@ -121,7 +121,7 @@ export function* readSnapshot(
   let preamble: SnapshotPreamble | null = null;
   let isWhole = false;
   while (batches.next()) {
-    if (isWhole) throw batches.damaged('something follows the footer');
+    if (isWhole) throw batches.damaged('unexpected data after the footer');
     if (preamble === null) {
       preamble = batches.isControl ? readPreamble(batches.controls()) : null;
       if (preamble === null) throw batches.damaged(NO_HEADER);
@@ -144,7 +144,7 @@ export function* readSnapshot(
     }
     yield;
   }
-  if (preamble === null || !isWhole) throw batches.damaged('it ends before its footer');
+  if (preamble === null || !isWhole) throw batches.damaged('the footer is missing');
   return preamble;
 }
 
@@ -159,7 +159,7 @@ export function readSnapshotPreamble(source: SnapshotSource, compute: Compute): 
   return preamble;
 }
 
-const NO_HEADER = 'it does not begin with a snapshot header';
+const NO_HEADER = 'the snapshot header is missing';
 
 function readPreamble(controls: readonly ControlRecord[]): SnapshotPreamble | null {
   const [first] = controls;
@@ -193,17 +193,17 @@ class SnapshotBatches {
    */
   next(): boolean {
     if (this.#position === this.#source.sizeBytes) return false;
-    if (!this.#fill(BATCH_HEADER_BYTES)) throw this.damaged('a batch is cut short');
+    if (!this.#fill(BATCH_HEADER_BYTES)) throw this.damaged('truncated batch');
     const view = this.#view.at(this.#buffer, 0);
     const { sizeBytes } = view;
     if (view.magic !== 2 || sizeBytes < BATCH_HEADER_BYTES || sizeBytes > MAX_BATCH_BYTES) {
-      throw this.damaged('there is no batch');
+      throw this.damaged('invalid batch header');
     }
-    if (!this.#fill(sizeBytes)) throw this.damaged('a batch is cut short');
+    if (!this.#fill(sizeBytes)) throw this.damaged('truncated batch');
     this.#view.at(this.#buffer, 0);
-    if (!isCrcValid(this.#compute, this.#buffer, 0, sizeBytes)) throw this.damaged('a batch has a wrong CRC');
+    if (!isCrcValid(this.#compute, this.#buffer, 0, sizeBytes)) throw this.damaged('CRC mismatch');
     if (view.baseOffset !== this.#nextOffset || view.recordCount !== view.lastOffsetDelta + 1) {
-      throw this.damaged('its offsets have a gap');
+      throw this.damaged('offsets are not contiguous');
     }
     this.#nextOffset = view.endOffset;
     this.#position += sizeBytes;
@@ -240,7 +240,8 @@ class SnapshotBatches {
   damaged(what: string): BrokerError {
     return new BrokerError(
       'METADATA_CORRUPT',
-      `${this.#source.path} is damaged at byte ${this.#position}: ${what}; restore the file, or remove it if the cluster can do without`,
+      `${this.#source.path} is corrupt at byte ${this.#position}: ${what}; restore the file, or remove ` +
+        'it if the cluster no longer needs it',
     );
   }
 

@@ -124,7 +124,9 @@ function isLedByOthers({ leading, voters, history, epoch }: Quorum, told: ToldLe
 export function adopt(quorum: Quorum, told: ToldLeader): boolean {
   if (isLedByOthers(quorum, told)) {
     quorum.fail(
-      `node ${told.leaderId} leads the same cluster with other voters: controller.quorum.voters must be the same on all nodes, and names ${quorum.voters.ids.join(', ')} here`,
+      `node ${told.leaderId} is leading the same cluster with a different voter set: ` +
+        'controller.quorum.voters must be identical on all nodes, and on this node it lists ' +
+        `${quorum.voters.ids.join(', ')}`,
     );
     return false;
   }
