@@ -27,5 +27,5 @@ test('version ranges are inclusive', () => {
 
 test('rejects malformed version ranges', () => {
   for (const text of ['', '+', '2-', '-3', 'all', '1+2'])
-    assert.throws(() => parseVersions(text), /not a range/);
+    assert.throws(() => parseVersions(text), /invalid version range/);
 });

@@ -2,7 +2,7 @@ import type { Compute, CompressionCodec } from '../io/compute.ts';
 import { numberOfHalves, readInt64, writeInt64 } from './int64.ts';
 
 /**
- * Record batch, magic 2. Header of 61 bytes, big-endian (formats §5):
+ * Record batch format (magic 2). The header is 61 bytes, big-endian:
  *
  * ```
  *  0 baseOffset           int64   21 attributes      int16   43 producerId     int64
@@ -12,7 +12,7 @@ import { numberOfHalves, readInt64, writeInt64 } from './int64.ts';
  * 17 crc                  uint32                             61 records
  * ```
  *
- * The crc (CRC-32C) covers everything from `attributes` on, so offset and epoch can be patched without it.
+ * The CRC-32C starts at `attributes`, so the offset and epoch can be patched without recomputing it.
  */
 
 /** Header size of a batch with magic 2. */

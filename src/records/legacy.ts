@@ -2,14 +2,16 @@ import { BATCH_OVERHEAD_BYTES } from './batch.ts';
 import { readInt64 } from './int64.ts';
 
 /**
- * Message sets of magic 0 and 1 (formats §6). They are neither accepted nor written; a log directory that is
- * many years old may still hold them, so that scanning and recovery must be able to step over them:
+ * Legacy message sets (magic 0 and 1). They are never accepted or written, but old log directories may still
+ * contain them, so scanning and recovery must be able to skip them.
  *
  * ```
- *  0 offset int64 | 8 size int32 | 12 crc uint32 (CRC-32 from 16 to the end) | 16 magic int8 | 17 attributes
- *  int8 |
- * 18 timestamp int64 (magic 1) | key, value
+ *  0 offset     int64    16 magic      int8
+ *  8 size       int32    17 attributes int8
+ * 12 crc        uint32   18 timestamp  int64 (magic 1 only), followed by the key and value
  * ```
+ *
+ * The CRC-32 covers everything from `magic` to the end of the entry.
  */
 
 /**

@@ -1,17 +1,16 @@
 import { readVarint, readVarlong, readVarlongWide, varintEnd } from '../base/varint.ts';
 
 /**
- * Walks uncompressed records of magic 2, one at a time, and checks their form. A record (formats §5):
+ * Iterates over uncompressed magic 2 records and checks that they are well formed. The record format is:
  *
  * ```
- * length varint | attributes int8 | timestampDelta varlong | offsetDelta varint | key: varint length (-1
- * null), bytes
- * value: varint length (-1 null), bytes | header count varint | headers: varint key length, key, varint value
- * length (-1 null), value
+ * length varint | attributes int8 | timestampDelta varlong | offsetDelta varint
+ * keyLength varint | key | valueLength varint | value | headerCount varint | headers
+ * header: keyLength varint | key | valueLength varint | value
  * ```
  *
- * Every negative length but that of a header's key stands for null. One object serves a whole block;
- * positions are into the buffer it was given.
+ * A negative key or value length means null, except for header keys, where it is invalid. One cursor is
+ * reused for all records of a block. Positions are relative to the start of the buffer.
  */
 export class RecordCursor {
   buffer: Buffer = EMPTY;
