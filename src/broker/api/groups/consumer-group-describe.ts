@@ -23,7 +23,6 @@ export function consumerGroupDescribeApi(services: Services, groups: GroupCoordi
     request: ConsumerGroupDescribeRequest,
     response: ConsumerGroupDescribeResponse,
     handle(context, request) {
-      const plain = context;
       const { authorizer } = services;
       if (!groups.isConsumerProtocolEnabled) {
         const refused = request.groupIds.map((id) => failedDescription(id, ErrorCode.UNSUPPORTED_VERSION));
@@ -32,7 +31,7 @@ export function consumerGroupDescribeApi(services: Services, groups: GroupCoordi
       }
       const described: DescribedConsumerGroup[] = [];
       for (const groupId of request.groupIds) {
-        if (!authorizer.authorize(plain, AclOperation.DESCRIBE, ResourceType.GROUP, groupId)) {
+        if (!authorizer.authorize(context, AclOperation.DESCRIBE, ResourceType.GROUP, groupId)) {
           described.push(failedDescription(groupId, ErrorCode.GROUP_AUTHORIZATION_FAILED));
         } else if (groupId === '') described.push(failedDescription('', ErrorCode.INVALID_GROUP_ID));
         else {
@@ -46,11 +45,11 @@ export function consumerGroupDescribeApi(services: Services, groups: GroupCoordi
       }
       const withOperations = (group: DescribedConsumerGroup): DescribedConsumerGroup => {
         if (!request.includeAuthorizedOperations || group.errorCode !== ErrorCode.NONE) return group;
-        const operations = authorizer.authorizedOperations(plain, ResourceType.GROUP, group.groupId);
+        const operations = authorizer.authorizedOperations(context, ResourceType.GROUP, group.groupId);
         return { ...group, authorizedOperations: operations };
       };
       const mayDescribe = (topic: string): boolean =>
-        authorizer.authorize(plain, AclOperation.DESCRIBE, ResourceType.TOPIC, topic);
+        authorizer.authorize(context, AclOperation.DESCRIBE, ResourceType.TOPIC, topic);
       context.respond({
         throttleTimeMs: 0,
         groups: described.map((group) => withOperations(hideTopics(group, mayDescribe))),

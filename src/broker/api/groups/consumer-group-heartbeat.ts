@@ -22,22 +22,21 @@ export function consumerGroupHeartbeatApi(services: Services, groups: GroupCoord
     request: ConsumerGroupHeartbeatRequest,
     response: ConsumerGroupHeartbeatResponse,
     handle(context, request) {
-      const plain = context;
       const { authorizer } = services;
       const reply = replyOnce(context);
       const fail = (errorCode: ErrorCode, errorMessage: string | null = null): void =>
         reply({ errorCode, errorMessage, memberEpoch: 0, heartbeatIntervalMs: 0, throttleTimeMs: 0 });
       if (!groups.isConsumerProtocolEnabled) return fail(ErrorCode.UNSUPPORTED_VERSION);
       const { groupId } = request;
-      if (!authorizer.authorize(plain, AclOperation.READ, ResourceType.GROUP, groupId)) {
+      if (!authorizer.authorize(context, AclOperation.READ, ResourceType.GROUP, groupId)) {
         return fail(ErrorCode.GROUP_AUTHORIZATION_FAILED);
       }
       const { DESCRIBE } = AclOperation;
       // A regex subscription matches only topics that the client may describe.
       const mayDescribe = (topics: readonly string[]): readonly string[] =>
-        topics.filter((topic) => authorizer.permits(plain, DESCRIBE, ResourceType.TOPIC, topic));
+        topics.filter((topic) => authorizer.permits(context, DESCRIBE, ResourceType.TOPIC, topic));
       const names = request.subscribedTopicNames ?? [];
-      if (!names.every((name) => authorizer.authorize(plain, DESCRIBE, ResourceType.TOPIC, name)))
+      if (!names.every((name) => authorizer.authorize(context, DESCRIBE, ResourceType.TOPIC, name)))
         return fail(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
       const refusal = checkHeartbeat(request, context.apiVersion, groups.assignors);
       if (refusal !== null) return fail(refusal.errorCode, refusal.message);

@@ -85,15 +85,14 @@ export function findCoordinatorApi(
     request: FindCoordinatorRequest,
     response: FindCoordinatorResponse,
     handle(context, request) {
-      const plain = context;
       const { keyType, coordinatorKeys, key: onlyKey } = request;
       const isMany = context.apiVersion >= FIRST_VERSION_WITH_MANY_KEYS;
       const refusals = (isMany ? coordinatorKeys : [onlyKey]).map((key) =>
-        refusalOf(services, plain, keyType, key),
+        refusalOf(services, context, keyType, key),
       );
       const findUnlessRefused = (key: string, i: number): Found => {
         const refusal = refusals[i] ?? ErrorCode.NONE;
-        return refusal === ErrorCode.NONE ? find(plain, keyType, key) : failed(refusal);
+        return refusal === ErrorCode.NONE ? find(context, keyType, key) : failed(refusal);
       };
       const answer = (): void => {
         if (isMany) {

@@ -17,9 +17,8 @@ export function heartbeatApi(services: Services, groups: GroupCoordinator): ApiH
     request: HeartbeatRequest,
     response: HeartbeatResponse,
     handle(context, request) {
-      const plain = context;
       const reply = replyOnce(context);
-      if (!services.authorizer.authorize(plain, AclOperation.READ, ResourceType.GROUP, request.groupId)) {
+      if (!services.authorizer.authorize(context, AclOperation.READ, ResourceType.GROUP, request.groupId)) {
         return reply({ errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED });
       }
       return groups.write(

@@ -20,7 +20,6 @@ export function joinGroupApi(services: Services, groups: GroupCoordinator): ApiH
     request: JoinGroupRequest,
     response: JoinGroupResponse,
     handle(context, request) {
-      const plain = context;
       const { groupId, memberId } = request;
       const reply = replyOnce(context);
       const answer = (response: JoinAnswer): void => {
@@ -32,7 +31,7 @@ export function joinGroupApi(services: Services, groups: GroupCoordinator): ApiH
       };
       const fail = (errorCode: ErrorCode): void =>
         answer({ errorCode, generationId: -1, protocolName: null, leader: '', memberId, members: [] });
-      if (!services.authorizer.authorize(plain, AclOperation.READ, ResourceType.GROUP, groupId)) {
+      if (!services.authorizer.authorize(context, AclOperation.READ, ResourceType.GROUP, groupId)) {
         return fail(ErrorCode.GROUP_AUTHORIZATION_FAILED);
       }
       const { clientId, connection, apiVersion } = context;

@@ -20,11 +20,10 @@ export function leaveGroupApi(services: Services, groups: GroupCoordinator): Api
     request: LeaveGroupRequest,
     response: LeaveGroupResponse,
     handle(context, request) {
-      const plain = context;
       const reply = replyOnce(context);
       const answer = (response: LeaveAnswer): void => reply(inForm(context.apiVersion, response));
       const { groupId, memberId } = request;
-      if (!services.authorizer.authorize(plain, AclOperation.READ, ResourceType.GROUP, groupId)) {
+      if (!services.authorizer.authorize(context, AclOperation.READ, ResourceType.GROUP, groupId)) {
         return answer({ errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED, members: [] });
       }
       const members =

@@ -28,12 +28,11 @@ export function listGroupsApi(services: Services, groups: GroupCoordinator): Api
     request: ListGroupsRequest,
     response: ListGroupsResponse,
     handle(context, request) {
-      const plain = context;
       const { authorizer } = services;
       const { DESCRIBE } = AclOperation;
-      const all = authorizer.permits(plain, DESCRIBE, ResourceType.CLUSTER, CLUSTER_RESOURCE);
+      const all = authorizer.permits(context, DESCRIBE, ResourceType.CLUSTER, CLUSTER_RESOURCE);
       const isVisible = (groupId: string): boolean =>
-        all || authorizer.permits(plain, DESCRIBE, ResourceType.GROUP, groupId);
+        all || authorizer.permits(context, DESCRIBE, ResourceType.GROUP, groupId);
       const { errorCode, found } = groups.readAll((shard) => shard.list(request));
       if (errorCode !== ErrorCode.NONE) context.respond({ errorCode, groups: [] });
       else respondInSteps(runner, context, { body: listed(found, isVisible), encoding: ENCODING });

@@ -24,14 +24,13 @@ export function offsetCommitApi(services: Services, groups: GroupCoordinator): A
     request: OffsetCommitRequest,
     response: OffsetCommitResponse,
     handle(context, request) {
-      const plain = context;
       const { groupId } = request;
       const reply = replyOnce(context);
-      if (!services.authorizer.authorize(plain, AclOperation.READ, ResourceType.GROUP, groupId)) {
+      if (!services.authorizer.authorize(context, AclOperation.READ, ResourceType.GROUP, groupId)) {
         reply({ topics: request.topics.map((topic) => refuse(topic, ErrorCode.GROUP_AUTHORIZATION_FAILED)) });
         return;
       }
-      const { allowed, refused } = sort(services, plain, request.topics);
+      const { allowed, refused } = sort(services, context, request.topics);
       if (allowed.length === 0) {
         reply({ topics: refused });
         return;

@@ -22,10 +22,9 @@ export function offsetDeleteApi(services: Services, groups: GroupCoordinator): A
     request: OffsetDeleteRequest,
     response: OffsetDeleteResponse,
     handle(context, request) {
-      const plain = context;
       const reply = replyOnce(context);
       const { groupId } = request;
-      if (!services.authorizer.authorize(plain, AclOperation.DELETE, ResourceType.GROUP, groupId)) {
+      if (!services.authorizer.authorize(context, AclOperation.DELETE, ResourceType.GROUP, groupId)) {
         reply({ errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED, topics: [] });
         return;
       }
@@ -33,7 +32,7 @@ export function offsetDeleteApi(services: Services, groups: GroupCoordinator): A
         reply({ errorCode: ErrorCode.INVALID_GROUP_ID, topics: [] });
         return;
       }
-      const { allowed, refused } = sort(services, plain, request.topics);
+      const { allowed, refused } = sort(services, context, request.topics);
       groups.write(
         groupId,
         (shard) => shard.deleteOffsets({ groupId, topics: allowed }),

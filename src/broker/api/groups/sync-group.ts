@@ -20,7 +20,6 @@ export function syncGroupApi(services: Services, groups: GroupCoordinator): ApiH
     request: SyncGroupRequest,
     response: SyncGroupResponse,
     handle(context, request) {
-      const plain = context;
       const reply: (answer: SyncAnswer) => void = replyOnce(context);
       const fail = (errorCode: ErrorCode): void => reply({ errorCode, assignment: NO_ASSIGNMENT });
       const { groupId, protocolType, protocolName } = request;
@@ -28,7 +27,7 @@ export function syncGroupApi(services: Services, groups: GroupCoordinator): ApiH
       if (context.apiVersion >= FIRST_VERSION_WITH_PROTOCOL && !namesProtocol) {
         return fail(ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
       }
-      if (!services.authorizer.authorize(plain, AclOperation.READ, ResourceType.GROUP, groupId)) {
+      if (!services.authorizer.authorize(context, AclOperation.READ, ResourceType.GROUP, groupId)) {
         return fail(ErrorCode.GROUP_AUTHORIZATION_FAILED);
       }
       return groups.write(

@@ -435,7 +435,7 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
     if (this.#isReplica) counters.replicationBytesOut += this.#availableBytes;
     else {
       counters.recordBytesFetched += this.#availableBytes;
-      this.#waiters.answers.given(
+      this.#waiters.answers.onResponse(
         context.connection,
         this.#availableBytes > 0 ? this.#plan.partitions : null,
       );

@@ -22,18 +22,18 @@ export class LastAnswers {
   readonly #given = new WeakMap<ConnectionInfo, readonly Given[]>();
 
   /** Records the partitions of a response. `partitions` is null if the response has no records. */
-  given(connection: ConnectionInfo, partitions: readonly FetchPartition[] | null): void {
+  onResponse(connection: ConnectionInfo, partitions: readonly FetchPartition[] | null): void {
     if (partitions === null) {
       this.#given.delete(connection);
       return;
     }
-    const given: Given[] = [];
+    const sent: Given[] = [];
     for (const wanted of partitions) {
       const { target, fetchOffset, lengthBytes } = wanted;
-      if (lengthBytes > 0 && target !== null && given.length < MAX_COMPARED)
-        given.push({ target, fetchOffset, wanted });
+      if (lengthBytes > 0 && target !== null && sent.length < MAX_COMPARED)
+        sent.push({ target, fetchOffset, wanted });
     }
-    this.#given.set(connection, given);
+    this.#given.set(connection, sent);
     connection.onEnded ??= () => {
       for (const one of this.#given.get(connection) ?? []) one.target.readerLeft(one.fetchOffset);
     };

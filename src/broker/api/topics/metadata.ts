@@ -70,7 +70,6 @@ class MetadataCall {
   readonly #runner: StepRunner;
   readonly #offsetsTopic: NewTopicSettings;
   readonly #context: Context;
-  readonly #anonymous: RequestContext;
   readonly #request: MetadataRequest;
   readonly #reachability: Reachability;
   /** Auto-creation errors by topic name. */
@@ -81,7 +80,6 @@ class MetadataCall {
     this.#runner = runner;
     this.#offsetsTopic = offsetsTopic;
     this.#context = context;
-    this.#anonymous = context;
     this.#request = request;
     this.#reachability = new Reachability(services.view, context.connection.listener);
   }
@@ -149,7 +147,7 @@ class MetadataCall {
     const settings = missing.map((name) =>
       name === this.#offsetsTopic.name ? this.#offsetsTopic : defaultTopic(name),
     );
-    createMissingTopics(services, this.#anonymous, settings, (errors) => {
+    createMissingTopics(services, this.#context, settings, (errors) => {
       for (const [name, errorCode] of errors) this.#creationErrors.set(name, errorCode);
       services.view.wait(() => {
         if (waiting && !missing.every((name) => this.#creationErrors.has(name) || this.#isServed(name)))
@@ -177,7 +175,7 @@ class MetadataCall {
 
   #mayDescribe(name: string): boolean {
     return this.#services.authorizer.authorize(
-      this.#anonymous,
+      this.#context,
       AclOperation.DESCRIBE,
       ResourceType.TOPIC,
       name,
@@ -309,13 +307,8 @@ class MetadataCall {
   #clusterOperations(): number {
     const { authorizer } = this.#services;
     if (!this.#request.includeClusterAuthorizedOperations) return NO_OPERATIONS;
-    return authorizer.authorize(
-      this.#anonymous,
-      AclOperation.DESCRIBE,
-      ResourceType.CLUSTER,
-      CLUSTER_RESOURCE,
-    )
-      ? authorizer.authorizedOperations(this.#anonymous, ResourceType.CLUSTER, CLUSTER_RESOURCE)
+    return authorizer.authorize(this.#context, AclOperation.DESCRIBE, ResourceType.CLUSTER, CLUSTER_RESOURCE)
+      ? authorizer.authorizedOperations(this.#context, ResourceType.CLUSTER, CLUSTER_RESOURCE)
       : 0;
   }
 }
