@@ -1,13 +1,11 @@
 /**
- * A broker's membership in its cluster: registers with the controller, sends heartbeats, and leaves.
+ * Manages a broker's cluster membership: registration, heartbeats and controlled shutdown (KIP-631).
  *
- *     state          next
- *     starting       registered, once the controller has taken the registration
- *     registered     active, once a heartbeat is answered with "not fenced"
- *     active         registered, when it is fenced; leaving, on `leave`
- *     leaving        gone, once the controller says so or cannot be reached
- *
- * Source: KIP-631, formats §27.
+ *     state          next state
+ *     starting       registered, when the controller accepts the registration
+ *     registered     active, when a heartbeat response reports the broker as unfenced
+ *     active         registered, when the broker is fenced; leaving, on `beginControlledShutdown`
+ *     leaving        gone, when the controller approves the shutdown or cannot be reached
  */
 import { BrokerError } from '../../base/broker-error.ts';
 import { ErrorCode, errorName } from '../../base/errors.ts';
@@ -22,19 +20,18 @@ import { hasDirectoryAssignment } from '../../metadata/metadata-version.ts';
 import { ADVERTISED_FEATURES } from '../../metadata/supported-features.ts';
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
 
-/** Between attempts that were refused for now. */
+/** Backoff after a retriable failure. */
 const RETRY_MS = 100;
 /**
- * In heartbeat intervals: for so long after a heartbeat no controller gives the partitions of this broker to
- * others because it hears nothing (ADR 33).
+ * For this many heartbeat intervals after a successful heartbeat, no controller will move this broker's
+ * partitions because of missed heartbeats (ADR 33).
  */
 const TOUCH_INTERVALS = 1.5;
-/** Longest controlled shutdown while the controller responds, as in Apache Kafka. */
+/** Maximum duration of a controlled shutdown while the controller is responsive, as in Apache Kafka. */
 const MAX_SHUTDOWN_MS = 300_000;
-/** A controlled shutdown waits at least this long for a silent controller: enough for an election. */
+/** Minimum time a controlled shutdown waits for an unresponsive controller, long enough for an election. */
 const MIN_SHUTDOWN_MS = 5000;
 
-/** What the broker says of itself, and how it reaches the controller. */
 export interface LifecycleOptions {
   readonly brokerId: number;
   readonly clusterId: string;
@@ -42,47 +39,45 @@ export interface LifecycleOptions {
   readonly rack: string | null;
   readonly endpoints: readonly NodeEndpoint[];
   readonly directoryIds: readonly Uuid[];
-  /** Broker epoch of the last clean stop, -1 if it was none. */
+  /** Broker epoch at the last clean shutdown, or -1 if the last shutdown was unclean. */
   readonly previousBrokerEpoch: number;
   /** `broker.heartbeat.interval.ms`. */
   readonly heartbeatIntervalMs: number;
   /** `broker.session.timeout.ms`. */
   readonly sessionTimeoutMs: number;
-  /** True if so many controllers are known to be down that none can be elected. */
+  /** Whether too many controllers are known to be down for a leader to be elected. */
   readonly isQuorumDown: () => boolean;
-  /** Gives up registering after this long (`initial.broker.registration.timeout.ms`). */
+  /** `initial.broker.registration.timeout.ms`. */
   readonly registrationTimeoutMs: number;
   readonly channel: Pick<ControllerChannel, 'register' | 'heartbeat'>;
   readonly wheel: TimerWheel;
   readonly monotonicMs: () => number;
-  /** Offset of the last metadata record in force here. */
+  /** Offset of the last metadata record applied on this node. */
   readonly metadataOffset: () => number;
   readonly offlineDirectoryIds: () => readonly Uuid[];
   readonly logger: Logger;
 }
 
-/** See the table above. */
+/** See the transition table at the top of the file. */
 export type LifecycleState = 'starting' | 'registered' | 'active' | 'leaving' | 'gone';
 
-/** One broker's membership. */
 export class Lifecycle implements MetadataPublisher {
   readonly #options: LifecycleOptions;
   readonly #timer: CallbackTimer;
   #state: LifecycleState = 'starting';
   #brokerEpoch = -1;
   #toldOffline: readonly Uuid[] = [];
-  /** Of the registration. */
   #deadlineMs = 0;
   #leavingSinceMs = 0;
   #inFlight = false;
-  /** True if there is news that the heartbeat in flight does not carry. */
+  /** Whether there is an update that the in-flight heartbeat does not carry. */
   #isHurried = false;
-  /** When the last heartbeat was sent that was answered, by the monotonic clock. */
+  /** Monotonic send time of the last successful heartbeat. */
   #heardMs = Number.NEGATIVE_INFINITY;
-  /** After heartbeats resume, the local metadata counts as stale until this time. */
+  /** After heartbeats resume, the local metadata is considered stale until this time. */
   #catchingUpUntilMs = Number.NEGATIVE_INFINITY;
   #isRefreshing = false;
-  /** What the last registration or heartbeat was refused with. */
+  /** Error from the last registration or heartbeat. */
   #refusal: ErrorCode = ErrorCode.NONE;
   #onActive: ((error: BrokerError | null) => void) | null = null;
   #onGone: ((isComplete: boolean) => void) | null = null;
@@ -92,17 +87,16 @@ export class Lifecycle implements MetadataPublisher {
     this.#timer = new CallbackTimer(() => this.#tick());
   }
 
-  /** Where it stands. */
   get state(): LifecycleState {
     return this.#state;
   }
 
-  /** Epoch of this registration, -1 before it. */
+  /** -1 until the broker has registered. */
   get brokerEpoch(): number {
     return this.#brokerEpoch;
   }
 
-  /** False while the controller may have fenced this broker without the broker's knowledge. */
+  /** False while the controller may have fenced this broker without the broker knowing. */
   get isInTouch(): boolean {
     return this.#hasRecentHeartbeat && this.#options.monotonicMs() >= this.#catchingUpUntilMs;
   }
@@ -112,21 +106,21 @@ export class Lifecycle implements MetadataPublisher {
     return monotonicMs() - this.#heardMs < TOUCH_INTERVALS * heartbeatIntervalMs;
   }
 
-  /** Why no heartbeat has succeeded for a session timeout; null if one has. */
+  /** The last error if no heartbeat has succeeded within the session timeout, otherwise null. */
   get heartbeatProblem(): string | null {
     const { monotonicMs, sessionTimeoutMs } = this.#options;
     if (monotonicMs() - this.#heardMs < sessionTimeoutMs) return null;
     return errorName(this.#refusal === ErrorCode.NONE ? ErrorCode.REQUEST_TIMED_OUT : this.#refusal);
   }
 
-  /** True once the metadata of this node has its registration. */
+  /** Whether the local metadata includes this broker's registration. */
   get isKnown(): boolean {
     return this.#brokerEpoch >= 0 && this.#options.metadataOffset() >= this.#brokerEpoch;
   }
 
   /**
-   * Registers and sends heartbeats from now on. `done` when the broker is unfenced for the first time, or
-   * with `REGISTRATION_FAILED`.
+   * Registers the broker and starts sending heartbeats. Calls `done` when the broker is first unfenced, or
+   * with a `REGISTRATION_FAILED` error.
    */
   start(done: (error: BrokerError | null) => void): void {
     this.#onActive = done;
@@ -135,8 +129,8 @@ export class Lifecycle implements MetadataPublisher {
   }
 
   /**
-   * Controlled shutdown: has the controller move leadership away. The broker keeps serving until `done`,
-   * which gets false if it ended without the controller's approval.
+   * Asks the controller to move leadership off this broker. The broker keeps serving until `done` is called;
+   * its argument is false if the shutdown ended without the controller's approval.
    */
   leave(done: (isComplete: boolean) => void): void {
     if (this.#state === 'starting' || this.#state === 'gone') {
@@ -151,19 +145,19 @@ export class Lifecycle implements MetadataPublisher {
     this.#tick();
   }
 
-  /** True once the controller has heard that a log directory is offline. */
+  /** Whether a successful heartbeat has reported the log directory as offline. */
   hasToldOffline(directoryId: Uuid): boolean {
     return this.#toldOffline.includes(directoryId);
   }
 
-  /** Has the next heartbeat sent now: there is something that the controller should know soon. */
+  /** Sends the next heartbeat immediately instead of waiting for the interval. */
   hurry(): void {
     if (this.#state !== 'registered' && this.#state !== 'active') return;
     this.#options.wheel.cancel(this.#timer);
     this.#heartbeat();
   }
 
-  /** Ends at once, without a word to the controller. */
+  /** Stops immediately without notifying the controller. */
   stop(): void {
     this.#end(false);
   }
@@ -176,19 +170,19 @@ export class Lifecycle implements MetadataPublisher {
     done?.(isComplete);
   }
 
-  /** See `MetadataPublisher`. */
   onMetadata(_delta: MetadataDelta, image: MetadataImage): void {
     this.#refreshRegistration(image);
-    // Another broker's controlled shutdown ends when all have reported that they know the new leaders.
+    // Another broker's controlled shutdown completes only after all brokers report that they have seen the
+    // new leaders.
     for (const { inControlledShutdown, fenced } of image.cluster.brokers.values()) {
       if (inControlledShutdown && !fenced) return this.hurry();
     }
   }
 
   /**
-   * Registers anew, in the same incarnation, when the metadata has no directories of this broker though its
-   * version has a place for them: it was lower when this broker registered (as Kafka's
-   * `BrokerRegistrationTracker`).
+   * Re-registers with the same incarnation id if the registration has no log directories although the
+   * metadata version supports them. This happens after a metadata version upgrade; compare Kafka's
+   * `BrokerRegistrationTracker`.
    */
   #refreshRegistration(image: MetadataImage): void {
     const { brokerId, incarnationId, channel, logger } = this.#options;
@@ -244,8 +238,8 @@ export class Lifecycle implements MetadataPublisher {
   #registrationRefused(code: ErrorCode): void {
     const { wheel, monotonicMs, logger } = this.#options;
     const nowMs = monotonicMs();
-    // Another incarnation whose session has not run out yet, or a controller that is not there: both may
-    // pass.
+    // These errors are transient: a previous incarnation's session may expire, or a controller may become
+    // available.
     const mayPass =
       code === ErrorCode.DUPLICATE_BROKER_REGISTRATION ||
       code === ErrorCode.NOT_CONTROLLER ||
@@ -256,7 +250,7 @@ export class Lifecycle implements MetadataPublisher {
         code === ErrorCode.DUPLICATE_BROKER_REGISTRATION
           ? `another broker with node.id ${this.#options.brokerId} is running, or its session has not expired yet`
           : errorName(code);
-      // Tried again so soon that only the first of a kind is worth a line.
+      // Retries are frequent, so log only when the error changes.
       if (code !== this.#refusal)
         logger.warn('Broker registration failed; retrying', { event: 'broker.registration_failed', why });
       this.#refusal = code;
@@ -295,7 +289,7 @@ export class Lifecycle implements MetadataPublisher {
     if (this.#refusal === ErrorCode.STALE_BROKER_EPOCH) return 'this broker is no longer registered';
     if (isQuorumDown()) return 'a majority of the controllers is down';
     if (waitedMs >= MAX_SHUTDOWN_MS) return `timed out after ${MAX_SHUTDOWN_MS} ms`;
-    // After a session timeout, a controller that is running has fenced this broker and moved its leaders.
+    // After a session timeout, a running controller will have fenced this broker and moved its leaderships.
     const isSilent = waitedMs >= MIN_SHUTDOWN_MS && nowMs - this.#heardMs >= sessionTimeoutMs;
     return isSilent ? 'no controller responds' : null;
   }
@@ -308,7 +302,7 @@ export class Lifecycle implements MetadataPublisher {
     }
     this.#inFlight = true;
     this.#isHurried = false;
-    // Leaving has its own deadline, also when no answer comes.
+    // Keep the timer running so that the shutdown deadline is checked even if no response arrives.
     if (this.#state === 'leaving') this.#again(RETRY_MS);
     const request = {
       brokerId: this.#options.brokerId,
@@ -357,7 +351,7 @@ export class Lifecycle implements MetadataPublisher {
       return;
     }
     this.#state = 'active';
-    // Counted from the request, so that slow responses do not stretch the interval.
+    // Measured from the send time so that slow responses do not stretch the interval.
     const delayMs = this.#isHurried ? Math.min(RETRY_MS, heartbeatIntervalMs) : heartbeatIntervalMs;
     this.#options.wheel.schedule(this.#timer, this.#heardMs + delayMs);
     this.#becameActive(null);

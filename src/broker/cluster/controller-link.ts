@@ -79,7 +79,7 @@ import { enveloped } from './enveloped.ts';
 import type { LeaderPlace, LeaderRequests } from './leader-requests.ts';
 import { forwardLocally, type LocalHandlers } from './local-envelope.ts';
 
-/** The requests to a controller, as they go over the network. */
+/** Request and response codecs for each controller API. */
 const CALLS: Readonly<Record<ControllerApiKey, Call<object, object>>> = {
   [ApiKey.CREATE_TOPICS]: callOf(CreateTopicsRequest, CreateTopicsResponse),
   [ApiKey.DELETE_TOPICS]: callOf(DeleteTopicsRequest, DeleteTopicsResponse),
@@ -117,33 +117,32 @@ const CALLS: Readonly<Record<ControllerApiKey, Call<object, object>>> = {
 const DESCRIBE_QUORUM = callOf(DescribeQuorumRequest, DescribeQuorumResponse);
 const METADATA_LOG = { topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }] };
 
-/** Never resent as they are: the broker sends a new one with its current state. */
+/** These requests are never retried; the broker sends a new one with its current state instead. */
 const SESSION_APIS: ReadonlySet<ControllerApiKey> = new Set([
   ApiKey.BROKER_REGISTRATION,
   ApiKey.BROKER_HEARTBEAT,
 ]);
-/** Longest wait for what an answer speaks of to be in this node's metadata. */
+/** Maximum time to wait for the local metadata to reflect a controller response. */
 const CATCH_UP_MS = 5_000;
 const CATCH_UP_RETRY_MS = 50;
 
-/** The separate connections to the controller. */
+/** Separate connections to the controller, one per kind of traffic. */
 export interface ControllerLanes {
-  /** Registration and heartbeats of the broker. */
+  /** Broker registration and heartbeats. */
   readonly heartbeats: LeaderRequests;
-  /** AlterPartition and the other requests that a node makes for itself. */
+  /** AlterPartition and the other requests that a node sends on its own behalf. */
   readonly own: LeaderRequests;
-  /** Requests on behalf of clients. */
+  /** Requests forwarded on behalf of clients. */
   readonly forwarding: LeaderRequests;
 }
 
-/** What the way to the controller needs. */
 export interface ControllerLinkOptions {
   readonly lanes: ControllerLanes;
-  /** The controller of this process; null on a broker alone. */
+  /** The controller in this process, or null on a broker-only node. */
   readonly local: ControllerChannel | null;
-  /** Its request handlers; null on a broker alone. */
+  /** The local controller's request handlers, or null on a broker-only node. */
   readonly handlers: LocalHandlers | null;
-  /** Sends DescribeQuorum to the quorum member of this process. */
+  /** Sends DescribeQuorum to the quorum member in this process. */
   readonly describeLocalQuorum: (
     apiVersion: number,
     body: DescribeQuorumRequest,
@@ -152,13 +151,13 @@ export interface ControllerLinkOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   /**
-   * Calls `act` once the metadata of this node has all below an offset; null for a node that serves no
-   * clients.
+   * Calls `callback` once the local metadata includes every record below `endOffset`. Null on a node that
+   * serves no clients.
    */
   readonly whenPublished: ((endOffset: number, act: () => void) => void) | null;
 }
 
-/** The way to the active controller, in this process or in another. */
+/** A channel to the active controller, whether it is in this process or remote. */
 export class ControllerLink extends RequestChannel {
   readonly #options: ControllerLinkOptions;
 
@@ -200,9 +199,9 @@ export class ControllerLink extends RequestChannel {
   }
 
   /**
-   * A client, or this broker, may go on at once with what another node has changed: the answer comes when
-   * this node knows of it. The answer does not say where in the log that is, but the end of what is committed
-   * lies behind it.
+   * Delays a remote controller's response until the local metadata reflects the change, since the caller may
+   * use it immediately. The response carries no offset, so this waits for the quorum's high watermark, which
+   * is past the change.
    */
   #catchUp(requests: LeaderRequests, from: LeaderPlace, done: () => void): void {
     const { clock, whenPublished } = this.#options;
@@ -221,14 +220,14 @@ export class ControllerLink extends RequestChannel {
         const partition = response?.topics[0]?.partitions[0];
         if (isDone || partition?.errorCode !== ErrorCode.NONE) finish();
         else if (partition.highWatermark >= 0) whenPublished(partition.highWatermark, finish);
-        // A new leader has no high watermark until it has committed a record of its own epoch.
+        // A new leader has no high watermark until it has committed a record in its own epoch.
         else clock.schedule(clock.monotonicMs() + CATCH_UP_RETRY_MS, ask);
       });
     };
     return ask();
   }
 
-  /** Asks the current quorum leader, which may be this node. Any leader has every committed record. */
+  /** Queries the current quorum leader, which may be this node. Any leader has all committed records. */
   #describeQuorum(requests: LeaderRequests, done: (response: DescribeQuorumResponse | null) => void): void {
     const apiVersion = DESCRIBE_QUORUM.maxVersion;
     requests.send(

@@ -8,7 +8,7 @@ import { encodeAddress, encodePrincipal } from '../../protocol/principal-bytes.t
 const ENVELOPE = callOf(EnvelopeRequest, EnvelopeResponse);
 const SIZE_PREFIX_BYTES = 4;
 
-/** The controller did not look at what was in the envelope. */
+/** The controller rejected the Envelope without processing the embedded request. */
 export class EnvelopeRefusal {
   readonly errorCode: ErrorCode;
 
@@ -18,8 +18,8 @@ export class EnvelopeRefusal {
 }
 
 /**
- * A call as it is made on behalf of a client: within an Envelope, in the version that the client spoke. The
- * answer is that of the call, or an `EnvelopeRefusal`.
+ * Wraps a call in an Envelope to forward it on behalf of a client, using the client's API version. The result
+ * is the embedded response or an `EnvelopeRejection`.
  */
 export function enveloped<Request, Response>(
   call: Call<Request, Response>,

@@ -6,17 +6,17 @@ import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 
-/** Beginning of a setting of one listener. */
+/** Prefix of a per-listener config. */
 const LISTENER_PREFIX = /^listener\.name\.[^.]+\./;
 
 /**
- * Warns once of each setting that the metadata has for this broker and that does nothing here: clients may
- * set it, and a directory of Apache Kafka may bring it along. Values are not told, they may be secret.
+ * Warns once about each dynamic broker config that has no effect in Odradek. Such configs can be set by
+ * clients or inherited from an Apache Kafka log directory. Values are not logged because they may be secret.
  */
 export class IneffectiveConfigs implements MetadataPublisher {
   readonly #nodeId: number;
   readonly #logger: Logger;
-  /** Names that were told; no more than there are settings and listeners. */
+  /** Configs already logged. Bounded by the number of configs and listeners. */
   readonly #told = new Set<string>();
 
   constructor(nodeId: number, logger: Logger) {
@@ -24,7 +24,6 @@ export class IneffectiveConfigs implements MetadataPublisher {
     this.#logger = logger;
   }
 
-  /** See `MetadataPublisher`. */
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
     if (delta.configs === null) return;
     for (const resource of ['', String(this.#nodeId)])

@@ -8,13 +8,13 @@ import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 
-/** Kafka's default for both internal topics. */
+/** Kafka's default replication factor for both internal topics. */
 const CLUSTER_REPLICATION_FACTOR = 3;
 
 /**
- * Warns once of each internal topic that has fewer replicas than configured although there are brokers for
- * them: it was made when the cluster was smaller, and is lost with a node. The leader of its first partition
- * warns.
+ * Warns once about each internal topic that has fewer replicas than configured although more brokers are
+ * available. Such a topic was created when the cluster was smaller and may not survive the loss of a node.
+ * Only the leader of its first partition logs the warning.
  */
 export class InternalTopicReplicas implements MetadataPublisher {
   readonly #config: BrokerConfig;
@@ -26,7 +26,6 @@ export class InternalTopicReplicas implements MetadataPublisher {
     this.#logger = logger;
   }
 
-  /** See `MetadataPublisher`. */
   onMetadata({ topics, cluster }: MetadataDelta, image: MetadataImage): void {
     if (topics === null && cluster === null) return;
     for (const [topic, setting] of INTERNAL_REPLICATION_FACTORS) this.#look(topic, setting, image);
@@ -35,7 +34,7 @@ export class InternalTopicReplicas implements MetadataPublisher {
   #look(topic: string, setting: InternalReplicationFactor, image: MetadataImage): void {
     const first = image.topics.byName(topic)?.partition(0);
     if (first?.leader !== this.#config.nodeId || this.#told.has(topic)) return;
-    // The only controller cannot tell at startup that brokers will join it.
+    // A sole controller cannot know at startup whether more brokers will join.
     const isSingleNodeDefault = this.#config.isFromProfile(setting) && this.#config.get(setting) === 1;
     const configured = isSingleNodeDefault ? CLUSTER_REPLICATION_FACTOR : this.#config.get(setting);
     const replicas = first.replicas.length;

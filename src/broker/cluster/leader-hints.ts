@@ -3,13 +3,13 @@ import type { LeaderHint, MetadataCache, ReachableNode } from './metadata-cache.
 const NO_NODES: readonly ReachableNode[] = [];
 
 /**
- * Collects, for one answer, who leads the partitions that were asked of the wrong broker (KIP-951), and where
- * those leaders are.
+ * Collects, for one response, the current leaders and their endpoints for partitions requested from the wrong
+ * broker (KIP-951).
  */
 export class LeaderHints {
   readonly #view: MetadataCache;
   readonly #listener: string;
-  /** Made for the first hint: almost no answer has one. */
+  /** Allocated lazily because few responses contain hints. */
   #nodes: Map<number, ReachableNode> | null = null;
 
   constructor(view: MetadataCache, listener: string) {
@@ -17,7 +17,7 @@ export class LeaderHints {
     this.#listener = listener;
   }
 
-  /** The leader of a partition; its address is added to `nodes`. */
+  /** Returns the partition's current leader and adds its endpoint to `nodes`. */
   of(topic: string, partition: number): LeaderHint {
     const hint = this.#view.leader(topic, partition);
     const node = this.#view.node(hint.leaderId, this.#listener);
@@ -25,7 +25,7 @@ export class LeaderHints {
     return hint;
   }
 
-  /** Addresses of the leaders told. */
+  /** Endpoints of the leaders returned so far. */
   nodes(): readonly ReachableNode[] {
     return this.#nodes === null ? NO_NODES : [...this.#nodes.values()];
   }

@@ -7,67 +7,68 @@ import type { Clock, TimerHandle } from '../../io/clock.ts';
 import { isMisdirected } from '../../protocol/misdirected.ts';
 import { EnvelopeRefusal } from './enveloped.ts';
 
-/** Between two attempts to reach the active controller. */
+/** Backoff between attempts to reach the active controller. */
 const RETRY_MS = 50;
 
-/** Failures that would repeat with any controller. All others count as NOT_CONTROLLER and are retried. */
+/** Failures that would recur with any controller. All others are treated as NOT_CONTROLLER and retried. */
 const PERMANENT_FAILURES: Readonly<Partial<Record<ClientErrorReason, ErrorCode>>> = {
   VERSION_UNSUPPORTED: ErrorCode.UNSUPPORTED_VERSION,
   MALFORMED_REQUEST: ErrorCode.INVALID_REQUEST,
   MALFORMED_RESPONSE: ErrorCode.UNKNOWN_SERVER_ERROR,
 };
 
-/** Where the active controller is: in this process, or at an address; null while nobody knows. */
+/** The location of the active controller: this process, a remote address, or null if unknown. */
 export type LeaderPlace = 'local' | PeerAddress | null;
 
-/** What the requests need. */
 export interface LeaderRequestsOptions {
   readonly leader: () => LeaderPlace;
-  /** Used for nothing else. Their request timeout bounds one attempt, and closes the connection. */
+  /**
+   * Must not be shared. The links' request timeout bounds a single attempt and closes the connection on
+   * expiry.
+   */
   readonly links: PeerLinks;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** How long a request without a deadline may take, over all attempts. */
+  /** Total timeout across all attempts for a request that has no deadline. */
   readonly timeoutMs: number;
 }
 
-/** Called once, in a later turn: with the answer, or with why there is none. */
+/** Called exactly once, asynchronously, with the response or an error. */
 export type LeaderAnswer<Response> = (
   errorCode: ErrorCode,
   response: Response | null,
   from: LeaderPlace,
 ) => void;
 
-/** A request to whoever leads the controllers. */
+/** A request to the active controller. */
 export interface LeaderRequest<Request, Response> {
   readonly call: Call<Request, Response>;
-  /** Highest version that is understood. */
+  /** Highest version that the caller supports. */
   readonly apiVersion: number;
   readonly body: Request;
-  /** Has the controller of this process answer. */
+  /** Executes the request on the controller in this process. */
   readonly locally: (done: (errorCode: ErrorCode, response: Response | null) => void) => void;
-  /** False for what has lost its meaning when the controller has changed. */
+  /** False for requests that become stale when the controller changes. */
   readonly isRepeated: boolean;
-  /** When it fails with REQUEST_TIMED_OUT, monotonic. */
+  /** Monotonic time at which the request fails with REQUEST_TIMED_OUT. */
   readonly deadlineMs?: number | undefined;
 }
 
-/** A request that has not been completed. */
 interface Pending {
-  /** Ends it without a response. */
+  /** Completes the request with an error. */
   readonly fail: (errorCode: ErrorCode) => void;
   retry: TimerHandle | null;
 }
 
 /**
- * One connection's worth of requests to the active controller, wherever it is. A request that reaches no
- * controller, or one that has lost its leadership, is resent until its deadline. As in Apache Kafka, it may
- * then be executed twice.
+ * Sends requests to the active controller over a single connection. A request that reaches no controller, or
+ * one that has lost leadership, is retried until its deadline. As in Apache Kafka, a retried request may be
+ * executed twice.
  */
 export class LeaderRequests {
   readonly #options: LeaderRequestsOptions;
   readonly #pending = new Set<Pending>();
-  /** Where the last remote request went. */
+  /** Destination of the last remote request. */
   #target: PeerAddress | null = null;
   #closed = false;
 
@@ -86,7 +87,7 @@ export class LeaderRequests {
     };
     const pending: Pending = { fail: (errorCode) => complete(errorCode, null, null), retry: null };
     const timer = clock.schedule(request.deadlineMs ?? clock.monotonicMs() + timeoutMs, () => {
-      // Its successor must not queue behind it.
+      // Disconnect so that the next request does not queue behind this one.
       if (!request.isRepeated) this.#disconnect();
       pending.fail(ErrorCode.REQUEST_TIMED_OUT);
     });
@@ -94,7 +95,7 @@ export class LeaderRequests {
     return this.#attempt(request, pending, complete);
   }
 
-  /** Abandons the requests in flight to a former leader; they are retried or fail with NOT_CONTROLLER. */
+  /** Abandons in-flight requests if the leader has changed. They are retried or fail with NOT_CONTROLLER. */
   followLeader(): void {
     const leader = this.#options.leader();
     const isRemote = leader !== null && leader !== 'local';

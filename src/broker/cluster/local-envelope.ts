@@ -9,11 +9,11 @@ const SIZE_PREFIX_BYTES = 4;
 
 /** The request handlers of the controller in this process. */
 export interface LocalHandlers {
-  /** Frames include their size prefix; `done` gets null on a failure. */
+  /** Frames include their size prefix. `done` receives null on failure. */
   serve(frame: Buffer, client: ForwardContext, done: (response: Buffer | null) => void): void;
 }
 
-/** A client's request to the controller. */
+/** A client request forwarded to the controller. */
 export interface ForwardedRequest<Request, Response> {
   readonly call: Call<Request, Response>;
   readonly apiVersion: number;
@@ -22,8 +22,8 @@ export interface ForwardedRequest<Request, Response> {
 }
 
 /**
- * Forwards a request within this process. It is encoded, authorized and handled as in an Envelope, so that
- * the result does not depend on which node is the active controller. `done` is called in a later turn.
+ * Forwards a request within this process. It is encoded, authorized and handled exactly like an Envelope, so
+ * the result does not depend on which node is the active controller. `done` is called asynchronously.
  */
 export function forwardLocally<Request, Response>(
   { handlers, clock, logger }: { handlers: LocalHandlers; clock: Clock; logger: Logger },

@@ -5,7 +5,7 @@ import { IneffectiveConfigs } from './ineffective-configs.ts';
 import { InternalTopicReplicas } from './internal-topic-replicas.ts';
 import { OverriddenConfigs } from './overridden-configs.ts';
 
-/** What warns of metadata that an operator should change. */
+/** Creates the publishers that warn about metadata needing operator attention. */
 export function metadataWarnings(config: BrokerConfig, logger: Logger): MetadataPublisher[] {
   return [
     new IneffectiveConfigs(config.nodeId, logger),

@@ -12,8 +12,9 @@ import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 const TRANSACTION_MIN_ISR = 'transaction.state.log.min.isr';
 
 /**
- * Warns once of each static setting that a different value in the metadata overrides. The controller stores
- * `min.insync.replicas` by itself, so a later edit of the file would otherwise be ignored silently.
+ * Warns once about each static config that is overridden by a different value in the metadata. The controller
+ * stores `min.insync.replicas` automatically, so a later edit of the config file would otherwise be silently
+ * ignored.
  */
 export class OverriddenConfigs implements MetadataPublisher {
   readonly #config: BrokerConfig;
@@ -25,7 +26,6 @@ export class OverriddenConfigs implements MetadataPublisher {
     this.#logger = logger;
   }
 
-  /** See `MetadataPublisher`. */
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
     if (delta.configs !== null) this.#checkBrokerConfigs(image);
     if (delta.configs !== null || delta.topics !== null) this.#checkTransactionLog(image);
@@ -43,14 +43,14 @@ export class OverriddenConfigs implements MetadataPublisher {
     const definition = brokerConfigDefinition(name);
     const setting = synonymsOf(name).find((synonym) => this.#config.settingText(synonym) !== undefined);
     if (definition === undefined || setting === undefined) return;
-    // All passwords have the same text, so none is compared or logged.
+    // All passwords render as the same placeholder, so they are never compared or logged.
     const effective = readText(definition, stored).typed?.text;
     const configured = readText(definition, this.#config.settingText(setting) ?? '').typed?.text;
     if (effective === undefined || effective === configured) return;
     this.#warn(setting, effective, `odradek configs alter broker ${resource} -c ${name}=VALUE`);
   }
 
-  /** The topic keeps the minimum that it was created with. */
+  /** The topic keeps the `min.insync.replicas` it was created with. */
   #checkTransactionLog({ topics, configs }: MetadataImage): void {
     const configured = this.#config.get(TRANSACTION_MIN_ISR);
     const first = topics.byName(TRANSACTION_STATE_TOPIC)?.partition(0);

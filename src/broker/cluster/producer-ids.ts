@@ -1,17 +1,17 @@
 import { ErrorCode } from '../../base/errors.ts';
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
 
-/** When so much of a block is used, the next one is asked for. */
+/** Fraction of a block that is used before the next block is requested. */
 const PREFETCH_FRACTION = 0.9;
-/** Requests that may wait for a block at once. */
+/** Maximum number of requests waiting for a block. */
 const MAX_WAITING = 10_000;
 
-/** `errorCode` is `NONE` and `producerId` an id that nobody else gets, or `producerId` is -1. */
+/** Receives `NONE` and a unique producer id, or an error code and -1. */
 export type ProducerIdCallback = (errorCode: ErrorCode, producerId: number) => void;
 
 /**
- * Gives out producer ids from blocks that the controller allocates to this broker. An id is never given
- * twice, over all brokers and restarts.
+ * Allocates producer ids from blocks that the controller assigns to this broker. Ids are unique across
+ * brokers and restarts.
  */
 export class ProducerIds {
   readonly #brokerId: number;
@@ -34,7 +34,7 @@ export class ProducerIds {
     this.#channel = channel;
   }
 
-  /** Gives one id: at once, or when the controller has answered. */
+  /** Allocates an id, either synchronously or once the controller has assigned a new block. */
   allocate(done: ProducerIdCallback): void {
     if (this.#next >= this.#end && this.#following !== null) this.#open(this.#following);
     if (this.#next < this.#end) {

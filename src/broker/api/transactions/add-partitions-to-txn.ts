@@ -1,6 +1,7 @@
 /**
- * AddPartitionsToTxn: versions 0–3 are a client's, of which all partitions are added or none; 4 and 5 come
- * from leaders of partitions, which add one with its first write or ask whether it is there (KIP-890).
+ * AddPartitionsToTxn, versions 0–5. Versions 0–3 are sent by clients and add either all partitions or none.
+ * Versions 4–5 are sent by partition leaders to add a partition on its first write, or to verify that it is
+ * part of the transaction (KIP-890).
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
@@ -29,7 +30,6 @@ type TopicResults = Response['resultsByTopicV3AndBelow'];
 type Context = RequestContext<Response>;
 type CodeOf = (topic: string, partition: number) => ErrorCode;
 
-/** The handler of AddPartitionsToTxn. */
 export function addPartitionsToTxnApi(services: Services, transactions: TransactionCoordinator): ApiHandler {
   return api({
     apiKey: ApiKey.ADD_PARTITIONS_TO_TXN,
@@ -125,12 +125,18 @@ function addForBroker(
   return finish();
 }
 
-/** The coordinator writes no marker for a partition that its metadata lacks, so it must not accept one. */
+/**
+ * The coordinator writes no marker for a partition missing from its metadata, so it must not accept such a
+ * partition.
+ */
 function existence(view: MetadataCache, topic: string, partition: number): ErrorCode {
   return view.hasPartition(topic, partition) ? ErrorCode.NONE : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
 }
 
-/** The error codes if any partition has a problem, in which case none is added; otherwise null. */
+/**
+ * Returns per-partition error codes if any partition is invalid, in which case none is added. Returns null if
+ * all are valid.
+ */
 function rejectionOf(topics: Topics, problemOf: CodeOf): CodeOf | null {
   const isRejected = topics.some(({ name, partitions }) =>
     partitions.some((partition) => problemOf(name, partition) !== ErrorCode.NONE),
@@ -161,7 +167,7 @@ function verify(
   );
 }
 
-/** A topic may be listed more than once. */
+/** Merges duplicate topics. */
 function partitionsOf(topics: Topics): TransactionPartitions {
   const all = new Map<string, Set<number>>();
   for (const { name, partitions } of topics)

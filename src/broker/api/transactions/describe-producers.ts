@@ -1,6 +1,6 @@
 /**
- * DescribeProducers, version 0 (KIP-664): the producers that a partition's log knows, and their open
- * transactions. Any replica answers, not only the leader.
+ * DescribeProducers, version 0 (KIP-664): lists a partition's active producers and their open transactions.
+ * Any replica can serve it, not only the leader.
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import { topicNameProblem } from '../../../metadata/topic-names.ts';
@@ -19,13 +19,12 @@ import type { Services } from '../services.ts';
 type PartitionAnswer = InputOf<typeof DescribeProducersResponse>['topics'][number]['partitions'][number];
 type ProducerAnswer = NonNullable<PartitionAnswer['activeProducers']>[number];
 
-/** What is wrong with a topic as a whole. */
+/** An error that applies to all partitions of a topic. */
 interface TopicProblem {
   readonly errorCode: ErrorCode;
   readonly errorMessage: string;
 }
 
-/** The handler of DescribeProducers. */
 export function describeProducersApi(services: Services): ApiHandler {
   return api({
     apiKey: ApiKey.DESCRIBE_PRODUCERS,

@@ -1,6 +1,4 @@
-/**
- * DescribeTransactions, version 0: what the coordinators on this broker know of transactional ids (KIP-664).
- */
+/** DescribeTransactions, version 0 (KIP-664): describes transactional ids that this broker coordinates. */
 import { ErrorCode } from '../../../base/errors.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
@@ -16,7 +14,6 @@ import type { Services } from '../services.ts';
 
 type Described = InputOf<typeof DescribeTransactionsResponse>['transactionStates'][number];
 
-/** The handler of DescribeTransactions. */
 export function describeTransactionsApi(
   { authorizer }: Services,
   transactions: TransactionCoordinator,

@@ -1,5 +1,6 @@
 /**
- * EndTxn, versions 0–5: commits or aborts a transaction; from 5 on with a new epoch for the next (KIP-890).
+ * EndTxn, versions 0–5: commits or aborts a transaction. Version 5 bumps the producer epoch for the next
+ * transaction (KIP-890).
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
@@ -14,7 +15,6 @@ const NONE = -1;
 const FIRST_VERSION_WITH_FENCED = 2;
 const FIRST_VERSION_WITH_NEW_EPOCHS = 5;
 
-/** The handler of EndTxn. */
 export function endTxnApi({ authorizer }: Services, transactions: TransactionCoordinator): ApiHandler {
   return api({
     apiKey: ApiKey.END_TXN,

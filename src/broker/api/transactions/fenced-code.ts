@@ -1,6 +1,6 @@
 import { ErrorCode } from '../../../base/errors.ts';
 
-/** PRODUCER_FENCED as clients know it that were written before it. */
+/** Maps PRODUCER_FENCED to INVALID_PRODUCER_EPOCH for clients that predate it. */
 export function fencedCode(errorCode: ErrorCode, isKnown: boolean): ErrorCode {
   return errorCode === ErrorCode.PRODUCER_FENCED && !isKnown ? ErrorCode.INVALID_PRODUCER_EPOCH : errorCode;
 }

@@ -1,6 +1,7 @@
 /**
- * InitProducerId, versions 0–5 (6 is unstable in Kafka 4.2 and hidden): ids for idempotent producers, epoch
- * always 0, and for transactional ones, whose predecessors are fenced.
+ * InitProducerId, versions 0–5 (version 6 is unstable in Kafka 4.2 and not advertised). An idempotent
+ * producer gets a new id with epoch 0. For a transactional producer, earlier instances with the same
+ * transactional id are fenced.
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
@@ -22,7 +23,6 @@ const FIRST_VERSION_WITH_FENCED = 4;
 
 type Context = RequestContext<InputOf<typeof InitProducerIdResponse>>;
 
-/** The handler of InitProducerId. */
 export function initProducerIdApi(
   services: Services,
   producerIds: ProducerIds,
@@ -76,7 +76,7 @@ function refusalOf(services: Services, context: RequestContext, request: InitPro
       return ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
     if (transactionalId === '') return ErrorCode.INVALID_REQUEST;
   } else if (
-    // Who may write to some topic may do so idempotently.
+    // WRITE on any topic implies IDEMPOTENT_WRITE.
     !authorizer.permitsAny(context, AclOperation.WRITE, ResourceType.TOPIC) &&
     !authorizer.authorize(context, AclOperation.IDEMPOTENT_WRITE, ResourceType.CLUSTER, CLUSTER_RESOURCE)
   )

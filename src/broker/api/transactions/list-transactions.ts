@@ -1,6 +1,6 @@
 /**
- * ListTransactions, versions 0–2: the transactions that this broker coordinates, by state, producer, age and
- * a pattern of their ids (KIP-664, 994, 1152).
+ * ListTransactions, versions 0–2: lists the transactions that this broker coordinates, filtered by state,
+ * producer id, duration and transactional id pattern (KIP-664, KIP-994, KIP-1152).
  */
 import type { RE2JS } from 're2js';
 import { ErrorCode } from '../../../base/errors.ts';
@@ -18,25 +18,25 @@ import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { TransactionCoordinator } from '../../coordinators/transaction-coordinator.ts';
 import type { Services } from '../services.ts';
 
-/** Transactions looked at between two points where the loop may have its turn, without a pattern. */
+/** Number of transactions to examine before yielding. Pattern matching lowers it; see `PATTERN_COST`. */
 const A_SLICE = 500;
-/** Instructions of a pattern times characters of an id that take about as long as a transaction. */
+/**
+ * The product of pattern instructions and id length that costs about as much as examining one transaction.
+ */
 const PATTERN_COST = 400;
 const PATTERN_BOUNDS = { maxLength: 1000, maxProgramSize: 4000 };
 const ANY_DURATION = -1;
-/** States that Apache Kafka knows beside those that a transaction can be in here. */
+/** States that Apache Kafka accepts as filters but that transactions never enter here. */
 const OTHER_STATES: readonly string[] = ['Dead', 'PrepareEpochFence'];
 
 type Listed = InputOf<typeof ListTransactionsResponse>['transactionStates'][number];
 
-/** Which transactions are wanted. */
 interface Filter {
   readonly fits: (transactionalId: string, transaction: Transaction) => boolean;
-  /** Instructions of the pattern; 0 without one. */
+  /** Number of instructions in the compiled pattern, or 0 if there is no pattern. */
   readonly programSize: number;
 }
 
-/** The handler of ListTransactions. */
 export function listTransactionsApi(services: Services, transactions: TransactionCoordinator): ApiHandler {
   const { authorizer, clock } = services;
   return api({
@@ -87,7 +87,7 @@ function* list(
   return listed;
 }
 
-/** Null if the pattern is none. */
+/** Returns null if the pattern is invalid. */
 function filterOf(request: ListTransactionsRequest, nowMs: number): Filter | null {
   const { durationFilter: minMs, transactionalIdPattern } = request;
   const states = new Set(request.stateFilters);

@@ -1,6 +1,7 @@
 /**
- * TxnOffsetCommit, versions 0–5: commits offsets of a group that count once a transaction is committed. From
- * 5 on the broker adds them to the transaction, before that the client has done so (KIP-890).
+ * TxnOffsetCommit, versions 0–5: commits group offsets that take effect when the transaction commits. From
+ * version 5 the broker adds the offsets partition to the transaction; earlier clients send AddOffsetsToTxn
+ * first (KIP-890).
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import { ZERO_UUID } from '../../../base/uuid.ts';
@@ -22,12 +23,12 @@ import type { ProduceVerification } from '../records/produce-verification.ts';
 import type { Services } from '../services.ts';
 
 const FIRST_VERSION_THAT_ADDS = 5;
-/** The first that knows TRANSACTION_ABORTABLE. */
+/** The first version that supports TRANSACTION_ABORTABLE. */
 const FIRST_VERSION_WITH_ABORTABLE = 4;
 /** Older clients treat COORDINATOR_LOAD_IN_PROGRESS as fatal. */
 const FIRST_VERSION_WITH_LOADING = 2;
 const NO_RETENTION_OF_ITS_OWN = -1;
-/** A version of OffsetCommit in which a group that is not there has an illegal generation, as here. */
+/** An OffsetCommit version that, like this API, returns ILLEGAL_GENERATION for an unknown group. */
 const COMMIT_VERSION = 8;
 
 type Topics = TxnOffsetCommitRequest['topics'];
@@ -39,7 +40,6 @@ interface Parts {
   readonly verification: ProduceVerification;
 }
 
-/** The handler of TxnOffsetCommit. */
 export function txnOffsetCommitApi(
   services: Services,
   groups: GroupCoordinator,
@@ -80,7 +80,10 @@ export function txnOffsetCommitApi(
   });
 }
 
-/** Calls `done` with `NONE` if the offsets belong to an open transaction; it must write immediately. */
+/**
+ * Calls `done` with `NONE` if the offsets belong to an open transaction. The callback must then write
+ * synchronously.
+ */
 function verify(
   { services, groups, verification }: Parts,
   context: RequestContext,
@@ -93,7 +96,7 @@ function verify(
   const partition = services.partitions.find(GROUP_METADATA_TOPIC, index);
   if (partition === null || !partition.isLeader) return done(ErrorCode.NOT_COORDINATOR);
   const adds = context.apiVersion >= FIRST_VERSION_THAT_ADDS;
-  // As in Kafka, an error of the transaction coordinator takes precedence over this one.
+  // As in Kafka, an error from the transaction coordinator takes precedence over this one.
   const epochCode = producerEpoch < 0 ? ErrorCode.INVALID_PRODUCER_EPOCH : ErrorCode.NONE;
   if (!adds && !verification.isEnabled()) return done(epochCode);
   const producer = { producerId, producerEpoch };
@@ -110,7 +113,7 @@ function verify(
     context.guard(() => {
       const code = codes(GROUP_METADATA_TOPIC, index);
       if (code === ErrorCode.NONE) admit();
-      // The client should retry here: it is the transaction coordinator that is unavailable, not the group's.
+      // It is the transaction coordinator that is unavailable, so the client should retry on this broker.
       else done(code === ErrorCode.COORDINATOR_NOT_AVAILABLE ? ErrorCode.COORDINATOR_LOAD_IN_PROGRESS : code);
     }),
   );
@@ -137,8 +140,9 @@ function refusalOf(
 }
 
 /**
- * The partitions that cannot be committed, by `topic-partition`. Decided once: metadata and ACLs may change
- * while the request waits, and the response must describe what was written.
+ * Returns the errors of partitions that cannot be committed, keyed by `topic-partition`. This is evaluated
+ * once because metadata and ACLs may change while the request waits, and the response must match what was
+ * written.
  */
 function problemsOf(
   { authorizer, view }: Services,
@@ -158,7 +162,7 @@ function problemsOf(
   return problems;
 }
 
-/** The same as OffsetCommit has it, without what cannot be committed. */
+/** Converts the request to an OffsetCommit request, omitting the rejected partitions. */
 function toCommit(request: TxnOffsetCommitRequest, problemOf: CodeOf) {
   return {
     groupId: request.groupId,

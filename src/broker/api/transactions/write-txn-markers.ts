@@ -1,6 +1,6 @@
 /**
- * WriteTxnMarkers, versions 1–2: a transaction coordinator has the markers of ended transactions written
- * here. Answered when all in-sync replicas have them.
+ * WriteTxnMarkers, versions 1–2: writes COMMIT or ABORT markers on behalf of a transaction coordinator.
+ * Responds once all in-sync replicas have them.
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import type { TransactionEnd } from '../../../coordinator/runtime/shard-batch.ts';
@@ -21,7 +21,10 @@ import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
 import type { Services } from '../services.ts';
 
 const ACKS_ALL = -1;
-/** Errors of the group coordinator. Apache Kafka's transaction coordinator only retries a leader's errors. */
+/**
+ * Group coordinator errors that must be mapped, because Apache Kafka's transaction coordinator retries only
+ * partition leader errors.
+ */
 const COORDINATOR_ERRORS: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
   ErrorCode.COORDINATOR_NOT_AVAILABLE,
@@ -34,7 +37,6 @@ type Results = InputOf<
 >['markers'][number]['topics'][number]['partitions'][number];
 type Result = { -readonly [K in keyof Results]: Results[K] };
 
-/** The handler of WriteTxnMarkers. */
 export function writeTxnMarkersApi(
   services: Services,
   compute: Compute,
@@ -78,7 +80,8 @@ export function writeTxnMarkersApi(
                 : errorCode;
               context.guard(settled);
             };
-            // There the coordinator writes, which has to know what becomes of the offsets.
+            // The group coordinator writes these markers itself because it must commit or discard the pending
+            // offsets.
             if (name === GROUP_METADATA_TOPIC) groups.endTransaction(partitionIndex, endOf(marker), done);
             else write(partition, marker, { compute, nowMs }, done);
             return result;
@@ -95,7 +98,7 @@ function endOf(marker: Marker): TransactionEnd {
   return { ...marker, isCommitted, version };
 }
 
-/** Appends a marker; `done` when all in-sync replicas have it, or it could not be written. */
+/** Appends a marker and calls `done` once all in-sync replicas have it or the write has failed. */
 function write(
   partition: Partition,
   marker: Marker,
