@@ -260,9 +260,10 @@ export class Lifecycle implements MetadataPublisher {
     this.#state = 'gone';
     const advice =
       code === ErrorCode.DUPLICATE_BROKER_REGISTRATION
-        ? `: another broker with node.id ${this.#options.brokerId} runs; each node needs its own`
+        ? `; another broker with node.id ${this.#options.brokerId} is running, and each node needs a ` +
+          'unique node.id'
         : '';
-    const message = `the controller refuses to register this broker: ${errorName(code)}${advice}`;
+    const message = `the controller rejected this broker's registration: ${errorName(code)}${advice}`;
     this.#becameActive(new BrokerError('REGISTRATION_FAILED', message));
   }
 
@@ -291,7 +292,7 @@ export class Lifecycle implements MetadataPublisher {
     if (waitedMs >= MAX_SHUTDOWN_MS) return `timed out after ${MAX_SHUTDOWN_MS} ms`;
     // After a session timeout, a running controller will have fenced this broker and moved its leaderships.
     const isSilent = waitedMs >= MIN_SHUTDOWN_MS && nowMs - this.#heardMs >= sessionTimeoutMs;
-    return isSilent ? 'no controller responds' : null;
+    return isSilent ? 'no controller is responding' : null;
   }
 
   #heartbeat(): void {

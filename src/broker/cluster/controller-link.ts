@@ -181,7 +181,10 @@ export class ControllerLink extends RequestChannel {
         apiVersion,
         body,
         locally: (answer) => {
-          assert(local !== null && handlers !== null, 'a node without a controller does not lead');
+          assert(
+            local !== null && handlers !== null,
+            'a node without a controller cannot be the quorum leader',
+          );
           if (context === null)
             local.forward(apiKey, apiVersion, body, { principal: '', clientHost: '' }, answer);
           else

@@ -35,7 +35,9 @@ export class IneffectiveConfigs implements MetadataPublisher {
     const base = name.replace(LISTENER_PREFIX, '');
     const isStatic =
       FIXED_WHILE_RUNNING.has(base) || brokerConfigDefinition(name)?.updateMode === 'read-only';
-    const why = isStatic ? 'it is taken from the configuration of this node' : whyIneffective('broker', base);
+    const why = isStatic
+      ? "it is read only from this node's static configuration"
+      : whyIneffective('broker', base);
     if (why === null) return;
     this.#told.add(name);
     this.#logger.warn('Dynamic configuration in the cluster metadata has no effect', {
