@@ -1,12 +1,9 @@
 import type { Command } from 'commander';
 
-/**
- * A command other than the start of a broker. Its code is loaded when it is called, so that the others start
- * as fast without it.
- */
+/** A command whose code is loaded only when it is invoked, which keeps CLI startup fast. */
 export interface LazyCommand {
   readonly name: string;
-  /** For the help of `odradek`. */
+  /** One-line description for `odradek --help`. */
   readonly summary: string;
   load(): Promise<Command>;
 }

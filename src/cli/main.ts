@@ -1,6 +1,6 @@
 /**
- * The command `odradek`. What a command needs is loaded when it runs, so that help and version answer at
- * once.
+ * Entry point of the `odradek` CLI. Commands are loaded lazily so that `--help` and `--version` return
+ * quickly.
  */
 import { Command, CommanderError } from 'commander';
 import { BrokerError } from '../base/broker-error.ts';
@@ -27,10 +27,10 @@ Settings are taken from the file (or the built-in development profile), then fro
 (KAFKA_LOG_DIRS is log.dirs), then from options; the later wins. docs/configuration.md lists them all.
 Exit codes: 0 done or stopped cleanly, 1 failed, 2 wrong options or settings, 130 or 143 stopped at once by a second signal.`;
 
-/** Codes of errors in what the user wrote. */
+/** Error codes that indicate invalid user input. */
 const USAGE_ERRORS: ReadonlySet<string> = new Set(['USAGE', 'CONFIG_INVALID', 'CONFIG_UNREADABLE']);
 
-/** Runs one command line; resolves when a command has been started or has answered. */
+/** Runs the command line. Resolves when the command has finished or the broker is starting. */
 async function main(): Promise<void> {
   const out = lineSink('stdout');
   const err = lineSink('stderr');
@@ -67,11 +67,12 @@ async function main(): Promise<void> {
   }
 }
 
-/** Has a command and those below it write lines, and throw instead of ending the process. */
+/** Redirects the output of a command and its subcommands, and makes them throw instead of exiting. */
 function configureOutput(command: Command, out: (line: string) => void, err: (line: string) => void): void {
   command.exitOverride().configureOutput({
     writeOut: (text) => out(text.trimEnd()),
-    // Help that is shown because something is missing has lines of its own.
+    // Commander prints multi-line help to stderr when a subcommand is missing, so sanitize each line
+    // separately.
     writeErr: (text) => {
       for (const line of text.trimEnd().split('\n')) err(printable(line, 500));
     },
@@ -86,12 +87,11 @@ function configureOutput(command: Command, out: (line: string) => void, err: (li
   for (const below of command.commands) configureOutput(below, out, err);
 }
 
-/** A command as it is typed, such as `odradek groups list`. */
+/** Returns the full command name, such as `odradek groups list`. */
 function pathOf(command: Command): string {
   return command.parent === null ? command.name() : `${pathOf(command.parent)} ${command.name()}`;
 }
 
-/** The commands, one a line. */
 function commandList(): string {
   const width = Math.max(...COMMANDS.map(({ name }) => name.length));
   return [
@@ -100,7 +100,7 @@ function commandList(): string {
   ].join('\n');
 }
 
-/** The options of a command as its own help lists them. */
+/** Formats the options of `start` for the top-level help. */
 function optionsOf(command: Command): string {
   const help = command.createHelp();
   const options = help.visibleOptions(command).filter((option) => option.long !== '--help');

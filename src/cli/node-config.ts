@@ -13,9 +13,10 @@ import { environment, hostName, readSmallFile, workingDirectory } from '../io/no
 import { providerSources } from '../io/node/provider-sources.ts';
 
 /**
- * The settings of the node that a command line describes: those of a file or the development profile, with
- * the environment and the flags over them.
- * @param option `--config`; without it, the container image uses a file that is mounted where Kafka's does
+ * Reads a node's settings. Flags override the environment, which overrides the config file or the development
+ * profile.
+ * @param configPath the value of `--config`. If absent, the container image looks for a file at the mount
+ * path used by Kafka's image.
  * @throws BrokerError `CONFIG_INVALID`, `CONFIG_UNREADABLE`
  */
 export function readNodeSettings(option: string | undefined, flags: ConfigFlags): Settings {
@@ -25,7 +26,9 @@ export function readNodeSettings(option: string | undefined, flags: ConfigFlags)
   return gatherSettings({ file, environment: environment(), flags, providers });
 }
 
-/** What settings mean on this machine. @throws BrokerError `CONFIG_INVALID` */
+/**
+ * Builds the config, resolving host names and paths for this machine. @throws BrokerError `CONFIG_INVALID`
+ */
 export async function configOf(settings: Settings): Promise<BrokerConfig> {
   const providers = providerSources();
   const host = { workingDirectory: workingDirectory(), providers, jaasFile: jaasFileOf(providers) };
@@ -34,7 +37,8 @@ export async function configOf(settings: Settings): Promise<BrokerConfig> {
 }
 
 /**
- * As `configOf`, but a member of a cluster gets no single-node defaults. @throws BrokerError `CONFIG_INVALID`
+ * Like `resolveConfig`, but omits the single-node defaults for a cluster member. @throws BrokerError
+ * `CONFIG_INVALID`
  */
 export async function startupConfigOf(settings: Settings): Promise<BrokerConfig> {
   const config = await configOf(settings);
@@ -44,7 +48,7 @@ export async function startupConfigOf(settings: Settings): Promise<BrokerConfig>
   return isMember ? await configOf(inCluster) : config;
 }
 
-/** `readNodeSettings` and `configOf` in one. @throws BrokerError as they do */
+/** Reads the settings and resolves them. @throws BrokerError `CONFIG_INVALID`, `CONFIG_UNREADABLE` */
 export async function readNodeConfig(path: string | undefined, flags: ConfigFlags): Promise<BrokerConfig> {
   return await configOf(readNodeSettings(path, flags));
 }

@@ -2,7 +2,10 @@ import type { BrokerConfig } from '../config/broker-config.ts';
 import { isAddress, isLoopback, openListeners } from '../config/open-listeners.ts';
 import { addressOf } from '../io/node/host-address.ts';
 
-/** One line for each listener that other machines reach and that asks clients for no credentials. */
+/**
+ * Returns a warning for each listener that is reachable from other machines and does not require
+ * authentication.
+ */
 export async function openListenerWarnings(config: BrokerConfig): Promise<string[]> {
   const lines = await Promise.all(
     openListeners(config).map(async ({ host, endpoint, remedy }) => {
@@ -13,7 +16,7 @@ export async function openListenerWarnings(config: BrokerConfig): Promise<string
   return lines.flat();
 }
 
-/** A name may stand for an address of the loopback interface, as a machine's own name often does. */
+/** Resolves host names, because a machine's own name often maps to a loopback address. */
 async function isReachable(host: string): Promise<boolean> {
   if (isLoopback(host)) return false;
   if (isAddress(host)) return true;

@@ -3,14 +3,14 @@ import type { BrokerConfig } from '../config/broker-config.ts';
 import type { Clock } from '../io/clock.ts';
 import { isTerminal, lineSink, wantsColour } from '../io/node/process.ts';
 
-/** A logger to standard output. */
+/** A logger that writes to standard output. */
 export interface ProcessLogger {
   readonly logger: Logger;
-  /** True when lines are for people. */
+  /** Whether the log format is human-readable rather than JSON. */
   readonly human: boolean;
 }
 
-/** The logger that a configuration asks for. */
+/** Creates the logger with the configured format and level. */
 export function processLogger(config: BrokerConfig, clock: Clock): ProcessLogger {
   const format = config.get('odradek.log.format');
   const human = format === 'human' || (format === 'auto' && isTerminal('stdout'));

@@ -8,18 +8,17 @@ import type { Session } from '../session.ts';
 import { counted, tableLines } from '../table.ts';
 import { type GroupSession, inGroupSession } from './group-session.ts';
 
-/** Options of `groups describe`. */
 export interface DescribeFlags extends ConnectionFlags {
   readonly members?: boolean;
   readonly offsets?: boolean;
 }
 
-/** How far a group is in one partition; null is nothing. */
+/** A group's progress in one partition. Fields are null when the value is unavailable. */
 interface GroupOffset extends TopicPartition {
   readonly committedOffset: number | null;
   readonly logEndOffset: number | null;
   readonly lag: number | null;
-  /** The member that reads it. */
+  /** The member that the partition is assigned to. */
   readonly member: MemberDescription | null;
 }
 
@@ -28,10 +27,10 @@ interface Described {
   readonly offsets: readonly GroupOffset[];
 }
 
-/** How long a group may be without a coordinator, as while another broker takes over. */
+/** How long to wait for a group's coordinator to become available, for example during a failover. */
 const COORDINATOR_WAIT_MS = 5_000;
 
-/** `odradek groups describe`. */
+/** Implements `odradek groups describe`. */
 export function describeGroups(names: readonly string[], flags: DescribeFlags): Promise<void> {
   return inGroupSession(flags, async (session) => {
     const wanted =
@@ -54,7 +53,7 @@ export function describeGroups(names: readonly string[], flags: DescribeFlags): 
   });
 }
 
-/** Describes groups; those that cannot be described are told of. */
+/** Describes each group. Failures are reported and the group is skipped. */
 async function describeAll(session: GroupSession, groupIds: readonly string[]): Promise<Described[]> {
   const told: Described[] = [];
   let waitMs = COORDINATOR_WAIT_MS;
@@ -68,14 +67,14 @@ async function describeAll(session: GroupSession, groupIds: readonly string[]): 
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
       session.fail(error);
-      // Groups share their coordinators: what one was given time for, the next ones need not wait for.
+      // Groups share coordinators, so wait for an unavailable coordinator only once.
       if (error.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE) waitMs = 0;
     }
   }
   return told;
 }
 
-/** Where the group is in every partition that it has committed or that a member reads. */
+/** Returns the offsets and lag of every partition that has a committed offset or is assigned to a member. */
 async function offsetsOf(session: GroupSession, group: GroupDescription): Promise<GroupOffset[]> {
   const committed = await session.groups.committedOffsets(group.groupId);
   const places = new Map<string, TopicPartition>();
@@ -98,7 +97,7 @@ async function offsetsOf(session: GroupSession, group: GroupDescription): Promis
   return rows.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
 }
 
-/** Log ends by `topic-partition`, without those whose topic is gone. */
+/** Returns log end offsets keyed by `topic-partition`, omitting deleted and leaderless partitions. */
 async function logEndOffsets(
   session: Session,
   places: readonly TopicPartition[],
@@ -155,7 +154,7 @@ function printMembers(session: Session, members: readonly MemberDescription[]): 
   for (const line of tableLines(without(head), rows.map(without))) session.out(`  ${line}`);
 }
 
-/** `topic(0,1) other(2)`. */
+/** Formats an assignment as `orders(0,1) payments(2)`. */
 function assignmentText(assignment: readonly TopicPartition[]): string {
   return [...Map.groupBy(assignment, ({ topic }) => topic)]
     .map(([topic, partitions]) => {
@@ -174,7 +173,7 @@ function asJson({ group, offsets }: Described) {
 }
 
 /**
- * Fails where a group's members are at work: what changes offsets would be undone by their next commit.
+ * Rejects a group with active members, whose next commit would overwrite the new offsets.
  * @throws ClientError
  */
 export async function mustBeInactive(session: GroupSession, groupId: string): Promise<void> {

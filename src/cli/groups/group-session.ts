@@ -2,12 +2,12 @@ import { GroupAdmin } from '../../client/group-admin.ts';
 import type { ConnectionFlags } from '../command-options.ts';
 import { CLIENT_ID, inSession, type Session } from '../session.ts';
 
-/** A session that can also ask for groups and change them. */
+/** A session with a group admin client. */
 export interface GroupSession extends Session {
   readonly groups: GroupAdmin;
 }
 
-/** Runs a command about groups, as `inSession`. */
+/** Like `withSession`, but also provides a group admin client. */
 export function inGroupSession(
   flags: ConnectionFlags,
   work: (session: GroupSession) => Promise<void>,

@@ -2,13 +2,15 @@ import { type ConnectionFlags, UsageError } from '../command-options.ts';
 import { tableLines } from '../table.ts';
 import { inGroupSession } from './group-session.ts';
 
-/** Options of `groups list`. */
 export interface ListFlags extends ConnectionFlags {
   readonly state?: string;
   readonly type?: string;
 }
 
-/** States and types of groups of every protocol: a broker lets a wrong one pass and lists nothing. */
+/**
+ * Valid states for all group types. Checked locally because the broker returns an empty list for an unknown
+ * filter value.
+ */
 const STATES = [
   'Empty',
   'PreparingRebalance',
@@ -21,7 +23,7 @@ const STATES = [
 ];
 const TYPES = ['classic', 'consumer', 'share', 'streams'];
 
-/** `odradek groups list`. @throws UsageError for a state or type that there is not */
+/** Implements `odradek groups list`. @throws UsageError for an unknown state or type */
 export async function listGroups(flags: ListFlags): Promise<void> {
   const states = words('--state', flags.state, STATES);
   const types = words('--type', flags.type, TYPES);

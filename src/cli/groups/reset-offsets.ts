@@ -9,7 +9,6 @@ import { type GroupSession, inGroupSession } from './group-session.ts';
 import { parseOffsetFile, parseReset, type ResetFlags, type ResetTarget } from './reset-target.ts';
 import { partitionsOf } from './topic-argument.ts';
 
-/** Options of `groups reset-offsets`. */
 export interface ResetOffsetsFlags extends ConnectionFlags, ResetFlags {
   readonly topic?: readonly string[];
   readonly allTopics?: boolean;
@@ -17,14 +16,14 @@ export interface ResetOffsetsFlags extends ConnectionFlags, ResetFlags {
   readonly execute?: boolean;
 }
 
-/** What is to become of one partition's offset. */
+/** The planned offset change for one partition. */
 interface PlannedOffset extends TopicPartition {
-  /** Null where the group has committed nothing. */
+  /** Null if the group has no committed offset. */
   readonly current: number | null;
   readonly offset: number;
 }
 
-/** `odradek groups reset-offsets`. */
+/** Implements `odradek groups reset-offsets`. */
 export async function resetOffsets(groupId: string, flags: ResetOffsetsFlags): Promise<void> {
   const target = parseReset(flags);
   const file =
@@ -51,11 +50,11 @@ export async function resetOffsets(groupId: string, flags: ResetOffsetsFlags): P
 
 interface Known {
   readonly current: ReadonlyMap<string, number>;
-  /** What a file says. */
+  /** Offsets from `--from-file`, or null without that option. */
   readonly wanted: ReadonlyMap<string, number> | null;
 }
 
-/** Where each partition goes, inside of what its log holds. */
+/** Computes the new offset for each partition, clamped to the partition's valid range. */
 async function plan(
   session: GroupSession,
   places: readonly TopicPartition[],

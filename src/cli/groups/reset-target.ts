@@ -1,7 +1,7 @@
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { durationMs, UsageError, wholeNumber } from '../command-options.ts';
 
-/** Options that say where offsets go; exactly one is given. */
+/** Mutually exclusive options that select the reset target. Exactly one is required. */
 export interface ResetFlags {
   readonly toEarliest?: boolean;
   readonly toLatest?: boolean;
@@ -13,21 +13,20 @@ export interface ResetFlags {
   readonly fromFile?: string;
 }
 
-/** Where offsets go. */
 export type ResetTarget =
   | { readonly kind: 'earliest' | 'latest' | 'current' }
   | { readonly kind: 'offset'; readonly offset: number }
   | { readonly kind: 'shift'; readonly count: number }
-  /** ms since the epoch. */
+  /** An absolute time, in milliseconds since the Unix epoch. */
   | { readonly kind: 'time'; readonly timeMs: number }
-  /** ms before now. */
+  /** `ms` milliseconds before the current time. */
   | { readonly kind: 'ago'; readonly ms: number }
   | { readonly kind: 'file'; readonly path: string };
 
 const CHOICES =
   '--to-earliest, --to-latest, --to-current, --to-offset, --shift-by, --to-datetime, --by-duration or --from-file';
 
-/** The one place that the options name. @throws UsageError when there is none, or more than one. */
+/** @throws UsageError unless exactly one target option is set */
 export function parseReset(flags: ResetFlags): ResetTarget {
   const targets: ResetTarget[] = [];
   if (flags.toEarliest === true) targets.push({ kind: 'earliest' });
@@ -49,8 +48,8 @@ export function parseReset(flags: ResetFlags): ResetTarget {
 }
 
 /**
- * A time such as `2026-01-31T12:00:00`, `2026-01-31`, or ms since the epoch. Without a zone it is UTC, as
- * Kafka's tools take it.
+ * Parses a timestamp such as `2026-01-31T12:00:00`, `2026-01-31` or epoch milliseconds. The time zone
+ * defaults to UTC, as in Kafka's tools.
  * @throws UsageError
  */
 export function timeMs(option: string, text: string): number {
@@ -67,21 +66,21 @@ export function timeMs(option: string, text: string): number {
   );
 }
 
-/** A time, or how long ago. */
+/** An absolute or relative point in time. */
 export type PointInTime =
-  /** ms since the epoch. */
+  /** An absolute time, in milliseconds since the Unix epoch. */
   | { readonly kind: 'time'; readonly timeMs: number }
-  /** ms before now. */
+  /** `ms` milliseconds before the current time. */
   | { readonly kind: 'ago'; readonly ms: number };
 
-/** A time as `timeMs` reads it, or so long ago as `anyDurationMs` does. @throws UsageError */
+/** Parses either a timestamp or a duration before the current time. @throws UsageError */
 export function parsePointInTime(option: string, text: string): PointInTime {
   return /^(\d+(\.\d+)?(ms|s|m|h|d)|P.*)$/i.test(text)
     ? { kind: 'ago', ms: anyDurationMs(option, text) }
     : { kind: 'time', timeMs: timeMs(option, text) };
 }
 
-/** The time in ms since the epoch. */
+/** Resolves a point in time to milliseconds since the Unix epoch. */
 export function wallTimeMs(point: PointInTime, nowMs: number): number {
   return point.kind === 'time' ? point.timeMs : nowMs - point.ms;
 }
@@ -89,7 +88,10 @@ export function wallTimeMs(point: PointInTime, nowMs: number): number {
 const ISO_DURATION = /^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d+)?)S)?)?$/i;
 const ISO_UNITS_MS = [86_400_000, 3_600_000, 60_000, 1000];
 
-/** A duration such as `90m` or, as Kafka's tools write it, `PT1H30M`. @throws UsageError */
+/**
+ * Parses a duration such as `90m`, or the ISO 8601 form that Kafka's tools use, such as `PT1H30M`. @throws
+ * UsageError
+ */
 export function anyDurationMs(option: string, text: string): number {
   const match = ISO_DURATION.exec(text);
   if (match === null || !/\d/.test(text)) return durationMs(option, text);
@@ -97,9 +99,9 @@ export function anyDurationMs(option: string, text: string): number {
 }
 
 /**
- * Offsets of a file: lines `topic,partition,offset`, or `group,topic,partition,offset` of which those of this
- * group are taken; as `--export` and Kafka's tools write them.
- * @throws UsageError that names the line.
+ * Parses a CSV file written by `--export` or Kafka's tools. Each line is `topic,partition,offset` or
+ * `group,topic,partition,offset`; lines for other groups are ignored.
+ * @throws UsageError with the line number of the first invalid line
  */
 export function parseOffsetFile(
   path: string,

@@ -6,8 +6,9 @@ import type { Session } from '../session.ts';
 import { withNearestTopic } from '../suggestion.ts';
 
 /**
- * Partitions that texts name: `topic` is all of a topic, `topic:0,2` are two. @throws UsageError,
- * ClientError for a topic that is not there
+ * Resolves arguments of the form `topic` (all partitions) or `topic:0,2` to distinct partitions.
+ * @throws UsageError for an invalid partition
+ * @throws ClientError if a topic does not exist
  */
 export async function partitionsOf(session: Session, texts: readonly string[]): Promise<TopicPartition[]> {
   const wanted = texts.map(parseTopic);
@@ -30,7 +31,7 @@ export async function partitionsOf(session: Session, texts: readonly string[]): 
   return [...places.values()];
 }
 
-/** Partitions as the command line takes them: `orders:0,2 spool:1`. */
+/** Formats partitions in command-line syntax, such as `orders:0,2 payments:1`. */
 export function placesText(places: readonly TopicPartition[]): string {
   return [...Map.groupBy(places.toSorted(byPartition), ({ topic }) => topic)]
     .map(([topic, partitions]) => `${topic}:${partitions.map(({ partition }) => partition).join(',')}`)

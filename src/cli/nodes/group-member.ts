@@ -3,7 +3,7 @@ import { EXIT_FAILURE } from '../exit-codes.ts';
 import { type RunningBroker, serve, type ServeSystem, type Service } from '../serve.ts';
 import { Word } from './words.ts';
 
-/** The process of a node that a start of several nodes has started. */
+/** The child side of `odradek start --nodes`: runs one node under the control of the parent process. */
 export class GroupMember {
   readonly #nodeId: number;
   #parent: ParentProgram | null = null;
@@ -15,7 +15,7 @@ export class GroupMember {
     this.#nodeId = nodeId;
   }
 
-  /** Null if it was no such start that started this process. */
+  /** Returns null if this process was not spawned by `odradek start --nodes`. */
   static connect(nodeId: number): GroupMember | null {
     const member = new GroupMember(nodeId);
     member.#parent = parentProgram(
@@ -26,8 +26,8 @@ export class GroupMember {
   }
 
   /**
-   * As the function `serve`; the end is also ordered by the program that started this one, which is told when
-   * the node is ready. If that program dies, this process ends at once, and the next start recovers.
+   * Runs the node like the top-level `serve`, but also reports readiness to the parent and accepts its
+   * shutdown requests. If the parent dies, the node exits immediately and recovers on its next startup.
    */
   async serve(service: Omit<Service, 'human'>, system: ServeSystem): Promise<void> {
     this.#onLost = () => {

@@ -1,4 +1,4 @@
-/** The life of a cluster whose nodes are processes that this one started. */
+/** Supervises the child processes of a local development cluster. */
 import type { Logger } from '../../base/logger.ts';
 import type { ProgramEnd } from '../../io/node/child-program.ts';
 import { type EndSignal, SIGNAL_NUMBERS } from '../../io/node/process.ts';
@@ -6,34 +6,33 @@ import { EXIT_FAILURE, EXIT_SIGNAL_BASE } from '../exit-codes.ts';
 import { SAME_SIGNAL_MS } from '../serve.ts';
 import { Word } from './words.ts';
 
-/** The process of a node. */
+/** Handle to a node's child process. */
 export interface NodeProcess {
   readonly pid: number;
   tell(word: string): void;
   kill(): void;
 }
 
-/** A node to start. */
 export interface GroupNode {
   readonly nodeId: number;
-  /** The command that starts it alone. */
+  /** Command line that starts this node without the supervisor. */
   readonly command: string;
 }
 
-/** What a process is told of. */
+/** Callbacks for a child process. */
 export interface NodeEvents {
   readonly onWord: (word: string) => void;
   readonly onEnd: (end: ProgramEnd) => void;
 }
 
-/** What the process gives. */
+/** Process-level operations that the supervisor depends on. */
 export interface GroupSystem {
   readonly startNode: (node: GroupNode, events: NodeEvents) => NodeProcess;
   readonly onEndSignal: (handler: (signal: EndSignal) => void) => void;
   readonly exit: (code: number) => void;
-  /** Since the system started the process. */
+  /** Time since this process started. */
   readonly uptimeMs: () => number;
-  /** Called once, when all nodes answer clients. */
+  /** Called once, when all nodes are ready to serve clients. */
   readonly onReady: () => void;
 }
 
@@ -41,21 +40,21 @@ interface Member {
   readonly node: GroupNode;
   readonly program: NodeProcess;
   state: 'starting' | 'ready' | 'ended';
-  /** Called when the node has left the others, or has ended. */
+  /** Called when the node has left the cluster or its process has exited. */
   onLeft: () => void;
 }
 
 /**
- * Starts nodes and ties them to this process: the first SIGINT, SIGTERM or SIGHUP stops all, the second one
- * ends them at once. All stop if one does not start. A node that ends later leaves the others alone; the
- * process ends with the last of them.
+ * Starts the nodes and ties their lifetime to this process. The first SIGINT, SIGTERM or SIGHUP shuts them
+ * down gracefully and a second one kills them. If any node fails to start, all are stopped. After startup,
+ * the remaining nodes keep running when one exits, and the supervisor exits with the last node.
  */
 export class NodeGroup {
   readonly #logger: Logger;
   readonly #system: GroupSystem;
   readonly #members: Member[] = [];
   #isReady = false;
-  /** Exit code once the nodes are being stopped. */
+  /** Null until shutdown begins. */
   #exitCode: number | null = null;
   #signalledMs = 0;
 
@@ -64,7 +63,7 @@ export class NodeGroup {
     this.#system = system;
   }
 
-  /** To be called once. */
+  /** Must be called only once. */
   start(nodes: readonly GroupNode[]): void {
     this.#system.onEndSignal((signal) => this.#signalled(signal));
     for (const node of nodes) {
@@ -140,7 +139,9 @@ export class NodeGroup {
     }
   }
 
-  /** Brokers go while there is a controller that takes note of it, and then all nodes end together. */
+  /**
+   * Brokers first leave the cluster while the controllers are still running; then all nodes stop together.
+   */
   async #stop(exitCode: number): Promise<void> {
     this.#exitCode = exitCode;
     const leaving: Promise<void>[] = [];

@@ -1,4 +1,4 @@
-/** `odradek start --nodes 3`: a cluster for development, each node in a process of its own. */
+/** Implements `odradek start --nodes N`, which runs a development cluster with one process per node. */
 import { printable } from '../../base/printable.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
@@ -32,18 +32,17 @@ import type { SecuredStart } from '../secure/secured-start.ts';
 import type { StartFlags } from '../start-flags.ts';
 import { type NodeEvents, NodeGroup } from './node-group.ts';
 
-/** The cluster as it was asked for. */
 interface Plan {
-  /** What the nodes have in common. */
+  /** Config shared by all nodes. */
   readonly shared: BrokerConfig;
   readonly nodes: readonly { readonly settings: Settings; readonly config: BrokerConfig }[];
-  /** The directory that has those of the nodes. */
+  /** Parent of the nodes' data directories. */
   readonly directory: string;
   /** Null without `--secure`. */
   readonly secured: SecuredStart | null;
 }
 
-/** Starts the nodes; the process then lives until a signal, or until the last node has ended. */
+/** Starts the nodes. The process then runs until it is signaled or the last node exits. */
 export async function startNodes(flags: StartFlags, count: string): Promise<void> {
   nameProcess('odradek');
   const err = lineSink('stderr');
@@ -60,7 +59,7 @@ export async function startNodes(flags: StartFlags, count: string): Promise<void
   const { logger, human } = processLogger(shared, ports.clock);
   const configs = nodes.map(({ config }) => config);
   const place = { ports, directory, nodes: configs, clusterId: shared.clusterId };
-  // Held until the process ends.
+  // The directory lock is held until the process exits.
   await orExit(prepareLocalCluster(place), EXIT_FAILURE);
   await orExit(writeFiles(ports, plan), EXIT_FAILURE);
 
@@ -101,7 +100,7 @@ export async function startNodes(flags: StartFlags, count: string): Promise<void
     })),
   );
 
-  /** Waits; a failure is told, and ends the process. */
+  /** Awaits `promise`. If it rejects, prints the error and exits with `code`. */
   async function orExit<T>(work: Promise<T>, code: number): Promise<T> {
     try {
       return await work;
@@ -112,7 +111,7 @@ export async function startNodes(flags: StartFlags, count: string): Promise<void
   }
 }
 
-/** Starts the process of a node; a file has its id as long as it runs. */
+/** Spawns a node's process and maintains a PID file while it runs. */
 function startNode(
   of: { readonly disk: Disk; readonly directory: string; readonly nodeId: number; readonly logger: Logger },
   { onWord, onEnd }: NodeEvents,
@@ -135,7 +134,7 @@ function startNode(
   return program;
 }
 
-/** @throws BrokerError for options and settings that cannot be */
+/** @throws BrokerError if the options or settings are invalid */
 async function planNodes(flags: StartFlags, count: string): Promise<Plan> {
   const nodeCount = wholeNumber('--nodes', count, 1, MAX_LOCAL_NODES);
   if (flags.config !== undefined)
@@ -180,8 +179,8 @@ function settingsFile(directory: string, nodeId: number): string {
 }
 
 /**
- * Writes a file with the settings of each node, by which it can also be started alone, and the certificates
- * of secured nodes. Settings may have passwords, so that only the user can read them.
+ * Writes each node's properties file, which also allows starting the node separately, and the certificates
+ * for `--secure`. The files may contain passwords, so only the owner can read them.
  */
 async function writeFiles({ clock }: Ports, { directory, nodes, secured }: Plan): Promise<void> {
   secured?.provide(

@@ -1,11 +1,11 @@
-/** What the command that starts several nodes and their processes tell each other. */
+/** IPC messages between the supervisor and its child nodes. */
 export const Word = {
-  /** From a node: it answers clients. */
+  /** Child to parent: the node is ready to serve clients. */
   READY: 'ready',
-  /** To a node that is ready: all nodes are about to stop (`Broker.leave`). */
+  /** Parent to a ready child: leave the cluster, because all nodes are about to stop (`Broker.leave`). */
   LEAVE: 'leave',
-  /** From a node: the answer to `LEAVE`. */
+  /** Child to parent: acknowledges `LEAVE`. */
   LEFT: 'left',
-  /** To a node: it is to stop. */
+  /** Parent to child: shut down. */
   CLOSE: 'close',
 } as const;

@@ -1,4 +1,4 @@
-/** `odradek produce`: lines become records. */
+/** Defines `odradek produce`. */
 import { Command } from 'commander';
 import { collected, withConnection } from '../command-options.ts';
 import { JSON_HELP } from './json-help.ts';
@@ -9,7 +9,6 @@ With --transactional-id a transaction begins with a record, and is committed at 
 it has been open for --transaction-duration. An error or a signal aborts the open one and ends the command. A
 later producer with the same id ends this one.`;
 
-/** The command. */
 export function produceCommand(): Command {
   return withConnection(new Command('produce'))
     .description(

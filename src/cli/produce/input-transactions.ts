@@ -3,9 +3,9 @@ import type { Producer } from '../../client/producer.ts';
 import type { Clock, TimerHandle } from '../../io/clock.ts';
 
 /**
- * Puts the records of an input into transactions, one after the other. Each begins with a record and is
- * committed when it has been open for a time, also while no more input comes; the last one at the end of the
- * input. The first error ends it all: what is open then is aborted.
+ * Groups input records into consecutive transactions. A transaction begins with its first record and is
+ * committed after a fixed duration, even if the input is idle, or at the end of the input. The first error
+ * aborts the open transaction and prevents new ones.
  */
 export class InputTransactions {
   readonly #producer: Producer;
@@ -13,16 +13,16 @@ export class InputTransactions {
   readonly #durationMs: number;
   readonly #onCommitted: () => void;
   readonly #broken = new AbortController();
-  /** Records may be given to the producer. */
+  /** Whether the current transaction still accepts records. */
   #isOpen = false;
-  /** The producer has a transaction that is neither committed nor aborted. */
+  /** Whether the producer has a transaction that is neither committed nor aborted. */
   #isBegun = false;
   #error: Error | null = null;
   #timer: TimerHandle | null = null;
-  /** The commit that the timer began. */
+  /** The most recent commit started by the timer. */
   #commit: Promise<void> = Promise.resolve();
 
-  /** @param onCommitted called when all that was acknowledged so far is committed. */
+  /** @param onCommitted called when all records acknowledged so far have been committed */
   constructor(producer: Producer, clock: Clock, durationMs: number, onCommitted: () => void) {
     this.#producer = producer;
     this.#clock = clock;
@@ -30,17 +30,17 @@ export class InputTransactions {
     this.#onCommitted = onCommitted;
   }
 
-  /** Aborted by the first error: no more input is needed. */
+  /** Aborted on the first error, so that the caller stops reading input. */
   get broken(): AbortSignal {
     return this.#broken.signal;
   }
 
-  /** True while records may be given to the producer, in this turn. */
+  /** Whether records may be produced. The value is valid only until the caller next yields. */
   get isOpen(): boolean {
     return this.#isOpen;
   }
 
-  /** Begins a transaction, after the end of the last one. False after an error. */
+  /** Waits for any pending commit, then begins a new transaction. Returns false after an error. */
   async open(): Promise<boolean> {
     await this.#commit;
     if (this.#error !== null) return false;
@@ -59,7 +59,7 @@ export class InputTransactions {
     return true;
   }
 
-  /** Ends the transactions because of an error, such as that of a record that was refused. */
+  /** Records a fatal error, such as a rejected record, and stops accepting records. */
   fail(error: unknown): void {
     if (!(error instanceof Error)) throw error;
     this.#error ??= error;
@@ -67,7 +67,7 @@ export class InputTransactions {
     this.#broken.abort();
   }
 
-  /** Commits or aborts what is open. @returns the first error of all, null if there was none. */
+  /** Commits or aborts the open transaction. @returns the first error that occurred, or null */
   async end(commits: boolean): Promise<Error | null> {
     if (this.#timer !== null) this.#clock.cancel(this.#timer);
     await this.#commit;
@@ -96,7 +96,7 @@ export class InputTransactions {
     try {
       await this.#producer.abort();
     } catch (error) {
-      // The coordinator aborts it at its time-out.
+      // The coordinator aborts the transaction when it times out.
       if (!(error instanceof ClientError)) throw error;
     }
   }

@@ -6,10 +6,10 @@ import { LineProblem } from './line-problem.ts';
 import { type InputFormat, type InputRecord, RecordReader } from './record-reader.ts';
 import { leastBatchBytes, type LineShape } from './record-source.ts';
 
-/** A place of the input that cannot be taken, and why. */
+/** Invalid input. The message includes the location and the reason. */
 export class InputProblem extends Error {
   override readonly name = 'InputProblem';
-  /** True when it was found before the first record was written. */
+  /** Whether the error was detected before any record was produced. */
   readonly beforeWriting: boolean;
 
   constructor(message: string, beforeWriting: boolean) {
@@ -18,7 +18,6 @@ export class InputProblem extends Error {
   }
 }
 
-/** How the input becomes records, and what ends it. */
 interface InputOptions {
   readonly format: InputFormat;
   readonly shape: LineShape;
@@ -27,7 +26,7 @@ interface InputOptions {
 
 type Take = (records: Iterable<InputRecord>) => void | Promise<void>;
 
-/** The records of a file or of standard input. */
+/** Reads records from a file or standard input. */
 export class Input {
   readonly #path: string | null;
   readonly #options: InputOptions;
@@ -35,7 +34,10 @@ export class Input {
   #readBytes = 0;
   #complete = false;
 
-  /** @param path null for standard input. @throws BrokerError `FILE_UNREADABLE` */
+  /**
+   * @param path null for standard input
+   * @throws BrokerError `FILE_UNREADABLE`
+   */
   constructor(path: string | null, options: InputOptions) {
     this.#path = path;
     this.#options = options;
@@ -46,12 +48,12 @@ export class Input {
     }
   }
 
-  /** True once `read` has come to the end; an abort ends it before. */
+  /** Whether `read` reached the end of the input without being aborted. */
   get complete(): boolean {
     return this.#complete;
   }
 
-  /** How much of the input was read, such as ` (45 %)`; empty where its size is not known. */
+  /** Percentage read so far, such as ` (45 %)`, or an empty string if the input size is unknown. */
   get share(): string {
     const { sizeBytes } = this.#source;
     if (sizeBytes === null) return '';
@@ -59,9 +61,10 @@ export class Input {
   }
 
   /**
-   * Reads a file to its end before anything is written. What comes only once, such as a pipe, is not checked.
-   * @param maxBatchBytes most bytes of a batch; null where it is not known
-   * @throws InputProblem
+   * Validates a whole file before any record is produced. Input that can be read only once, such as a pipe,
+   * is not validated.
+   * @param maxBatchBytes the topic's maximum batch size, or null if unknown
+   * @throws InputError
    */
   async check(maxBatchBytes: number | null): Promise<void> {
     const pieces = this.#source.preview?.(this.#options.abort);
@@ -88,12 +91,12 @@ export class Input {
       );
   }
 
-  /** Takes the records, those of one piece of the input at a time. @throws InputProblem */
+  /** Passes the records to `onRecords`, one input chunk at a time. @throws InputError */
   async read(take: Take): Promise<void> {
     this.#complete = await this.#walk(this.#source.read(this.#options.abort), false, take);
   }
 
-  /** @returns false when it was aborted. */
+  /** @returns false if reading was aborted */
   async #walk(pieces: AsyncIterable<Buffer>, beforeWriting: boolean, take: Take): Promise<boolean> {
     const { abort, format, shape } = this.#options;
     const reader = new RecordReader(format, shape);
@@ -120,7 +123,7 @@ export class Input {
   }
 }
 
-/** Why a record is refused for its size, as a phrase that follows its place. */
+/** Describes an oversized record, as a predicate that follows its location in the input. */
 export function tooLarge(maxBatchBytes: number | null): string {
   const limit = maxBatchBytes === null ? '' : ` (${maxBatchBytes} bytes)`;
   return `is larger than max.message.bytes of the topic${limit}`;

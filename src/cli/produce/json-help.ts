@@ -1,4 +1,4 @@
-/** What a line is with `--json`, for the help of both commands. */
+/** Describes the JSON record format in the help of `produce` and `consume`. */
 export const JSON_HELP = `
 Records as JSON, one in a line; what consume --json prints, produce --json takes back unchanged:
   {"key":"k","value":"v","headers":[{"key":"h","value":"x"}],"partition":0,"timestampMs":1767225600000}

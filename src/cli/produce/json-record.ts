@@ -1,4 +1,7 @@
-/** A line of JSON becomes a record, or is refused: nothing of it may be lost or taken for something else. */
+/**
+ * Parses JSON input lines into records. Parsing is strict so that no data is silently dropped or
+ * misinterpreted.
+ */
 import { isUtf8 } from 'node:buffer';
 import type { ProducerRecord } from '../../client/producer.ts';
 import { nearestName } from '../../config/nearest.ts';
@@ -9,7 +12,7 @@ import { repeatedField } from './repeated-field.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** What `consume --json` prints; `topic` and `offset` say where a record was, and have no effect. */
+/** The fields that `consume --json` prints. `topic` and `offset` are accepted but ignored. */
 const RECORD_FIELDS = [
   'topic',
   'partition',
@@ -23,7 +26,7 @@ const RECORD_FIELDS = [
 ];
 const HEADER_FIELDS = ['key', 'value', 'valueBase64'];
 
-/** Names that other programs have for these fields. */
+/** Field names used by other tools, mapped to ours for "did you mean" suggestions. */
 const FOREIGN_NAMES: Readonly<Record<string, string>> = {
   payload: 'value',
   ts: 'timestampMs',
@@ -35,8 +38,9 @@ const MAX_SHOWN_LENGTH = 100;
 const EXAMPLE = 'write {"key":"k","value":"v"}, each record on one line';
 
 /**
- * The record of a line of JSON. The options of the command give the key and the partition where the line has
- * none, and headers before those of the line. @throws LineProblem
+ * Parses one JSON line. `template` supplies the default key and partition, and headers that precede the
+ * line's own.
+ * @throws InvalidLineError
  */
 export function recordOfJson(line: Buffer, shape: LineShape): ProducerRecord {
   const fields = fieldsOf(line);
@@ -76,7 +80,7 @@ function fieldsOf(line: Buffer): Fields {
   return parsed;
 }
 
-/** What the parser says, with its place in the line. */
+/** Converts a `JSON.parse` error message into a short description with the position in the line. */
 function syntaxProblem(message: string): string {
   const position = /at position (\d+)/.exec(message)?.[1];
   const place = position === undefined ? '' : ` at character ${Number(position) + 1}`;
@@ -94,7 +98,7 @@ function checkNames(fields: Fields, known: readonly string[], where: string): vo
   }
 }
 
-/** The bytes of a field that is text or, under a name of its own, base64; undefined when it is left out. */
+/** Reads the string field `name` or its base64 variant. Returns undefined if both are absent. */
 function bytesOf(fields: Fields, name: string, what: string): Buffer | null | undefined {
   const text = fields[name];
   const base64 = fields[`${name}Base64`];
@@ -113,20 +117,20 @@ function bytesOf(fields: Fields, name: string, what: string): Buffer | null | un
 function base64Bytes(text: unknown, name: string): Buffer {
   if (typeof text !== 'string') throw new LineProblem(`has a ${name} that is ${kindOf(text)}`);
   const bytes = Buffer.from(text, 'base64');
-  // The decoder passes over what is not base64.
+  // The decoder silently skips invalid characters, so verify with a round trip.
   if (bytes.toString('base64').replace(/=+$/, '') !== text.replace(/={1,2}$/, ''))
     throw new LineProblem(`has a ${name} that is not base64`);
   return bytes;
 }
 
-/** UTF-8 has no form for half of a surrogate pair, which JSON can hold as an escape. */
+/** JSON escapes can express unpaired surrogates, which UTF-8 cannot encode. */
 function utf8Bytes(text: string, what: string, hint: string): Buffer {
   if (!text.isWellFormed())
     throw new LineProblem(`has ${what} with half of a surrogate pair, which is no character${hint}`);
   return Buffer.from(text);
 }
 
-/** A number that the field can hold exactly; null when it is left out or null. */
+/** Reads an integer field in the inclusive range `[min, max]`. Returns null if it is absent or null. */
 function wholeNumber(fields: Fields, name: string, least: number, most: number): number | null {
   const value = fields[name];
   if (value === undefined || value === null) return null;

@@ -1,4 +1,7 @@
-/** Why a line of the input cannot be written, as a phrase that follows its number: `has no value`. */
+/**
+ * An input line that cannot be produced. The message is a predicate that follows the line's location, such as
+ * `has no value field`.
+ */
 export class LineProblem extends Error {
   override readonly name = 'LineProblem';
 }

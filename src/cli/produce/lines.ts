@@ -1,12 +1,14 @@
 import { LineProblem } from './line-problem.ts';
 
-/** Largest line that is taken, in bytes. */
 const MAX_LINE_BYTES = 64 * 1024 * 1024;
 
 const LINE_FEED = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
 
-/** Cuts pieces of bytes into lines, without their ends: `\n`, and `\r\n` unless told otherwise. */
+/**
+ * Splits a byte stream into lines and strips the terminator: `\n`, or `\r\n` unless `keepCarriageReturns` is
+ * set.
+ */
 export class LineCutter {
   readonly #keepsReturns: boolean;
   #rest: Buffer[] = [];
@@ -17,8 +19,9 @@ export class LineCutter {
   }
 
   /**
-   * Lines that are whole with this piece, one by one; views of it where they lie in it alone. All must be
-   * taken before the next piece. @throws LineProblem for a line over `MAX_LINE_BYTES`.
+   * Yields the lines completed by this chunk. A line that is entirely within the chunk is a view, not a copy.
+   * The caller must exhaust the generator before pushing the next chunk.
+   * @throws InvalidLineError if a line exceeds `MAX_LINE_BYTES`
    */
   *push(piece: Buffer): Generator<Buffer, void, void> {
     let start = 0;
@@ -34,7 +37,7 @@ export class LineCutter {
       throw new LineProblem(`is longer than ${MAX_LINE_BYTES} bytes, the most that a line may have`);
   }
 
-  /** What follows the last end of a line; null for nothing. */
+  /** Returns the final unterminated line, or null if there is none. */
   end(): Buffer | null {
     return this.#restBytes === 0 ? null : this.#line(Buffer.alloc(0));
   }

@@ -11,7 +11,6 @@ import { leastBatchBytes, type LineShape } from './record-source.ts';
 import { Tally } from './tally.ts';
 import { encodingNamed } from './text-encoding.ts';
 
-/** Options of `produce`. */
 export interface ProduceFlags extends ConnectionFlags {
   readonly file?: string;
   readonly whole?: boolean;
@@ -33,16 +32,16 @@ export interface ProduceFlags extends ConnectionFlags {
 const ACKS: Readonly<Record<string, -1 | 0 | 1>> = { all: -1, '-1': -1, '1': 1, '0': 0 };
 const CODECS: Readonly<Record<string, 0 | 1 | 2 | 3 | 4>> = { none: 0, gzip: 1, snappy: 2, lz4: 3, zstd: 4 };
 
-/** Room that the producer must have before more input is read. */
+/** Free producer buffer space required before another record is added. */
 const LOW_ROOM_BYTES = 16 * 1024 * 1024;
-/** Most bytes of a batch, unless the topic takes less. */
+/** Batch size, unless the topic's limit is lower. */
 const BATCH_BYTES = 128 * 1024;
 const BATCH_HEADER_BYTES = 61;
 const DEFAULT_TRANSACTION = '10s';
-/** What Kafka's producers ask for; longer transactions need more. */
+/** The Java producer's default `transaction.timeout.ms`. Raised for longer transactions. */
 const LEAST_TRANSACTION_TIMEOUT_MS = 60_000;
 
-/** `odradek produce`. */
+/** Implements `odradek produce`. */
 export async function produce(topic: string, flags: ProduceFlags): Promise<void> {
   const format = formatOf(flags);
   const shape = shapeOf(topic, flags);
@@ -62,7 +61,7 @@ export async function produce(topic: string, flags: ProduceFlags): Promise<void>
       clientId: CLIENT_ID,
       requestTimeoutMs: timeoutMs,
       deliveryTimeoutMs: timeoutMs,
-      // The broker refuses a batch as a whole.
+      // Stay below the topic's limit, because the broker rejects an oversized batch entirely.
       batchBytes: Math.max(1, Math.min(BATCH_BYTES, (maxBatchBytes ?? BATCH_BYTES) - BATCH_HEADER_BYTES)),
       ...options,
       ...(flags.transactionalId === undefined ? {} : { transactionalId: flags.transactionalId }),
@@ -78,14 +77,14 @@ export async function produce(topic: string, flags: ProduceFlags): Promise<void>
     let problem: InputProblem | null = null;
     let failure: Error | null = null;
     try {
-      // What a record takes when it is compressed only the broker can tell.
+      // The compressed size is not known in advance, so leave that check to the broker.
       await input.check(options.compression === 0 ? maxBatchBytes : null);
       await feed(input, producer, tally, transactions);
     } catch (error) {
       if (!(error instanceof InputProblem)) throw error;
       problem = error;
     } finally {
-      // What stands before a line that cannot be taken is written, unless it belongs to the same transaction.
+      // Records before an invalid line are still written, unless they are in the transaction being aborted.
       failure = (await transactions?.end(problem === null && input.complete)) ?? null;
       await producer.flushed();
       producer.close();
@@ -98,7 +97,7 @@ export async function produce(topic: string, flags: ProduceFlags): Promise<void>
   });
 }
 
-/** Gives the records of the input to the producer, as fast as it has room. */
+/** Sends the input records to the producer, applying backpressure when its buffer is full. */
 async function feed(
   input: Input,
   producer: Producer,
@@ -108,7 +107,7 @@ async function feed(
   await input.read(async (records) => {
     progress(`${tally.written} records written${input.share}`);
     for (const { record, lineNumber, isText } of records) {
-      // Awaited where there is no room, never for each record.
+      // Await only when the buffer is full, not once per record.
       if (leastBatchBytes(record) + LOW_ROOM_BYTES > producer.roomBytes) await producer.flushed();
       if (transactions?.isOpen === false && !(await transactions.open())) return;
       if (!isText) tally.tookOddLine(lineNumber);
@@ -120,7 +119,7 @@ async function feed(
   });
 }
 
-/** How long a transaction is open at most; null without transactions. @throws UsageError */
+/** Returns the maximum transaction duration, or null without `--transactional-id`. @throws UsageError */
 function transactionMsOf({ transactionalId, transactionDuration, acks }: ProduceFlags): number | null {
   if (transactionalId === undefined) {
     if (transactionDuration === undefined) return null;
@@ -134,7 +133,7 @@ function transactionMsOf({ transactionalId, transactionDuration, acks }: Produce
   throw new UsageError(`--transaction-duration ${transactionDuration} is no time: write for example 10s`);
 }
 
-/** `max.message.bytes` of the topic; null where it does not exist yet or may not be asked. */
+/** Returns the topic's `max.message.bytes`, or null if the topic does not exist yet or access is denied. */
 async function maxBatchBytesOf(session: Session, topic: string): Promise<number | null> {
   const [described] = await session.admin.describeTopicConfigs([topic]);
   const text = described?.configs.find(({ name }) => name === 'max.message.bytes')?.value;
@@ -164,7 +163,7 @@ function shapeOf(topic: string, flags: ProduceFlags): LineShape {
     repartition: flags.repartition ?? false,
     key: flags.key === undefined ? null : Buffer.from(flags.key),
     keySeparator: flags.keySeparator === undefined ? null : Buffer.from(unescaped(flags.keySeparator)),
-    // One by one: a name may come more than once.
+    // Parse each header separately, because names may repeat.
     headers: (flags.header ?? []).flatMap((text) =>
       Object.entries(settingsOf('--header', [text])).map(([key, value]) => ({
         key,
@@ -175,7 +174,7 @@ function shapeOf(topic: string, flags: ProduceFlags): LineShape {
   };
 }
 
-/** `\t` as people type it. */
+/** Expands the `\t` and `\0` escape sequences. */
 function unescaped(text: string): string {
   return text.replaceAll('\\t', '\t').replaceAll('\\0', '\0');
 }

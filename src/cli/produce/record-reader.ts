@@ -1,4 +1,4 @@
-/** From the bytes of the input to records, with the number of the line that each came from. */
+/** Converts input bytes to records, tracking the line number of each. */
 import { isUtf8 } from 'node:buffer';
 import type { ProducerRecord } from '../../client/producer.ts';
 import { recordOfJson } from './json-record.ts';
@@ -7,29 +7,33 @@ import { LineCutter } from './lines.ts';
 import { type LineShape, recordOfLine } from './record-source.ts';
 import { Utf8Converter } from './text-encoding.ts';
 
-/** Most bytes of an input that is one record. */
+/** Maximum input size with `--whole`. */
 const MAX_WHOLE_BYTES = 1024 * 1024 * 1024;
 
-/** How the input is read. */
 export interface InputFormat {
-  /** A line is a record as JSON, a value (and a key), or a part of the one record. */
+  /**
+   * `json`: one JSON record per line. `lines`: one value, and optionally a key, per line. `whole`: the entire
+   * input is one record.
+   */
   readonly kind: 'json' | 'lines' | 'whole';
-  /** Bytes are taken as they are. */
+  /** Whether to skip encoding conversion and keep carriage returns. */
   readonly raw: boolean;
-  /** What the input is in where no byte-order mark says it; null for UTF-8. */
+  /** Encoding to assume if there is no byte order mark. Null means UTF-8. */
   readonly encoding: string | null;
 }
 
-/** A record with where it came from. */
 export interface InputRecord {
   readonly record: ProducerRecord;
-  /** From 1; null when the whole input is the record. */
+  /** Starts at 1. Null if the entire input is one record. */
   readonly lineNumber: number | null;
-  /** False for text that is in some other encoding. */
+  /** False if the line was expected to be UTF-8 but is not. */
   readonly isText: boolean;
 }
 
-/** Reads one input. Its methods throw `LineProblem`, a phrase that follows `place`. */
+/**
+ * Incrementally parses one input. Methods throw `InvalidLineError`, whose message should be prefixed with
+ * `location`.
+ */
 export class RecordReader {
   readonly #format: InputFormat;
   readonly #shape: LineShape;
@@ -46,19 +50,22 @@ export class RecordReader {
     this.#converter = format.raw ? null : new Utf8Converter(format.encoding);
   }
 
-  /** What a message calls the place where the reader is. */
+  /** The reader's current position, for error messages. */
   get place(): string {
     return this.#format.kind === 'whole' ? 'the input' : `line ${this.#lineNumber} of the input`;
   }
 
-  /** The records that are whole with this piece; all must be taken before the next. */
+  /**
+   * Yields the records completed by this chunk. The caller must exhaust the generator before pushing the next
+   * chunk.
+   */
   *push(piece: Buffer): Generator<InputRecord, void, void> {
     const bytes = this.#converter?.push(piece) ?? piece;
     if (this.#format.kind === 'whole') this.#keep(bytes);
     else yield* this.#recordsIn(this.#cutter.push(bytes));
   }
 
-  /** The records that the end makes whole. */
+  /** Yields the remaining records at the end of the input. */
   *end(): Generator<InputRecord, void, void> {
     const bytes = this.#converter?.end() ?? Buffer.alloc(0);
     if (this.#format.kind === 'whole') {
