@@ -16,16 +16,33 @@ import { startCommand } from './start-command.ts';
 
 const EXAMPLES = `
 Examples:
-  odradek                                   a broker on 127.0.0.1:9092 with its data in ./odradek-data
-  odradek --port 19092 --data-dir /tmp/two  a second one beside it
-  odradek --nodes 3                         a cluster of three brokers, with ports 9092 to 9094
-  odradek --set num.partitions=8            any broker setting of Apache Kafka, here partitions of a new topic
-  odradek --config server.properties        an Apache Kafka configuration file instead of the defaults
-  odradek topics create spool -p 3          commands that talk to a broker: odradek topics --help tells more
+  # Start a broker on 127.0.0.1:9092 with its data in ./odradek-data
+  odradek
 
-Settings are taken from the file (or the built-in development profile), then from environment variables
-(KAFKA_LOG_DIRS is log.dirs), then from options; the later wins. docs/configuration.md lists them all.
-Exit codes: 0 done or stopped cleanly, 1 failed, 2 wrong options or settings, 130 or 143 stopped at once by a second signal.`;
+  # Start a second, independent broker
+  odradek --port 19092 --data-dir /tmp/two
+
+  # Start a three-node cluster on ports 9092 to 9094
+  odradek --nodes 3
+
+  # Override a broker config
+  odradek --set num.partitions=8
+
+  # Start from a Kafka properties file instead of the development defaults
+  odradek --config server.properties
+
+  # Create a topic on a running broker
+  odradek topics create orders -p 3
+
+Configuration:
+  Command-line options override environment variables (KAFKA_LOG_DIRS sets log.dirs), which override the
+  config file or the built-in development defaults. See docs/configuration.md for all settings.
+
+Exit codes:
+  0         success or clean shutdown
+  1         failure
+  2         invalid options or configuration
+  130, 143  forced shutdown by a second signal`;
 
 /** Error codes that indicate invalid user input. */
 const USAGE_ERRORS: ReadonlySet<string> = new Set(['USAGE', 'CONFIG_INVALID', 'CONFIG_UNREADABLE']);
@@ -37,10 +54,10 @@ async function main(): Promise<void> {
   const program = new Command('odradek');
   const start = startCommand();
   program
-    .description('An event-streaming broker that every Apache Kafka client talks to.')
+    .description('An event-streaming broker compatible with Apache Kafka clients.')
     .usage('[command] [options]')
-    .version(VERSION, '-V, --version', 'print the version')
-    .helpOption('-h, --help', 'print this help')
+    .version(VERSION, '-V, --version', 'show the version')
+    .helpOption('-h, --help', 'show help')
     .helpCommand(false)
     .addCommand(start, { isDefault: true })
     .addHelpText('after', () => `\n${commandList()}\n\n${optionsOf(start)}\n${EXAMPLES}`);
@@ -52,7 +69,8 @@ async function main(): Promise<void> {
     const nearest = nearestName(first.slice(0, 100), ['start', ...COMMANDS.map(({ name }) => name)]);
     const meant = nearest === null ? '' : ` (did you mean ${nearest}?)`;
     err(
-      `odradek: there is no command "${printable(first, 100)}"${meant}; odradek --help tells which there are`,
+      `odradek: unknown command "${printable(first, 100)}"${meant}; run "odradek --help" for a list of ` +
+        'commands',
     );
     exit(EXIT_USAGE);
   }
@@ -81,7 +99,7 @@ function configureOutput(command: Command, out: (line: string) => void, err: (li
         `${text
           .trim()
           .replace(/^error:/, 'odradek:')
-          .replaceAll('\n', ' ')}; ${pathOf(command)} --help tells more`,
+          .replaceAll('\n', ' ')}; run ` + `"${pathOf(command)} --help" for usage`,
       ),
   });
   for (const below of command.commands) configureOutput(below, out, err);
@@ -95,7 +113,7 @@ function pathOf(command: Command): string {
 function commandList(): string {
   const width = Math.max(...COMMANDS.map(({ name }) => name.length));
   return [
-    'Commands (odradek COMMAND --help tells more):',
+    'Commands (run "odradek COMMAND --help" for details):',
     ...COMMANDS.map(({ name, summary }) => `  ${name.padEnd(width)}  ${summary}`),
   ].join('\n');
 }
@@ -106,7 +124,7 @@ function optionsOf(command: Command): string {
   const options = help.visibleOptions(command).filter((option) => option.long !== '--help');
   const width = Math.max(...options.map((option) => option.flags.length));
   return [
-    'Options of start:',
+    'Options for start:',
     ...options.map((option) => `  ${option.flags.padEnd(width)}  ${option.description}`),
   ].join('\n');
 }

@@ -57,6 +57,6 @@ function readConfigFile(path: string): Buffer {
   try {
     return readSmallFile(path);
   } catch (cause) {
-    throw new BrokerError('CONFIG_UNREADABLE', `Cannot read the configuration ${path} (--config)`, { cause });
+    throw new BrokerError('CONFIG_UNREADABLE', `Cannot read config file ${path} (--config)`, { cause });
   }
 }

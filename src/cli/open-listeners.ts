@@ -10,7 +10,10 @@ export async function openListenerWarnings(config: BrokerConfig): Promise<string
   const lines = await Promise.all(
     openListeners(config).map(async ({ host, endpoint, remedy }) => {
       if (!(await isReachable(host))) return [];
-      return [`${endpoint} lets everyone in who reaches this machine: ${remedy}, or listen on 127.0.0.1`];
+      return [
+        `${endpoint} accepts unauthenticated connections from other machines; ${remedy}, or listen on ` +
+          '127.0.0.1',
+      ];
     }),
   );
   return lines.flat();

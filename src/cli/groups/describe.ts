@@ -42,7 +42,7 @@ export function describeGroups(names: readonly string[], flags: DescribeFlags): 
       session.out(JSON.stringify(told.map(asJson), null, 2));
       return;
     }
-    if (wanted.length === 0) session.note('There are no groups.');
+    if (wanted.length === 0) session.note('No groups found.');
     const all = flags.members !== true && flags.offsets !== true;
     for (const [i, { group, offsets }] of told.entries()) {
       if (i > 0) session.out('');
@@ -181,7 +181,8 @@ export async function mustBeInactive(session: GroupSession, groupId: string): Pr
   if (group === undefined || group.state === 'Empty' || group.state === 'Dead') return;
   throw new ClientError(
     'BROKER_ANSWER',
-    `group ${groupId} is ${group.state} with ${counted(group.members.length, 'member')}: stop its consumers, then move its offsets`,
+    `cannot reset offsets: group ${groupId} is ${group.state} with ` +
+      `${counted(group.members.length, 'member')}; stop its consumers first`,
     { errorCode: ErrorCode.NON_EMPTY_GROUP },
   );
 }

@@ -34,7 +34,7 @@ export async function listGroups(flags: ListFlags): Promise<void> {
       return;
     }
     if (listed.length === 0) {
-      session.note((flags.state ?? flags.type) ? 'No group is like that.' : 'There are no groups.');
+      session.note((flags.state ?? flags.type) ? 'No matching groups found.' : 'No groups found.');
       return;
     }
     const rows = listed.map(({ groupId, type, state, protocolType, coordinator }) => [
@@ -56,7 +56,7 @@ function words(option: string, text: string | undefined, known: readonly string[
     .filter((word) => word !== '');
   for (const word of named) {
     if (known.some((each) => each.toLowerCase() === word.toLowerCase())) continue;
-    throw new UsageError(`${option} ${word}: there are ${known.join(', ')}`);
+    throw new UsageError(`invalid ${option} "${word}": expected one of ${known.join(', ')}`);
   }
   return named;
 }

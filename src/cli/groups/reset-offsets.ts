@@ -32,9 +32,11 @@ export async function resetOffsets(groupId: string, flags: ResetOffsetsFlags): P
       : null;
   const named = flags.topic !== undefined || flags.allTopics === true;
   if (file !== null && named)
-    throw new UsageError('--from-file says itself which partitions: leave --topic out');
+    throw new UsageError(
+      '--from-file already lists the partitions and cannot be combined with --topic or --all-topics',
+    );
   if (file === null && !named)
-    throw new UsageError('say which offsets: --topic topic, --topic topic:0,1 or --all-topics');
+    throw new UsageError('no partitions specified; use --topic TOPIC, --topic TOPIC:0,1 or --all-topics');
   await inGroupSession(flags, async (session) => {
     await mustBeInactive(session, groupId);
     const committed = await session.groups.committedOffsets(groupId);
@@ -90,7 +92,8 @@ async function plan(
     const nearest = target.kind === 'current' ? offset : Math.min(Math.max(offset, first), end);
     if (nearest !== offset)
       session.note(
-        `odradek: ${key} has offsets ${first} to ${end}: ${nearest} is taken instead of ${offset}`,
+        `odradek: offset ${offset} is out of range for ${key} (${first} to ${end}); using ` +
+          `${nearest} instead`,
       );
     return { topic: place.topic, partition: place.partition, current: now, offset: nearest };
   });
@@ -116,7 +119,10 @@ function wish(target: ResetTarget, { first, end, now, timed, filed }: Place, key
       return target.offset;
     case 'shift':
       if (now !== null) return now + target.count;
-      throw new BrokerError('NO_OFFSET', `${key} has no committed offset that could be shifted`);
+      throw new BrokerError(
+        'NO_OFFSET',
+        `cannot shift ${key}: the group has no committed offset for this partition`,
+      );
     case 'time':
     case 'ago':
       return timed < 0 ? end : timed;
@@ -156,7 +162,8 @@ function print(session: GroupSession, planned: readonly PlannedOffset[], flags: 
     current === null ? null : offset - current,
   ]);
   for (const line of tableLines(['TOPIC', 'PARTITION', 'CURRENT', 'NEW', 'CHANGE'], rows)) session.out(line);
-  if (flags.execute !== true) session.note('Nothing was changed: --execute does it.');
+  if (flags.execute !== true)
+    session.note('Dry run: no offsets were changed. Add --execute to apply the reset.');
 }
 
 function keyOf({ topic, partition }: TopicPartition): string {

@@ -42,8 +42,7 @@ export function parseReset(flags: ResetFlags): ResetTarget {
   if (byDuration !== undefined) targets.push({ kind: 'ago', ms: anyDurationMs('--by-duration', byDuration) });
   if (fromFile !== undefined) targets.push({ kind: 'file', path: fromFile });
   const [target] = targets;
-  if (target === undefined || targets.length > 1)
-    throw new UsageError(`say once where offsets go: ${CHOICES}`);
+  if (target === undefined || targets.length > 1) throw new UsageError(`specify exactly one of ${CHOICES}`);
   return target;
 }
 
@@ -62,7 +61,8 @@ export function timeMs(option: string, text: string): number {
   );
   if (/^\d{4}-\d\d-\d\d/.test(text) && !Number.isNaN(value)) return value;
   throw new UsageError(
-    `${option} ${text} is not a time: write 2026-01-31T12:00:00 or 2026-01-31T12:00:00+02:00`,
+    `invalid ${option} "${text}": expected a timestamp such as 2026-01-31T12:00:00 or ` +
+      '2026-01-31T12:00:00+02:00',
   );
 }
 
@@ -114,7 +114,7 @@ export function parseOffsetFile(
     const words = line.split(',').map((word) => word.trim().replace(/^"(.*)"$/, '$1'));
     const [topic = '', partition = '', offset = ''] = words.length === 4 ? words.slice(1) : words;
     if (topic === '' || !/^\d+$/.test(partition) || !/^\d+$/.test(offset) || words.length > 4)
-      throw new UsageError(`${path}:${i + 1}: "${line}" is not topic,partition,offset`);
+      throw new UsageError(`${path}:${i + 1}: invalid line "${line}": expected topic,partition,offset`);
     if (words.length === 4 && words[0] !== groupId) continue;
     offsets.push({ topic, partition: Number(partition), offset: Number(offset) });
   }

@@ -23,7 +23,8 @@ export async function partitionsOf(session: Session, texts: readonly string[]): 
     for (const partition of partitions ?? info.partitions.map((one) => one.partition)) {
       if (partition >= info.partitions.length)
         throw new UsageError(
-          `there is no ${topic}:${partition}: ${topic} has partitions 0 to ${info.partitions.length - 1}`,
+          `partition ${topic}:${partition} does not exist; ${topic} has partitions 0 to ` +
+            `${info.partitions.length - 1}`,
         );
       places.set(`${topic}-${partition}`, { topic, partition });
     }
@@ -44,6 +45,6 @@ function parseTopic(text: string): { readonly topic: string; readonly partitions
   const partitions = text
     .slice(at + 1)
     .split(',')
-    .map((word) => wholeNumber(`partition of ${text.slice(0, at)}:`, word.trim()));
+    .map((word) => wholeNumber(`partition of topic ${text.slice(0, at)}`, word.trim()));
   return { topic: text.slice(0, at), partitions };
 }

@@ -89,8 +89,8 @@ export async function startNodes(flags: StartFlags, count: string): Promise<void
       const out = lineSink('stdout');
       const lines = introduction?.lines ?? [`  Connect Kafka clients to ${addresses.join()}`];
       lines.forEach(out);
-      out(`  Data is in ${directory}; Ctrl-C stops all nodes.`);
-      out(`  To see one die: kill -9 $(cat ${directory}/${nodeDirectoryName(1)}.pid)`);
+      out(`  Data directory: ${directory}. Press Ctrl-C to stop all nodes.`);
+      out(`  To simulate a node crash: kill -9 $(cat ${directory}/${nodeDirectoryName(1)}.pid)`);
     },
   });
   group.start(
@@ -139,7 +139,8 @@ async function planNodes(flags: StartFlags, count: string): Promise<Plan> {
   const nodeCount = wholeNumber('--nodes', count, 1, MAX_LOCAL_NODES);
   if (flags.config !== undefined)
     throw new UsageError(
-      '--nodes and --config cannot be combined, since a file describes one node: give settings for all with --set name=value',
+      '--nodes cannot be combined with --config because a config file describes a single node; use ' +
+        '--set name=value to configure all nodes',
     );
   const given = developmentClusterSettings(readNodeSettings(undefined, flags), nodeCount);
   const secured = await secureIfAsked(flags, given, 'certificates');

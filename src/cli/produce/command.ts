@@ -5,34 +5,45 @@ import { JSON_HELP } from './json-help.ts';
 import { produce } from './produce.ts';
 
 const TRANSACTION_HELP = `
-With --transactional-id a transaction begins with a record, and is committed at the end of the input, or when
-it has been open for --transaction-duration. An error or a signal aborts the open one and ends the command. A
-later producer with the same id ends this one.`;
+Transactions:
+  With --transactional-id, records are written in a series of transactions. Each one is committed after
+  --transaction-duration or at the end of the input. An error or a signal aborts the open transaction and
+  stops the command. Starting another producer with the same ID fences this one.`;
 
 export function produceCommand(): Command {
   return withConnection(new Command('produce'))
     .description(
-      'Write each line of standard input, or of a file, as a record; --json: each line is a record as consume --json prints it.',
+      'Produce one record per line of standard input or a file. With --json, each line is a record in ' +
+        'the format printed by "odradek consume --json".',
     )
     .argument('<topic>')
-    .option('-f, --file <file>', 'read this file instead of standard input')
-    .option('--whole', 'the whole input is one record, as it is')
-    .option('--raw', 'take the bytes of each line as they are, with carriage returns and byte-order marks')
+    .option('-f, --file <file>', 'read from this file instead of standard input')
+    .option('--whole', 'send the entire input as a single record')
+    .option('--raw', 'send each line unmodified, keeping carriage returns and byte order marks')
     .option(
       '--encoding <name>',
-      'what the input is in, such as windows-1252 (default: UTF-8, or as its mark says)',
+      'input encoding, e.g. windows-1252 (default: detected from the byte order mark, or UTF-8)',
     )
-    .option('-K, --key-separator <text>', 'what stands before this in a line is the key')
-    .option('-k, --key <key>', 'the key of every record')
-    .option('-p, --partition <number>', 'the partition of every record (default: by the key, or any)')
-    .option('--repartition', 'with --json: choose the partition anew, not as the lines say')
-    .option('-H, --header <name=value>', 'a header of every record; may be repeated', collected)
-    .option('-Z, --empty-is-null', 'an empty value is none: a tombstone')
-    .option('-a, --acks <acks>', 'who must have a record before it counts: all, 1, or 0', 'all')
-    .option('-z, --compression <codec>', 'none, gzip, snappy, lz4 or zstd', 'none')
-    .option('--linger <duration>', 'how long a batch waits for more records', '5ms')
-    .option('--transactional-id <id>', 'write in transactions, which are read whole or not at all')
-    .option('--transaction-duration <duration>', 'when an open transaction is committed (default: 10s)')
+    .option(
+      '-K, --key-separator <text>',
+      'split each line into key and value at the first occurrence of this string',
+    )
+    .option('-k, --key <key>', 'key for all records')
+    .option(
+      '-p, --partition <number>',
+      'partition for all records (default: chosen by key hash, or arbitrary if there is no key)',
+    )
+    .option('--repartition', 'with --json, ignore the partition field of each line')
+    .option('-H, --header <name=value>', 'header to add to all records (repeatable)', collected)
+    .option('-Z, --empty-is-null', 'send empty values as null (tombstones)')
+    .option('-a, --acks <acks>', 'required acknowledgments: all, 1 or 0', 'all')
+    .option('-z, --compression <codec>', 'compression codec: none, gzip, snappy, lz4 or zstd', 'none')
+    .option('--linger <duration>', 'how long to wait for more records before sending a batch', '5ms')
+    .option('--transactional-id <id>', 'produce transactionally with this ID')
+    .option(
+      '--transaction-duration <duration>',
+      'how long each transaction stays open before it is committed (default: 10s)',
+    )
     .addHelpText('after', TRANSACTION_HELP)
     .addHelpText('after', JSON_HELP)
     .action(produce);

@@ -85,7 +85,7 @@ export class InputTransactions {
     } catch (error) {
       const isUndecided = error instanceof ClientError && error.retriable;
       if (isUndecided) this.#isBegun = false;
-      const text = 'it is not known whether the last transaction is committed';
+      const text = 'the last transaction may or may not have been committed';
       this.fail(isUndecided ? new ClientError(error.reason, `${text}: ${error.message}`) : error);
     }
   }

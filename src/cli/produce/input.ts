@@ -72,11 +72,12 @@ export class Input {
     let lines = 0;
     let hasReturns = false;
     await this.#walk(pieces, true, (records) => {
-      progress(`Checking the input${this.share}`);
+      progress(`Validating input${this.share}`);
       for (const { record, isText } of records) {
         if (!isText)
           throw new LineProblem(
-            'is not UTF-8; --encoding windows-1252 (or another code page) converts the text, --raw takes it as it is',
+            'is not valid UTF-8; specify its encoding (for example --encoding windows-1252), or use ' +
+              '--raw to send the bytes unmodified',
           );
         if (maxBatchBytes !== null && leastBatchBytes(record) > maxBatchBytes)
           throw new LineProblem(tooLarge(maxBatchBytes));
@@ -86,7 +87,8 @@ export class Input {
     const { kind, raw } = this.#options.format;
     if (hasReturns && kind === 'lines' && !raw)
       throw new InputProblem(
-        "the input has carriage returns as its only line ends; tr '\\r' '\\n' converts them, --raw takes them as they are",
+        "the input uses carriage returns as line endings; convert it with tr '\\r' '\\n', or use --raw " +
+          'to send it unmodified',
         true,
       );
   }
@@ -126,5 +128,5 @@ export class Input {
 /** Describes an oversized record, as a predicate that follows its location in the input. */
 export function tooLarge(maxBatchBytes: number | null): string {
   const limit = maxBatchBytes === null ? '' : ` (${maxBatchBytes} bytes)`;
-  return `is larger than max.message.bytes of the topic${limit}`;
+  return `exceeds the topic's max.message.bytes${limit}`;
 }

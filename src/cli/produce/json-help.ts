@@ -1,7 +1,8 @@
 /** Describes the JSON record format in the help of `produce` and `consume`. */
 export const JSON_HELP = `
-Records as JSON, one in a line; what consume --json prints, produce --json takes back unchanged:
+JSON record format (one object per line; the output of consume --json is valid input for produce --json):
   {"key":"k","value":"v","headers":[{"key":"h","value":"x"}],"partition":0,"timestampMs":1767225600000}
-  value          text, or null for a tombstone; only this field must be there
-  valueBase64    in place of value for bytes that are not UTF-8; also keyBase64, and valueBase64 in headers
-  topic, offset  where the record was read; produce passes them over`;
+
+  value          a string, or null for a tombstone; the only required field
+  valueBase64    replaces value for binary data; keys and header values have the same alternative
+  topic, offset  printed by consume and ignored by produce`;

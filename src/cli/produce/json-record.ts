@@ -35,7 +35,7 @@ const FOREIGN_NAMES: Readonly<Record<string, string>> = {
 
 const MAX_PARTITION = 2_147_483_647;
 const MAX_SHOWN_LENGTH = 100;
-const EXAMPLE = 'write {"key":"k","value":"v"}, each record on one line';
+const EXAMPLE = 'expected one object per line, such as {"key":"k","value":"v"}';
 
 /**
  * Parses one JSON line. `template` supplies the default key and partition, and headers that precede the
@@ -47,10 +47,10 @@ export function recordOfJson(line: Buffer, shape: LineShape): ProducerRecord {
   checkNames(fields, RECORD_FIELDS, '');
   for (const [name, type] of [['topic', 'string'] as const, ['offset', 'number'] as const])
     if (fields[name] !== undefined && typeof fields[name] !== type)
-      throw new LineProblem(`has a ${name} that is ${kindOf(fields[name])}`);
+      throw new LineProblem(`has an invalid ${name}: it cannot be ${kindOf(fields[name])}`);
   const value = bytesOf(fields, 'value', 'a value');
   if (value === undefined)
-    throw new LineProblem('has no value: write "value":"text", or "value":null for a tombstone');
+    throw new LineProblem('has no value field; add "value":"text", or "value":null for a tombstone');
   const linePartition = shape.repartition ? null : wholeNumber(fields, 'partition', 0, MAX_PARTITION);
   const partition = linePartition ?? shape.partition;
   const timestampMs = wholeNumber(fields, 'timestampMs', Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER);
@@ -66,7 +66,7 @@ export function recordOfJson(line: Buffer, shape: LineShape): ProducerRecord {
 
 function fieldsOf(line: Buffer): Fields {
   if (!isUtf8(line))
-    throw new LineProblem('is not UTF-8, as JSON must be; --encoding windows-1252 reads that code page');
+    throw new LineProblem('is not valid UTF-8; specify its encoding, for example --encoding windows-1252');
   const text = line.toString('utf8');
   let parsed: unknown;
   try {
@@ -74,9 +74,9 @@ function fieldsOf(line: Buffer): Fields {
   } catch (error) {
     throw new LineProblem(`${syntaxProblem(String(error))}; ${EXAMPLE}`);
   }
-  if (!isObject(parsed)) throw new LineProblem(`is ${kindOf(parsed)} and not a record; ${EXAMPLE}`);
+  if (!isObject(parsed)) throw new LineProblem(`is ${kindOf(parsed)}, not a JSON object; ${EXAMPLE}`);
   const repeated = repeatedField(text);
-  if (repeated !== null) throw new LineProblem(`has ${shown(repeated)} twice`);
+  if (repeated !== null) throw new LineProblem(`has a duplicate field ${shown(repeated)}`);
   return parsed;
 }
 
@@ -84,7 +84,9 @@ function fieldsOf(line: Buffer): Fields {
 function syntaxProblem(message: string): string {
   const position = /at position (\d+)/.exec(message)?.[1];
   const place = position === undefined ? '' : ` at character ${Number(position) + 1}`;
-  return message.includes('after JSON') ? `has more text behind its record${place}` : `is not JSON${place}`;
+  return message.includes('after JSON')
+    ? `has trailing text after the JSON object${place}`
+    : `is not valid JSON${place}`;
 }
 
 function checkNames(fields: Fields, known: readonly string[], where: string): void {
@@ -93,7 +95,7 @@ function checkNames(fields: Fields, known: readonly string[], where: string): vo
     const meant = Object.hasOwn(FOREIGN_NAMES, name)
       ? FOREIGN_NAMES[name]
       : nearestName(name.slice(0, MAX_SHOWN_LENGTH), known);
-    const hint = meant ? `did you mean "${meant}"?` : `the fields are ${known.join(', ')}`;
+    const hint = meant ? `did you mean "${meant}"?` : `valid fields are ${known.join(', ')}`;
     throw new LineProblem(`has an unknown field ${shown(name)}${where}; ${hint}`);
   }
 }
@@ -103,30 +105,31 @@ function bytesOf(fields: Fields, name: string, what: string): Buffer | null | un
   const text = fields[name];
   const base64 = fields[`${name}Base64`];
   if (base64 !== undefined) {
-    if (text !== undefined) throw new LineProblem(`has both ${name} and ${name}Base64: one is enough`);
+    if (text !== undefined) throw new LineProblem(`has both ${name} and ${name}Base64; specify only one`);
     return base64Bytes(base64, `${name}Base64`);
   }
   if (text === undefined || text === null) return text;
   if (typeof text !== 'string')
     throw new LineProblem(
-      `has ${what} that is ${kindOf(text)}; expected text in quotation marks, null, or ${name}Base64`,
+      `has ${what} that is ${kindOf(text)}; expected a string or null, or use ${name}Base64`,
     );
-  return utf8Bytes(text, what, `; ${name}Base64 takes any bytes`);
+  return utf8Bytes(text, what, `; use ${name}Base64 for binary data`);
 }
 
 function base64Bytes(text: unknown, name: string): Buffer {
-  if (typeof text !== 'string') throw new LineProblem(`has a ${name} that is ${kindOf(text)}`);
+  if (typeof text !== 'string')
+    throw new LineProblem(`has a ${name} that is ${kindOf(text)}; expected a string`);
   const bytes = Buffer.from(text, 'base64');
   // The decoder silently skips invalid characters, so verify with a round trip.
   if (bytes.toString('base64').replace(/=+$/, '') !== text.replace(/={1,2}$/, ''))
-    throw new LineProblem(`has a ${name} that is not base64`);
+    throw new LineProblem(`has a ${name} that is not valid base64`);
   return bytes;
 }
 
 /** JSON escapes can express unpaired surrogates, which UTF-8 cannot encode. */
 function utf8Bytes(text: string, what: string, hint: string): Buffer {
   if (!text.isWellFormed())
-    throw new LineProblem(`has ${what} with half of a surrogate pair, which is no character${hint}`);
+    throw new LineProblem(`has ${what} with an unpaired surrogate, which cannot be encoded as UTF-8${hint}`);
   return Buffer.from(text);
 }
 
@@ -134,22 +137,24 @@ function utf8Bytes(text: string, what: string, hint: string): Buffer {
 function wholeNumber(fields: Fields, name: string, least: number, most: number): number | null {
   const value = fields[name];
   if (value === undefined || value === null) return null;
-  if (typeof value !== 'number') throw new LineProblem(`has a ${name} that is ${kindOf(value)}`);
+  if (typeof value !== 'number')
+    throw new LineProblem(`has a ${name} that is ${kindOf(value)}; expected an integer`);
   if (Number.isInteger(value) && value >= least && value <= most) return value;
-  throw new LineProblem(`has a ${name} that is not a whole number from ${least} to ${most}`);
+  throw new LineProblem(`has a ${name} that is not an integer from ${least} to ${most}`);
 }
 
 function headersOf(headers: unknown): { key: string; value: Buffer | null }[] {
   if (headers === undefined) return [];
-  const expected = 'expected a list such as [{"key":"h","value":"x"}]';
-  if (!Array.isArray(headers)) throw new LineProblem(`has headers that are ${kindOf(headers)}; ${expected}`);
+  const expected = 'expected an array such as [{"key":"h","value":"x"}]';
+  if (!Array.isArray(headers))
+    throw new LineProblem(`has a headers field that is ${kindOf(headers)}; ${expected}`);
   return headers.map((header: unknown) => {
     if (!isObject(header)) throw new LineProblem(`has a header that is ${kindOf(header)}; ${expected}`);
     checkNames(header, HEADER_FIELDS, ' in a header');
     const { key } = header;
     if (typeof key !== 'string') throw new LineProblem(`has a header without a key; ${expected}`);
-    utf8Bytes(key, 'the key of a header', '');
-    return { key, value: bytesOf(header, 'value', 'a header with a value') ?? null };
+    utf8Bytes(key, 'a header key', '');
+    return { key, value: bytesOf(header, 'value', 'a header value') ?? null };
   });
 }
 
@@ -159,7 +164,7 @@ function isObject(value: unknown): value is Fields {
 
 function kindOf(value: unknown): string {
   if (value === null) return 'null';
-  if (Array.isArray(value)) return 'a list';
+  if (Array.isArray(value)) return 'an array';
   if (typeof value === 'boolean') return String(value);
   return typeof value === 'object' ? 'an object' : typeof value === 'string' ? 'text' : `a ${typeof value}`;
 }

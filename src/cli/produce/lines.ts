@@ -34,7 +34,7 @@ export class LineCutter {
     this.#rest.push(piece.subarray(start));
     this.#restBytes += piece.length - start;
     if (this.#restBytes > MAX_LINE_BYTES)
-      throw new LineProblem(`is longer than ${MAX_LINE_BYTES} bytes, the most that a line may have`);
+      throw new LineProblem(`exceeds the maximum line length of ${MAX_LINE_BYTES} bytes`);
   }
 
   /** Returns the final unterminated line, or null if there is none. */

@@ -123,14 +123,19 @@ async function feed(
 function transactionMsOf({ transactionalId, transactionDuration, acks }: ProduceFlags): number | null {
   if (transactionalId === undefined) {
     if (transactionDuration === undefined) return null;
-    throw new UsageError('--transaction-duration needs --transactional-id');
+    throw new UsageError('--transaction-duration requires --transactional-id');
   }
   if (transactionalId === '')
-    throw new UsageError('--transactional-id is empty: write for example --transactional-id import-1');
-  if (ACKS[acks] !== -1) throw new UsageError(`--transactional-id needs --acks all, not ${acks}`);
+    throw new UsageError(
+      '--transactional-id must not be empty; for example, use --transactional-id import-1',
+    );
+  if (ACKS[acks] !== -1)
+    throw new UsageError(`--transactional-id requires --acks all, but --acks is ${acks}`);
   const durationInMs = durationMs('--transaction-duration', transactionDuration ?? DEFAULT_TRANSACTION);
   if (durationInMs > 0) return durationInMs;
-  throw new UsageError(`--transaction-duration ${transactionDuration} is no time: write for example 10s`);
+  throw new UsageError(
+    `invalid --transaction-duration "${transactionDuration}": expected a positive duration such as 10s`,
+  );
 }
 
 /** Returns the topic's `max.message.bytes`, or null if the topic does not exist yet or access is denied. */
@@ -143,10 +148,11 @@ async function maxBatchBytesOf(session: Session, topic: string): Promise<number 
 function formatOf({ json, whole, raw, encoding, keySeparator }: ProduceFlags): InputFormat {
   if (json === true && (whole === true || raw === true || keySeparator !== undefined))
     throw new UsageError(
-      'with --json a line is a whole record: leave --whole, --raw and --key-separator out',
+      '--json cannot be combined with --whole, --raw or --key-separator because each line is a ' +
+        'complete record',
     );
   if (raw === true && encoding !== undefined)
-    throw new UsageError('--raw takes bytes as they are: leave it or --encoding out');
+    throw new UsageError('--raw cannot be combined with --encoding because it sends bytes unmodified');
   return {
     kind: json === true ? 'json' : whole === true ? 'whole' : 'lines',
     raw: raw === true || (whole === true && encoding === undefined),
@@ -156,7 +162,7 @@ function formatOf({ json, whole, raw, encoding, keySeparator }: ProduceFlags): I
 
 function shapeOf(topic: string, flags: ProduceFlags): LineShape {
   if (flags.keySeparator === '')
-    throw new UsageError('--key-separator is empty: write for example --key-separator :');
+    throw new UsageError('--key-separator must not be empty; for example, use --key-separator :');
   return {
     topic,
     partition: flags.partition === undefined ? null : wholeNumber('--partition', flags.partition),
@@ -182,5 +188,5 @@ function unescaped(text: string): string {
 function choice<T>(option: string, text: string, choices: Readonly<Record<string, T>>): T {
   const value = choices[text];
   if (value !== undefined) return value;
-  throw new UsageError(`${option} ${text} is none of ${Object.keys(choices).join(', ')}`);
+  throw new UsageError(`invalid ${option} "${text}": expected one of ${Object.keys(choices).join(', ')}`);
 }

@@ -96,7 +96,7 @@ export class RecordReader {
     this.#pieces.push(bytes);
     this.#wholeBytes += bytes.length;
     if (this.#wholeBytes > MAX_WHOLE_BYTES)
-      throw new LineProblem(`is past ${MAX_WHOLE_BYTES} bytes, the most that a record may have`);
+      throw new LineProblem(`exceeds the maximum record size of ${MAX_WHOLE_BYTES} bytes`);
   }
 }
 
