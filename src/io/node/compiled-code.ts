@@ -1,9 +1,9 @@
-/** A parameter of the bundled program, which `launcher.ts` gives. */
+/** Passed to the bundled program by `launcher.ts`. */
 declare const odradekKeepCode: (() => void) | undefined;
 
 /**
- * Has the code that is compiled by now kept for the next start, unless this one had it already. To be called
- * when all that a start needs has run. Does nothing where the program runs from its sources or as a package.
+ * Asks the launcher to save V8's code cache for the next startup, unless this process was already started
+ * from it. Call it once all startup code has run. Has no effect when running from source or as a library.
  */
 export function keepCompiledCode(): void {
   if (typeof odradekKeepCode === 'function') odradekKeepCode();

@@ -13,11 +13,11 @@ import {
 } from './codecs/steps.ts';
 import { gzipCodec, type ZlibCodec, zstdCodec } from './codecs/zlib-codecs.ts';
 
-/** Inputs up to this are worked on inline: a trip to a thread costs more. */
+/** Inputs up to this size are processed inline, which is cheaper than dispatching to a worker thread. */
 const INLINE_INPUT_BYTES = 64 * 1024;
-/** … as long as their output is not larger than this. */
+/** Inline decompression is abandoned if the output exceeds this size. */
 const INLINE_OUTPUT_BYTES = 1024 * 1024;
-/** … and comes from no more frames than this. */
+/** Inline decompression is abandoned if the input has more frames than this. */
 const INLINE_FRAMES = 4;
 
 const SNAPPY = 2;
@@ -32,8 +32,8 @@ type Codec =
     };
 
 /**
- * By codec id of the batch attributes. gzip and zstd leave the thread when they are large; the block codecs
- * take turns on it.
+ * Indexed by codec ID. Large gzip and zstd inputs use the thread pool; the block codecs run in steps on the
+ * main thread.
  */
 const CODECS: readonly Codec[] = [
   { kind: 'stored' },
@@ -43,7 +43,7 @@ const CODECS: readonly Codec[] = [
   { kind: 'zlib', zlib: zstdCodec },
 ];
 
-/** See `Compute.decompress`; the input stays untouched until `done`. */
+/** See `Compute.decompress`. */
 export function decompress(
   id: CompressionCodec,
   input: Buffer,
@@ -72,7 +72,10 @@ export function decompress(
   large(done, (ended) => codec.zlib.decompress(input, maxOutputBytes, ended));
 }
 
-/** Decompresses before it returns, however long that takes. @throws ComputeError */
+/**
+ * Decompresses synchronously, regardless of size.
+ * @throws ComputeError
+ */
 export function decompressNow(id: CompressionCodec, input: Buffer, maxOutputBytes: number): Buffer {
   const codec = codecOf(id);
   if (codec.kind === 'zlib') return codec.zlib.decompressNow(input, maxOutputBytes);
@@ -81,7 +84,7 @@ export function decompressNow(id: CompressionCodec, input: Buffer, maxOutputByte
   return input;
 }
 
-/** See `Compute.compress`. Snappy knows one level. */
+/** See `Compute.compress`. */
 export function compress(
   id: CompressionCodec,
   input: Buffer,
@@ -99,7 +102,10 @@ export function compress(
     );
 }
 
-/** Compresses before it returns. @throws ComputeError */
+/**
+ * Compresses synchronously.
+ * @throws ComputeError
+ */
 export function compressNow(id: CompressionCodec, input: Buffer, level: number | null): Buffer {
   const codec = codecOf(id);
   if (codec.kind === 'zlib') return codec.zlib.compressNow(input, level);
@@ -108,7 +114,7 @@ export function compressNow(id: CompressionCodec, input: Buffer, level: number |
 
 const largeJobs = new LargeJobs(MAX_LARGE_JOBS);
 
-/** The first step at once; what needs more waits for its turn among the large jobs. */
+/** Runs the first step immediately. If more steps remain, queues them as a large job. */
 function inTurns(steps: CodecSteps, done: ComputeCallback): void {
   if (runStep(steps, codecCallback(done)) !== 'done') large(done, (ended) => runInTurns(steps, ended));
 }
@@ -116,7 +122,8 @@ function inTurns(steps: CodecSteps, done: ComputeCallback): void {
 function large(done: ComputeCallback, start: (ended: ComputeCallback) => void): void {
   largeJobs.run((ended) =>
     start((error, output) => {
-      // The next one begins even if the owner of this one throws, and counts before its owner asks for more.
+      // Release the slot first, so that the next job starts even if `done` throws, and ahead of any job that
+      // `done` submits.
       ended();
       done(error, output);
     }),

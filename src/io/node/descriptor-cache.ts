@@ -8,33 +8,32 @@ import { assert } from '../../base/assert.ts';
  *        └─── eviction, drop ───┘    └─────── last unpin ────┘
  */
 export abstract class CachedDescriptor {
-  /** -1 while closed. Only the cache changes it and the fields below. */
+  /** -1 while closed. Only the cache may modify this field and those below. */
   descriptor = -1;
   pins = 0;
   older: CachedDescriptor | null = null;
   newer: CachedDescriptor | null = null;
 
   /**
-   * Opens the file. @throws system errors; `EMFILE` and `ENFILE` are tried again after the cache has closed
-   * others
+   * Opens the file.
+   * @throws a system error; on `EMFILE` or `ENFILE` the cache closes other files and retries
    */
   abstract openDescriptor(): number;
   abstract closeDescriptor(descriptor: number): void;
 }
 
 /**
- * Keeps at most `maxDescriptors` files open and closes the one that was used longest ago. Pinned files are
- * not closed, so the number is exceeded when more than that many are pinned; it comes down as they are
- * unpinned.
+ * LRU cache that keeps at most `maxDescriptors` files open. Pinned files are never closed, so the limit can
+ * be exceeded until they are unpinned.
  */
 export class DescriptorCache {
   readonly #maxDescriptors: number;
   #open = 0;
-  /** Open files that are not pinned, by last use. */
+  /** LRU list of the open, unpinned files. */
   #oldest: CachedDescriptor | null = null;
   #newest: CachedDescriptor | null = null;
 
-  /** Writes and flushes in flight, and what waits for one of them to end. */
+  /** Number of writes and flushes in flight, and the operations waiting for one to finish. */
   #working = 0;
   readonly #delayed: (() => void)[] = [];
 
@@ -43,12 +42,11 @@ export class DescriptorCache {
     this.#maxDescriptors = maxDescriptors;
   }
 
-  /** Files open now. */
   get openDescriptors(): number {
     return this.#open;
   }
 
-  /** The descriptor of a file, for a call that ends before anything else is asked of the cache. */
+  /** Returns the file's descriptor, which is only valid until the next call to the cache. */
   acquire(file: CachedDescriptor): number {
     if (file.descriptor < 0) this.#openFile(file);
     else if (file.pins === 0 && this.#newest !== file) {
@@ -58,7 +56,7 @@ export class DescriptorCache {
     return file.descriptor;
   }
 
-  /** The descriptor of a file, to stay open until `unpin`. */
+  /** Returns the file's descriptor and keeps it open until `unpin`. */
   pin(file: CachedDescriptor): number {
     if (file.descriptor < 0) this.#openFile(file);
     if (file.pins++ === 0) this.#unlist(file);
@@ -72,15 +70,15 @@ export class DescriptorCache {
     this.#evict(this.#maxDescriptors);
   }
 
-  /** Closes a file now if it is open. It is not pinned. */
+  /** Closes the file if it is open. It must not be pinned. */
   drop(file: CachedDescriptor): void {
     assert(file.pins === 0, 'a pinned file is not closed');
     if (file.descriptor >= 0) this.#close(file);
   }
 
   /**
-   * Calls `open`, again and again while the table of open files is full and there are files to close.
-   * @throws what `open` throws
+   * Calls `open`, evicting cached files and retrying while it fails for lack of descriptors. Rethrows other
+   * errors, and the last one if nothing is left to evict.
    */
   makingRoom<T>(open: () => T): T {
     for (;;) {
@@ -88,15 +86,15 @@ export class DescriptorCache {
         return open();
       } catch (error) {
         if (!isTableFull(error) || this.#oldest === null) throw error;
-        // Others in this process need descriptors too: make room for them as well.
+        // Evict half, because other code in this process needs descriptors too.
         this.#evict(this.#open >> 1);
       }
     }
   }
 
   /**
-   * True if one more write or flush may have a descriptor, so that some are left for files that are opened
-   * meanwhile; else `again` is called when others have ended.
+   * Whether another write or flush may take a descriptor while leaving enough for opening other files. If
+   * not, `retry` is called after other operations finish.
    */
   mayWork(again: () => void): boolean {
     if (this.#working < Math.max(4, this.#maxDescriptors / 2)) return true;
@@ -104,22 +102,22 @@ export class DescriptorCache {
     return false;
   }
 
-  /** A write or flush has its descriptor; `endWork` follows. */
+  /** Called when a write or flush has pinned its descriptor. Must be paired with `endIo`. */
   beginWork(): void {
     this.#working++;
   }
 
-  /** It has given it back. */
   endWork(): void {
     this.#working--;
-    // Each makes room for about one more. The last one leaves nobody to call those that wait.
+    // Each completion frees about one descriptor. The last one wakes all waiters, since no later completion
+    // will.
     const count = this.#working === 0 ? this.#delayed.length : 2;
     for (const again of this.#delayed.splice(0, count)) setImmediate(again);
   }
 
   /**
-   * Has `again` called when other work has ended, if `error` says that there was no descriptor and there is
-   * such work; else returns false.
+   * If `error` is a descriptor shortage and other I/O is in flight, schedules `retry` for when that finishes
+   * and returns true.
    */
   delay(error: unknown, again: () => void): boolean {
     if (!isTableFull(error) || this.#working === 0) return false;
@@ -163,7 +161,7 @@ export class DescriptorCache {
   }
 }
 
-/** True for a system error that says that no more files can be open, in this process or on this machine. */
+/** Whether the error means that the process or system has run out of file descriptors. */
 function isTableFull(error: unknown): boolean {
   const code = error instanceof Error ? (error as NodeJS.ErrnoException).code : undefined;
   return code === 'EMFILE' || code === 'ENFILE';

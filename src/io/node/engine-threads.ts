@@ -4,13 +4,11 @@ import { loadAddon } from './addon/loader.ts';
 const OWN_THREADS = '/proc/self/task';
 
 /**
- * Keeps the threads in which V8 compiles and collects from taking the loop's processor when it has just
- * woken them: they work ahead for it, clients wait for it. They are as important as the loop in all else,
- * since it
- * waits for them at the end of a collection (ADR 16). Threads are known by the name that Node.js gives
- * them; where they have none, the system is not Linux, or there is no addon, nothing changes.
- *
- * @returns how many threads there were
+ * Prevents V8's compiler and GC threads from preempting the event loop when it wakes them, since clients are
+ * waiting on the event loop. Their niceness is unchanged, because the event loop waits for them at the end of
+ * a GC (ADR 16). The threads are identified by name. Has no effect if they are unnamed, outside Linux, or
+ * without the addon.
+ * @returns the number of threads changed
  */
 export function lowerEngineThreads(): number {
   const { binding } = loadAddon();
@@ -22,7 +20,7 @@ export function lowerEngineThreads(): number {
       if (binding.threadYields(Number(thread), 0) === 0) lowered++;
     }
   } catch {
-    // No such directory, or not allowed: the threads stay as they are, which costs time and nothing else.
+    // /proc is missing or inaccessible. Leaving the threads unchanged only affects latency.
   }
   return lowered;
 }

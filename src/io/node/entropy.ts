@@ -1,8 +1,8 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 
 /**
- * Unpredictable 32-bit words from the system, to seed a generator with. Read from its device where there is
- * one: Node's crypto would bring OpenSSL into memory for nothing else.
+ * Returns random 32-bit words for seeding a generator. Prefers `/dev/urandom`, because Node's crypto module
+ * would load OpenSSL just for this.
  */
 export function entropy(words: number): Uint32Array<ArrayBuffer> {
   const found = new Uint32Array(words);

@@ -1,31 +1,32 @@
 import type { DirectoryEntry, ListedDirectories, OpenMode } from '../disk.ts';
 
-/** Lane of the files passed to `Disk.prioritize`. Devices have the lanes above it. */
+/** Lane for the directories passed to `Disk.prioritize`. Devices use the higher lane numbers. */
 export const PRIORITY_LANE = 0;
 
 /**
- * The system calls on open files that `NodeDisk` is built on. One implementation uses `node:fs`, the other
- * the addon and its threads. Synchronous calls throw an `Error` whose `code` is the system's name (`ENOSPC`,
- * …); callbacks get that name, or null. A callback comes exactly once, before the call returns or in a later
- * turn.
+ * The system calls that `NodeDisk` is built on, implemented with either `node:fs` or the addon. Synchronous
+ * calls throw an `Error` whose `code` is the errno name, such as `ENOSPC`; callbacks receive that name or
+ * null. Each callback is called exactly once, synchronously or asynchronously.
  *
- * `NodeDisk` keeps to this: one write at a time per file, one sync at a time per file (a write may run beside
- * it), and no descriptor is closed while a call on it is in flight. A *lane* is a small number that names a
- * device; calls of one lane may wait for each other, those of two lanes never.
+ * `NodeDisk` guarantees at most one write and one sync in flight per file (they may overlap), and never
+ * closes a descriptor that has a call in flight. A *lane* is a small integer that identifies a device. Calls
+ * may block others in the same lane, but never those in another lane.
  */
 export interface FileOperations {
   readonly name: 'addon' | 'portable';
 
-  /** Opens for reading and writing (`read`: reading only), close-on-exec, permissions 0666 less the umask. */
+  /**
+   * Opens read-write, or read-only for mode `read`, with close-on-exec and permissions 0666 minus the umask.
+   */
   open(path: string, mode: OpenMode): number;
 
-  /** Closes; errors are ignored. */
+  /** Errors are ignored. */
   close(descriptor: number): void;
 
   /**
-   * Writes the parts one after the other at `position`: some or all of them, `writtenBytes` > 0 where there
-   * is no code. Whoever implements it decides whether it happens inline (page cache, the usual case) or in a
-   * thread of the lane. The parts stay untouched until `done`.
+   * Writes the parts consecutively at `position`. A successful write may be short but is never empty. The
+   * implementation chooses between writing inline (the usual case) and using the lane's thread. The parts
+   * must not be modified until `done` is called.
    */
   write(
     descriptor: number,
@@ -35,10 +36,10 @@ export interface FileOperations {
     done: (code: string | null, writtenBytes: number) => void,
   ): void;
 
-  /** Writes all of `data` at `position` before it returns. */
+  /** Synchronously writes all of `data` at `position`. */
   writeNow(descriptor: number, data: Buffer, position: number): void;
 
-  /** Reads at `position`; returns the bytes read, 0 at the end. */
+  /** Returns the number of bytes read, or 0 at end of file. */
   read(
     descriptor: number,
     target: Buffer,
@@ -47,7 +48,7 @@ export interface FileOperations {
     position: number,
   ): number;
 
-  /** Like `read`, but -1 where it would have to wait for the device, as far as that can be told. */
+  /** Like `read`, but returns -1 instead of blocking if a page cache miss can be detected. */
   readCached(
     descriptor: number,
     target: Buffer,
@@ -57,8 +58,8 @@ export interface FileOperations {
   ): number;
 
   /**
-   * Reads into `target` in a thread: `readBytes` is 0 at the end of the file. Only where `readCached` cannot
-   * detect a page cache miss. `done` is never called before this returns.
+   * Reads into `target` on a worker thread; `readBytes` is 0 at end of file. Only provided if `readCached`
+   * cannot detect page cache misses. `done` is always called asynchronously.
    */
   readAsync?(
     descriptor: number,
@@ -67,56 +68,53 @@ export interface FileOperations {
     done: (code: string | null, readBytes: number) => void,
   ): void;
 
-  /** Brings a range into memory, never on the JS thread; `done` in any case, also when that failed. */
+  /** Loads a range into the page cache on a worker thread. Calls `done` even on failure. */
   warm(descriptor: number, position: number, lengthBytes: number, lane: number, done: () => void): void;
 
-  /** Entries of a directory, in no order. */
+  /** Lists a directory in unspecified order. */
   list(path: string): DirectoryEntry[];
 
-  /** `Disk.listInside`, each directory's entries in no order. */
+  /** Like `Disk.listSubdirectories`, but entries are in unspecified order. */
   listInside(path: string, done: (found: ListedDirectories) => void): void;
 
-  /** So many descriptors will be wanted: makes room for them beside what goes on, where that takes time. */
+  /** Grows the descriptor table to `count` entries in the background, on systems where growing it is slow. */
   reserveDescriptors(count: number): void;
 
   /**
-   * What is read through this descriptor from now on is brought into memory by `warm` and threads of the
-   * network: the kernel is to read nothing ahead of it, which it would do on the thread that reads.
+   * Disables kernel read-ahead, which would run on the reading thread. `warm` and the network's threads load
+   * the data instead.
    */
   noReadAhead(descriptor: number): void;
 
-  /** Sets the size. */
   truncate(descriptor: number, sizeBytes: number): void;
 
-  /** `fdatasync`, never on the JS thread. */
+  /** Runs `fdatasync` on a worker thread. */
   sync(descriptor: number, lane: number, done: (code: string | null) => void): void;
 
   /**
-   * Takes an exclusive lock on the whole file, which conflicts with the one that Apache Kafka takes (a
-   * `fcntl` record lock); makes an empty file when there is none, and never changes its bytes. Null when
-   * another process holds it. The registry of locks within the process is the disk's business: this is never
-   * asked twice for one file.
+   * Takes an exclusive whole-file lock that conflicts with Apache Kafka's `fcntl` record lock. Creates the
+   * file if it is missing and never modifies it. Returns null if another process holds the lock. The disk
+   * tracks locks within this process, so this is never called twice for one file.
    */
   lock(path: string): FileLock | null;
 
-  /** Ends the threads, if there are any; nothing is in flight. */
+  /** Stops any worker threads. No call may be in flight. */
   shutdown(): void;
 }
 
-/** A lock that was taken. */
 export interface FileLock {
   release(): void;
 }
 
 /**
- * What a `FileRange` of `NodeDisk` offers beyond the port: a network that sends by descriptor uses it instead
- * of `read`.
+ * Additional members of `NodeDisk`'s file ranges, which let a network send from the descriptor instead of
+ * calling `read`.
  */
 export interface DescriptorRange {
   /**
-   * Descriptor of the file, open and not to be closed; valid until the range is released for the last time.
+   * Returns an open descriptor that is valid until the range's last release. The caller must not close it.
    */
   acquireDescriptor(): number;
-  /** Lane of the file's device, for reads that may wait for it. */
+  /** Lane of the file's device, for reads that may block. */
   readonly lane: number;
 }

@@ -1,15 +1,12 @@
 import { createServer, type Server } from 'node:net';
 import { entropy } from './entropy.ts';
 
-/**
- * Below what systems give to outgoing connections and to listeners without a port, so that a port stays free
- * while its node is stopped.
- */
+/** Below the ephemeral port range, so that the OS does not reassign a port while its node is stopped. */
 const FIRST_PORT = 20_000;
 const END_PORT = 32_000;
 const MAX_ATTEMPTS = 1_000;
 
-/** Ports on 127.0.0.1 at which nobody listens now. @throws Error when there are not as many */
+/** Returns `count` ports that are currently free on 127.0.0.1. Throws if it cannot find enough. */
 export async function freePorts(count: number): Promise<number[]> {
   const servers: Server[] = [];
   const ports: number[] = [];
@@ -29,7 +26,7 @@ export async function freePorts(count: number): Promise<number[]> {
   return ports;
 }
 
-/** Null if the port cannot be had. */
+/** Resolves to null if the port cannot be bound. */
 function listening(port: number): Promise<Server | null> {
   return new Promise((resolve) => {
     const server = createServer();

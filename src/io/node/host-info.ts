@@ -1,22 +1,20 @@
-/** What the settings of a quorum are held against on this machine. */
+/** Facts about the local host that are used to validate the quorum config. */
 import { lookup } from 'node:dns/promises';
 import { existsSync, readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 
-/** A look-up that takes longer counts as failed. */
 const MAX_LOOKUP_MS = 3000;
 
-/** State of the quorum, below the directory of the metadata log. */
+/** Path of the quorum state file, relative to the metadata log directory. */
 const QUORUM_STATE = '__cluster_metadata-0/quorum-state';
 
-/** True if a log directory is formatted. */
 export function isFormatted(logDir: string): boolean {
   return existsSync(`${logDir}/meta.properties`);
 }
 
 /**
- * True if the metadata log in a directory is that of a quorum with one voter, which settings have named
- * (kraft.version 0). False for a file that cannot be read, which the start then complains about.
+ * Whether the directory holds the metadata log of a static quorum (kraft.version 0) with a single voter.
+ * Returns false if the state file is unreadable; startup reports that error later.
  */
 export function hasSoleVoter(metadataLogDir: string): boolean {
   try {
@@ -28,7 +26,7 @@ export function hasSoleVoter(metadataLogDir: string): boolean {
   }
 }
 
-/** True if one of the addresses of `host` belongs to this machine, null if the name cannot be resolved. */
+/** Whether any address of `host` belongs to this machine. Returns null if the name cannot be resolved. */
 export async function isOwnHost(host: string): Promise<boolean | null> {
   const own = new Set(
     Object.values(networkInterfaces()).flatMap((interfaces) =>

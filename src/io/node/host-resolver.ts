@@ -4,13 +4,13 @@ import { KeyedQueue } from '../keyed-queue.ts';
 
 /** Time for a connection attempt before the host's next address is tried. Covers one lost SYN. */
 export const ADDRESS_ATTEMPT_MS = 1500;
-/** Most names whose failures are remembered. */
+/** Maximum number of host names for which failures are tracked. */
 const MAX_REMEMBERED_NAMES = 4096;
 
-/** Receives the addresses of a name, in the order in which to try them. */
+/** Receives a host's addresses in the order in which they should be tried. */
 export type Resolved = (error: NodeJS.ErrnoException | null, addresses: LookupAddress[]) => void;
 
-/** Looks a name up with the system's resolver. */
+/** Looks up a host name with the system resolver. */
 export type Lookup = (host: string, done: Resolved) => void;
 
 /** Options of `net.connect` and `tls.connect` that try each address of a host in turn. */
@@ -25,8 +25,9 @@ function systemLookup(host: string, done: Resolved): void {
 }
 
 /**
- * Resolves the names of peers. A lookup cannot be cancelled and blocks one of the two threads that libuv
- * allows for DNS, so each name has at most one in flight, and names that failed last time share one thread.
+ * Resolves peer host names. A lookup cannot be canceled and blocks one of the two threads that libuv allows
+ * for DNS, so each name has at most one lookup in flight, and names whose last lookup failed share one
+ * thread.
  */
 export class HostResolver {
   /** For Node's own sockets; see also `watch`. */
@@ -39,7 +40,7 @@ export class HostResolver {
   readonly #waiting = new Map<string, Resolved[]>();
   readonly #failedNames = new Set<string>();
   readonly #retries = new KeyedQueue();
-  /** By name, the addresses that did not accept a connection, most recent last. */
+  /** Per host name, the addresses that failed to connect, most recent last. */
   readonly #unreachable = new Map<string, string[]>();
 
   constructor(lookup: Lookup = systemLookup) {
@@ -55,7 +56,9 @@ export class HostResolver {
     return this.#start(host, () => {});
   }
 
-  /** A connection attempt failed or was abandoned: later ones try the other addresses first. */
+  /**
+   * Records a failed or abandoned connection attempt, so that later attempts try the other addresses first.
+   */
   demote(host: string, address: string): void {
     const others = this.#unreachable.get(host)?.filter((other) => other !== address) ?? [];
     if (this.#unreachable.size >= MAX_REMEMBERED_NAMES) this.#unreachable.clear();

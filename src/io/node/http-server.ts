@@ -2,18 +2,20 @@ import type * as http from 'node:http';
 import { BrokerError } from '../../base/broker-error.ts';
 import type { HttpHandler, HttpListener, HttpResponse, HttpServer } from '../http.ts';
 
-/** A request head must be there after this time. */
 const HEADERS_TIMEOUT_MS = 5_000;
 const REQUEST_TIMEOUT_MS = 10_000;
 const KEEP_ALIVE_TIMEOUT_MS = 15_000;
 const MAX_HEADER_BYTES = 16 * 1024;
 const MAX_CONNECTIONS = 64;
 
-/** HTTP by `node:http`, with narrow bounds: it serves operators, not clients. */
+/**
+ * `HttpServer` implementation on `node:http`. Its limits are tight because it only serves operational
+ * endpoints.
+ */
 export class NodeHttpServer implements HttpServer {
   readonly #background: boolean;
 
-  /** @param options `background`: see `PortsOptions`. */
+  /** @param options see `PortsOptions.background` */
   constructor(options: { readonly background?: boolean } = {}) {
     this.#background = options.background === true;
   }
@@ -23,7 +25,7 @@ export class NodeHttpServer implements HttpServer {
     done: (error: BrokerError | null, listener: HttpListener | null) => void,
   ): void {
     const { host, port, handler } = options;
-    // Loaded here, not above: that takes 15 ms, which a start without an admin port does not have to spend.
+    // Loaded lazily: it takes 15 ms, which a node without an admin port should not pay at startup.
     const server = process.getBuiltinModule('node:http').createServer({
       headersTimeout: HEADERS_TIMEOUT_MS,
       requestTimeout: REQUEST_TIMEOUT_MS,
@@ -48,7 +50,7 @@ export class NodeHttpServer implements HttpServer {
     server.once('error', failed);
     server.listen({ port, ...(host === '' ? {} : { host }) }, () => {
       server.off('error', failed);
-      // What may fail from now on is one accept, which the caller notices.
+      // Later errors only affect a single accept, and the client sees that failure.
       server.on('error', () => {});
       const address = server.address();
       done(null, {

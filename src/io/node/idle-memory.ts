@@ -1,15 +1,15 @@
 import { loadAddon } from './addon/loader.ts';
 
 const PERIOD_MS = 1000;
-/** Share of its time for which the loop of an idle process may be at work. */
+/** The process counts as idle at or below this event loop utilization. */
 const IDLE_SHARE = 0.05;
 
-/** Tells when a time of work is over: once after each. */
+/** Detects transitions from busy to idle. */
 export class WorkWatch {
   #worked = true;
 
   /**
-   * Takes the share of the last period, 0 to 1, for which there was work. Returns true for the first idle
+   * Takes the utilization (0 to 1) of the last period. Returns true for the first idle period after a busy
    * one.
    */
   ended(share: number): boolean {
@@ -20,9 +20,9 @@ export class WorkWatch {
 }
 
 /**
- * Has this process give free memory back to the system whenever a time of work is over. V8 compiles in
- * threads, whose freed memory the C library would keep: ten megabytes after a start and a first load. Does
- * nothing without the addon, and does not keep the process alive.
+ * Returns free heap memory to the OS whenever the process goes idle. The C library would otherwise keep the
+ * memory freed by V8's compiler threads, about 10 MB after startup and initial load. Has no effect without
+ * the addon, and does not keep the process alive.
  */
 export function returnIdleMemory(): void {
   const { binding } = loadAddon();

@@ -1,10 +1,10 @@
-/** Receives the system's error code of a job, or null. */
+/** Receives a job's errno name, or null on success. */
 export type JobCallback = (code: string | null) => void;
 
-/** Starts a job in a free slot and calls `ended` once. */
+/** Starts a job in the given slot. The job must call `onFinished` once. */
 export type StartJob = (slot: number, ended: JobCallback) => void;
 
-/** Runs a limited number of disk jobs concurrently. The others wait, in order, for the first free slot. */
+/** Runs a limited number of disk jobs concurrently and queues the rest in FIFO order. */
 export class JobQueue {
   readonly #busy: boolean[];
   readonly #waiting = new Set<{ readonly start: StartJob; readonly done: JobCallback }>();

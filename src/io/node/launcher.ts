@@ -1,31 +1,30 @@
 /**
- * The command's first file. It is all that an old Node gets to read, and must tell it so: it imports nothing,
- * and is bundled in the syntax of 2020.
+ * Entry point of the CLI. An unsupported Node version must be able to parse this file to print the version
+ * error, so it has no imports and is bundled as ES2020.
  *
- * Then it runs the program, which is one script beside it, with the code that V8 made of it when a broker
- * last started. Node's own compile cache holds only what was compiled when a module was loaded, which is the
- * top of each file: every function that a start calls was compiled anew, for a third of its time.
+ * It then runs the bundled program from the same directory, using the V8 code cache saved after the last
+ * broker startup. Node's built-in compile cache only covers top-level module code; without this cache,
+ * compiling functions takes a third of the startup time.
  */
 import type * as Fs from 'node:fs';
 import type * as Vm from 'node:vm';
 
 /**
- * Filled in by the bundler: the oldest Node that will do, such as `22.18`, and a name for the text of the
- * program.
+ * Injected by the bundler: the minimum Node version, such as `22.18`, and an identifier for the program's
+ * content.
  */
 declare const ODRADEK_ENGINE: string;
 declare const ODRADEK_PROGRAM_ID: string;
 
 /**
- * Bytes after the code: their CRC-32. V8 looks at the head of what it is given only, and takes the process
- * down by the rest if that is damaged.
+ * The cached code is followed by its CRC-32. V8 only validates the header and crashes if the rest is corrupt.
  */
 const CHECKSUM_BYTES = 4;
-/** From the moment that the program asks for it until its code is kept: others have their turn first. */
+/** Delay before saving the code cache, so that it does not compete with the first requests. */
 const KEEP_DELAY_MS = 1000;
-/** Every program's files begin so. */
+/** Prefix of all cache file names. */
 const NAME_PREFIX = 'odradek-';
-/** Files that are kept, of all programs that this user runs with this Node; each has up to two. */
+/** Maximum cache files per user and Node version. Each program version has up to two. */
 const MAX_KEPT = 8;
 
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
@@ -40,24 +39,25 @@ if (major > oldestMajor || (major === oldestMajor && minor >= oldestMinor)) {
 }
 
 /**
- * Runs the program: a script whose value is a function with the parameters of a CommonJS module, and one
- * more.
+ * Runs the program, a script that evaluates to a function taking the CommonJS module parameters plus a
+ * callback that saves the code cache.
  */
 function run(path: string): void {
-  // An import of `node:fs` would load all of Node's streams.
+  // Importing `node:fs` would load all of Node's stream modules.
   const fs = process.getBuiltinModule('node:fs');
   const vm = process.getBuiltinModule('node:vm');
   const { createRequire, enableCompileCache, getCompileCacheDir } = process.getBuiltinModule('node:module');
   enableCompileCache();
-  // Where Node keeps compiled code, if it may: a folder for this version, these flags and this user.
+  // Node's compile cache directory, which is specific to the version, flags and user. Undefined if caching is
+  // disabled.
   const folder = getCompileCacheDir();
   const started = folder === undefined ? null : `${folder}/${NAME_PREFIX}${ODRADEK_PROGRAM_ID}`;
   const called = started === null ? null : `${started}-called`;
   const code = readCode(fs, started) ?? readCode(fs, called);
   const script = new vm.Script(fs.readFileSync(path, 'latin1'), { filename: path, cachedData: code?.bytes });
   const found = script.cachedDataRejected === false ? code?.path : null;
-  // What a command compiles is but a part of what a start needs: it is kept under a name of its own, until
-  // there is better.
+  // Other commands compile only part of the startup code, so they use a separate cache file until a broker
+  // saves the full one.
   let target = found === null ? called : null;
   const keep = (): void => {
     if (target !== null && folder !== undefined) {
@@ -79,8 +79,8 @@ function run(path: string): void {
 }
 
 /**
- * What `writeCode` left; null if there is nothing, nothing whole, or what others than this user could have
- * written: it would run as the program does, and the folder is in one that all may write to.
+ * Reads a file saved by `writeCodeCache`. Returns null if it is missing, corrupt or writable by another user.
+ * The last check matters because the code is executed and the cache lives under a world-writable directory.
  */
 function readCode(
   fs: typeof Fs,
@@ -104,7 +104,7 @@ function readCode(
   return end > 0 && checksum(bytes) === kept.readUInt32LE(end) ? { path, bytes } : null;
 }
 
-/** Keeps what is compiled by now. It is a cache: where it cannot be written there is none. */
+/** Saves the code compiled so far. Write errors are ignored, since this is only a cache. */
 function writeCode(fs: typeof Fs, path: string, script: Vm.Script): void {
   const bytes = script.createCachedData();
   const end = Buffer.alloc(CHECKSUM_BYTES);
@@ -119,8 +119,8 @@ function writeCode(fs: typeof Fs, path: string, script: Vm.Script): void {
 }
 
 /**
- * Removes what former programs left, and writes that were broken off. Whoever still runs one of them writes
- * it anew.
+ * Deletes the oldest cache files, including leftovers of interrupted writes. A program still in use recreates
+ * its file.
  */
 function removeOldest(fs: typeof Fs, folder: string): void {
   try {
@@ -131,7 +131,7 @@ function removeOldest(fs: typeof Fs, folder: string): void {
       .sort((a, b) => b.writtenMs - a.writtenMs);
     for (const { path } of kept.slice(MAX_KEPT)) fs.rmSync(path, { force: true });
   } catch {
-    // Another process tidies up at the same time, or the folder is gone.
+    // Another process is cleaning up concurrently, or the directory is gone.
   }
 }
 

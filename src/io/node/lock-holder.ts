@@ -1,22 +1,19 @@
 import fs from 'node:fs';
 
 /**
- * Bounds of the search for a holder, which reads one small file per open descriptor of the machine. A lock is
- * taken when a broker starts, so its descriptor is among the lowest of its process; what comes later are
- * connections, of which there may be very many.
+ * Limits on the search for a lock holder, which reads one small file per open descriptor on the machine. A
+ * broker takes its lock at startup, so the descriptor is among its lowest; higher ones are mostly connections
+ * and can be very numerous.
  */
 const MAX_DESCRIPTORS_LOOKED_AT = 50_000;
 const MAX_DESCRIPTORS_OF_A_PROCESS = 1_000;
-/**
- * What the kernel lists is put together while others come and go, and a holder may be missed: the search is
- * made again, a little later.
- */
+/** `/proc` listings are not atomic and can miss the holder, so the search is retried after a short delay. */
 const MAX_SEARCHES = 10;
 const SEARCH_AGAIN_MS = 20;
 
 /**
- * Says who holds a record lock on a file, as far as `/proc` tells: `process 4711 (java)`. Null where it does
- * not (other systems, another user's or container's process).
+ * Describes the holder of a record lock on a file, such as `process 4711 (java)`. Returns null if `/proc` is
+ * unavailable or the holder belongs to another user or container.
  */
 export function describeLockHolder(path: string): string | null {
   try {
@@ -33,14 +30,14 @@ export function describeLockHolder(path: string): string | null {
   }
 }
 
-/** Blocks the thread: a start that is about to be refused has nothing better to do. */
+/** Blocks the thread, which is acceptable because startup is about to fail. */
 function pause(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 
 /**
- * `/proc/locks` names the process of a lock that belongs to a process (`POSIX`); one of a descriptor
- * (`OFDLCK`) shows -1.
+ * `/proc/locks` shows the PID for process-owned locks (`POSIX`), but -1 for open file description locks
+ * (`OFDLCK`).
  */
 function pidFromLocks(inode: string): number | null {
   for (const line of fs.readFileSync('/proc/locks', 'utf8').split('\n')) {
@@ -50,7 +47,7 @@ function pidFromLocks(inode: string): number | null {
   return null;
 }
 
-/** The descriptor that holds a lock shows it in its `fdinfo`. */
+/** Searches `fdinfo` for the descriptor that holds the lock. */
 function pidFromDescriptors(inode: string): number | null {
   let left = MAX_DESCRIPTORS_LOOKED_AT;
   for (const pid of fs.readdirSync('/proc')) {
@@ -70,8 +67,8 @@ function pidFromDescriptors(inode: string): number | null {
 }
 
 /**
- * The process id in a line such as `1: POSIX  ADVISORY  WRITE 4711 fe:00:9978135 0 EOF` about the inode; null
- * if it is about another.
+ * Extracts the PID from a line such as `1: POSIX  ADVISORY  WRITE 4711 fe:00:9978135 0 EOF`. Returns null if
+ * the line is for another inode.
  */
 function holderInLine(line: string, inode: string): number | null {
   const match = /(?:POSIX|OFDLCK)\s+\S+\s+WRITE\s+(-?\d+)\s+[0-9a-f]+:[0-9a-f]+:(\d+)\s/.exec(line);
@@ -83,7 +80,7 @@ function describeProcess(pid: number): string {
   return name === '' ? `process ${pid}` : `process ${pid} (${name})`;
 }
 
-/** Processes come and go, and those of other users are closed to us. */
+/** Reads can fail because a process has exited or belongs to another user. */
 function readable<T>(read: () => T, otherwise: T): T {
   try {
     return read();

@@ -1,26 +1,28 @@
-/** The longest period that `setInterval` takes; it does nothing when it ends. */
+/** Maximum period supported by `setInterval`. The timer's callback does nothing. */
 const PERIOD_MS = 0x7fff_ffff;
 
-/** Keeps the process alive while there is a reason to: for ports that do not (`PortsOptions.background`). */
+/**
+ * A reference count that keeps the process alive while it is positive. Needed with `PortsOptions.background`,
+ * whose handles do not.
+ */
 export class LoopHold {
   #reasons = 0;
   #isKept = false;
   #timer: NodeJS.Timeout | null = null;
 
-  /** Adds a reason; each ends with one `release`. */
+  /** Each call must be paired with a `release`. */
   take(): void {
     this.#reasons++;
     this.#timer ??= setInterval(() => {}, PERIOD_MS);
   }
 
-  /** Takes one reason back. */
   release(): void {
     if (--this.#reasons > 0 || this.#timer === null) return;
     clearInterval(this.#timer);
     this.#timer = null;
   }
 
-  /** Keeps the process alive until it is called with false. */
+  /** Holds or drops one additional reference. Idempotent. */
   keep(isKept: boolean): void {
     if (isKept === this.#isKept) return;
     this.#isKept = isKept;
@@ -28,7 +30,7 @@ export class LoopHold {
     else this.release();
   }
 
-  /** Keeps the process alive until `work` is settled. */
+  /** Keeps the process alive until `work` settles. */
   async during<T>(work: () => Promise<T>): Promise<T> {
     this.take();
     try {

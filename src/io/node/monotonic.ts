@@ -1,12 +1,12 @@
 /**
- * `process` is a getter of the global object: asked for once, not with each of some hundred thousand readings
- * a second.
+ * `process` is a getter on the global object, so avoid it on a path that runs hundreds of thousands of times
+ * per second.
  */
 const { hrtime } = process;
 
 /**
- * Milliseconds of a clock that only goes forward, from some moment on. Unlike `performance`, of which Node
- * loads the most part when it is first used, this costs a start nothing.
+ * Monotonic time in milliseconds from an arbitrary origin. Avoids `performance`, whose lazy loading slows
+ * startup.
  */
 export function monotonicMs(): number {
   const [seconds, nanoseconds] = hrtime();

@@ -1,6 +1,6 @@
 /**
- * Run with few descriptors by `node-disk.test.ts`: fills the table of open files, and then has the disk do
- * everything else that opens files. Prints what failed.
+ * Child process for `node-disk.test.ts`, run with a low descriptor limit. Exhausts the descriptors, runs each
+ * disk operation that opens files and prints any failures.
  */
 import fs from 'node:fs';
 import { DiskError } from '../disk.ts';
@@ -15,7 +15,7 @@ const disk = new NodeDisk({
   maxDescriptors: 1000,
 });
 
-/** Fills the table; only the disk has files that it can do without, and only one for each call. */
+/** Uses up all descriptors, leaving the disk exactly one that it can evict. */
 function fillTable(): void {
   disk.open(`${root}/log`, 'open-or-create');
   try {

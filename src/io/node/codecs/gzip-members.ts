@@ -1,10 +1,10 @@
-/** Bytes of a gzip header without its optional fields, and of the trailer: CRC-32 and length. */
+/** Size of a gzip header without its optional fields. */
 const HEADER_BYTES = 10;
 /** CRC-32 and length. */
 export const GZIP_TRAILER_BYTES = 8;
 /**
- * A member of no bytes: header, one empty block, trailer. Java takes what is shorter for the end of the
- * stream.
+ * Size of an empty member: header, one empty block and trailer. Java treats anything shorter as the end of
+ * the stream.
  */
 const MIN_MEMBER_BYTES = 19;
 
@@ -14,9 +14,9 @@ const FLAG_NAME = 0x08;
 const FLAG_COMMENT = 0x10;
 
 /**
- * Where the deflated data of a gzip member (RFC 1952) begins; null where none begins. Readers in Java take
- * whatever is no member for the end of the stream, so that a batch with bytes behind its records is a good
- * one.
+ * Returns the position of the deflate data in the gzip member (RFC 1952) at the start of `input`, or null if
+ * there is no member. Java treats such bytes as the end of the stream, so a batch with trailing garbage is
+ * valid.
  */
 export function deflatedStart(input: Buffer): number | null {
   if (input.length < MIN_MEMBER_BYTES || input.readUInt16BE(0) !== 0x1f8b || input[2] !== 8) return null;

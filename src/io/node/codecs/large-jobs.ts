@@ -1,15 +1,15 @@
 /**
- * Most large jobs of all codecs that are worked on at a time, in threads or in turns of the loop: the threads
- * are shared with other work of Node, and each turn delays everybody.
+ * Maximum concurrent large jobs across all codecs. They either occupy Node's shared thread pool or take event
+ * loop time from other requests.
  */
 export const MAX_LARGE_JOBS = 2;
 
-/** Begins a job; it calls `ended` once, inline or later. */
+/** Starts a job, which must call `done` once, synchronously or asynchronously. */
 type Job = (ended: () => void) => void;
 
 /**
- * Lets a few jobs run and the others wait for their turn, in order. How many may wait is up to the callers: a
- * partition asks for one at a time.
+ * Limits the number of running jobs and queues the rest in FIFO order. The queue is bounded by its callers:
+ * each partition submits one job at a time.
  */
 export class LargeJobs {
   readonly #max: number;
@@ -27,7 +27,7 @@ export class LargeJobs {
   }
 
   #next(): void {
-    // A job that ends inline leaves the rest to the loop that began it.
+    // Avoids recursion when a job completes synchronously; the outer loop starts the next one.
     if (this.#starting) return;
     this.#starting = true;
     while (this.#running < this.#max) {

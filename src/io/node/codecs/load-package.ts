@@ -2,8 +2,8 @@ import { createRequire } from 'node:module';
 import { ComputeError } from '../../compute.ts';
 
 /**
- * Loads a package with native code, with the first batch that needs it. @throws ComputeError `unsupported`
- * where it is not installed for this platform
+ * Loads a native package. Called lazily, for the first batch that needs it.
+ * @throws ComputeError `unsupported` if the package is not installed for this platform
  */
 export function loadPackage(name: string): unknown {
   try {

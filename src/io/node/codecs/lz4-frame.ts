@@ -22,18 +22,18 @@ const FLG_CONTENT_SIZE = 0x08;
 const FLG_RESERVED = 0x02;
 const FLG_DICTIONARY = 0x01;
 const STORED = 0x8000_0000;
-/** What we write: version 1, independent blocks of 64 KiB, no checksums but the header's. */
+/** The header that we write: version 1, independent 64 KiB blocks, and only the header checksum. */
 const HEADER = Buffer.from([0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82]);
 const WRITTEN_BLOCK_BYTES = 64 * 1024;
 const END_MARK = Buffer.alloc(4);
 const DEFAULT_LEVEL = 9;
-/** An LZ4 byte stands for at most so many bytes of output. */
+/** Maximum output bytes per byte of LZ4 input. */
 const MAX_EXPANSION = 255;
 
 /**
- * Decompresses a frame. As in Apache Kafka, dependent blocks and dictionaries are refused, checksums of
- * header and blocks are held, the one of the content is not looked at (the batch has its own). @throws
- * ComputeError from the steps
+ * Decompresses a frame. As in Apache Kafka, dependent blocks and dictionaries are rejected, header and block
+ * checksums are verified, and the content checksum is ignored because the batch has a CRC.
+ * @throws ComputeError while the steps run
  */
 export function* decompressLz4(input: Buffer, maxOutputBytes: number): CodecSteps {
   const header = readHeader(input);
@@ -58,8 +58,8 @@ export function* decompressLz4(input: Buffer, maxOutputBytes: number): CodecStep
 }
 
 /**
- * Compresses into one frame of the form that Apache Kafka writes. As there, the default level 9 (or null) is
- * the fast compression of the library; the others, 1..17, are denser.
+ * Compresses into a single frame in the format that Apache Kafka writes. As in Kafka, the default level (9 or
+ * null) selects the fast compressor, and the other levels in 1..17 select the high-compression one.
  */
 export function* compressLz4(input: Buffer, level: number | null): CodecSteps {
   const output: Buffer[] = [HEADER];
@@ -109,21 +109,19 @@ function readHeader(input: Buffer): FrameHeader {
 }
 
 function compressBlock(plain: Buffer): Buffer {
-  // The library puts the plain length in front.
+  // The library prepends the uncompressed length.
   return library().compressSync(plain).subarray(4);
 }
 
 function decompressBlock(block: Buffer, maxBlockBytes: number): Buffer {
-  // The library allocates what the length in front tells, and returns what there was.
+  // The library allocates as many bytes as the length prefix specifies and returns only those it used.
   const prefixed = Buffer.allocUnsafe(4 + block.length);
   prefixed.writeUInt32LE(Math.min(maxBlockBytes, block.length * MAX_EXPANSION + 16));
   block.copy(prefixed, 4);
   return trimmed(library().uncompressSync(prefixed), prefixed.readUInt32LE(0));
 }
 
-/**
- * A block that is much smaller than it might have been must not keep the memory that was allocated for it.
- */
+/** Copies a block that is much smaller than its allocation, so that the excess memory can be freed. */
 function trimmed(bytes: Buffer, allocatedBytes: number): Buffer {
   return bytes.length * 2 < allocatedBytes ? Buffer.from(bytes) : bytes;
 }

@@ -12,14 +12,14 @@ const LAST_LITERAL_BYTES = 5;
 const MATCH_LIMIT_BYTES = 12;
 const HASH_BITS = 15;
 const NONE = -1;
-/** A candidate that is looked at takes some 10 ns: after so many others should have a turn. */
+/** Yield after this many match candidates; each takes about 10 ns. */
 const CANDIDATES_PER_STEP = 150_000;
-/** Longest chain that is followed: beyond it hardly anything is found in a block of 64 KiB. */
+/** Maximum hash chain length to follow. Longer chains rarely find better matches in a 64 KiB block. */
 const MAX_ATTEMPTS = 4096;
 
 /**
- * Compresses one block of at most 64 KiB; yields where others may have their turn. `level` 1..17: each
- * doubles the candidates that are tried at a position. The result may be longer than the input.
+ * Compresses one block of at most 64 KiB, yielding periodically. Each `level` in 1..17 doubles the candidates
+ * tried per position. The output may be larger than the input.
  */
 export function* compressBlockHigh(plain: Buffer, level: number): CodecSteps {
   const search = new MatchSearch(plain, Math.min(2 ** (level - 1), MAX_ATTEMPTS));
@@ -35,7 +35,7 @@ export function* compressBlockHigh(plain: Buffer, level: number): CodecSteps {
       continue;
     }
     let { start, length } = search;
-    // A longer match that begins one byte later is worth the literal.
+    // Lazy matching: a longer match that starts one byte later is worth an extra literal.
     if (at + 1 < matchEnd && search.find(at + 1) && search.length > length + 1) {
       at++;
       ({ start, length } = search);
@@ -46,12 +46,12 @@ export function* compressBlockHigh(plain: Buffer, level: number): CodecSteps {
   return out.finish();
 }
 
-/** Chains of the positions that begin with the same four bytes, as far as their hash tells. */
+/** Finds matches using hash chains keyed on the first four bytes at each position. */
 class MatchSearch {
   /** The longest match found. */
   start = NONE;
   length = 0;
-  /** Candidates looked at since it was set to 0. */
+  /** Candidates examined since the caller last reset this counter. */
   tried = 0;
   readonly #plain: Buffer;
   readonly #attempts: number;
@@ -65,7 +65,7 @@ class MatchSearch {
     this.#previous = new Int32Array(plain.length);
   }
 
-  /** Looks for the longest match of what begins at `at`; earlier positions become candidates. */
+  /** Searches for the longest match at `position`, after adding all earlier positions to the chains. */
   find(at: number): boolean {
     this.#insertBefore(at);
     const plain = this.#plain;
@@ -112,7 +112,10 @@ class SequenceWriter {
     this.#out = Buffer.allocUnsafe(plain.length + Math.ceil(plain.length / 255) + 16);
   }
 
-  /** A match of `length` at `at`; what lies between the last one and it are literals. */
+  /**
+   * Writes a sequence: the literals since the previous match, followed by a match of `length` bytes at
+   * `position`.
+   */
   match(at: number, offset: number, length: number): void {
     const extra = length - MIN_MATCH_BYTES;
     this.#literals(at, Math.min(extra, 15));

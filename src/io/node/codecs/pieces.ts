@@ -1,12 +1,15 @@
 import { STEP_BYTES, tooLarge } from './steps.ts';
 
-/** Pieces below this are copied together: a `Buffer` of its own costs more than their bytes. */
+/** Smaller chunks are coalesced, because a separate `Buffer` would cost more than copying their bytes. */
 const SMALL_BYTES = 4 * 1024;
 const CHUNK_BYTES = 64 * 1024;
-/** What one piece costs besides its bytes, in bytes of output: very many empty ones must end a step, too. */
+/** Fixed cost charged per chunk, in output bytes, so that a long run of empty chunks also ends a step. */
 const PIECE_COST_BYTES = 1024;
 
-/** The output of a codec that works piece by piece: bounded in bytes, and in objects by the bytes. */
+/**
+ * Collects a codec's output chunks. Enforces the size limit and keeps the number of buffers proportional to
+ * the size.
+ */
 export class Pieces {
   readonly #maxOutputBytes: number;
   readonly #whole: Buffer[] = [];
@@ -19,15 +22,14 @@ export class Pieces {
     this.#maxOutputBytes = maxOutputBytes;
   }
 
-  /** Bytes that may still come. */
   get roomBytes(): number {
     return this.#maxOutputBytes - this.sizeBytes;
   }
 
   /**
-   * Adds a piece, which may be kept as it is.
-   * @returns true when so much has been done that others should have a turn
-   * @throws ComputeError when the output is longer than allowed
+   * Adds a chunk, possibly without copying it.
+   * @returns true if the caller should yield to the event loop
+   * @throws ComputeError if the output exceeds the size limit
    */
   add(piece: Buffer): boolean {
     this.sizeBytes += piece.length;
@@ -43,7 +45,7 @@ export class Pieces {
     return true;
   }
 
-  /** All of them as one buffer; a single one is not copied. */
+  /** Returns the output as one buffer. A single chunk is not copied. */
   joined(): Buffer {
     this.#closeChunk();
     return this.#whole.length === 1 ? (this.#whole[0] as Buffer) : Buffer.concat(this.#whole);

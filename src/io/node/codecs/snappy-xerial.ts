@@ -16,15 +16,18 @@ const HEAD_BYTES = 16;
 const LENGTH_BYTES = 4;
 const MAGIC_START = HEAD.readInt32BE(0);
 const WRITTEN_BLOCK_BYTES = 32 * 1024;
-/** Three bytes of a raw block stand for at most 64 of output. */
+/** Three bytes of a raw block expand to at most 64 bytes. */
 const MAX_EXPANSION = 22;
 
-/** Decompresses a stream or one raw block. @throws ComputeError from the steps */
+/**
+ * Decompresses a xerial stream or a single raw block.
+ * @throws ComputeError while the steps run
+ */
 export function* decompressSnappy(input: Buffer, maxOutputBytes: number): CodecSteps {
   if (isRaw(input)) return decompressBlock(input, maxOutputBytes, maxOutputBytes);
   const output = new Pieces(maxOutputBytes);
   let at = HEAD_BYTES;
-  // Fewer bytes than a length has are no block: snappy-java takes them for the end.
+  // Like snappy-java, ignore trailing bytes that are too short for a length prefix.
   while (at + LENGTH_BYTES <= input.length) {
     const sizeBytes = input.readInt32BE(at);
     if (sizeBytes === MAGIC_START) {
@@ -41,12 +44,12 @@ export function* decompressSnappy(input: Buffer, maxOutputBytes: number): CodecS
   return output.joined();
 }
 
-/** True for one raw block without the stream around it. */
+/** Whether the input is a single raw block without xerial framing. */
 export function isRaw(input: Buffer): boolean {
   return input.length < MAGIC_BYTES || input.compare(HEAD, 0, MAGIC_BYTES, 0, MAGIC_BYTES) !== 0;
 }
 
-/** Decompresses one raw block in a thread. */
+/** Decompresses a raw block on a worker thread. */
 export function decompressRaw(input: Buffer, maxOutputBytes: number, done: ComputeCallback): void {
   try {
     checkClaim(input, maxOutputBytes, maxOutputBytes);
@@ -62,7 +65,7 @@ export function decompressRaw(input: Buffer, maxOutputBytes: number, done: Compu
     );
 }
 
-/** Compresses into a stream. */
+/** Compresses into a xerial stream. */
 export function* compressSnappy(input: Buffer): CodecSteps {
   const output: Buffer[] = [HEAD];
   for (let at = 0; at < input.length; at += WRITTEN_BLOCK_BYTES) {
@@ -80,7 +83,7 @@ function decompressBlock(block: Buffer, maxBytes: number, maxOutputBytes: number
   return library().uncompressSync(block) as Buffer;
 }
 
-/** The library allocates what a block claims to hold: the claim is checked first. */
+/** Validates the block's declared length before the library allocates that much memory. */
 function checkClaim(block: Buffer, maxBytes: number, maxOutputBytes: number): void {
   const plainBytes = claimedLength(block);
   if (plainBytes > block.length * MAX_EXPANSION) throw corrupt('a block cannot hold what it claims');

@@ -5,7 +5,8 @@ const PRIME_4 = 0x27d4eb2f;
 const PRIME_5 = 0x165667b1;
 
 /**
- * XXH32 with seed 0 (the xxHash specification, version 0.1.1), the checksum of LZ4 frames. Unsigned 32-bit.
+ * XXH32 with seed 0 (xxHash specification 0.1.1), as used for LZ4 frame checksums. Returns an unsigned 32-bit
+ * integer.
  */
 export function xxhash32(buffer: Buffer): number {
   let at = 0;

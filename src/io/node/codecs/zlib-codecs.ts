@@ -6,8 +6,7 @@ import { Pieces } from './pieces.ts';
 import { asComputeError, type CodecSteps, runInTurns, tooLarge } from './steps.ts';
 
 /**
- * With `info: true` the functions of `node:zlib` also tell how much of the input they used; its types do not
- * have that.
+ * With `info: true`, `node:zlib` also reports how much input it consumed. Its type declarations omit this.
  */
 interface Inflated {
   readonly buffer: Buffer;
@@ -26,41 +25,41 @@ type InflateLater = (
 
 type Format = 'gzip' | 'deflate' | 'zstd';
 
-/** The limits of one decompression, and where its calls of `node:zlib` run. */
+/** Limits and execution mode of one decompression. */
 interface Job {
   readonly maxOutputBytes: number;
   readonly maxFrames: number;
-  /** In the thread pool; otherwise the steps never yield. */
+  /** Whether to use the thread pool. If false, the steps never yield. */
   readonly isAsync: boolean;
 }
 
-/** One codec of `node:zlib`. */
+/** A codec backed by `node:zlib`. */
 export interface ZlibCodec {
-  /** @throws ComputeError; also `bounded` where there are more than `maxFrames` frames */
+  /** @throws ComputeError, with reason `bounded` if either limit is exceeded */
   decompressNow(input: Buffer, maxOutputBytes: number, maxFrames?: number): Buffer;
-  /** In a thread. */
+  /** Runs on the thread pool. */
   decompress(input: Buffer, maxOutputBytes: number, done: ComputeCallback): void;
-  /** `level` null is the codec's default. */
+  /** A null `level` selects the codec's default. */
   compressNow(input: Buffer, level: number | null): Buffer;
-  /** In a thread. */
+  /** Runs on the thread pool. */
   compress(input: Buffer, level: number | null, done: ComputeCallback): void;
 }
 
 /**
- * Producers write one frame per batch. Each costs a call, about as much as a small request: so many are
- * allowed, and one more for as many bytes as such a request has.
+ * Producers write one frame per batch. Each frame costs a zlib call, about as expensive as a small request,
+ * so the limit is a fixed allowance plus one frame per small request's worth of input bytes.
  */
 const MIN_MOST_FRAMES = 256;
 const BYTES_PER_FRAME = 64;
 
 let loaded: typeof zlibModule | null = null;
 
-/** Loaded with the first batch that needs it, so that a start does not wait for it. */
+/** Loaded lazily to keep startup fast. */
 function zlib(): typeof zlibModule {
   return (loaded ??= process.getBuiltinModule('node:zlib'));
 }
 
-/** gzip streams, one or more, and whatever follows them. Levels -1 (default) and 1..9. */
+/** One or more gzip members; trailing garbage is ignored. Levels are -1 (default) and 1..9. */
 export const gzipCodec: ZlibCodec = {
   decompressNow: (input, maxOutputBytes, maxFrames = mostFrames(input)) =>
     finishSteps(gunzip(input, { maxOutputBytes, maxFrames, isAsync: false })),
@@ -70,7 +69,7 @@ export const gzipCodec: ZlibCodec = {
   compress: (input, level, done) => zlib().gzip(input, { level: level ?? -1 }, toCallback(done)),
 };
 
-/** zstd frames, one or more; skippable ones are passed over. Levels -131072..22, 3 is the default. */
+/** One or more zstd frames; skippable frames are ignored. Levels are -131072..22, and the default is 3. */
 export const zstdCodec: ZlibCodec = {
   decompressNow: (input, maxOutputBytes, maxFrames = mostFrames(input)) =>
     finishSteps(unzstd(input, { maxOutputBytes, maxFrames, isAsync: false })),
@@ -81,8 +80,8 @@ export const zstdCodec: ZlibCodec = {
 };
 
 /**
- * One call takes all members, and fails where something else follows them: then it is given the members
- * alone.
+ * A single zlib call handles all members but fails on trailing garbage. In that case, retry with only the
+ * members.
  */
 function* gunzip(input: Buffer, job: Job): CodecSteps {
   try {
@@ -108,7 +107,7 @@ function* endOfMembers(input: Buffer, job: Job): Steps<number> {
   }
 }
 
-/** A call ends with the first frame. */
+/** Each zlib call decompresses only one frame. */
 function* unzstd(input: Buffer, job: Job): CodecSteps {
   const output = new Pieces(job.maxOutputBytes);
   let rest = input;
@@ -116,14 +115,17 @@ function* unzstd(input: Buffer, job: Job): CodecSteps {
     if (count >= job.maxFrames) throw tooManyFrames(job.maxFrames);
     const { buffer, engine } = yield* inflate('zstd', rest, job, output.roomBytes);
     output.add(buffer);
-    // A call that used nothing would repeat for ever.
+    // Avoid an infinite loop if no input was consumed.
     if (engine.bytesWritten === 0) break;
     rest = rest.subarray(engine.bytesWritten);
   }
   return output.joined();
 }
 
-/** One call of `node:zlib`, which may output at most `roomBytes`. @throws ComputeError */
+/**
+ * Makes one `node:zlib` call that may produce at most `remainingBytes`.
+ * @throws ComputeError
+ */
 function* inflate(format: Format, input: Buffer, job: Job, roomBytes = job.maxOutputBytes): Steps<Inflated> {
   const options = optionsFor(roomBytes);
   try {
