@@ -132,7 +132,7 @@ function large(done: ComputeCallback, start: (ended: ComputeCallback) => void): 
 
 function codecOf(id: CompressionCodec): Codec {
   const codec = CODECS[id];
-  if (codec === undefined) throw new ComputeError('unsupported', `there is no compression codec ${id}`);
+  if (codec === undefined) throw new ComputeError('unsupported', `unknown compression codec ${id}`);
   return codec;
 }
 

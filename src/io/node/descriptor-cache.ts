@@ -38,7 +38,7 @@ export class DescriptorCache {
   readonly #delayed: (() => void)[] = [];
 
   constructor(maxDescriptors: number) {
-    assert(maxDescriptors > 0, 'a descriptor cache holds at least one');
+    assert(maxDescriptors > 0, 'maxDescriptors must be positive');
     this.#maxDescriptors = maxDescriptors;
   }
 
@@ -64,7 +64,7 @@ export class DescriptorCache {
   }
 
   unpin(file: CachedDescriptor): void {
-    assert(file.pins > 0 && file.descriptor >= 0, 'a file is unpinned as often as it was pinned');
+    assert(file.pins > 0 && file.descriptor >= 0, 'file unpinned more often than pinned');
     if (--file.pins > 0) return;
     this.#list(file);
     this.#evict(this.#maxDescriptors);
@@ -72,7 +72,7 @@ export class DescriptorCache {
 
   /** Closes the file if it is open. It must not be pinned. */
   drop(file: CachedDescriptor): void {
-    assert(file.pins === 0, 'a pinned file is not closed');
+    assert(file.pins === 0, 'cannot close a pinned file');
     if (file.descriptor >= 0) this.#close(file);
   }
 

@@ -13,7 +13,7 @@ export async function freePorts(count: number): Promise<number[]> {
   let port = FIRST_PORT + ((entropy(1)[0] ?? 0) % (END_PORT - FIRST_PORT));
   try {
     for (let attempt = 0; ports.length < count; attempt++) {
-      if (attempt === MAX_ATTEMPTS) throw new Error(`no ${count} ports are free on 127.0.0.1`);
+      if (attempt === MAX_ATTEMPTS) throw new Error(`cannot find ${count} free ports on 127.0.0.1`);
       port = port + 1 < END_PORT ? port + 1 : FIRST_PORT;
       const server = await listening(port);
       if (server === null) continue;

@@ -33,7 +33,7 @@ if (major > oldestMajor || (major === oldestMajor && minor >= oldestMinor)) {
   run(`${import.meta.dirname}/program.js`);
 } else {
   console.error(
-    `odradek needs Node ${ODRADEK_ENGINE} or newer; this is ${process.version} (${process.execPath})`,
+    `odradek requires Node ${ODRADEK_ENGINE} or newer, but this is ${process.version} (${process.execPath})`,
   );
   process.exitCode = 1;
 }

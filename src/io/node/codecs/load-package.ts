@@ -9,6 +9,6 @@ export function loadPackage(name: string): unknown {
   try {
     return createRequire(import.meta.url)(name);
   } catch (error) {
-    throw new ComputeError('unsupported', `the package ${name} cannot be loaded`, { cause: error });
+    throw new ComputeError('unsupported', `cannot load package ${name}`, { cause: error });
   }
 }

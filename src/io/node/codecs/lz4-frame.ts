@@ -46,10 +46,10 @@ export function* decompressLz4(input: Buffer, maxOutputBytes: number): CodecStep
     const start = at + 4;
     at = start + sizeBytes;
     if (sizeBytes > header.maxBlockBytes || at > input.length)
-      throw corrupt('a block is cut short or too large');
+      throw corrupt('block is truncated or too large');
     const block = input.subarray(start, at);
     if (header.blockChecksum) {
-      if (uint32At(input, at) !== xxhash32(block)) throw corrupt('a block checksum is wrong');
+      if (uint32At(input, at) !== xxhash32(block)) throw corrupt('block checksum mismatch');
       at += 4;
     }
     const bytes = (word & STORED) === 0 ? decompressBlock(block, header.maxBlockBytes) : block;
@@ -96,11 +96,11 @@ function readHeader(input: Buffer): FrameHeader {
   if ((flags & FLG_DICTIONARY) !== 0)
     throw new ComputeError('unsupported', 'LZ4 dictionaries are not supported');
   const sizeId = descriptor >> 4;
-  if ((descriptor & 0x8f) !== 0 || sizeId < 4) throw corrupt('the block size is unknown');
+  if ((descriptor & 0x8f) !== 0 || sizeId < 4) throw corrupt('invalid maximum block size');
   const checksumPosition = (flags & FLG_CONTENT_SIZE) === 0 ? 6 : 14;
-  if (checksumPosition >= input.length) throw corrupt('the header is cut short');
+  if (checksumPosition >= input.length) throw corrupt('header is truncated');
   const checksum = (xxhash32(input.subarray(4, checksumPosition)) >>> 8) & 0xff;
-  if (input[checksumPosition] !== checksum) throw corrupt('the header checksum is wrong');
+  if (input[checksumPosition] !== checksum) throw corrupt('header checksum mismatch');
   return {
     endPosition: checksumPosition + 1,
     maxBlockBytes: 2 ** (8 + 2 * sizeId),
@@ -127,7 +127,7 @@ function trimmed(bytes: Buffer, allocatedBytes: number): Buffer {
 }
 
 function uint32At(input: Buffer, position: number): number {
-  if (position + 4 > input.length) throw corrupt('the frame is cut short');
+  if (position + 4 > input.length) throw corrupt('frame is truncated');
   return input.readUInt32LE(position);
 }
 

@@ -36,11 +36,11 @@ export function* decompressSnappy(input: Buffer, maxOutputBytes: number): CodecS
     }
     const start = at + LENGTH_BYTES;
     at = start + sizeBytes;
-    if (sizeBytes < 0 || at > input.length) throw corrupt('a block is cut short');
+    if (sizeBytes < 0 || at > input.length) throw corrupt('block is truncated');
     const bytes = decompressBlock(input.subarray(start, at), output.roomBytes, maxOutputBytes);
     if (output.add(bytes)) yield;
   }
-  if (at > input.length) throw corrupt('the stream is cut short');
+  if (at > input.length) throw corrupt('stream is truncated');
   return output.joined();
 }
 
@@ -86,7 +86,7 @@ function decompressBlock(block: Buffer, maxBytes: number, maxOutputBytes: number
 /** Validates the block's declared length before the library allocates that much memory. */
 function checkClaim(block: Buffer, maxBytes: number, maxOutputBytes: number): void {
   const plainBytes = claimedLength(block);
-  if (plainBytes > block.length * MAX_EXPANSION) throw corrupt('a block cannot hold what it claims');
+  if (plainBytes > block.length * MAX_EXPANSION) throw corrupt('declared length is too large for the block');
   if (plainBytes > maxBytes) throw tooLarge(maxOutputBytes);
 }
 
@@ -98,7 +98,7 @@ function claimedLength(block: Buffer): number {
     length += (byte & 0x7f) * 2 ** (7 * i);
     if (byte < 0x80) return length;
   }
-  throw corrupt('a block has no length');
+  throw corrupt('block has no valid length prefix');
 }
 
 function corrupt(message: string): ComputeError {

@@ -164,7 +164,7 @@ function mostFrames(input: Buffer): number {
 }
 
 function tooManyFrames(maxFrames: number): ComputeError {
-  return new ComputeError('bounded', `there are more than ${maxFrames} frames`);
+  return new ComputeError('bounded', `input has more than ${maxFrames} frames`);
 }
 
 function optionsFor(roomBytes: number): InflateOptions {
