@@ -1,17 +1,18 @@
 /**
- * Takes replicas that cannot write out of service, and brings them back. A replica steps aside by reporting
- * its directory as LOST (KIP-858): the controller removes it from the ISR and does not elect it.
+ * Takes unwritable replicas out of service and restores them later. A replica withdraws by reporting its
+ * directory as LOST (KIP-858), so that the controller removes it from the ISR and does not elect it.
  *
- *     log           metadata                             action
- *     offline       a directory, or in the ISR           report LOST; it stays lost until a restart
- *     write failed  in the ISR with an electable replica report LOST
- *     write failed  no other electable replica           keep leading; clients get KAFKA_STORAGE_ERROR
- *     online        LOST, not in the ISR                 follow the leader
- *     online        LOST, in the ISR                     report its directory after a backoff, given free space
- *     online        LOST, no leader                      report its directory: it may be needed for reads
+ *     log           metadata                          action
+ *     offline       not LOST, or in the ISR           report LOST; the replica stays LOST until a restart
+ *     write failed  in the ISR, has a successor       report LOST
+ *     write failed  no other electable replica        keep leading; clients get KAFKA_STORAGE_ERROR
+ *     online        LOST, not in the ISR              follow the leader
+ *     online        LOST, in the ISR                  report the directory after a backoff if it has space
+ *     online        LOST, no leader                   report the directory; the replica may serve reads
  *
- * Apache Kafka's controller clears a partition's ELR at each report. Under it only a leader steps aside, so
- * that concurrent reports cannot empty the ISR, and a replica stays LOST while another one is eligible.
+ * Apache Kafka's controller clears a partition's ELR on every report. With that controller, only leaders
+ * withdraw, so that concurrent reports cannot empty the ISR, and a replica stays LOST while another replica
+ * is eligible for election.
  */
 import type { Logger } from '../../base/logger.ts';
 import type { Uuid } from '../../base/uuid.ts';

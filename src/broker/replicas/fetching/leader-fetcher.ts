@@ -112,7 +112,7 @@ export class LeaderFetcher {
   readonly #session: FollowerSession;
   /** By topic id and partition. */
   readonly #copies = new Map<string, Copy>();
-  #state: 'idle' | 'scheduled' | 'fetching' | 'writing' | 'resting' | 'closed' = 'idle';
+  #state: 'idle' | 'scheduled' | 'fetching' | 'writing' | 'backoff' | 'closed' = 'idle';
   #round: Round | null = null;
   /** Number of slow writes that requests no longer wait for. */
   #leftOut = 0;
@@ -194,7 +194,7 @@ export class LeaderFetcher {
    */
   handOver(done: (followers: readonly Follower[]) => void): void {
     this.#handOver = done;
-    if (this.#state === 'idle' || this.#state === 'scheduled' || this.#state === 'resting') this.#giveUp();
+    if (this.#state === 'idle' || this.#state === 'scheduled' || this.#state === 'backoff') this.#giveUp();
     else if (this.#state === 'fetching') this.#abandonLater();
   }
 
@@ -309,7 +309,7 @@ export class LeaderFetcher {
 
   #rest(): void {
     const { clock, limits } = this.#options;
-    this.#state = 'resting';
+    this.#state = 'backoff';
     const delayMs = backoffMs(this.#failures++, limits.backoffMs);
     this.#timer = clock.schedule(clock.monotonicMs() + delayMs, () => this.#fetch());
     if (this.#handOver !== null) this.#giveUp();
