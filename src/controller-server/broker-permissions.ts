@@ -9,9 +9,9 @@ import {
 import { ApiKey } from '../protocol/api-keys.ts';
 
 /**
- * Makes ClusterAction sufficient for the two admin requests that a broker sends for itself: creating an
- * internal topic, and reading the high watermark of the metadata log. This grants nothing new, because
- * ClusterAction already allows an Envelope in the name of any principal.
+ * Makes ClusterAction sufficient for the two admin requests that a broker sends on its own behalf: creating
+ * an internal topic and reading the high watermark of the metadata log. This grants nothing new, because
+ * ClusterAction already allows an Envelope on behalf of any principal.
  */
 export function withBrokerPermissions(authorizer: Authorizer): Authorizer {
   const isImplied: Authorizer['permits'] = (requester, operation, resourceType, name) =>

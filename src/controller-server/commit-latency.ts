@@ -1,4 +1,4 @@
-/** How long one window of measurements is; two are kept. */
+/** Length of a sample window. The last two windows are kept. */
 const WINDOW_MS = 30_000;
 
 interface Window {
@@ -8,10 +8,10 @@ interface Window {
   count: number;
 }
 
-/** How long records of this leader took to be committed, over the last half to one minute. */
+/** Measures the leader's append-to-commit latency over the last 30 to 60 seconds. */
 export class CommitLatency {
   readonly #monotonicMs: () => number;
-  /** What is not committed yet, oldest first. */
+  /** Uncommitted appends, oldest first. */
   readonly #open: { readonly endOffset: number; readonly atMs: number }[] = [];
   #windows: Window[] = [];
 
@@ -19,24 +19,24 @@ export class CommitLatency {
     this.#monotonicMs = monotonicMs;
   }
 
-  /** Mean in milliseconds; 0 when nothing was committed. */
+  /** Returns 0 if nothing was committed recently. */
   get averageMs(): number {
     const windows = this.#recent();
     const count = windows.reduce((sum, window) => sum + window.count, 0);
     return count === 0 ? 0 : windows.reduce((sum, window) => sum + window.sumMs, 0) / count;
   }
 
-  /** Longest in milliseconds; 0 when nothing was committed. */
+  /** Returns 0 if nothing was committed recently. */
   get maxMs(): number {
     return Math.max(0, ...this.#recent().map((window) => window.maxMs));
   }
 
-  /** Records up to `endOffset` (exclusive) were appended. */
+  /** Called when records up to `endOffset` (exclusive) have been appended. */
   appended(endOffset: number): void {
     this.#open.push({ endOffset, atMs: this.#monotonicMs() });
   }
 
-  /** All below `endOffset` is committed. */
+  /** Called when records up to `endOffset` (exclusive) have been committed. */
   committed(endOffset: number): void {
     const nowMs = this.#monotonicMs();
     const still = this.#open.findIndex((batch) => batch.endOffset > endOffset);
@@ -49,7 +49,7 @@ export class CommitLatency {
     }
   }
 
-  /** What was appended may never be committed. */
+  /** Discards the pending appends, which may never be committed. */
   abandon(): void {
     this.#open.length = 0;
   }

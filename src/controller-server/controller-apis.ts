@@ -22,7 +22,6 @@ import { withBrokerPermissions } from './broker-permissions.ts';
 import { envelopeApi } from './envelope.ts';
 import { nodeApis } from './node-apis.ts';
 
-/** What the APIs of controller listeners work with. */
 export interface ControllerApisOptions extends Omit<AdminServices, 'partitions'> {
   readonly nodeId: number;
   readonly logger: Logger;
@@ -35,12 +34,12 @@ export interface ControllerApisOptions extends Omit<AdminServices, 'partitions'>
 }
 
 /**
- * Adds the APIs that a controller serves on its listeners, to clients that name controllers as their
- * bootstrap servers (KIP-919).
+ * Registers the APIs of the controller listeners, including those for admin clients that bootstrap from
+ * controllers (KIP-919).
  */
 export function addControllerApis(table: DispatchTable, options: ControllerApisOptions): void {
   const { authorizer, clusterId, quorum, view } = options;
-  // A controller has no replicas that an answer could wait for.
+  // A controller has no local replicas for a response to wait on.
   const services: AdminServices = {
     ...options,
     authorizer: withBrokerPermissions(authorizer),
@@ -80,7 +79,7 @@ export function addControllerApis(table: DispatchTable, options: ControllerApisO
     table.add(handler);
 }
 
-/** The registered controllers that have the listener, by id. */
+/** Returns the registered controllers that have the listener, sorted by id. */
 function controllersOf({ cluster }: MetadataImage, listener: string): ClusterNode[] {
   const nodes: ClusterNode[] = [];
   for (const { id, endpoints } of cluster.controllers.values()) {

@@ -10,14 +10,12 @@ import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { hasControllerRegistration } from '../metadata/metadata-version.ts';
 import { ADVERTISED_FEATURES, PRODUCT_MARKER } from '../metadata/supported-features.ts';
 
-/** Time between two attempts. */
 const RETRY_DELAY_MS = 1_000;
 
-/** What a registrar works with. */
 export interface ControllerRegistrarOptions {
   readonly nodeId: number;
   readonly incarnationId: Uuid;
-  /** Controller listeners as others reach them. */
+  /** The advertised controller listeners. */
   readonly endpoints: readonly NodeEndpoint[];
   readonly channel: ControllerChannel;
   readonly clock: Clock;
@@ -25,8 +23,8 @@ export interface ControllerRegistrarOptions {
 }
 
 /**
- * Registers this node's controller with the active one, once the metadata allows it and does not have this
- * incarnation.
+ * Registers this node with the active controller if the metadata version supports it and the metadata does
+ * not contain this incarnation yet.
  */
 export class ControllerRegistrar implements MetadataPublisher {
   readonly #options: ControllerRegistrarOptions;
@@ -39,13 +37,11 @@ export class ControllerRegistrar implements MetadataPublisher {
     this.#options = options;
   }
 
-  /** See `MetadataPublisher`. */
   onMetadata(_delta: MetadataDelta, image: MetadataImage): void {
     this.#image = image;
     this.#register();
   }
 
-  /** Asks no more. */
   close(): void {
     this.#isClosed = true;
     if (this.#retry !== null) this.#options.clock.cancel(this.#retry);

@@ -17,23 +17,22 @@ import { MAX_WAITING_ANSWERS, type MetadataCommits } from './metadata-commits.ts
 import type { RaftClient } from '../quorum/raft-client.ts';
 import { SerialQueue } from './serial-queue.ts';
 
-/** What the work of a controller needs. */
 export interface ControllerWorkOptions {
   readonly environment: LogEnvironment;
   readonly logger: Logger;
   readonly controller: Controller;
   readonly commits: MetadataCommits;
-  /** The node while the controller leads and may append to its log, else null. */
+  /** Returns the Raft client while this controller is the leader and may append, otherwise null. */
   readonly node: () => RaftClient | null;
-  /** Something was appended, or is to be looked at. */
+  /** Called after each request or tick, which may have appended records or queued a response. */
   readonly onWork: () => void;
 }
 
 /**
- * What a controller does while it leads: answers requests, does what time brings, and appends the records of
- * both. Each finds the state as the one before has left it, so that one is begun when the other is done.
- * Deciding and encoding what it changes may take many slices, as with ten thousand partitions; appending and
- * replaying that is one turn.
+ * Runs the active controller's requests and timed tasks and appends their records. Tasks run strictly one at
+ * a time, since each depends on the state left by the previous task. Computing and encoding a large change,
+ * such as ten thousand partitions, may span many time slices, but its records are appended and replayed in a
+ * single event loop iteration.
  */
 export class ControllerWork {
   readonly events: EventLog;
@@ -47,14 +46,14 @@ export class ControllerWork {
     this.#turns = new SerialQueue(options.environment.clock, MAX_WAITING_ANSWERS);
   }
 
-  /** True if no more requests should be taken. */
+  /** Whether new requests should be rejected. */
   get isFull(): boolean {
     return this.#turns.isFull;
   }
 
   /**
-   * Has the controller answer. `done` is called once, in a later turn: when what the answer rests on is
-   * committed, or with why it is not.
+   * Queues a request. `done` is called once, in a later event loop iteration, when the state that the
+   * response depends on is committed or the request has failed.
    */
   serve<K extends ControllerApiKey>(request: ControllerRequest<K>, done: ControllerAnswer<K>): void {
     this.#turns.add(() => this.#serve(request, done));
@@ -68,7 +67,7 @@ export class ControllerWork {
     const result = yield* this.#whileLeading(controller.handleInSteps(request, clock.monotonicMs()));
     if (result?.raisesKraftVersionTo !== undefined)
       node()?.upgradeKraftVersion(result.raisesKraftVersionTo, false);
-    // An append may have failed within the call.
+    // A failed append may have ended the leadership synchronously.
     if (result === undefined || node() === null) return refuse(ErrorCode.NOT_CONTROLLER);
     const cause = causeOf(request);
     const batches = yield* this.#whileLeading(this.#batchesOfRequest(result, cause));
@@ -82,7 +81,10 @@ export class ControllerWork {
     return onWork();
   }
 
-  /** Does pure work for as long as this epoch is led; undefined if it ends before. */
+  /**
+   * Runs side-effect-free steps while this node leads the current epoch. Returns undefined if leadership ends
+   * first.
+   */
   *#whileLeading<T>(steps: Steps<T>): Steps<T | undefined> {
     const { node } = this.#options;
     const epoch = node()?.machine.epoch;
@@ -91,8 +93,8 @@ export class ControllerWork {
   }
 
   /**
-   * Appends and replays the records now. False, and nothing happened, when they are too large for the one
-   * batch they must be.
+   * Appends and replays the records synchronously. Returns false, with no effect, if they must be atomic but
+   * do not fit in one batch.
    */
   append(result: ControllerResult<unknown>): boolean {
     const batches = finishSteps(this.#batchesOf(result));
@@ -100,13 +102,13 @@ export class ControllerWork {
     return batches !== null;
   }
 
-  /** Appends a record that changes nothing, if it may. */
+  /** Appends a `NoOpRecord` if this controller is active. */
   appendIdle(): void {
     if (this.#options.node() !== null)
       this.append({ records: [metadataRecord('NoOpRecord', {})], response: null });
   }
 
-  /** Null if the request leads to a field or an atomic batch that exceeds the limits of the metadata log. */
+  /** Returns null if a field or an atomic batch would exceed the limits of the metadata log. */
   *#batchesOfRequest(
     result: ControllerResult<unknown>,
     { reason }: ChangeCause,
@@ -130,12 +132,12 @@ export class ControllerWork {
   *#batchesOf({ records, isAtomic = false }: ControllerResult<unknown>): Steps<MetadataBatch[] | null> {
     const { environment, controller } = this.#options;
     const { compute, clock } = environment;
-    // The epoch is set when it is appended.
+    // The epoch is assigned at append time.
     const place = { baseOffset: controller.nextOffset, epoch: 0, timestampMs: clock.wallMs() };
     return yield* buildMetadataBatches(records, isAtomic, place, compute);
   }
 
-  /** An append that fails at once ends the leadership within this call. */
+  /** An append that fails synchronously ends the leadership during this call. */
   #appendAll(batches: readonly MetadataBatch[], cause: ChangeCause): void {
     const { controller, commits } = this.#options;
     const before = controller.image;
@@ -161,17 +163,15 @@ export class ControllerWork {
     const { epoch } = node.machine;
     const baseOffset = node.reserve(records.length);
     assert(baseOffset === controller.nextOffset, 'the controller has replayed all of the log');
-    // The quorum may have written something of its own since the batch was built.
+    // Raft may have appended control records since the batch was built.
     assignOffsetAndEpoch(buffer, 0, baseOffset, epoch);
     for (const [i, record] of records.entries()) controller.replay(record, baseOffset + i);
     node.write(buffer, { baseOffset, endOffset: baseOffset + records.length, epoch, timestampMs });
   }
 
-  // Time.
-
   /**
-   * Keeps a timer at the controller's next deadline, or before it: deadlines mostly move on, which is noticed
-   * when it runs.
+   * Schedules a timer at or before the controller's next deadline. Deadlines usually move later, so an
+   * earlier timer is kept and rescheduled when it fires.
    */
   armTimer(): void {
     const { environment, controller, node } = this.#options;
@@ -185,7 +185,7 @@ export class ControllerWork {
     this.#timer = { handle, deadlineMs };
   }
 
-  /** No timer runs any more. */
+  /** Cancels the timer. */
   stop(): void {
     if (this.#timer !== null) this.#options.environment.clock.cancel(this.#timer.handle);
     this.#timer = null;
@@ -201,7 +201,7 @@ export class ControllerWork {
       const batches = yield* this.#whileLeading(this.#batchesOf(due));
       assert(batches !== null, 'what time brings can be split');
       this.#appendAll(batches ?? [], ownCause(due));
-      // There may be more; others have their turn before.
+      // More tasks may be due, but queued requests run first.
       if (due.records.length > 0) break;
       yield;
     }

@@ -1,6 +1,6 @@
 /**
- * Envelope (KIP-590): a broker passes on a client's request together with its principal and address. The
- * request inside is served as if it had come from the client.
+ * Envelope (KIP-590): a broker forwards a client's request together with the client's principal and address.
+ * The inner request is handled as if the client had sent it directly.
  */
 import { ErrorCode } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
@@ -19,7 +19,7 @@ type Outer = RequestContext<InputOf<typeof EnvelopeResponse>>;
 
 const SIZE_PREFIX_BYTES = 4;
 
-/** The handler of Envelope over a table, which has the handlers of what is inside. */
+/** Creates the Envelope handler, which dispatches inner requests through `table`. */
 export function envelopeApi(table: DispatchTable, authorizer: Authorizer, logger: Logger): ApiHandler {
   return api({
     apiKey: ApiKey.ENVELOPE,
@@ -30,7 +30,7 @@ export function envelopeApi(table: DispatchTable, authorizer: Authorizer, logger
     keepsFrame: true,
     handle(context, { requestData, requestPrincipal, clientHostAddress }) {
       const refuse = (errorCode: ErrorCode) => context.respond({ responseData: null, errorCode });
-      // A denial would be final for the client, whereas the broker retries this.
+      // The broker retries NOT_CONTROLLER, whereas an authorization failure would be final for the client.
       if (authorizer.isLoading) return refuse(ErrorCode.NOT_CONTROLLER);
       const isAllowed = authorizer.authorize(
         context,
@@ -69,7 +69,7 @@ export function envelopeApi(table: DispatchTable, authorizer: Authorizer, logger
   });
 }
 
-/** Puts the answer to the request inside into the one to the envelope. */
+/** Wraps the response to the inner request in the Envelope response. */
 class EnvelopeSink implements AnswerSink {
   readonly #table: DispatchTable;
   readonly #outer: Outer;
@@ -89,7 +89,7 @@ class EnvelopeSink implements AnswerSink {
 
   settled({ outcome, parts }: RequestContext): void {
     if (outcome !== 'answered') return this.#outer.closeConnection();
-    // The broker asks the next controller when the envelope itself says so.
+    // The broker retries with another controller only if the envelope itself carries NOT_CONTROLLER.
     if (this.#isMisdirected)
       return this.#outer.respond({ responseData: null, errorCode: ErrorCode.NOT_CONTROLLER });
     const frame = Buffer.concat((parts ?? []) as Buffer[]);
@@ -99,7 +99,10 @@ class EnvelopeSink implements AnswerSink {
     });
   }
 
-  /** Closing the connection would fail the requests of other clients, and the broker would retry this one. */
+  /**
+   * Responds with an error instead of closing the connection, which would fail the requests of other clients
+   * and make the broker retry this request.
+   */
   failed({ apiKey, apiVersion, connection }: RequestContext, error: unknown): void {
     const { principal } = connection;
     this.#logger.error('Failed to handle forwarded request', {

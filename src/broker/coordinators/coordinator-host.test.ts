@@ -18,7 +18,7 @@ import type { OffsetCommitKey, OffsetCommitValue } from '../../protocol/records/
 import { CoordinatorHost } from './coordinator-host.ts';
 import { InternalPartition } from './internal-partition.test.ts';
 
-/** Remembers an offset by topic. */
+/** A minimal coordinator that stores one offset per topic. */
 class Offsets implements Coordinator {
   readonly context: ShardContext;
   readonly values: TimelineMap<string, number>;
@@ -46,7 +46,7 @@ function offsetOf(topic: string, offset: number): CoordinatorRecord {
   );
 }
 
-/** A coordinator of offsets on a partition. */
+/** Hosts an `Offsets` coordinator on the internal partition. */
 class Bench extends InternalPartition {
   readonly host: CoordinatorHost<Offsets>;
   readonly outcomes: string[] = [];
@@ -82,7 +82,7 @@ class Bench extends InternalPartition {
     );
   }
 
-  /** What clients are told of all offsets. */
+  /** Returns the committed offsets as clients see them, or the error name. */
   read(): unknown {
     let told: unknown = null;
     this.host.read(
@@ -114,7 +114,7 @@ test('what is not on all replicas when the lead is lost is not answered as done,
   assert.deepEqual(bench.outcomes.splice(0), ['a: 1', 'a: NOT_COORDINATOR']);
   assert.equal(bench.read(), 'NOT_COORDINATOR');
 
-  // Clients may know of what the new leader has, whether or not it knows that: nothing older is told.
+  // The new leader's log may contain writes that clients have seen, so it must not serve older state.
   bench.lead(1);
   bench.run();
   assert.equal(bench.read(), 'COORDINATOR_LOAD_IN_PROGRESS');

@@ -35,7 +35,7 @@ test('a coordinator that may be replaced without knowing answers once its follow
   clock.runFor(100);
   assert.deepEqual(outcomes.splice(0), ['NONE']);
 
-  // The follower leads, and asks no more.
+  // The follower has become the leader and no longer fetches.
   confirm();
   clock.runFor(6000);
   assert.equal(outcomes.length, 1);

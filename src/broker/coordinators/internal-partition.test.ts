@@ -16,15 +16,17 @@ import type { Partitions } from '../replicas/partitions.ts';
 import { WakeQueue } from '../replicas/wake-queue.ts';
 import type { GroupCoordinatorServices } from './group-coordinator.ts';
 
-/** No write is done before its call returns. */
+/** Makes every write complete asynchronously. */
 const SLOW: DiskLatency = { appendMs: [1, 2], flushMs: [1, 5], flushDirectoryMs: [1, 2], inlineAppends: 0 };
 
-/** Broker 1 with the only partition of `__consumer_offsets`, whose other replica is broker 2. */
+/**
+ * Test fixture: broker 1's replica of the only `__consumer_offsets` partition. Broker 2 has the other
+ * replica.
+ */
 export class InternalPartition {
   readonly harness = new LogHarness({ disk: { latency: SLOW } }).open();
   readonly rules = new TestRules();
   readonly partition: Partition;
-  /** What coordinators on it need. */
   readonly services: GroupCoordinatorServices;
   readonly #view = new MetadataCache();
   #epoch = 0;
@@ -59,7 +61,7 @@ export class InternalPartition {
     };
   }
 
-  /** The metadata gives the lead to a broker. */
+  /** Makes `leaderId` the leader in a new epoch. */
   lead(leaderId: number, isr = [1, 2]): void {
     this.#epoch++;
     const epochs = { leaderEpoch: this.#epoch, partitionEpoch: this.#epoch };
@@ -67,7 +69,7 @@ export class InternalPartition {
     this.#view.changed();
   }
 
-  /** Broker 2 has all that broker 1 has. */
+  /** Simulates a fetch from broker 2 at the log end offset. */
   copied(): void {
     const fetchOffset = this.partition.log?.logEndOffset ?? 0;
     const follower = { replicaId: 2, brokerEpoch: 12, fetchOffset, logStartOffset: 0 };
@@ -77,7 +79,7 @@ export class InternalPartition {
     assert.equal(errorName(read.errorCode), 'NONE');
   }
 
-  /** The metadata has the topic from now on. */
+  /** Adds the topic to the metadata. */
   publish(): void {
     const delta = new MetadataDelta(MetadataImage.EMPTY);
     delta.replay(metadataRecord('TopicRecord', { name: GROUP_METADATA_TOPIC, topicId: TOPIC_ID }));

@@ -9,19 +9,19 @@ import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { ChangedPartitions } from '../../metadata/topics-delta.ts';
 import { directoryOf, type PartitionRegistration } from '../../metadata/partition-registration.ts';
 
-/** Which log a replica needs, and what the metadata says of its place. */
+/** Identifies the log that a replica needs, with the registration that assigns its directory. */
 export interface WantedLog {
   readonly topic: string;
   readonly topicId: Uuid;
   readonly partition: number;
   readonly registration: PartitionRegistration;
-  /** True if the topic was there before this broker started. */
+  /** Whether the topic existed before this broker started. */
   readonly atStart: boolean;
 }
 
 /**
- * The partitions in the order in which their logs are made: where several directories share them those that
- * this broker leads come first, so that each gets the directory that Apache Kafka would choose.
+ * Yields partitions in log creation order. With multiple log directories, partitions led by this broker come
+ * first, so that each log gets the directory that Apache Kafka would choose.
  */
 export function* placementOrder(
   changed: ChangedPartitions,
@@ -34,8 +34,8 @@ export function* placementOrder(
 }
 
 /**
- * The epoch with which the broker registers as cleanly shut down, or -1. The controller cannot tell that the
- * directory of a LOST replica is gone, and would elect its empty replacement from the ELR.
+ * Returns the broker epoch to report as cleanly shut down, or -1 if the log of an electable LOST replica is
+ * missing. The controller cannot detect that and would elect the empty replacement from the ELR.
  */
 export function cleanShutdownEpoch(logs: LogManager, { topics }: MetadataImage, localId: number): number {
   for (const { name, partitions } of topics.all())
@@ -49,8 +49,7 @@ export function cleanShutdownEpoch(logs: LogManager, { topics }: MetadataImage, 
 }
 
 /**
- * Finds, makes and deletes the logs of this broker's replicas, as the metadata wants them: by topic id, and
- * in the right directory.
+ * Finds, creates and deletes the logs of local replicas, matching the topic id and directory in the metadata.
  */
 export class ReplicaLogs {
   readonly #logs: LogManager;
@@ -64,8 +63,8 @@ export class ReplicaLogs {
   }
 
   /**
-   * Has the directory of a log that is about to be made, if it is not there, made by a thread. `done` in any
-   * case.
+   * Creates the directory of a new log on a worker thread. Always calls `done`, even if there is nothing to
+   * create.
    */
   prepare(wanted: WantedLog, done: () => void): void {
     const { topic, partition, registration, atStart } = wanted;
@@ -75,11 +74,15 @@ export class ReplicaLogs {
     return this.#logs.maker.prepare(topic, partition, home.directoryId, done);
   }
 
-  /** The log of a replica, made if there is none; it does not sleep. @throws BrokerError */
+  /**
+   * Returns the replica's log, creating it if necessary. A lazy log must have been loaded first.
+   * @throws BrokerError if the log cannot be created
+   */
   take(wanted: WantedLog, config: LogConfig): PartitionLog {
     const { topic, topicId, partition, atStart } = wanted;
     const log = this.#logs.get(topic, partition);
-    // A log without an identity that a later topic finds was left by a deleted one of its name.
+    // Only a topic that predates startup may adopt a log without a topic id. For a newer topic, the log is a
+    // leftover of a deleted topic with the same name.
     if (atStart && log?.topicId === ZERO_UUID) log.adoptTopicId(topicId);
     if (log !== null && log.topicId === topicId) {
       log.updateConfig(config);
@@ -95,7 +98,7 @@ export class ReplicaLogs {
     return this.#make(wanted, config);
   }
 
-  /** Deletes the log of a replica that is gone, if it is there still; it does not sleep. */
+  /** Deletes the log of a removed replica, if it still exists. A lazy log must have been loaded first. */
   delete(topic: string, partition: number, topicId: Uuid): void {
     const log = this.#logs.get(topic, partition);
     if (log === null || (log.topicId !== topicId && log.topicId !== ZERO_UUID)) return;
@@ -112,8 +115,8 @@ export class ReplicaLogs {
   }
 
   /**
-   * The directory that the controller is to be told of: where the log lies if the metadata has another place,
-   * or, without a log, that it is lost if the metadata has it where it could be served. Null if it knows.
+   * Returns the directory to report to the controller, or null if the metadata is already correct. A replica
+   * without a log is reported as LOST if the metadata places it in an online directory.
    */
   unknownPlace(log: PartitionLog | null, registration: PartitionRegistration): Uuid | null {
     const known = directoryOf(registration, this.#localId);
@@ -127,7 +130,7 @@ export class ReplicaLogs {
       : null;
   }
 
-  /** @throws BrokerError */
+  /** @throws BrokerError if the log cannot be created */
   #make({ topic, topicId, partition, registration, atStart }: WantedLog, config: LogConfig): PartitionLog {
     const home = this.#homeOf(registration, atStart);
     if (home !== null) return this.#logs.create(topic, partition, topicId, { config, ...home });
@@ -139,10 +142,10 @@ export class ReplicaLogs {
   }
 
   /**
-   * Where a new log may go: into the directory that the metadata names, or into any. Null if it may lie in a
-   * directory that is offline, also in another than the metadata names, as the controller may not have heard
-   * of a move: it is not made anew elsewhere, as an empty log would lead in the place of what was
-   * acknowledged.
+   * Chooses where a new log may be created: in the assigned directory, or in any directory (`{}`). Returns
+   * null if the log may already exist in an offline directory, since an empty replacement could become the
+   * leader and lose acknowledged records. At startup that applies to every offline directory, because the
+   * controller may have missed a move.
    */
   #homeOf(registration: PartitionRegistration, atStart: boolean): { readonly directoryId?: Uuid } | null {
     const { directories } = this.#logs;

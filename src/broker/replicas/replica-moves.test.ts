@@ -13,10 +13,10 @@ import { ReplicationQuota } from '../../replication/replication-quota.ts';
 import { TestRules } from '../../replication/replica-harness.test.ts';
 import { ReplicaMoves } from './replica-moves.ts';
 
-/** What a leader answers that has nothing new. */
+/** An empty fetch response. */
 const NOTHING = { highWatermark: 0, logStartOffset: 0, divergingEpoch: null, records: Buffer.alloc(0) };
 
-/** A replica of two directories that follows broker 2, and its move from `/a` to `/b`. */
+/** A follower of broker 2 on a broker with the log directories `/a` and `/b`. */
 class MovedFollower {
   readonly harness: LogHarness;
   readonly partition: Partition;
@@ -25,7 +25,7 @@ class MovedFollower {
   readonly #host = new TestRules();
   #epoch = 1;
   cuts = 0;
-  /** What the log has by now. */
+  /** The records that the log should contain. */
   expected: ReadRecord[] = [];
 
   constructor(seed: number) {
@@ -60,7 +60,7 @@ class MovedFollower {
     return this.partition.log as PartitionLog;
   }
 
-  /** Copies a batch from the leader; most are small, some have a megabyte. */
+  /** Replicates one batch from the leader. Most batches are small; a few are 1 MB. */
   append(): void {
     const sizeBytes = this.random.chance(0.05) ? 1_000_000 : 100 + this.random.below(60_000);
     const records = this.harness.batchOf(sizeBytes);
@@ -71,7 +71,7 @@ class MovedFollower {
       this.expected.push(...readAll(this.log, logEndOffset));
   }
 
-  /** The leader of a new epoch does not have the last records, or begins behind all of them. */
+  /** Simulates a new leader that lacks the last records, or whose log starts after all of them. */
   cut(): void {
     const { logStartOffset, logEndOffset } = this.log;
     const endOffset = logStartOffset + this.random.below(logEndOffset - logStartOffset + 1);
@@ -88,7 +88,7 @@ class MovedFollower {
     this.expected = this.expected.filter(({ offset }) => !isRestart && offset < endOffset);
   }
 
-  /** @returns false if nothing is copied at the moment: the log is being exchanged */
+  /** Returns false if the partition has no active follower because its log is being replaced. */
   #take(act: (follower: Follower, done: FollowerCallback) => void): boolean {
     const follower = this.#host.followers.at(-1);
     if (follower === undefined || follower.ended) return false;

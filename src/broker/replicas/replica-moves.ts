@@ -10,31 +10,29 @@ import type { PartitionLog } from '../../log/partition-log.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ReplicationQuota } from '../../replication/replication-quota.ts';
 
-/** Bytes copied in one step: reading and checking them keeps the loop for about a millisecond. */
+/** Bytes copied per step. Reading and validating them blocks the event loop for about a millisecond. */
 const STEP_BYTES = 256 * 1024;
-/** A copy this close to its original is finished while appends wait. */
+/** Once the future log is at most this far behind, appends are paused and the rest is copied. */
 const FINISH_BYTES = STEP_BYTES;
-/** Moves in progress at the same time; others wait for their turn. */
 const MAX_RUNNING = 2;
-/** Longest name of a directory that file systems take. */
+/** File system limit on the length of a directory name. */
 const MAX_NAME_LENGTH = 255;
 /** `-2147483647.` + 32 digits + `-future`. */
 const FUTURE_SUFFIX_LENGTH = 51;
 const UNREADABLE = 'KAFKA_STORAGE_ERROR: the source log cannot be read';
 
-/** What moves are made with. */
 export interface ReplicaMovesOptions {
   readonly logs: LogManager;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly find: (topic: string, partition: number) => Partition | null;
-  /** A replica lies in another directory now: the controller is to know. */
+  /** Called when a replica has moved, so that the controller can be notified. */
   readonly onMoved: (partition: Partition, directoryId: Uuid) => void;
-  /** For all moves together. */
+  /** Shared by all moves. */
   readonly quota: ReplicationQuota;
 }
 
-/** Called with null when a step of a move has succeeded, otherwise with the reason. */
+/** Called with null if a step succeeded, otherwise with the reason for the failure. */
 type StepCallback = (failure: string | null) => void;
 
 interface Move {
@@ -43,18 +41,18 @@ interface Move {
   readonly future: PartitionLog;
   running: boolean;
   cancelled: boolean;
-  /** Runs while it waits for the quota. */
+  /** Set while the move is throttled. */
   timer: TimerHandle | null;
-  /** Appends wait, and the copy takes the log's place. */
+  /** Whether appends are paused so that the future log can replace the current log. */
   isFinishing: boolean;
-  /** Directory that was asked for since then: the next move begins when this one has ended. */
+  /** Destination requested while the move was finishing. The next move starts when this one ends. */
   next: string | null;
 }
 
 /**
- * Moves replicas between the directories of this broker (KIP-113): a copy (`-future`) is filled from the log
- * in the background, in small steps, while the log is read and written; once it has nearly everything,
- * appends wait for a moment, the rest is copied and made durable, and the copy takes the log's place.
+ * Moves replicas between this broker's log directories (KIP-113). A future log is filled in small background
+ * steps while the current log stays in use. Once it has nearly caught up, appends are paused, the rest is
+ * copied and flushed, and the future log replaces the current log.
  */
 export class ReplicaMoves {
   readonly #options: ReplicaMovesOptions;
@@ -65,15 +63,15 @@ export class ReplicaMoves {
     this.#options = options;
   }
 
-  /** Begins again what the last stop interrupted; to be called when the partitions are there. */
+  /** Restarts the moves that the last shutdown interrupted. Call it once the partitions are loaded. */
   resume(): void {
     for (const { topic, partition, directory } of this.#options.logs.futures.unfinishedMoves)
       this.move(topic, partition, directory.path);
   }
 
   /**
-   * Has a replica moved to a directory; a move to the one it is in cancels what is under way. @returns
-   * Kafka's error code
+   * Starts moving a replica to the directory at `path`. Naming its current directory cancels a move in
+   * progress.
    */
   move(topic: string, index: number, path: string): ErrorCode {
     const { logs, find } = this.#options;
@@ -96,12 +94,12 @@ export class ReplicaMoves {
     if (former !== undefined && former.future.directory === directory) return ErrorCode.NONE;
     if (former !== undefined) this.#cancel(former);
     if (log.directory === directory) return ErrorCode.NONE;
-    // A copy of the same log may lie in a directory that cannot be read.
+    // An offline directory may contain another future log of the same partition.
     if (logs.directories.some(({ offline }) => offline)) return ErrorCode.KAFKA_STORAGE_ERROR;
     return this.#begin(partition, log, directory);
   }
 
-  /** Stops all moves; the next start begins them anew. */
+  /** Stops all moves. They restart at the next startup. */
   close(): void {
     this.#closed = true;
     for (const move of this.#moves) if (!move.cancelled) this.#drop(move, false);
@@ -177,7 +175,7 @@ export class ReplicaMoves {
     this.#copySome(move, next);
   }
 
-  /** True if one step copies all that is left. */
+  /** Whether the remaining bytes fit in one step. */
   #isNear({ log, future }: Move): boolean {
     const read = log.read(future.logEndOffset, {
       maxBytes: FINISH_BYTES + 1,
@@ -189,10 +187,9 @@ export class ReplicaMoves {
     return isLastSegment && read.lengthBytes <= FINISH_BYTES;
   }
 
-  /** Copies the next bytes. */
   #copySome({ log, future }: Move, done: StepCallback): void {
     if (log.logStartOffset === log.logEndOffset) {
-      // Retention took what was still to be copied.
+      // Retention has deleted the records that were still to be copied.
       return future.truncateFullyAndStartAt(log.logEndOffset, (error) => done(error?.message ?? null));
     }
     const read = log.read(Math.max(future.logEndOffset, log.logStartOffset), {
@@ -221,7 +218,7 @@ export class ReplicaMoves {
     );
   }
 
-  /** Appends wait; the rest is copied. */
+  /** Pauses appends and copies the remaining bytes. */
   #finish(move: Move): void {
     const { partition, log, future } = move;
     move.isFinishing = true;
@@ -242,7 +239,6 @@ export class ReplicaMoves {
     });
   }
 
-  /** Does what was asked for meanwhile. */
   #goOn({ partition, next }: Move): void {
     if (next !== null && !this.#closed && !partition.stopped)
       this.move(partition.topic, partition.partition, next);
@@ -259,7 +255,7 @@ export class ReplicaMoves {
       if (error !== null) return this.#giveUp(move, error.message, done);
       const from = log.path;
       return logs.futures.replaceCurrent(log, future, (failure) => {
-        // Past the exchange of the names there is no way back, whatever the disks say.
+        // Once the directories have been renamed, the move cannot be undone, even after an I/O error.
         if (failure !== null && logs.get(log.topic, log.partition) !== future)
           return this.#giveUp(move, failure.message, done);
         this.#moves.delete(move);
@@ -293,7 +289,7 @@ export class ReplicaMoves {
     this.#cancel(move);
   }
 
-  /** True if there is nothing more to do, because it was cancelled or the replica is not what it was. */
+  /** Whether the move has ended. Cancels it if the replica has stopped, changed its log or gone offline. */
   #isOver(move: Move): boolean {
     if (move.cancelled || this.#closed) return true;
     if (!move.partition.stopped && move.partition.log === move.log && !move.log.offline) return false;
@@ -316,8 +312,8 @@ export class ReplicaMoves {
 }
 
 /**
- * Cuts off the copy what was cut off its log since the last call: a follower's log becomes its leader's.
- * @returns false if that is nothing; else `done` is called
+ * Applies to the future log any truncation of the current log since the last call, which happens when a
+ * follower diverges from its leader. Returns false, without calling `done`, if there is nothing to truncate.
  */
 function followsCut({ log, future }: Move, done: StepCallback): boolean {
   const cutFrom = log.takeCut();
@@ -331,8 +327,8 @@ function followsCut({ log, future }: Move, done: StepCallback): boolean {
 }
 
 /**
- * Base offset of the batch at the log's start, where a copy has to begin; the log end without records; null
- * if it cannot be read.
+ * Returns the offset at which a future log must start: the base offset of the first batch, or the log end
+ * offset if the log is empty. Returns null if the log cannot be read.
  */
 function firstBatchOffset(log: PartitionLog): number | null {
   if (log.logStartOffset === log.logEndOffset) return log.logEndOffset;
@@ -345,7 +341,8 @@ function firstBatchOffset(log: PartitionLog): number | null {
   try {
     const head = Buffer.allocUnsafe(8);
     range.read(head, 0, 0, head.length);
-    // A legacy wrapper has the offset of its last message here, and compaction may have left a gap.
+    // The header offset can exceed the log start offset: a legacy wrapper stores the offset of its last
+    // message, and compaction may leave a gap.
     return Math.min(Number(head.readBigInt64BE(0)), log.logStartOffset);
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;

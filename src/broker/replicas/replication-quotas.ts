@@ -12,13 +12,13 @@ import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { ReplicationQuota, throttledPartitions } from '../../replication/replication-quota.ts';
 
-/** What this broker may copy in a second, as the configs that are in force say. */
+/** This broker's replication quotas, kept in sync with the effective configs. */
 export class ReplicationQuotas implements MetadataPublisher {
-  /** For what followers fetch from throttled replicas that this broker leads. */
+  /** Limits what followers fetch from throttled replicas that this broker leads. */
   readonly leader: ReplicationQuota;
-  /** For what this broker fetches for throttled replicas that follow. */
+  /** Limits what this broker fetches for its throttled followers. */
   readonly follower: ReplicationQuota;
-  /** For moves between the log directories of this broker; whatever moves counts. */
+  /** Limits all moves between this broker's log directories. */
   readonly directories: ReplicationQuota;
   readonly #brokerId: number;
   readonly #configs: DynamicBrokerConfigs;
@@ -36,7 +36,6 @@ export class ReplicationQuotas implements MetadataPublisher {
     );
   }
 
-  /** See `MetadataPublisher`. */
   onMetadata({ configs }: MetadataDelta, image: MetadataImage): void {
     if (configs === null) return;
     for (const key of configs.changedResources) {
@@ -54,7 +53,7 @@ export class ReplicationQuotas implements MetadataPublisher {
     this.follower.throttle(topic, throttledPartitions(ofFollowers, this.#brokerId));
   }
 
-  /** They count only where they are set while brokers run: for this one, or for all. */
+  /** The rates apply only when set as dynamic configs, either per broker or cluster-wide. */
   #limit(configs: ConfigurationsImage): void {
     const config = configInForce(this.#configs, configs);
     const rateOf = (name: BrokerConfigName): number =>

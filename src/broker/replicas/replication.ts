@@ -21,18 +21,17 @@ import { IsrChanges } from './isr-changes.ts';
 import { ReplicaHealth } from './replica-health.ts';
 import { ReplicationQuotas } from './replication-quotas.ts';
 
-/** What replication among brokers works with. */
 export interface ReplicationOptions {
   readonly config: BrokerConfig;
   readonly view: MetadataCache;
   readonly logs: LogManager;
   readonly channel: ControllerChannel;
-  /** The active controller, -1 while it is unknown. */
+  /** Returns the id of the active controller, or -1 if it is unknown. */
   readonly controllerId: () => number;
-  /** -1 while the broker is not registered. */
+  /** Returns -1 while the broker is unregistered. */
   readonly brokerEpoch: () => number;
   readonly network: Network;
-  /** Of the listener that brokers use among themselves. */
+  /** Security settings of the inter-broker listener. */
   readonly security: PeerSecurity;
   readonly counters: Counters;
   readonly clock: Clock;
@@ -40,14 +39,13 @@ export interface ReplicationOptions {
 }
 
 /**
- * The ways between the replicas of several brokers: followers copy their leaders, and leaders have the
- * controller told who is in sync.
+ * Connects local replicas to the rest of the cluster: fetches for followers, and reports ISR changes and
+ * directory assignments to the controller.
  */
 export class Replication implements MetadataPublisher {
-  /** For the partitions of this broker. */
+  /** Services passed to each local partition. */
   readonly host: ReplicaHost;
   readonly quotas: ReplicationQuotas;
-  /** What the controller is told of where replicas lie. */
   readonly assignments: DirectoryAssignments;
   readonly health: ReplicaHealth;
   readonly #options: ReplicationOptions;
@@ -98,12 +96,12 @@ export class Replication implements MetadataPublisher {
     };
   }
 
-  /** Records that followers are behind their leaders, at most, by the name of the fetcher. */
+  /** Maximum follower lag in offsets, by fetcher name. */
   get fetcherLags(): ReadonlyMap<string, number> {
     return this.#fetchers.lags();
   }
 
-  /** Bytes a second that count against each quota. */
+  /** Current rate measured by each quota, in bytes per second. */
   get byteRates(): Record<'leader' | 'follower' | 'directories', number> {
     const { leader, follower, directories } = this.quotas;
     const nowMs = this.#options.clock.monotonicMs();
@@ -114,13 +112,13 @@ export class Replication implements MetadataPublisher {
     };
   }
 
-  /** Looks after these partitions from now on. */
+  /** Starts the periodic ISR check of the given partitions. */
   begin(partitions: () => Iterable<Partition>): void {
     this.#partitions = partitions;
     this.#checkLater();
   }
 
-  /** See `MetadataPublisher`: a broker that is fenced is not waited for any more. */
+  /** Rechecks the ISRs when brokers change, so that leaders stop waiting for fenced followers. */
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
     this.quotas.onMetadata(delta, image);
     if (delta.configs !== null) this.#resizeFetchers(image);
@@ -128,13 +126,13 @@ export class Replication implements MetadataPublisher {
     if (delta.features !== null && hasDirectoryAssignment(image.features.metadataVersion)) this.#tellPlaces();
   }
 
-  /** What the controller did not take while its metadata had no place for it. */
+  /** Reports the directories that the controller could not store under an older metadata version. */
   #tellPlaces(): void {
     for (const partition of this.#partitions())
       if (partition.log !== null) this.health.moved(partition, partition.log.directoryId);
   }
 
-  /** Copies nothing and asks for nothing any more. */
+  /** Stops fetching and sending ISR changes. */
   close(): void {
     this.health.close();
     this.#isrChanges.close();
@@ -143,7 +141,7 @@ export class Replication implements MetadataPublisher {
     if (this.#timer !== null) this.#options.clock.cancel(this.#timer);
   }
 
-  /** Counts what the controller makes of a proposal. */
+  /** Wraps a proposal so that its result updates the ISR expand and shrink counters. */
   #counted(proposal: IsrProposal): IsrProposal {
     const { counters, view } = this.#options;
     const { topicId, partition, settle } = proposal;

@@ -10,24 +10,21 @@ import type { MetadataImage } from '../../metadata/metadata-image.ts';
 export interface TopicSettings {
   readonly log: LogConfig;
   readonly minInsyncReplicas: number;
-  /** `remote.storage.enable`, which only Apache Kafka can have set. */
+  /** `remote.storage.enable`; can only have been set by Apache Kafka. */
   readonly isTiered: boolean;
 }
 
-/** Topics with configs of their own whose settings are kept at once. */
+/** Maximum number of cached topics. Only topics with config overrides are cached. */
 const MAX_CACHED = 10_000;
 
-/**
- * Effective settings of topics: their own configs over those of this broker that are in force. Equal inputs
- * are resolved once.
- */
+/** Caches the effective settings of topics: their overrides on top of the effective broker config. */
 export class TopicSettingsCache {
   readonly #configs: DynamicBrokerConfigs;
   readonly #byTopic = new Map<
     string,
     { readonly entries: ConfigEntries; readonly settings: TopicSettings }
   >();
-  /** The broker's configuration that the settings were resolved with. */
+  /** The broker config that the cached settings were resolved against. */
   #config: BrokerConfig;
   #defaults: TopicSettings;
 
@@ -37,7 +34,7 @@ export class TopicSettingsCache {
     this.#defaults = resolve(this.#config, new Map());
   }
 
-  /** Settings of a topic as the image has it. */
+  /** Returns the settings of a topic as of `image`. */
   of(topic: string, image: MetadataImage): TopicSettings {
     this.#follow(configInForce(this.#configs, image.configs));
     const entries = image.configs.of(ConfigResourceType.TOPIC, topic);

@@ -1,37 +1,39 @@
-/** Who can be woken: runs once per wake, however often it was asked for. */
+/**
+ * An operation that waits for progress. Multiple wake-ups before it runs are coalesced into one `onWake`
+ * call.
+ */
 export interface DelayedOperation {
-  /** Set by the queue while the sleeper is in it. */
+  /** Set by the queue while the operation is enqueued. */
   wakePending: boolean;
-  /** Looks whether what it waited for has come. */
+  /** Checks whether the operation can complete. */
   onWake(): void;
 }
 
-/** Delayed operations that run in one turn. Each looks at its partitions and may answer: some 20 µs. */
+/** Each operation takes about 20 µs to check its partitions and possibly respond. */
 const MAX_WAKES_PER_TURN = 100;
 
 /**
- * Collects those whom progress has woken and runs them together: at the end of the current turn, or, outside
- * of one, in a turn of their own. So a hundred appends of one wake-up cost a waiting fetch one look, and
- * producers are answered first.
+ * Collects woken operations and runs them together at the end of the current event loop iteration, or in a
+ * separately scheduled one. A hundred appends in one iteration therefore cost a delayed fetch a single check,
+ * and producers get their responses first.
  */
 export class WakeQueue {
   readonly #requestTurn: () => void;
   readonly #inTurn: () => boolean;
   #woken: DelayedOperation[] = [];
   #requested = false;
-  /** Delayed operations run since the queue was empty, or since `turn`. */
+  /** Operations run since the queue was last empty or `startIteration` was called. */
   #ran = 0;
 
   /**
-   * @param requestTurn has `turn` and `run` called in a later turn.
-   * @param inTurn true while a turn is on, at whose end `run` will be called anyway.
+   * @param scheduleIteration arranges for `startIteration` and `run` to be called in a later iteration
+   * @param inIteration whether `run` will be called anyway at the end of the current iteration
    */
   constructor(requestTurn: () => void, inTurn: () => boolean) {
     this.#requestTurn = requestTurn;
     this.#inTurn = inTurn;
   }
 
-  /** Has the sleeper run soon. */
   wake(sleeper: DelayedOperation): void {
     if (sleeper.wakePending) return;
     sleeper.wakePending = true;
@@ -42,8 +44,8 @@ export class WakeQueue {
   }
 
   /**
-   * Runs those woken so far, and those whom they wake, up to a bound since the queue was last empty or a turn
-   * was given to it; the rest in such a turn, so that nobody else waits for thousands of them.
+   * Runs the woken operations, including any that they wake. After `MAX_WAKES_PER_ITERATION` operations, the
+   * rest is deferred to a later iteration so that other work is not starved.
    */
   run(): void {
     let at = 0;
@@ -63,7 +65,7 @@ export class WakeQueue {
     this.#requestTurn();
   }
 
-  /** The turn that was asked for begins: `run` may go on. */
+  /** Called when the scheduled iteration starts. Resets the budget of `run`. */
   turn(): void {
     this.#requested = false;
     this.#ran = 0;
