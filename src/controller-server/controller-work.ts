@@ -162,7 +162,7 @@ export class ControllerWork {
     const { controller } = this.#options;
     const { epoch } = node.machine;
     const baseOffset = node.reserve(records.length);
-    assert(baseOffset === controller.nextOffset, 'the controller has replayed all of the log');
+    assert(baseOffset === controller.nextOffset, 'the controller must have replayed the entire log');
     // Raft may have appended control records since the batch was built.
     assignOffsetAndEpoch(buffer, 0, baseOffset, epoch);
     for (const [i, record] of records.entries()) controller.replay(record, baseOffset + i);
@@ -199,7 +199,7 @@ export class ControllerWork {
       if (deadlineMs === null || deadlineMs > nowMs) break;
       const due = controller.tick(nowMs);
       const batches = yield* this.#whileLeading(this.#batchesOf(due));
-      assert(batches !== null, 'what time brings can be split');
+      assert(batches !== null, 'the records of a timed task must be splittable into batches');
       this.#appendAll(batches ?? [], ownCause(due));
       // More tasks may be due, but queued requests run first.
       if (due.records.length > 0) break;

@@ -96,7 +96,7 @@ class Bench extends InternalPartition {
   }
 }
 
-test('what is not on all replicas when the lead is lost is not answered as done, and the next leader has it', () => {
+test('a write that is unreplicated when leadership is lost is not acknowledged, but survives re-election', () => {
   const bench = new Bench();
   bench.lead(1);
   bench.run();
@@ -127,7 +127,7 @@ test('what is not on all replicas when the lead is lost is not answered as done,
   assert.deepEqual(bench.read(), { a: 2, b: 3 });
 });
 
-test('a coordinator is loaded when the lead begins later than the metadata says', () => {
+test('a coordinator is loaded when leadership starts later than the metadata change', () => {
   const bench = new Bench();
   bench.lead(2);
   const [follower] = bench.rules.followers;
@@ -136,7 +136,7 @@ test('a coordinator is loaded when the lead begins later than the metadata says'
   const fetched = { highWatermark: 1, logStartOffset: 0, divergingEpoch: null, records };
   follower.take(fetched, 0, () => undefined);
   bench.lead(1);
-  assert.equal(bench.partition.isLeader, false, 'the copy is still being written');
+  assert.equal(bench.partition.isLeader, false, 'the follower append is still in flight');
   assert.equal(bench.read(), 'NOT_COORDINATOR');
   bench.run();
   assert.equal(bench.partition.isLeader, true);
@@ -145,7 +145,7 @@ test('a coordinator is loaded when the lead begins later than the metadata says'
   assert.deepEqual(bench.read(), { a: 1 });
 });
 
-test('offsets are not taken while fewer replicas are in sync than min.insync.replicas', () => {
+test('writes are rejected while the ISR is smaller than min.insync.replicas', () => {
   const bench = new Bench();
   bench.lead(1, [1]);
   bench.run();
@@ -153,7 +153,7 @@ test('offsets are not taken while fewer replicas are in sync than min.insync.rep
   bench.run();
   assert.deepEqual(bench.outcomes, ['a: NOT_ENOUGH_REPLICAS']);
   assert.equal(appendErrorToAnswer(ErrorCode.NOT_ENOUGH_REPLICAS), ErrorCode.COORDINATOR_NOT_AVAILABLE);
-  assert.deepEqual(bench.read(), {}, 'and are rolled back');
+  assert.deepEqual(bench.read(), {}, 'the rejected write is rolled back');
 });
 
 test('a coordinator whose timer throws is reloaded from its log', () => {
@@ -166,7 +166,7 @@ test('a coordinator whose timer throws is reloaded from its log', () => {
   bench.copied();
   bench.run();
   for (const { context } of bench.host.active())
-    context.schedule(new CallbackTimer(() => assert.fail('a bug')), 10);
+    context.schedule(new CallbackTimer(() => assert.fail('injected bug')), 10);
   bench.run();
   assert.equal(bench.read(), 'NOT_COORDINATOR');
   bench.run(2_000);

@@ -6,7 +6,7 @@ import { developmentSettings } from '../../config/development.ts';
 import { GroupCoordinator } from './group-coordinator.ts';
 import { InternalPartition } from './internal-partition.test.ts';
 
-test('a coordinator that may be replaced without knowing answers once its followers have shown that it is not', () => {
+test('without a recent heartbeat, a coordinator confirms its leadership by replicating a record', () => {
   const bench = new InternalPartition();
   const { clock, compute, random } = bench.harness;
   let isInTouch = true;
@@ -24,7 +24,7 @@ test('a coordinator that may be replaced without knowing answers once its follow
   const confirm = () => groups.confirm('g', (errorCode) => outcomes.push(errorName(errorCode)));
 
   confirm();
-  assert.deepEqual(outcomes.splice(0), ['NONE'], 'at once, and without a record');
+  assert.deepEqual(outcomes.splice(0), ['NONE'], 'confirmed synchronously');
   assert.equal(bench.partition.log?.logEndOffset, 0);
 
   isInTouch = false;

@@ -23,7 +23,7 @@ function ended(producerId: number): EndedTransaction {
   };
 }
 
-test('a marker is sent although more than a full request of cancelled ones is queued before it', () => {
+test('a marker is sent even when queued after more than a full request of cancelled markers', () => {
   const metadata = new InternalPartition();
   metadata.publish();
   const clock = new VirtualClock();

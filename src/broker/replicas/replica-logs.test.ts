@@ -4,7 +4,7 @@ import { LogHarness } from '../../log/log-harness.test.ts';
 import type { PartitionRegistration } from '../../metadata/partition-registration.ts';
 import { placementOrder } from './replica-logs.ts';
 
-test('logs that the broker leads are made first where there are several directories', () => {
+test('with multiple log directories, the logs of led partitions are created first', () => {
   const led = new Map([2, 1, 2, 1].map((leader, id) => [id, { leader } as PartitionRegistration]));
   const orderWith = (paths: string[]): number[] => {
     const { manager } = new LogHarness({ paths }).open();

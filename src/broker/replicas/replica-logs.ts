@@ -137,7 +137,8 @@ export class ReplicaLogs {
     const failed = this.#logs.directories.filter(({ offline }) => offline).map(({ path }) => path);
     throw new BrokerError(
       'LOG_DIRECTORY_OFFLINE',
-      `the log may be in a directory that is offline (${failed.join(', ')}): bring it back and start again, or take it out of log.dirs if it is lost`,
+      `The log may be in an offline directory (${failed.join(', ')}): restore the directory and ` +
+        'restart the broker, or remove it from log.dirs if it is lost',
     );
   }
 

@@ -102,7 +102,7 @@ class MovedFollower {
   }
 }
 
-test('a follower whose log is cut while it moves has the same records in its new directory', () => {
+test('a follower that is truncated during a move has the same records in its new directory', () => {
   let cuts = 0;
   for (let seed = 1; seed <= 30; seed++) {
     const replica = new MovedFollower(seed);
@@ -122,10 +122,10 @@ test('a follower whose log is cut while it moves has the same records in its new
     replica.log.checkInvariants();
     assert.deepEqual(readAll(replica.log), replica.expected, `seed ${seed}`);
   }
-  assert.ok(cuts > 30, `${cuts} cuts`);
+  assert.ok(cuts > 30, `only ${cuts} truncations`);
 });
 
-test('a move keeps a log start offset that is below the offset of the first entry', () => {
+test('a move preserves a log start offset below the offset of the first batch', () => {
   const replica = new MovedFollower(1);
   const { harness, moves } = replica;
   // As after compaction, or with a compressed legacy wrapper, whose offset is that of its last message.

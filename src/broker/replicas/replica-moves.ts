@@ -19,7 +19,7 @@ const MAX_RUNNING = 2;
 const MAX_NAME_LENGTH = 255;
 /** `-2147483647.` + 32 digits + `-future`. */
 const FUTURE_SUFFIX_LENGTH = 51;
-const UNREADABLE = 'KAFKA_STORAGE_ERROR: the source log cannot be read';
+const UNREADABLE = 'KAFKA_STORAGE_ERROR: cannot read the source log';
 
 export interface ReplicaMovesOptions {
   readonly logs: LogManager;
@@ -298,7 +298,7 @@ export class ReplicaMoves {
   }
 
   #cancel(move: Move): void {
-    assert(!move.cancelled, 'a move is cancelled once');
+    assert(!move.cancelled, 'move was already cancelled');
     this.#moves.delete(move);
     this.#drop(move, true);
     this.#runNext();

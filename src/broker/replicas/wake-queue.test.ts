@@ -6,7 +6,7 @@ function sleepers(count: number, onWake: (index: number) => void) {
   return Array.from({ length: count }, (_, index) => ({ wakePending: false, onWake: () => onWake(index) }));
 }
 
-test('outside of a turn one is asked for, once', () => {
+test('wake-ups outside an iteration schedule a single iteration', () => {
   let asked = 0;
   const queue = new WakeQueue(
     () => asked++,
@@ -26,7 +26,7 @@ test('outside of a turn one is asked for, once', () => {
   assert.equal(asked, 2);
 });
 
-test('thousands run in several turns, in order and each once, and those of later come behind them', () => {
+test('a large backlog runs in FIFO order over several iterations, each operation once', () => {
   let asked = 0;
   const queue = new WakeQueue(
     () => asked++,
@@ -38,20 +38,20 @@ test('thousands run in several turns, in order and each once, and those of later
   queue.run();
   queue.run();
   const inFirstTurn = woken.length;
-  assert.ok(inFirstTurn > 0 && inFirstTurn < 200, `${inFirstTurn} ran in one turn`);
+  assert.ok(inFirstTurn > 0 && inFirstTurn < 200, `${inFirstTurn} operations ran in one iteration`);
   assert.equal(asked, 1);
   queue.wake(all[0] as (typeof all)[0]);
   for (let turns = 1; woken.length < 1001; turns++) {
-    assert.equal(asked, turns, 'each turn asks for the next');
+    assert.equal(asked, turns, 'each iteration schedules the next');
     queue.turn();
     queue.run();
   }
   assert.deepEqual(woken, [...all.keys(), 0]);
 });
 
-test('whoever is woken by another runs in the same turn', () => {
+test('an operation woken by another operation runs in the same iteration', () => {
   const queue = new WakeQueue(
-    () => assert.fail('no turn is needed'),
+    () => assert.fail('no iteration should be scheduled'),
     () => true,
   );
   const woken: number[] = [];

@@ -63,7 +63,7 @@ test('a silent connection for new partitions does not stall the main fetcher', (
   fetchers.close();
 });
 
-test('without a fetch session, each partition with records gets to be first in turn', () => {
+test('without a fetch session, partitions with records take turns being first in the request', () => {
   const harness = new LogHarness().open();
   const idOf = (topic: string): string => Buffer.alloc(16, topic).toString('base64url');
   const followers = ['a', 'a', 'b', 'a', 'b'].map((topic, i) => followerOf(harness, topic, idOf(topic), i));
