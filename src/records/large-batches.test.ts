@@ -17,7 +17,7 @@ import { HeldCompute } from './held-compute.test.ts';
 import { openRecords, type RecordView } from './reader.ts';
 import { MAX_PRODUCED_BLOCK_BYTES, type ProduceRules, ProduceValidator } from './validate.ts';
 
-// Batches whose records are many times larger than the batch itself.
+// Tests for batches that decompress to many times their size.
 
 const NOW = 1_700_000_000_000;
 const compute = new HeldCompute();
@@ -35,14 +35,13 @@ const RULES: ProduceRules = {
 
 interface Made {
   readonly count: number;
-  /** Offset delta of a record; its index when left out. */
+  /** Returns a record's offset delta. Defaults to its index. */
   readonly delta?: (index: number) => number;
   readonly valueBytes?: number;
-  /** Timestamp delta. */
   readonly timestampDelta?: (index: number) => number;
 }
 
-/** Uncompressed records. */
+/** Builds a block of uncompressed records. */
 function block({ count, delta, valueBytes = 1, timestampDelta }: Made): Buffer {
   const out = Buffer.alloc(count * (valueBytes + 30));
   const body = Buffer.alloc(valueBytes + 30);

@@ -45,7 +45,7 @@ function compressed(codec: 1 | 2 | 3 | 4, input: Partial<BatchInput> = {}): Buff
   return out;
 }
 
-/** Changes header bytes and makes the crc fit again. */
+/** Applies `edit` to the batch and recomputes the CRC. */
 function edited(bytes: Buffer, edit: (bytes: Buffer) => void): Buffer {
   edit(bytes);
   bytes.writeUInt32BE(computeBatchCrc(compute, bytes, 0, bytes.length), BatchField.crc);
@@ -269,7 +269,7 @@ test('a compressed batch with other deltas than 0, 1, 2 is rebuilt with those, a
   const wide = batch({ records: [record('a'), record('b', NOW + 5), record('c', NOW - 3)] });
   const view = new BatchView().at(wide, 0);
   assert.equal(view.codec, 0);
-  // Delta of the second record: one byte varint after length, attributes and timestamp delta.
+  // The second record's offset delta is a one-byte varint after its length, attributes and timestamp delta.
   const second = 61 + 1 + wide.readInt8(61) / 2;
   assert.equal(wide[second + 3], 2);
   wide[second + 3] = 14;

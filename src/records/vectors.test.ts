@@ -107,7 +107,7 @@ for (const vector of vectors.filter((v) => v.records !== undefined)) {
 for (const vector of vectors.filter((v) => v.compression === 'none')) {
   test(`${vector.case} is built to the same bytes`, () => {
     const records = inputs(vector);
-    // What a LogAppendTime batch holds beside the append time is in the bytes only.
+    // For LogAppendTime, the original record timestamps are only in the bytes, not in the vector's JSON.
     const original = Buffer.from(vector.hex, 'hex');
     if (vector.timestampType === 'LOG_APPEND_TIME') {
       [1700000000000, 1700000000005, 1699999999990, 1700000000001].forEach((timestampMs, i) => {
@@ -143,7 +143,7 @@ for (const vector of vectors.filter((v) => ['gzip', 'snappy', 'lz4', 'zstd'].inc
     assert.ok(built);
     const original = Buffer.from(vector.hex, 'hex');
     assert.deepEqual(readAll(built), readAll(original));
-    // Everything of the header but length and crc, which depend on the compressor.
+    // Compare the header except for the length and CRC, which depend on the compressor.
     const header = (batch: Buffer) => [batch.subarray(0, 8), batch.subarray(12, 17), batch.subarray(21, 61)];
     assert.deepEqual(header(built), header(original));
   });
