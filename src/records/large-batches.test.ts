@@ -93,7 +93,7 @@ function validate(bytes: Buffer, rules: Partial<ProduceRules> = {}, budget = new
         const { errorCode, buffer, start, end, recordErrors } = validator;
         const { heldBytes } = budget;
         budget.release(validator.release());
-        assert.equal(budget.heldBytes, 0, 'all of the budget comes back');
+        assert.equal(budget.heldBytes, 0, 'the budget must be fully released');
         resolve({
           code: errorCode,
           bytes: Buffer.from(buffer.subarray(start, end)),
@@ -121,23 +121,23 @@ function offsetsOf(bytes: Buffer): Promise<number[]> {
 const COUNT = 300_000;
 
 for (const codec of [1, 2, 3, 4] as const) {
-  test(`hundreds of thousands of records in a batch of codec ${codec} are checked in turns and kept as they are`, async () => {
+  test(`a large batch with codec ${codec} is validated incrementally and left unchanged`, async () => {
     const bytes = await batch(block({ count: COUNT, valueBytes: 20 }), COUNT, codec);
     const before = Buffer.from(bytes);
     const { code, turns, heldBytes, bytes: after } = await validate(bytes, { maxMessageBytes: 1 << 24 });
     assert.equal(code, ErrorCode.NONE);
-    assert.ok(turns >= 5, `${turns} turns`);
-    assert.equal(heldBytes, 0, 'nothing is held for what is kept');
+    assert.ok(turns >= 5, `${turns} iterations`);
+    assert.equal(heldBytes, 0, 'an unchanged batch must not hold any budget');
     assert.deepEqual(after, before);
   });
 }
 
-test('their offset deltas are put right in turns, and the batch is sound', async () => {
+test('offset deltas of a large batch are renumbered incrementally into a valid batch', async () => {
   const bytes = await batch(block({ count: COUNT, delta: (i) => i % 7 }), COUNT, 4);
   const { code, turns, heldBytes, bytes: after } = await validate(bytes);
   assert.equal(code, ErrorCode.NONE);
-  assert.ok(turns >= 70, `${turns} turns`);
-  assert.equal(heldBytes, after.length, 'the rebuilt batch alone is held');
+  assert.ok(turns >= 70, `${turns} iterations`);
+  assert.equal(heldBytes, after.length, 'only the rebuilt batch remains reserved');
   assert.ok(isCrcValid(compute, after, 0, after.length));
   assert.deepEqual(
     await offsetsOf(after),
@@ -145,14 +145,14 @@ test('their offset deltas are put right in turns, and the batch is sound', async
   );
 });
 
-test('an offset delta that goes wrong in a later part is seen', async () => {
+test('a wrong offset delta in a later chunk is detected', async () => {
   const bytes = await batch(block({ count: COUNT, delta: (i) => (i === COUNT - 1 ? 5 : i) }), COUNT, 3);
   const { code, bytes: after } = await validate(bytes, { maxMessageBytes: 1 << 24 });
   assert.equal(code, ErrorCode.NONE);
   assert.equal((await offsetsOf(after)).at(-1), COUNT - 1);
 });
 
-test('the largest timestamp is found in whatever part it is', async () => {
+test('the max timestamp is found in any chunk', async () => {
   for (const at of [0, 150_000, COUNT - 1]) {
     const records = block({ count: COUNT, timestampDelta: (i) => (i === at ? 777 : -(i % 50)) });
     const bytes = await batch(records, COUNT, 4);
@@ -162,7 +162,7 @@ test('the largest timestamp is found in whatever part it is', async () => {
   }
 });
 
-test('a record that is malformed, too many and too few of them are noticed in large blocks', async () => {
+test('malformed records and wrong record counts are detected in large blocks', async () => {
   const records = block({ count: COUNT, valueBytes: 10 });
   const cases = [
     [records.subarray(0, records.length - 1), COUNT],
@@ -176,15 +176,15 @@ test('a record that is malformed, too many and too few of them are noticed in la
     assert.equal((await validate(await batch(bytes, count, 4))).code, ErrorCode.INVALID_RECORD);
 });
 
-test('the list of wrong records ends at a thousand, and so does the search', async () => {
+test('inspection stops after 1,000 record errors', async () => {
   const bytes = await batch(block({ count: COUNT }), COUNT, 4);
   const { code, errors, turns } = await validate(bytes, { compacted: true });
   assert.equal(code, ErrorCode.INVALID_RECORD);
   assert.equal(errors, 1000);
-  assert.ok(turns < 10, `${turns} turns`);
+  assert.ok(turns < 10, `${turns} iterations`);
 });
 
-test('what expands beyond the bound is refused with every codec, and the budget comes back', async () => {
+test('a batch that decompresses beyond the limit is rejected and its budget is released', async () => {
   const large = Buffer.alloc(MAX_PRODUCED_BLOCK_BYTES + 1);
   for (const codec of [1, 3, 4] as const) {
     const bytes = await batch(large, 1, codec);
@@ -192,7 +192,7 @@ test('what expands beyond the bound is refused with every codec, and the budget 
   }
 });
 
-test('what would be too large in the codec of the topic is refused before it is built', async () => {
+test("a batch that would be too large in the topic's codec is rejected before it is rebuilt", async () => {
   const bytes = await batch(block({ count: COUNT }), COUNT, 4);
   assert.ok(bytes.length < 1_048_588);
   assert.equal((await validate(bytes, { targetCodec: 0 })).code, ErrorCode.MESSAGE_TOO_LARGE);
@@ -202,7 +202,7 @@ test('what would be too large in the codec of the topic is refused before it is 
   assert.equal(after.readInt16BE(BatchField.attributes) & BatchAttribute.codecMask, 0);
 });
 
-test('uncompressed records that the topic compresses get the right offset deltas', async () => {
+test('offset deltas are renumbered when the topic compresses an uncompressed batch', async () => {
   const records = block({ count: 3, delta: () => 9 });
   const bytes = await batch(records, 3, 0);
   const { code, bytes: after, heldBytes } = await validate(bytes, { targetCodec: 1 });
@@ -211,7 +211,7 @@ test('uncompressed records that the topic compresses get the right offset deltas
   assert.deepEqual(await offsetsOf(after), [0, 1, 2]);
 });
 
-test('many validators never hold more than the budget together, and all end', async () => {
+test('concurrent validators stay within the shared budget and all complete', async () => {
   const bytes = await batch(block({ count: COUNT, delta: () => 1 }), COUNT, 4);
   const budget = new BlockBudget(MAX_PRODUCED_BLOCK_BYTES);
   let mostBytes = 0;
@@ -232,7 +232,7 @@ test('many validators never hold more than the budget together, and all end', as
   assert.equal(budget.heldBytes, 0);
 });
 
-test('a checksum that does not fit is found before anything is decompressed', async () => {
+test('a CRC mismatch is detected before decompression', async () => {
   const bytes = await batch(block({ count: 10 }), 10, 4);
   const before = computeBatchCrc(compute, bytes, 0, bytes.length);
   bytes.writeUInt32BE((before ^ 1) >>> 0, BatchField.crc);

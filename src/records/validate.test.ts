@@ -78,7 +78,7 @@ function readAll(bytes: Buffer): readonly RecordView[] {
   return records ?? [];
 }
 
-test('a right batch is accepted where it lies, and its bytes are not touched', () => {
+test('a valid batch is accepted in place and left unchanged', () => {
   const prefix = Buffer.alloc(7, 1);
   const bytes = Buffer.concat([prefix, batch()]);
   const before = Buffer.from(bytes);
@@ -90,19 +90,19 @@ test('a right batch is accepted where it lies, and its bytes are not touched', (
 });
 
 const refusals: [string, ErrorCode, Buffer, Partial<ProduceRules>?, number?][] = [
-  ['no batch', ErrorCode.INVALID_RECORD, Buffer.alloc(0)],
-  ['two batches', ErrorCode.INVALID_RECORD, Buffer.concat([batch(), batch()])],
+  ['empty input', ErrorCode.INVALID_RECORD, Buffer.alloc(0)],
+  ['a second batch', ErrorCode.INVALID_RECORD, Buffer.concat([batch(), batch()])],
   ['garbage after the batch', ErrorCode.CORRUPT_MESSAGE, Buffer.concat([batch(), Buffer.alloc(20)])],
   ['magic 1', ErrorCode.INVALID_RECORD, edited(batch(), (b) => b.writeInt8(1, BatchField.magic))],
   ['magic 3', ErrorCode.CORRUPT_MESSAGE, edited(batch(), (b) => b.writeInt8(3, BatchField.magic))],
-  ['a wrong crc', ErrorCode.CORRUPT_MESSAGE, Buffer.from(batch().fill(1, 80, 81))],
+  ['an invalid CRC', ErrorCode.CORRUPT_MESSAGE, Buffer.from(batch().fill(1, 80, 81))],
   [
-    'an absurd length',
+    'a negative length',
     ErrorCode.CORRUPT_MESSAGE,
     edited(batch(), (b) => b.writeInt32BE(-5, BatchField.batchLength)),
   ],
   [
-    'a length below the header',
+    'a length smaller than the header',
     ErrorCode.CORRUPT_MESSAGE,
     edited(batch(), (b) => b.writeInt32BE(48, BatchField.batchLength)),
   ],
@@ -119,19 +119,19 @@ const refusals: [string, ErrorCode, Buffer, Partial<ProduceRules>?, number?][] =
   ],
   ['a batch over max.message.bytes', ErrorCode.MESSAGE_TOO_LARGE, batch(), { maxMessageBytes: 90 }],
   ['a batch over the segment size', ErrorCode.RECORD_LIST_TOO_LARGE, batch(), { segmentBytes: 90 }],
-  ['a base offset', ErrorCode.INVALID_RECORD, batch({ baseOffset: 1 })],
+  ['a nonzero base offset', ErrorCode.INVALID_RECORD, batch({ baseOffset: 1 })],
   [
-    'a count of 0',
+    'a record count of 0',
     ErrorCode.INVALID_RECORD,
     edited(batch(), (b) => b.writeInt32BE(0, BatchField.recordCount)),
   ],
   [
-    'a count other than the offsets',
+    'a record count that does not match the last offset delta',
     ErrorCode.INVALID_RECORD,
     edited(batch(), (b) => b.writeInt32BE(2, BatchField.recordCount)),
   ],
   [
-    'a count other than the records',
+    'a record count that does not match the records',
     ErrorCode.INVALID_RECORD,
     edited(batch(), (b) => {
       b.writeInt32BE(2, BatchField.recordCount);
@@ -139,7 +139,7 @@ const refusals: [string, ErrorCode, Buffer, Partial<ProduceRules>?, number?][] =
     }),
   ],
   [
-    'an absurd count',
+    'a huge record count',
     ErrorCode.INVALID_RECORD,
     edited(batch(), (b) => {
       b.writeInt32BE(0x7fffffff, BatchField.recordCount);
@@ -147,16 +147,12 @@ const refusals: [string, ErrorCode, Buffer, Partial<ProduceRules>?, number?][] =
     }),
   ],
   ['a control batch', ErrorCode.INVALID_RECORD, batch({ control: true })],
-  ['a producer id without sequence', ErrorCode.INVALID_RECORD, batch({ producerId: 5, producerEpoch: 0 })],
-  ['a producer id without epoch', ErrorCode.INVALID_RECORD, batch({ producerId: 5, baseSequence: 0 })],
+  ['a producer ID without a sequence', ErrorCode.INVALID_RECORD, batch({ producerId: 5, producerEpoch: 0 })],
+  ['a producer ID without an epoch', ErrorCode.INVALID_RECORD, batch({ producerId: 5, baseSequence: 0 })],
   ['a malformed record', ErrorCode.INVALID_RECORD, edited(batch(), (b) => b.writeInt8(0x7f, 61))],
+  ['a corrupt compressed block', ErrorCode.CORRUPT_MESSAGE, edited(compressed(1), (b) => b.fill(7, 61, 70))],
   [
-    'a compressed block that is none',
-    ErrorCode.CORRUPT_MESSAGE,
-    edited(compressed(1), (b) => b.fill(7, 61, 70)),
-  ],
-  [
-    'malformed records in a compressed block',
+    'a compressed block with malformed records',
     ErrorCode.INVALID_RECORD,
     edited(compressed(1), (b) => {
       b.writeInt32BE(2, BatchField.recordCount);
@@ -166,14 +162,14 @@ const refusals: [string, ErrorCode, Buffer, Partial<ProduceRules>?, number?][] =
 ];
 
 for (const [name, code, bytes, rules, version] of refusals) {
-  test(`${name} is refused with ${errorName(code)}`, () => {
+  test(`${name} is rejected with ${errorName(code)}`, () => {
     const result = validate(bytes, rules, version);
     assert.equal(errorName(result.errorCode), errorName(code));
     assert.ok(result.errorMessage);
   });
 }
 
-test('a batch cut short anywhere is no batch, and the beginning of a second batch is dropped', () => {
+test('a truncated batch is rejected, and a partial second batch is ignored', () => {
   const bytes = batch();
   for (let length = 1; length < bytes.length; length++) {
     assert.equal(validate(Buffer.from(bytes.subarray(0, length))).errorCode, ErrorCode.INVALID_RECORD);
@@ -183,7 +179,7 @@ test('a batch cut short anywhere is no batch, and the beginning of a second batc
   }
 });
 
-test('records without key are named on a compacted topic', () => {
+test('records without a key are reported on a compacted topic', () => {
   const bytes = batch({ records: [record('a'), record(null), record('c'), record(null)] });
   const result = validate(bytes, { compacted: true });
   assert.equal(result.errorCode, ErrorCode.INVALID_RECORD);
@@ -199,7 +195,7 @@ test('records without key are named on a compacted topic', () => {
   );
 });
 
-test('records outside the allowed time are named, those without timestamp are not', () => {
+test('out-of-range timestamps are reported, and missing timestamps are allowed', () => {
   const bytes = batch({
     records: [
       record('a', -1),
@@ -219,7 +215,7 @@ test('records outside the allowed time are named, those without timestamp are no
   assert.equal(validate(right, { timestampBeforeMaxMs: 1000, timestampAfterMaxMs: 1000 }).errorCode, 0);
 });
 
-test('on a LogAppendTime topic the time of the append goes into the header, and the crc fits', () => {
+test('on a LogAppendTime topic the append time is written to the header and the CRC is updated', () => {
   for (const bytes of [batch({ records: [record('a', 1)] }), compressed(1)]) {
     const result = validate(bytes, { logAppendTime: true, timestampBeforeMaxMs: 0 });
     assert.equal(result.errorCode, ErrorCode.NONE);
@@ -230,13 +226,13 @@ test('on a LogAppendTime topic the time of the append goes into the header, and 
   }
 });
 
-test('a producer may not claim LogAppendTime on a LogAppendTime topic', () => {
+test('a producer must not set LogAppendTime on a LogAppendTime topic', () => {
   const result = validate(batch({ logAppendTimeMs: NOW }), { logAppendTime: true });
   assert.equal(result.errorCode, ErrorCode.INVALID_TIMESTAMP);
   assert.equal(result.recordErrors.length, 3);
 });
 
-test('on a CreateTime topic a claim of LogAppendTime is undone', () => {
+test("a CreateTime topic clears the producer's LogAppendTime flag", () => {
   const bytes = batch({ logAppendTimeMs: NOW - 1 });
   assert.equal(validate(bytes).errorCode, ErrorCode.NONE);
   const view = new BatchView().at(bytes, 0);
@@ -245,14 +241,14 @@ test('on a CreateTime topic a claim of LogAppendTime is undone', () => {
   assert.ok(isCrcValid(compute, bytes, 0, bytes.length));
 });
 
-test('a wrong max timestamp in the header is put right', () => {
+test('a wrong max timestamp in the header is corrected', () => {
   const bytes = edited(batch(), (b) => b.writeBigInt64BE(77n, BatchField.maxTimestamp));
   assert.equal(validate(bytes).errorCode, ErrorCode.NONE);
   assert.equal(new BatchView().at(bytes, 0).maxTimestamp, NOW + 5);
   assert.ok(isCrcValid(compute, bytes, 0, bytes.length));
 });
 
-test('timestamps past 2^53 are compared exactly and survive', () => {
+test('timestamps beyond 2^53 are compared exactly and preserved', () => {
   const huge = 0x7fff_ffff_ffff_fff1n;
   const rules = { timestampAfterMaxMs: 2 ** 63 };
   const bytes = edited(batch({ records: [record('a', 0), record('b', 1)] }), (b) => {
@@ -265,7 +261,7 @@ test('timestamps past 2^53 are compared exactly and survive', () => {
   assert.ok(isCrcValid(compute, bytes, 0, bytes.length));
 });
 
-test('a compressed batch with other deltas than 0, 1, 2 is rebuilt with those, all else kept', () => {
+test('a compressed batch with non-sequential offset deltas is renumbered and otherwise unchanged', () => {
   const wide = batch({ records: [record('a'), record('b', NOW + 5), record('c', NOW - 3)] });
   const view = new BatchView().at(wide, 0);
   assert.equal(view.codec, 0);
@@ -293,7 +289,7 @@ test('a compressed batch with other deltas than 0, 1, 2 is rebuilt with those, a
   });
 });
 
-test('a topic with a compression of its own stores that one', () => {
+test("batches are recompressed with the topic's codec", () => {
   for (const source of [batch({ producerId: 7, producerEpoch: 1, baseSequence: 3 }), compressed(1)]) {
     for (const targetCodec of [0, 1, 2, 3, 4] as const) {
       const bytes = Buffer.from(source);
@@ -324,7 +320,7 @@ const anyRecord: fc.Arbitrary<RecordInput> = fc
     headers: headers.map(([name, content]) => ({ key: name, value: content })),
   }));
 
-test('whatever is built is valid and reads back equal', () => {
+test('every built batch is valid and round-trips', () => {
   fc.assert(
     fc.property(
       fc.array(anyRecord, { minLength: 1, maxLength: 20 }),
@@ -359,7 +355,7 @@ test('whatever is built is valid and reads back equal', () => {
   );
 });
 
-test('a flipped byte anywhere is refused or leaves a batch that reads', () => {
+test('a batch with one corrupted byte is either rejected or still readable', () => {
   fc.assert(
     fc.property(fc.nat(), fc.integer({ min: 1, max: 255 }), fc.boolean(), (at, flip, mendCrc) => {
       const bytes = batch({ producerId: 4, producerEpoch: 0, baseSequence: 0 });

@@ -66,12 +66,12 @@ function inputs(vector: Vector): RecordInput[] {
   }));
 }
 
-test('all 19 batches made by Kafka are here', () => assert.equal(vectors.length, 19));
+test('all 19 batches written by Kafka are present', () => assert.equal(vectors.length, 19));
 
 for (const vector of vectors.filter((v) => v.records !== undefined)) {
   const bytes = Buffer.from(vector.hex, 'hex');
 
-  test(`the header of ${vector.case} is read as Kafka wrote it`, () => {
+  test(`the header of ${vector.case} matches what Kafka wrote`, () => {
     const view = new BatchView().at(bytes, 0);
     assert.equal(view.magic, 2);
     assert.equal(view.sizeBytes, vector.sizeInBytes);
@@ -91,7 +91,7 @@ for (const vector of vectors.filter((v) => v.records !== undefined)) {
     assert.ok(isCrcValid(compute, bytes, 0, view.sizeBytes));
   });
 
-  test(`the records of ${vector.case} are read as Kafka wrote them`, () => {
+  test(`the records of ${vector.case} match what Kafka wrote`, () => {
     const records = readAll(bytes).map((record) => ({
       offset: record.offset,
       timestamp: record.timestampMs,
@@ -105,7 +105,7 @@ for (const vector of vectors.filter((v) => v.records !== undefined)) {
 }
 
 for (const vector of vectors.filter((v) => v.compression === 'none')) {
-  test(`${vector.case} is built to the same bytes`, () => {
+  test(`building ${vector.case} produces the same bytes as Kafka`, () => {
     const records = inputs(vector);
     // For LogAppendTime, the original record timestamps are only in the bytes, not in the vector's JSON.
     const original = Buffer.from(vector.hex, 'hex');
@@ -129,7 +129,7 @@ for (const vector of vectors.filter((v) => v.compression === 'none')) {
 }
 
 for (const vector of vectors.filter((v) => ['gzip', 'snappy', 'lz4', 'zstd'].includes(v.compression ?? ''))) {
-  test(`${vector.case} is built so that header and records are Kafka's`, () => {
+  test(`building ${vector.case} produces the same header and records as Kafka`, () => {
     let built: Buffer | null = null;
     const codec = codecs.indexOf(vector.compression ?? '') as 1;
     buildCompressedBatch(
@@ -150,7 +150,7 @@ for (const vector of vectors.filter((v) => ['gzip', 'snappy', 'lz4', 'zstd'].inc
 }
 
 for (const vector of vectors.filter((v) => v.control)) {
-  test(`${vector.case} is decoded and built to the same bytes`, () => {
+  test(`${vector.case} round-trips to the same bytes`, () => {
     const original = Buffer.from(vector.hex, 'hex');
     const records = readAll(original).map((record) => decodeControlRecord(record.key, record.value));
     const built = buildControlBatch(
@@ -165,7 +165,7 @@ for (const vector of vectors.filter((v) => v.control)) {
   });
 }
 
-test('the values of control records are what Kafka put in', () => {
+test('control records decode to the values that Kafka wrote', () => {
   const decoded = (name: string) => {
     const vector = vectors.find((v) => v.case === name);
     const record = readAll(Buffer.from(vector?.hex ?? '', 'hex'))[0];
@@ -202,7 +202,7 @@ test('the values of control records are what Kafka put in', () => {
   });
 });
 
-test('a control record cut short anywhere is a format error', () => {
+test('a control record truncated at any position causes a RecordFormatError', () => {
   const vector = vectors.find((v) => v.case === 'voters');
   const record = readAll(Buffer.from(vector?.hex ?? '', 'hex'))[0];
   const value = record?.value ?? Buffer.alloc(0);
@@ -213,7 +213,7 @@ test('a control record cut short anywhere is a format error', () => {
   }
 });
 
-test('the empty batch that compaction leaves has offsets and no records', () => {
+test('an empty batch left by compaction keeps its offsets and has no records', () => {
   const vector = vectors.find((v) => v.case === 'empty-batch-after-compaction') as Vector;
   const bytes = Buffer.from(vector.hex, 'hex');
   const view = new BatchView().at(bytes, 0);
@@ -235,7 +235,7 @@ for (const [name, maxTimestamp] of [
   ['legacy-magic-0', -1],
   ['legacy-magic-1', 1700000000001],
 ] as const) {
-  test(`${name} is walked entry by entry`, () => {
+  test(`${name} can be scanned entry by entry`, () => {
     const bytes = Buffer.from((vectors.find((v) => v.case === name) as Vector).hex, 'hex');
     const first = legacyEntryAt(bytes, 0);
     const second = legacyEntryAt(bytes, first.sizeBytes);
