@@ -14,7 +14,7 @@ export function readInt64(buffer: Buffer, position: number): number {
   return buffer.readInt32BE(position) * TWO_32 + buffer.readUInt32BE(position + 4);
 }
 
-/** Writes an integer as an int64. Values outside the int64 range are clamped. */
+/** Writes an integer as an int64. Values of 2^63 or more are clamped to the maximum. */
 export function writeInt64(buffer: Buffer, position: number, value: number): void {
   if (value >= 2 ** 63) {
     buffer.writeInt32BE(0x7fffffff, position);
