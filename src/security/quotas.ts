@@ -1,71 +1,79 @@
 import type { Requester } from './authorizer.ts';
 
-/** The longest time that an answer can tell. */
+/** The largest throttle time that a response can carry. */
 export const MAX_THROTTLE_MS = 2 ** 31 - 1;
 
-/** A request as quotas see it: its context. */
+/** The part of a request's context that quotas need. */
 export interface MeteredRequest extends Requester {
   readonly apiKey: number;
   readonly apiVersion: number;
-  /** Of the whole request. */
+  /** The size of the entire request. */
   readonly requestBytes: number;
-  /** For how long its connection is to be muted as far as that is known; see `Quotas.requestThrottleMs`. */
+  /** The throttle time accumulated so far; see `Quotas.requestThrottleMs`. */
   readonly throttleMs: number;
   readonly connection: Requester['connection'] & {
-    /** True for a follower, which no quota holds up. */
+    /** True for a follower's connection, which is exempt from client quotas. */
     readonly isReplica: boolean;
-    /** Kept here for each connection by whoever finds its quotas. */
+    /** Opaque per-connection cache of the resolved quotas, owned by the `Quotas` implementation. */
     quotaLimits?: unknown;
   };
 }
 
 /**
- * Accounts what clients use, and says for how long one that used too much is to be muted, after its answer.
- * 0: not at all.
+ * Tracks client usage and computes throttle times. A throttled connection is muted for that long after the
+ * response is sent. A time of 0 means no throttling.
  */
 export interface Quotas {
-  /** After a Produce, acks=0 too. All of its bytes count, also those of records that were refused. */
+  /**
+   * Called after a Produce request, even with acks=0. All its bytes are charged, including rejected records.
+   */
   produceThrottleMs(request: MeteredRequest): number;
-  /** Maximum record bytes for a Fetch response: one quota window's worth. Infinity without a quota. */
+  /**
+   * The maximum record bytes in a Fetch response, which is one quota window's worth. Infinity if no quota
+   * applies.
+   */
   maxFetchBytes(request: MeteredRequest): number;
   /**
-   * Before a Fetch answer of `recordBytes` leaves; above 0 an empty answer is sent instead and nothing was
-   * used.
+   * Called before sending a Fetch response with `recordBytes` of records. If the result is positive, nothing
+   * is charged and the caller must send an empty response instead.
    */
   fetchThrottleMs(request: MeteredRequest, recordBytes: number): number;
   /**
-   * Before a request of any kind is handled, for what its client has used so far. Null if no quota of
-   * processor time is for it: then its time need not be measured.
+   * Called before handling any request, to throttle by the CPU time used so far. Returns null if no request
+   * quota applies, in which case the handler need not be timed.
    */
   requestThrottleMs(request: MeteredRequest): number | null;
-  /** The handler of a request has returned after `processorMs`. */
+  /** Charges the CPU time that a request's handler used. */
   requestHandled(request: MeteredRequest, processorMs: number): void;
   /**
-   * For CreateTopics, DeleteTopics and CreatePartitions, once the client is known to be allowed to. Null
-   * where no quota holds.
+   * Returns the mutation quota for an authorized CreateTopics, DeleteTopics or CreatePartitions request, or
+   * null if none applies.
    */
   topicChanges(request: MeteredRequest): TopicChanges | null;
 }
 
 /**
- * What one request may change of topics, counted in partitions. Versions that know THROTTLING_QUOTA_EXCEEDED
- * are refused what comes when the quota is used up; for older ones all is done, and they wait afterwards.
+ * The controller mutation quota for one request, measured in partitions (KIP-599). API versions that support
+ * THROTTLING_QUOTA_EXCEEDED have their topics rejected once the quota is exhausted. Older versions always
+ * succeed and are throttled afterwards.
  */
 export interface TopicChanges {
-  /** False if the topic must be refused with THROTTLING_QUOTA_EXCEEDED; the same for the other two. */
+  /**
+   * Like the other two methods, returns false if the topic must be rejected with THROTTLING_QUOTA_EXCEEDED.
+   */
   mayCreate(topic: {
     readonly name: string;
     readonly numPartitions: number;
     readonly assignments: readonly unknown[];
   }): boolean;
   mayDelete(topic: { readonly name: string | null; readonly topicId: string | undefined }): boolean;
-  /** @param topic with the number of partitions that it is to have */
+  /** `count` is the topic's new total partition count. */
   mayExtend(topic: { readonly name: string; readonly count: number }): boolean;
-  /** For how long the connection is to be muted after the answer, which tells it too. */
+  /** The throttle time to report in the response and to mute the connection for. */
   readonly throttleMs: number;
 }
 
-/** Throttles no client: a broker without quotas. */
+/** Never throttles. Used when quotas are disabled. */
 export const unlimited: Quotas = {
   produceThrottleMs: () => 0,
   maxFetchBytes: () => Number.POSITIVE_INFINITY,

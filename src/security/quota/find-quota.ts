@@ -1,25 +1,24 @@
 import type { clientQuotaConfigs } from '../../config/tables/client-quota.ts';
 import { clientQuotaKey, type RecordTable } from '../../metadata/record-table.ts';
 
-/** Quotas as the metadata has them. */
+/** The client quota records in the metadata image. */
 export type QuotaTable = RecordTable<'ClientQuotaRecord'>;
-/** Name of a quota of clients. */
 export type QuotaName = keyof typeof clientQuotaConfigs;
 
-/** The quota that holds for a client. */
+/** The quota that applies to a client. */
 export interface FoundQuota {
   readonly limit: number;
-  /** The same for all clients that use it up together. */
+  /** Clients with the same key share the quota. */
   readonly share: string;
 }
 
-/** What shares a quota: the clients of a user, those of a client id, or those of both. */
+/** Whether a quota is shared per user, per client ID, or per user and client ID. */
 type Share = 'user' | 'client-id' | 'both';
 
 /**
- * The quota `name` of the first of these that has one, in Kafka's order: the user with the client id, the
- * user with any client id, the user; any user with the client id, with any, any user; the client id, any
- * client id. Null without one. A client without an id falls under "any client id".
+ * Resolves the named quota for a client, or returns null if none applies. Entities are tried in Kafka's order
+ * of precedence, where a null name denotes the default entity. A client without an ID gets the default client
+ * ID's quota.
  */
 export function findQuota(
   table: QuotaTable,
@@ -46,6 +45,6 @@ export function findQuota(
 
 function shareKey(share: Share, user: string, clientId: string): string {
   if (share === 'user') return `u${user}`;
-  // The length keeps pairs apart that read alike in one piece.
+  // The length prefix keeps the concatenation of user and client ID unambiguous.
   return share === 'client-id' ? `c${clientId}` : `b${user.length}:${user}${clientId}`;
 }

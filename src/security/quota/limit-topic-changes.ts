@@ -5,29 +5,29 @@ import type { CreateTopicsRequest } from '../../protocol/messages/create-topics.
 import type { DeleteTopicsRequest } from '../../protocol/messages/delete-topics.ts';
 import type { MeteredRequest, Quotas, TopicChanges } from '../quotas.ts';
 
-/** From this version on topics to be deleted are told with their ids. */
+/** From this version on, DeleteTopics can identify topics by ID. */
 const FIRST_DELETE_WITH_IDS = 6;
 
-/** Where answers have one entry a topic. */
+/** The response field that holds the per-topic results, by API key. */
 const ANSWER_FIELDS: Readonly<Record<number, string>> = {
   [ApiKey.CREATE_TOPICS]: 'topics',
   [ApiKey.DELETE_TOPICS]: 'responses',
   [ApiKey.CREATE_PARTITIONS]: 'results',
 };
 
-/** The context of a request, whose `throttleMs` is set. */
+/** A request context with a writable `throttleMs`. */
 type Context = MeteredRequest & { throttleMs: number };
 
-/** A request without the topics that are over the quota of its client. */
+/** A request from which the topics that exceed the client's quota have been removed. */
 export interface LimitedRequest<Q, R> {
   readonly request: Q;
-  /** Adds those topics to the controller's answer, and says how long the client is to wait. */
+  /** Adds errors for the removed topics to the controller's response and sets the throttle time. */
   complete(response: R): R;
 }
 
 /**
- * Holds a request about topics to the quota of its client, once that is known to be allowed to. Null where
- * nothing is to be done: for other requests, for those that only ask, and without a quota.
+ * Applies the controller mutation quota (KIP-599) to an authorized CreateTopics, DeleteTopics or
+ * CreatePartitions request. Returns null for other APIs, for validate-only requests, and if no quota applies.
  */
 export function limitTopicChanges<Q extends object, R extends object>(
   quotas: Quotas | undefined,
@@ -54,9 +54,9 @@ export function limitTopicChanges<Q extends object, R extends object>(
 }
 
 interface Limited {
-  /** The field of the request that names topics, with those that may change. */
+  /** The request's topic list field, reduced to the accepted topics. */
   readonly kept: object;
-  /** What names the others in an answer. */
+  /** The rejected topics, identified as in the response. */
   readonly refused: readonly { readonly name: string | null; readonly topicId?: string | undefined }[];
 }
 
@@ -80,7 +80,7 @@ function limit(changes: TopicChanges, { apiKey, apiVersion }: Context, request: 
   return { kept: { topicNames: kept }, refused: refused.map((name) => ({ name })) };
 }
 
-/** Items that fit, and those that do not, asked in their order. */
+/** Splits items into accepted and rejected ones, evaluating them in order. */
 function parted<T>(items: readonly T[], fits: (item: T) => boolean): [T[], T[]] {
   const kept: T[] = [];
   const refused: T[] = [];

@@ -1,26 +1,28 @@
 import type { FoundQuota } from './find-quota.ts';
 import { RecentMap } from './recent-map.ts';
 
-/** Meters that are kept at once of each quota; those unused for longest go before. */
+/** Maximum number of recently used meters per quota type. The least recently used are evicted first. */
 const MAX_RECENT = 100_000;
 
-/** A quota of a client, and what it is measured by. */
+/** A quota limit and the meter that tracks usage against it. */
 export interface Metered<M> {
-  /** A second. */
+  /** Per second. */
   readonly limit: number;
-  /** Shared by all clients that use the quota up together. */
+  /** Shared by all clients that share the quota. */
   readonly meter: M;
 }
 
-/** What `QuotaMeters` is made of. */
 export interface QuotaMetersOptions<M> {
   readonly newMeter: () => M;
-  /** After this time a meter that was not used is as good as a new one, unless `isNeeded` says otherwise. */
+  /**
+   * A meter that is idle for this long is equivalent to a new one and may be evicted, unless `shouldRetain`
+   * returns true.
+   */
   readonly idleMs: number;
   readonly isNeeded?: (meter: M, nowMs: number) => boolean;
 }
 
-/** What was used of one quota, by all clients that are held to it. */
+/** The usage meters of all clients for one quota type. */
 export class QuotaMeters<M> {
   readonly #newMeter: () => M;
   readonly #meters: RecentMap<M>;
@@ -30,17 +32,18 @@ export class QuotaMeters<M> {
     this.#meters = new RecentMap({ ...options, maxValues: MAX_RECENT });
   }
 
-  /** Meters that are kept. */
   get size(): number {
     return this.#meters.size;
   }
 
-  /** The meter of a quota, which counts as used. @param nowMs not before the last */
+  /**
+   * Returns the meter for a quota and marks it as used.
+   * @param nowMs must not decrease between calls.
+   */
   of({ share }: FoundQuota, nowMs: number): M {
     return this.#meters.get(share, nowMs) ?? this.#meters.add(share, this.#newMeter(), nowMs);
   }
 
-  /** There are no quotas any more. */
   clear(): void {
     this.#meters.clear();
   }

@@ -1,40 +1,41 @@
-/** What a `RecentMap` is made with. */
 export interface RecentMapOptions<V> {
-  /** Values that are not asked for in this time are forgotten, at the latest after twice as long. */
+  /** An unused entry is evicted after between one and two times this interval. */
   readonly idleMs: number;
-  /** So many new values at most are kept beside those of the time before: the ones unused for longest go. */
+  /** Maximum number of entries per generation. */
   readonly maxValues: number;
-  /** Their keys have so many characters at most; `MAX_KEY_CHARACTERS` when left out. */
+  /** Maximum total key length per generation. Defaults to `MAX_KEY_CHARACTERS`. */
   readonly maxKeyCharacters?: number;
-  /** Called for a value that would be forgotten; true keeps it while there are not too many. */
+  /** Called before an entry is evicted. Returning true retains it, subject to the size limits. */
   readonly isNeeded?: (value: V, nowMs: number) => boolean;
 }
 
-/** Clients choose a part of the keys, and may choose long ones. */
+/** Keys contain client-supplied strings, so their total size must be bounded too. */
 const MAX_KEY_CHARACTERS = 8 << 20;
 
 /**
- * Values by key as long as they are used, without a timer or a list to keep in order: those of this time and
- * those of the time before, which are dropped together.
+ * A map that evicts idle entries without a timer or an LRU list. It keeps two generations: accessing an entry
+ * moves it to the current one, and each rotation drops the previous one.
  */
 export class RecentMap<V> {
   readonly #options: RecentMapOptions<V>;
   #recent = new Map<string, V>();
   #former = new Map<string, V>();
   #sinceMs = 0;
-  /** Of the keys in `#recent`. */
+  /** The total length of the keys in `#current`. */
   #keyCharacters = 0;
 
   constructor(options: RecentMapOptions<V>) {
     this.#options = options;
   }
 
-  /** Values that are kept. */
   get size(): number {
     return this.#recent.size + this.#former.size;
   }
 
-  /** The value under `key`, which counts as used; undefined without one. @param nowMs not before the last */
+  /**
+   * Returns the value for `key` and marks it as used.
+   * @param nowMs must not decrease between calls.
+   */
   get(key: string, nowMs: number): V | undefined {
     if (nowMs - this.#sinceMs >= this.#options.idleMs) this.#turn(nowMs);
     const recent = this.#recent.get(key);
@@ -45,7 +46,7 @@ export class RecentMap<V> {
     return this.add(key, former, nowMs);
   }
 
-  /** Keeps a new value. @returns it */
+  /** Adds a new entry and returns its value. */
   add(key: string, value: V, nowMs: number): V {
     const { maxValues, maxKeyCharacters = MAX_KEY_CHARACTERS } = this.#options;
     if (this.#recent.size >= maxValues || this.#keyCharacters >= maxKeyCharacters) this.#turn(nowMs);
@@ -54,7 +55,6 @@ export class RecentMap<V> {
     return value;
   }
 
-  /** Forgets everything. */
   clear(): void {
     this.#recent.clear();
     this.#former.clear();

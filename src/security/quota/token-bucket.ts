@@ -1,33 +1,36 @@
 /**
- * Tokens that come at a steady rate and are kept up to a number of seconds' worth. More may be taken than
- * there are: the debt has to be made up for before the next is taken. Kafka's quota of controller mutations
- * (KIP-599).
+ * The token bucket behind the controller mutation quota (KIP-599). It refills at a constant rate, up to a
+ * window's worth of tokens. The balance may go negative, and the debt must be repaid before more tokens are
+ * taken.
  */
 export class TokenBucket {
   readonly #windowSeconds: number;
-  /** Null before the first use, when it is full. */
+  /** Null until first use, which means that the bucket is full. */
   #tokens: number | null = null;
   #sinceMs = 0;
   #perSecond = 0;
 
-  /** @param windowSeconds whose tokens are kept at most */
+  /** @param windowSeconds the capacity, in seconds' worth of tokens. */
   constructor(windowSeconds: number) {
     this.#windowSeconds = windowSeconds;
   }
 
-  /** Takes `count` tokens, also into debt. @param perSecond rate at which they come now */
+  /**
+   * Takes `count` tokens, going into debt if necessary.
+   * @param perSecond the current refill rate.
+   */
   take(count: number, perSecond: number, nowMs: number): void {
     this.#tokens = this.#refilled(perSecond, nowMs) - count;
     this.#sinceMs = nowMs;
     this.#perSecond = perSecond;
   }
 
-  /** Milliseconds until there is no debt; 0 without one. */
+  /** Returns the time until the debt is repaid, or 0 if there is none. */
   debtMs(perSecond: number, nowMs: number): number {
     return Math.max(0, Math.round((-this.#refilled(perSecond, nowMs) / perSecond) * 1000));
   }
 
-  /** True when nothing is missing, at the rate of the last use: a new bucket would do as well. */
+  /** Whether the bucket has refilled at the last known rate, making it equivalent to a new one. */
   isFull(nowMs: number): boolean {
     return this.#refilled(this.#perSecond, nowMs) >= this.#perSecond * this.#windowSeconds;
   }

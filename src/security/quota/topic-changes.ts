@@ -5,32 +5,32 @@ import { ApiKey } from '../../protocol/api-keys.ts';
 import type { Metered } from './quota-meters.ts';
 import type { TokenBucket } from './token-bucket.ts';
 
-/** First versions that know THROTTLING_QUOTA_EXCEEDED: CreateTopics, DeleteTopics, CreatePartitions. */
+/** The first version of each API that supports THROTTLING_QUOTA_EXCEEDED. */
 const FIRST_STRICT_VERSIONS: Readonly<Record<number, number>> = {
   [ApiKey.CREATE_TOPICS]: 6,
   [ApiKey.DELETE_TOPICS]: 5,
   [ApiKey.CREATE_PARTITIONS]: 3,
 };
 
-/** What `MeteredTopicChanges` is made of. */
 export interface TopicChangesOptions {
   readonly request: MeteredRequest;
   readonly metered: Metered<TokenBucket>;
   readonly image: MetadataImage;
-  /** Of topics that are made without a number (`num.partitions`). */
+  /** `num.partitions`, for topics created without a partition count. */
   readonly defaultPartitions: number;
   readonly monotonicMs: () => number;
 }
 
 /**
- * The partitions that a request makes and removes, against a quota. What the controller will refuse anyway
- * costs nothing: topics that are there already, those that are not, and more partitions than there may be.
+ * Charges the partitions that one request creates or deletes to a quota. Changes that the controller will
+ * reject anyway are free: creating an existing topic, deleting an unknown one, or exceeding the partition
+ * limit.
  */
 export class MeteredTopicChanges implements TopicChanges {
   readonly #options: TopicChangesOptions;
   readonly #isStrict: boolean;
   #wasRefused = false;
-  /** New partitions that the request was counted for. */
+  /** The number of new partitions charged for this request so far. */
   #newCount = 0;
 
   constructor(options: TopicChangesOptions) {
@@ -39,14 +39,12 @@ export class MeteredTopicChanges implements TopicChanges {
     this.#isStrict = apiVersion >= (FIRST_STRICT_VERSIONS[apiKey] ?? 0);
   }
 
-  /** See `TopicChanges`. */
   get throttleMs(): number {
     if (this.#isStrict && !this.#wasRefused) return 0;
     const { metered, monotonicMs } = this.#options;
     return Math.min(metered.meter.debtMs(metered.limit, monotonicMs()), MAX_THROTTLE_MS);
   }
 
-  /** See `TopicChanges`. */
   mayCreate(topic: Parameters<TopicChanges['mayCreate']>[0]): boolean {
     const { image, defaultPartitions } = this.#options;
     if (image.topics.byName(topic.name) !== undefined) return true;
@@ -54,14 +52,12 @@ export class MeteredTopicChanges implements TopicChanges {
     return this.#make(topic.assignments.length || asked);
   }
 
-  /** See `TopicChanges`. */
   mayDelete({ name, topicId }: Parameters<TopicChanges['mayDelete']>[0]): boolean {
     const { topics } = this.#options.image;
     const topic = name === null ? topics.byId(topicId ?? '') : topics.byName(name);
     return this.#take(topic?.partitionCount ?? 0);
   }
 
-  /** See `TopicChanges`. */
   mayExtend({ name, count }: Parameters<TopicChanges['mayExtend']>[0]): boolean {
     const present = this.#options.image.topics.byName(name)?.partitionCount ?? count;
     return this.#make(Math.max(0, count - present));

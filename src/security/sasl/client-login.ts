@@ -6,9 +6,9 @@ import { ClientSettings } from './oauth/settings-reader.ts';
 import { CLIENT_MECHANISMS, type LoginFactory, loginFactory } from './jaas-login.ts';
 
 /**
- * How a client with these properties logs in, by `sasl.mechanism` and `sasl.jaas.config` as Apache Kafka's
- * clients read them; to be asked only where `security.protocol` has SASL. @throws BrokerError
- * `CONFIG_INVALID` that names the property and what is wrong, without any secret
+ * Builds a SASL client factory from a client's `sasl.mechanism` and `sasl.jaas.config`, interpreted as in
+ * Kafka's clients. Call it only if `security.protocol` uses SASL.
+ * @throws BrokerError `CONFIG_INVALID`. The message names the property and contains no secrets.
  */
 export function clientLogin(
   ports: SecurityPorts,

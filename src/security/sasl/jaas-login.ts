@@ -7,10 +7,10 @@ import type { SettingsReader } from './oauth/settings-reader.ts';
 import { PlainLogin } from './plain-login.ts';
 import { ScramLogin } from './scram-login.ts';
 
-/** Makes the logins of one client; throws nothing. */
+/** Creates the SASL client for one exchange. Never throws. */
 export type LoginFactory = () => SaslLogin;
 
-/** Mechanisms that a client of this version can log in with. */
+/** The mechanisms that the built-in client supports. */
 export const CLIENT_MECHANISMS: readonly string[] = [
   'PLAIN',
   ...SCRAM_MECHANISMS.map(({ name }) => name),
@@ -18,8 +18,9 @@ export const CLIENT_MECHANISMS: readonly string[] = [
 ];
 
 /**
- * The logins that a mechanism and a `sasl.jaas.config` stand for. @param settings further ones of the client
- * @throws Error whose message says what is wrong with them, without any secret
+ * Builds a SASL client factory from a mechanism name and a JAAS login module.
+ * @param settings the client's other settings.
+ * @throws Error if they are invalid. The message contains no secrets.
  */
 export function loginFactory(
   ports: SecurityPorts,

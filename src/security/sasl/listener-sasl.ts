@@ -14,17 +14,17 @@ import { type FindAccount, ScramServer } from './scram-server.ts';
 import { TokenKeys } from './token-keys.ts';
 import type { ServerMechanism } from './server-mechanism.ts';
 
-/** A mechanism that clients of a listener may log in by. */
+/** A SASL mechanism that is enabled on a listener. */
 export interface EnabledMechanism {
-  /** The server's side of a new login. */
+  /** Creates the server side of one exchange. */
   readonly start: () => ServerMechanism;
-  /** Longest life of a session, `connections.max.reauth.ms`; 0 for no end. */
+  /** The maximum session lifetime (`connections.max.reauth.ms`), or 0 for no limit. */
   readonly maxSessionMs: number;
 }
 
-/** How clients of one listener log in. */
+/** A listener's SASL configuration. */
 export interface ListenerSasl {
-  /** By name, at least one. */
+  /** Keyed by mechanism name. Never empty. */
   readonly mechanisms: ReadonlyMap<string, EnabledMechanism>;
 }
 
@@ -45,8 +45,8 @@ interface MechanismDependencies {
 const ENABLED = 'sasl.enabled.mechanisms';
 
 /**
- * How clients of a listener log in, from `sasl.enabled.mechanisms` and the logins of the listener; null
- * where its protocol has no SASL.
+ * Builds a listener's SASL configuration from `sasl.enabled.mechanisms` and its JAAS login modules. Returns
+ * null if the listener does not use SASL.
  * @throws BrokerError `CONFIG_INVALID`
  */
 export function listenerSasl(

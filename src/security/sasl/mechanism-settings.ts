@@ -5,11 +5,11 @@ import { clientLoginOf, loginOfMechanism } from '../../config/jaas-file.ts';
 import { configError } from '../../config/settings.ts';
 
 /**
- * The settings of one mechanism on one listener. What is set for both goes before what is set for the
- * listener, and that before what is set for the node.
+ * The settings of one SASL mechanism on one listener. A mechanism-prefixed setting overrides a
+ * listener-prefixed one, which overrides the node-wide setting.
  */
 export class MechanismSettings {
-  /** The setting with the login. */
+  /** The fully prefixed name of `sasl.jaas.config`. */
   readonly jaasName: string;
   readonly #config: BrokerConfig;
   readonly #scopes: readonly string[];
@@ -24,27 +24,30 @@ export class MechanismSettings {
     this.jaasName = `${prefixOf(this.#scopes[0] as string)}sasl.jaas.config`;
   }
 
-  /** The value of a config, set or default. */
+  /** Returns a config's effective value. */
   get<K extends BrokerConfigName>(name: K): BrokerConfigValue<K> {
     const scope = this.#scopeOf(name);
     return scope === undefined ? this.#config.get(name) : this.#config.getForListener(scope, name);
   }
 
-  /** The name under which a config is set, for messages; that for the node where it is not. */
+  /** Returns the name under which a config is set, for error messages. Falls back to the unprefixed name. */
   nameOf(name: BrokerConfigName): string {
     const scope = this.#scopeOf(name);
     return scope === undefined ? name : `${prefixOf(scope)}${name}`;
   }
 
   /**
-   * The login that the listener authenticates clients with; null without. @throws BrokerError
-   * `CONFIG_INVALID`
+   * Returns the JAAS login module with which the listener authenticates clients, or null if there is none.
+   * @throws BrokerError `CONFIG_INVALID`
    */
   jaas(): JaasLogin | null {
     return this.#inline() ?? loginOfMechanism(this.#section(), this.#mechanism);
   }
 
-  /** The login that this node uses as a client; null without. @throws BrokerError `CONFIG_INVALID` */
+  /**
+   * Returns the JAAS login module that this node uses as a client, or null if there is none.
+   * @throws BrokerError `CONFIG_INVALID`
+   */
   clientJaas(): JaasLogin | null {
     return this.#inline() ?? clientLoginOf(this.#section(), this.#mechanism);
   }
@@ -60,7 +63,10 @@ export class MechanismSettings {
     );
   }
 
-  /** What `read` makes of the login. @throws BrokerError `CONFIG_INVALID` that names the setting */
+  /**
+   * Runs `read` and attributes any error to the JAAS setting or file.
+   * @throws BrokerError `CONFIG_INVALID`
+   */
   checked<Result>(read: () => Result): Result {
     try {
       return read();

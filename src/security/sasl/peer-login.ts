@@ -6,9 +6,10 @@ import { CLIENT_MECHANISMS, type LoginFactory, loginFactory } from './jaas-login
 import { MechanismSettings } from './mechanism-settings.ts';
 
 /**
- * How this node logs in to listeners of that name on others: by `sasl.mechanism.controller.protocol` or
- * `sasl.mechanism.inter.broker.protocol`, as the user in the listener's `sasl.jaas.config`. To be asked only
- * for a listener whose protocol has SASL. @throws BrokerError `CONFIG_INVALID`
+ * Builds the SASL client factory with which this node authenticates to the named listener on other nodes. The
+ * mechanism comes from `sasl.mechanism.controller.protocol` or `sasl.mechanism.inter.broker.protocol`, and
+ * the credentials from the listener's `sasl.jaas.config`. Call it only for a SASL listener.
+ * @throws BrokerError `CONFIG_INVALID`
  */
 export function peerLogin(ports: SecurityPorts, config: BrokerConfig, listenerName: string): LoginFactory {
   const setting = config.controllerListenerNames.includes(listenerName.toUpperCase())

@@ -1,6 +1,6 @@
 import type { LoginStep, SaslLogin } from '../peer-security.ts';
 
-/** PLAIN as the client speaks it (RFC 4616). */
+/** The client side of PLAIN (RFC 4616). */
 export class PlainLogin implements SaslLogin {
   readonly mechanism = 'PLAIN';
   readonly #user: string;
@@ -11,12 +11,10 @@ export class PlainLogin implements SaslLogin {
     this.#password = password;
   }
 
-  /** See `SaslLogin`. */
   first(): Buffer {
     return Buffer.from(`\0${this.#user}\0${this.#password}`);
   }
 
-  /** See `SaslLogin`. */
   next(challenge: Buffer, done: LoginStep): void {
     done(challenge.length === 0 ? null : new Error('the server goes on where PLAIN is complete'));
   }

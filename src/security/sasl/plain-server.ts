@@ -1,13 +1,13 @@
 import type { Secrets } from '../../io/secrets.ts';
 import { completeFor, refused, type ServerMechanism, type ServerStep } from './server-mechanism.ts';
 
-/** Passwords by user. */
+/** Passwords by username. */
 export type PlainUsers = ReadonlyMap<string, string>;
 
 const USER_OPTION = 'user_';
 const NOTHING = Buffer.alloc(0);
 
-/** The users that the options of a `PlainLoginModule` name as `user_anna="password"`. */
+/** Extracts the users from `PlainLoginModule` options of the form `user_anna="password"`. */
 export function plainUsers(options: ReadonlyMap<string, string>): PlainUsers {
   return new Map(
     [...options]
@@ -16,7 +16,7 @@ export function plainUsers(options: ReadonlyMap<string, string>): PlainUsers {
   );
 }
 
-/** PLAIN as the server takes it (RFC 4616): `[authorization id] NUL user NUL password`. */
+/** The server side of PLAIN (RFC 4616). The client sends `[authorization ID] NUL username NUL password`. */
 export class PlainServer implements ServerMechanism {
   readonly #secrets: Secrets;
   readonly #users: PlainUsers;
@@ -26,7 +26,7 @@ export class PlainServer implements ServerMechanism {
     this.#users = users;
   }
 
-  /** See `ServerMechanism`. The messages are Kafka's. */
+  /** The error messages match Kafka's. */
   step(token: Buffer, done: (step: ServerStep) => void): void {
     done(this.#check(token.toString().split('\0')));
   }
@@ -38,7 +38,7 @@ export class PlainServer implements ServerMechanism {
     if (user === '') return refused('Authentication failed: username not specified');
     if (password === '') return refused('Authentication failed: password not specified');
     const expected = this.#users.get(user);
-    // Compared also for an unknown user, so that the time tells nothing.
+    // Compare even for an unknown user, so that timing does not reveal which users exist.
     const isRight = areAlike(this.#secrets, password, expected ?? '');
     if (!isRight || expected === undefined)
       return refused('Authentication failed: Invalid username or password');
@@ -50,9 +50,7 @@ export class PlainServer implements ServerMechanism {
   }
 }
 
-/**
- * Compares keyed hashes, so that the time tells neither the length nor the beginning of the right password.
- */
+/** Compares HMACs so that timing reveals neither the length nor a prefix of the correct password. */
 function areAlike(secrets: Secrets, a: string, b: string): boolean {
   const key = secrets.random(32);
   return secrets.areEqual(

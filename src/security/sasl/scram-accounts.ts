@@ -6,14 +6,14 @@ import type { AlterUserScramCredentialsRequest } from '../../protocol/messages/a
 import type { FindAccount, ScramAccount, ScramCredential, ScramSalting } from './scram-server.ts';
 import type { TokenKeys } from './token-keys.ts';
 
-/** Credentials of tokens that are remembered, at most. */
+/** Maximum number of cached delegation token credentials. */
 const MAX_REMEMBERED = 1000;
-/** Credentials that one of a user which does not exist is made to resemble. */
+/** How many real credentials are sampled as templates for the fake credential of an unknown user. */
 const MAX_EXAMPLES = 16;
 
 /**
- * Finds the users whose credentials the newest metadata has, and its delegation tokens.
- * @param keys null where there are no tokens
+ * Returns a lookup over the SCRAM users and delegation tokens in the latest metadata image.
+ * @param keys null if delegation tokens are disabled.
  */
 export function scramAccounts(
   ports: SecurityPorts,
@@ -35,7 +35,7 @@ export function scramAccounts(
   };
 }
 
-/** Some credentials that there are for a mechanism. */
+/** Returns a sample of the existing credentials for a mechanism. */
 function examplesOf({ records }: MetadataImage['scram'], { id }: ScramMechanism): ScramSalting[] {
   const examples: ScramSalting[] = [];
   for (const { value } of records.values()) {
@@ -45,12 +45,15 @@ function examplesOf({ records }: MetadataImage['scram'], { id }: ScramMechanism)
   return examples;
 }
 
-/** Delegation tokens as accounts: the id is the user, the HMAC in base64 the password. */
+/**
+ * Presents delegation tokens as SCRAM accounts, with the token ID as username and the base64 HMAC as
+ * password.
+ */
 class TokenAccounts {
   readonly #ports: SecurityPorts;
   readonly #image: () => MetadataImage;
   readonly #keys: TokenKeys;
-  /** By mechanism and id, oldest first. */
+  /** Keyed by mechanism and token ID, oldest first. */
   readonly #credentials = new Map<string, ScramCredential>();
 
   constructor(ports: SecurityPorts, image: () => MetadataImage, keys: TokenKeys) {
@@ -92,8 +95,8 @@ class TokenAccounts {
 }
 
 /**
- * The request with the keys of each salted password beside it. The controller computes no hashes: it is given
- * them by the node that it is on, and they are never sent.
+ * Adds the derived SCRAM keys to each upsertion. The controller does no hashing itself, so its node computes
+ * the keys. They are never sent over the wire.
  */
 export function withScramKeys(
   secrets: Secrets,

@@ -1,13 +1,15 @@
 import type { Secrets, SecurityPorts } from '../../../io/secrets.ts';
 import { fieldOf, tokenParts } from './token-parts.ts';
 
-/** When a token is renewed; the settings `sasl.login.refresh.…`. */
+/** The `sasl.login.refresh.*` settings, which control when a token is refreshed. */
 export interface RenewalRules {
-  /** Share of the token's life after which it is renewed. */
+  /** The fraction of the token's lifetime after which it is refreshed. */
   readonly windowFactor: number;
-  /** Random share that is added to it, at most. */
+  /** The maximum random amount added to `windowFactor`. */
   readonly windowJitter: number;
-  /** Shortest life before a renewal, and shortest rest of it that remains, where both have room. */
+  /**
+   * The minimum time before a refresh and the minimum lifetime left at a refresh. Ignored unless both fit.
+   */
   readonly minPeriodMs: number;
   readonly bufferMs: number;
 }
@@ -18,12 +20,13 @@ interface HeldToken {
   readonly expiresMs: number;
 }
 
-/** After a renewal that failed. */
+/** Backoff after a failed refresh. */
 const RETRY_MS = 10_000;
 
 /**
- * The token that a client logs in with. It is renewed by logins, which take the former one as long as it is
- * good: sessions end with their tokens, so there is one in time.
+ * Caches a client's access token. Refreshes are triggered by authentication, which keeps using the cached
+ * token while it is valid. No timer is needed, because sessions expire with their token and re-authenticate
+ * before that.
  */
 export class AccessToken {
   readonly #ports: SecurityPorts;
@@ -38,7 +41,10 @@ export class AccessToken {
     this.#rules = rules;
   }
 
-  /** A token that is good now. @throws Error that says why there is none */
+  /**
+   * Returns a token that has not expired.
+   * @throws Error if no token can be obtained.
+   */
   async current(): Promise<string> {
     const nowMs = this.#ports.clock.wallMs();
     const held = this.#held;
@@ -72,7 +78,7 @@ function hold({ clock, secrets }: SecurityPorts, text: string, rules: RenewalRul
   return { text, expiresMs, renewMs: renewalTime(secrets, { nowMs, beganMs, expiresMs }, rules) };
 }
 
-/** As in Apache Kafka: the buffers count only where the token lives long enough for both. */
+/** As in Kafka, `minPeriodMs` and `bufferMs` apply only if the token's remaining lifetime covers both. */
 export function renewalTime(
   secrets: Secrets,
   {

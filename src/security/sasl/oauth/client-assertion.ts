@@ -1,4 +1,6 @@
-/** The grant `jwt-bearer` (RFC 7523): a client proves who it is with a token that it has signed itself. */
+/**
+ * The `jwt-bearer` grant (RFC 7523), in which a client authenticates with a JWT that it has signed itself.
+ */
 import { pathToFileURL } from 'node:url';
 import { configError } from '../../../config/settings.ts';
 import { readResource, type ResourceRequest, type Resources } from '../../../io/resources.ts';
@@ -9,13 +11,16 @@ const KEY_FILE = 'sasl.oauthbearer.assertion.private.key.file';
 const TEMPLATE_FILE = 'sasl.oauthbearer.assertion.template.file';
 const GRANT = 'urn:ietf:params:oauth:grant-type:jwt-bearer';
 
-/** A template's parts, each added to what the settings give. */
+/** The contents of the template file, merged with the configured header and claims. */
 interface Template {
   readonly header?: Readonly<Record<string, unknown>>;
   readonly payload?: Readonly<Record<string, unknown>>;
 }
 
-/** Signs a new assertion for each token. @throws BrokerError `CONFIG_INVALID` */
+/**
+ * Returns a grant that supplies a fresh assertion for each token request.
+ * @throws BrokerError `CONFIG_INVALID`
+ */
 export function clientAssertion(
   ports: SecurityPorts,
   settings: SettingsReader,

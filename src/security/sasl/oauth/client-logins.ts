@@ -14,9 +14,10 @@ const PROVIDER_HANDLER = `${PACKAGE}OAuthBearerLoginCallbackHandler`;
 const UNSECURED_HANDLER = `${PACKAGE}internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler`;
 
 /**
- * The logins of a client by OAUTHBEARER: with tokens of an identity provider where a token endpoint is named,
- * else with tokens without a signature. @param options of the login module @throws Error that says what is
- * wrong, without any secret
+ * Builds an OAUTHBEARER client factory. It uses tokens from an identity provider if a token endpoint is
+ * configured, and unsecured tokens otherwise.
+ * @param options the JAAS login module's options.
+ * @throws Error if the configuration is invalid. The message contains no secrets.
  */
 export function oauthLogins(
   ports: SecurityPorts,

@@ -1,11 +1,9 @@
-/** The first message of a client in OAUTHBEARER (RFC 7628), which has its token and further fields. */
+/** The OAUTHBEARER initial client response (RFC 7628), which carries the token and optional extensions. */
 
-/** What a client says of itself. */
 export interface ClientMessage {
-  /** Whom it wants to act as; empty where it leaves that to the token. */
+  /** The identity to act as, or empty to use the token's subject. */
   readonly authorizationId: string;
   readonly token: string;
-  /** Further fields by name. */
   readonly extensions: ReadonlyMap<string, string>;
 }
 
@@ -15,7 +13,10 @@ const HEADER = /^n,(?:a=((?:[^,=\0\u0080-\u00ff]|=2C|=3D)+))?,/;
 const FIELD = /^([A-Za-z]+)=([!-~ \t\r\n]+)$/;
 const CREDENTIALS = /^(\w+) +([-_~+/.A-Za-z0-9]+=*)$/;
 
-/** Reads such a message. @returns what is wrong with another one, without anything of its content */
+/**
+ * Parses an initial client response.
+ * @returns the message, or an error description that does not quote the input.
+ */
 export function parseClientMessage(bytes: Buffer): ClientMessage | string {
   const text = bytes.toString('latin1');
   const header = HEADER.exec(text);
@@ -35,14 +36,14 @@ export function parseClientMessage(bytes: Buffer): ClientMessage | string {
   return { authorizationId: header[1] ?? '', token, extensions: fields };
 }
 
-/** Writes such a message. @throws Error that names an extension which cannot be sent */
+/** @throws Error if an extension is invalid. */
 export function formatClientMessage(token: string, extensions: ReadonlyMap<string, string>): Buffer {
   checkExtensions(extensions);
   const fields = [`${AUTH}=Bearer ${token}`, ...[...extensions].map(([name, value]) => `${name}=${value}`)];
   return Buffer.from(`n,,${SEPARATOR}${fields.join(SEPARATOR)}${SEPARATOR}${SEPARATOR}`);
 }
 
-/** @throws Error that names an extension which cannot be sent */
+/** @throws Error naming the first invalid extension. */
 export function checkExtensions(extensions: ReadonlyMap<string, string>): void {
   for (const [name, value] of extensions)
     if (name === AUTH || !FIELD.test(`${name}=${value}`))

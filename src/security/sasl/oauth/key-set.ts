@@ -2,26 +2,22 @@ import type { JSONWebKeySet, JWTVerifyGetKey } from 'jose';
 import { readResource, type ResourceRequest, type Resources } from '../../../io/resources.ts';
 import type { SecurityPorts } from '../../../io/secrets.ts';
 
-/** Where the keys are, and how often they are fetched. */
 export interface KeySetSettings {
   readonly request: ResourceRequest;
-  /** Age at which they are fetched again. */
+  /** How long fetched keys are used before they are refreshed. */
   readonly refreshMs: number;
-  /** Told why they cannot be fetched, each time. */
+  /** Called with the reason for each failed fetch. */
   readonly onProblem?: ((problem: string) => void) | undefined;
 }
 
-/** A provider publishes its keys of a few months. */
+/** Generous, since providers publish only the last few months' keys. */
 const MAX_KEYS = 100;
-/**
- * Clients can invent key ids: for one that is not in the set, the keys are fetched again only this long after
- * the last time.
- */
+/** Minimum time between fetches triggered by an unknown key ID, since clients can make up key IDs. */
 const MIN_AGE_MS = 5000;
 
 /**
- * The public keys of an identity provider. They are fetched when somebody logs in: only who needs a key that
- * is not there waits for the provider, and keys that are there remain while it does not answer.
+ * Caches an identity provider's public keys (JWKS). Fetches are triggered by authentication and normally
+ * block only clients that need a missing key. Cached keys remain in use while the provider is unavailable.
  */
 export class KeySet {
   readonly #ports: SecurityPorts;
@@ -36,12 +32,12 @@ export class KeySet {
     this.#settings = settings;
   }
 
-  /** Why there are no keys, or why the last ones are old; empty if nothing is wrong. */
+  /** The error of the last fetch, or empty if it succeeded. */
   get problem(): string {
     return this.#problem;
   }
 
-  /** The keys; waits for them only where there are none, or none that were looked at lately. */
+  /** Returns the keys. Waits for a fetch only if there are none or they are very stale. */
   async current(): Promise<JWTVerifyGetKey | null> {
     const { refreshMs, request } = this.#settings;
     const ageMs = Math.abs(this.#ports.clock.wallMs() - this.#endedMs);
@@ -51,7 +47,7 @@ export class KeySet {
     return this.#keys;
   }
 
-  /** The keys with those that are new; null if the provider was asked a moment ago, or has failed. */
+  /** Fetches and returns the keys. Returns null if the last fetch was too recent or this one fails. */
   async renewed(): Promise<JWTVerifyGetKey | null> {
     const ageMs = Math.abs(this.#ports.clock.wallMs() - this.#endedMs);
     if (this.#fetching === null && ageMs < Math.min(MIN_AGE_MS, this.#settings.refreshMs)) return null;
@@ -80,7 +76,7 @@ export class KeySet {
   }
 }
 
-/** @throws Error that says why there are no keys */
+/** @throws Error if the key set cannot be fetched or is invalid. */
 async function fetchKeys(resources: Resources, request: ResourceRequest): Promise<JSONWebKeySet> {
   const { status, text } = await readResource(resources, request);
   if (status !== 200) throw new Error(`the answer has status ${status}`);

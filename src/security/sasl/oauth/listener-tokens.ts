@@ -14,13 +14,13 @@ const PACKAGE = 'org.apache.kafka.common.security.oauthbearer.';
 const SIGNED_HANDLER = `${PACKAGE}OAuthBearerValidatorCallbackHandler`;
 const UNSECURED_HANDLER = `${PACKAGE}internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler`;
 const VALIDATORS = [`${PACKAGE}DefaultJwtValidator`, `${PACKAGE}BrokerJwtValidator`];
-/** A file is looked at again this often. */
+/** How often a key set file is reloaded. */
 const FILE_REFRESH_MS = 1000;
 
 /**
- * How the tokens of a listener's clients are checked: with the keys of a provider where a key set is named,
- * else as tokens without a signature.
- * @param onProblem told each time the keys cannot be fetched
+ * Creates a listener's token validator. It verifies signatures against the provider's keys if a JWKS endpoint
+ * is configured, and accepts unsecured tokens otherwise.
+ * @param onProblem called whenever the keys cannot be fetched.
  * @throws BrokerError `CONFIG_INVALID`
  */
 export function listenerTokens(

@@ -3,7 +3,7 @@ import { formatClientMessage } from './client-message.ts';
 
 const ACKNOWLEDGED = Buffer.from([1]);
 
-/** OAUTHBEARER as the client speaks it (RFC 7628). */
+/** The client side of OAUTHBEARER (RFC 7628). */
 export class OAuthLogin implements SaslLogin {
   readonly mechanism = 'OAUTHBEARER';
   readonly #token: () => string;
@@ -14,12 +14,13 @@ export class OAuthLogin implements SaslLogin {
     this.#extensions = extensions;
   }
 
-  /** See `SaslLogin`. */
   first(): Buffer {
     return formatClientMessage(this.#token(), this.#extensions);
   }
 
-  /** See `SaslLogin`. The server tells why it refuses a token, and again after this answer. */
+  /**
+   * A non-empty challenge is an error report. After it is acknowledged, the server fails the authentication.
+   */
   next(challenge: Buffer, done: LoginStep): void {
     done(challenge.length === 0 ? null : ACKNOWLEDGED);
   }

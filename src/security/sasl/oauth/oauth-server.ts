@@ -5,8 +5,8 @@ import type { BadToken, CheckToken, GoodToken } from './token-check.ts';
 const NOTHING = Buffer.alloc(0);
 
 /**
- * OAUTHBEARER as the server takes it (RFC 7628). A client whose token is refused is told why in JSON; it
- * answers with one byte, and the login has failed. Extensions are accepted, and have no meaning here.
+ * The server side of OAUTHBEARER (RFC 7628). A rejected token is reported in a JSON challenge, the client
+ * acknowledges it with one byte, and then authentication fails. Extensions are accepted but ignored.
  */
 export class OAuthServer implements ServerMechanism {
   readonly #check: CheckToken;
@@ -16,7 +16,6 @@ export class OAuthServer implements ServerMechanism {
     this.#check = check;
   }
 
-  /** See `ServerMechanism`. */
   step(bytes: Buffer, done: (step: ServerStep) => void): void {
     if (this.#refusal !== null) return done(this.#refusal);
     const message = parseClientMessage(bytes);

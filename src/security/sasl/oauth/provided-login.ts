@@ -1,7 +1,7 @@
 import { OAuthLogin } from './oauth-login.ts';
 import type { GetToken } from './token-source.ts';
 
-/** A login by OAUTHBEARER with a token that has to be got first. */
+/** An OAUTHBEARER client that fetches its token from an identity provider before the exchange. */
 export class ProvidedLogin extends OAuthLogin {
   readonly #getToken: GetToken;
   readonly #held: { token: string };
@@ -13,7 +13,6 @@ export class ProvidedLogin extends OAuthLogin {
     this.#held = held;
   }
 
-  /** See `SaslLogin`. */
   prepare(done: (error: Error | null) => void): void {
     this.#getToken().then((token) => {
       this.#held.token = token;

@@ -6,15 +6,15 @@ import type { TlsClient } from '../../../io/tls.ts';
 import type { ResourceRequest } from '../../../io/resources.ts';
 import { tlsSettings } from '../../tls/tls-settings.ts';
 
-/** Gives settings, which nodes and clients have under the same names and with the same defaults. */
+/** Uniform access to the OAuth settings, whose names and defaults are the same for nodes and clients. */
 export interface SettingsReader {
-  /** The value, set or default. */
+  /** Returns the effective value. */
   get<K extends BrokerConfigName>(name: K): BrokerConfigValue<K>;
-  /** The name under which it is set, for messages. */
+  /** Returns the name under which the setting is defined, for error messages. */
   nameOf(name: BrokerConfigName): string;
 }
 
-/** The properties of a client. */
+/** Reads settings from a client's properties. */
 export class ClientSettings implements SettingsReader {
   readonly #properties: ReadonlyMap<string, string>;
 
@@ -22,7 +22,7 @@ export class ClientSettings implements SettingsReader {
     this.#properties = properties;
   }
 
-  /** See `SettingsReader`. @throws BrokerError `CONFIG_INVALID` */
+  /** @throws BrokerError `CONFIG_INVALID` */
   get<K extends BrokerConfigName>(name: K): BrokerConfigValue<K> {
     const definition: ConfigDefinition = brokerConfigs[name];
     const text = this.#properties.get(name);
@@ -32,7 +32,6 @@ export class ClientSettings implements SettingsReader {
     return typed.value as BrokerConfigValue<K>;
   }
 
-  /** See `SettingsReader`. */
   nameOf(name: BrokerConfigName): string {
     return name;
   }
@@ -42,7 +41,7 @@ const PROTOCOLS = ['file:', 'http:', 'https:'];
 const DEFAULT_TIMEOUT_MS = 10_000;
 const TLS_DEFAULTS = { 'ssl.enabled.protocols': 'TLSv1.2,TLSv1.3', 'ssl.cipher.suites': '' } as const;
 
-/** Settings with a URL of an identity provider, each with those of its retries. */
+/** The retry backoff settings for each identity provider URL setting. */
 const RETRIES = {
   'sasl.oauthbearer.jwks.endpoint.url': {
     first: 'sasl.oauthbearer.jwks.endpoint.retry.backoff.ms',
@@ -55,8 +54,9 @@ const RETRIES = {
 } as const;
 
 /**
- * How what a URL names is asked for; null where it is not set. @param options of the login module, where
- * `ssl.…` says whom to trust @throws BrokerError `CONFIG_INVALID`
+ * Builds the request for an identity provider URL setting, or returns null if the setting is empty.
+ * @param options the JAAS login module's options, whose `ssl.*` entries configure TLS.
+ * @throws BrokerError `CONFIG_INVALID`
  */
 export function providerRequest(
   settings: SettingsReader,

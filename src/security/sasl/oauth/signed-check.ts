@@ -5,22 +5,22 @@ import type { KeySet } from './key-set.ts';
 import { type BadToken, type CheckToken, type GoodToken, invalidToken } from './token-check.ts';
 import { fieldOf, tokenParts } from './token-parts.ts';
 
-/** What a token must say; the settings `sasl.oauthbearer.…` of the same names. */
+/** Validation rules from the corresponding `sasl.oauthbearer.*` settings. */
 export interface TokenRules {
-  /** The token must name one of them; where there are none, it may name none either. */
+  /** The token must name one of these audiences. If the list is empty, the token must have no audience. */
   readonly expectedAudience: readonly string[];
-  /** Null for any. */
+  /** Null accepts any issuer. */
   readonly expectedIssuer: string | null;
   readonly clockSkewSeconds: number;
   readonly scopeClaimName: string;
   readonly subClaimName: string;
 }
 
-/** Those with a public and a private key: anybody could sign with a public key as a shared secret. */
+/** Asymmetric algorithms only. With HMAC, anyone could sign a token by using the public key as the secret. */
 const ALGORITHMS = 'RS256 RS384 RS512 PS256 PS384 PS512 ES256 ES384 ES512 EdDSA Ed25519'.split(' ');
 const MAX_SHOWN_LENGTH = 100;
 
-/** Checks tokens that an identity provider has signed. */
+/** Creates a validator for tokens signed by an identity provider. */
 export function signedCheck(clock: WallClock, keySet: KeySet, rules: TokenRules): CheckToken {
   return (token, done) => {
     check(clock, token, keySet, rules).then(done, (error: unknown) => done(refusal(error)));
@@ -68,7 +68,7 @@ async function verify(
   } catch (error) {
     if (error instanceof errors.JWKSNoMatchingKey) return 'unknown key';
     if (!(error instanceof errors.JWKSMultipleMatchingKeys)) return refusal(error);
-    // A token need not say which key of several it is signed with.
+    // A token need not identify its signing key, so try each candidate.
     for await (const key of error) {
       try {
         return judge((await jwtVerify(token, key, options)).payload, rules);
@@ -80,7 +80,7 @@ async function verify(
   }
 }
 
-/** The messages of `jose` have nothing of the token but names of its claims. */
+/** Error messages from `jose` are safe to log: they contain only claim names, not token contents. */
 function refusal(error: unknown): BadToken {
   return invalidToken(`the token is refused: ${error instanceof Error ? error.message : String(error)}`);
 }

@@ -1,24 +1,21 @@
-/** What a token says that was found to be good. */
 export interface GoodToken {
   readonly subject: string;
-  /** In ms since 1970. */
+  /** Epoch milliseconds. */
   readonly expiresAtMs: number;
 }
 
-/** Why a token is refused. */
 export interface BadToken {
-  /** What the client is told: an error code of RFC 6750. */
+  /** The RFC 6750 error code sent to the client. */
   readonly status: 'invalid_token' | 'insufficient_scope';
-  /** The scope that is missing, told to the client too. */
+  /** The required scope, also sent to the client. */
   readonly scope?: string;
-  /** For the log alone, without the token. */
+  /** For the log only. Never contains the token. */
   readonly detail: string;
 }
 
-/** Checks a token; `done` is called once, before the call returns or in a later turn. */
+/** Validates a token. `done` is called exactly once, possibly synchronously. */
 export type CheckToken = (token: string, done: (outcome: GoodToken | BadToken) => void) => void;
 
-/** A refusal of what is no good token. */
 export function invalidToken(detail: string): BadToken {
   return { status: 'invalid_token', detail };
 }

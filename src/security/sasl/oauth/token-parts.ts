@@ -1,11 +1,11 @@
-/** The parts of a JSON Web Token in its compact form: `header.claims.signature`, each in base64url. */
+/** Parses JSON Web Tokens in compact form: `header.claims.signature`, each part in base64url. */
 
-/** Names with values, of a header or of claims. */
+/** A decoded header or claim set. */
 export type JsonFields = Readonly<Record<string, unknown>>;
 
 const BASE64_URL = /^[\w-]+={0,2}$/;
 
-/** Header and claims of a token, with nothing checked but their form; null where it has another. */
+/** Decodes a token without verifying it. Returns null if it is malformed. */
 export function tokenParts(
   token: string,
 ): { readonly header: JsonFields; readonly claims: JsonFields; readonly signature: string } | null {
@@ -28,7 +28,7 @@ function jsonFields(part: string): JsonFields | null {
   }
 }
 
-/** The value of a field; undefined for one that the token does not have itself, such as `constructor`. */
+/** Returns an own property, so that names such as `constructor` are not found on the prototype. */
 export function fieldOf(fields: JsonFields, name: string): unknown {
   return Object.hasOwn(fields, name) ? fields[name] : undefined;
 }

@@ -1,4 +1,6 @@
-/** Where a client gets its tokens: from an identity provider, or from a file that something else renews. */
+/**
+ * Obtains a client's tokens from an identity provider, or from a file that another process keeps up to date.
+ */
 import { configError } from '../../../config/settings.ts';
 import { readResource, type ResourceRequest, type Resources } from '../../../io/resources.ts';
 import type { SecurityPorts } from '../../../io/secrets.ts';
@@ -10,15 +12,19 @@ import { fieldOf, type JsonFields, tokenParts } from './token-parts.ts';
 const ENDPOINT = 'sasl.oauthbearer.token.endpoint.url';
 const RETRIEVER = 'sasl.oauthbearer.jwt.retriever.class';
 const PACKAGE = 'org.apache.kafka.common.security.oauthbearer.';
-/** Such as `invalid_client`. */
+/** Matches OAuth error codes such as `invalid_client`. */
 const ERROR_CODE = /^\w{1,50}$/;
 
-/** Gets the token for one login. @throws Error that says why there is none, without any secret */
+/**
+ * Returns the token for one authentication.
+ * @throws Error if no token can be obtained. The message contains no secrets.
+ */
 export type GetToken = () => Promise<string>;
 
 /**
- * The tokens that a client with these settings logs in with; null where they name no token endpoint.
- * @param options of the login module @throws BrokerError `CONFIG_INVALID`
+ * Creates a client's token source, or returns null if no token endpoint is configured.
+ * @param options the JAAS login module's options.
+ * @throws BrokerError `CONFIG_INVALID`
  */
 export function tokenSource(
   ports: SecurityPorts,
@@ -53,10 +59,10 @@ function checked(text: string, url: string): string {
   return token;
 }
 
-/** What a client sends to prove who it is. */
+/** Supplies the client's credentials for a token request. */
 export type Grant = () => Promise<Pick<ResourceRequest, 'form' | 'authorization'>>;
 
-/** The grant `client_credentials` (RFC 6749, section 4.4). */
+/** The `client_credentials` grant (RFC 6749, section 4.4). */
 function clientCredentials(settings: SettingsReader, options: ReadonlyMap<string, string>): Grant {
   const secret = settings.get('sasl.oauthbearer.client.credentials.client.secret')?.reveal();
   const values = {
@@ -76,7 +82,10 @@ function clientCredentials(settings: SettingsReader, options: ReadonlyMap<string
   return async () => ({ form: form.toString(), authorization });
 }
 
-/** The text behind a URL. @throws Error that says why there is none */
+/**
+ * Returns the body of a successful response.
+ * @throws Error if the request fails.
+ */
 export async function textOf(resources: Resources, request: ResourceRequest): Promise<string> {
   const { status, text } = await readResource(resources, request);
   if (status === 200 || status === 201) return text;

@@ -1,6 +1,6 @@
 /**
- * Tokens without a signature, which anybody can write. They are Apache Kafka's default for trying
- * OAUTHBEARER out; the options are those of its `OAuthBearerUnsecuredValidatorCallbackHandler`.
+ * Validates unsigned tokens, which anyone can forge. They are Kafka's default for trying out OAUTHBEARER, and
+ * the options match its `OAuthBearerUnsecuredValidatorCallbackHandler`.
  */
 import type { WallClock } from '../../../io/clock.ts';
 import { type CheckToken, type BadToken, type GoodToken, invalidToken } from './token-check.ts';
@@ -13,7 +13,10 @@ interface UnsecuredRules {
   readonly clockSkewMs: number;
 }
 
-/** @param options of the login module @throws Error that names an option with a bad value */
+/**
+ * @param options the JAAS login module's options.
+ * @throws Error naming an option with an invalid value.
+ */
 export function unsecuredCheck(clock: WallClock, options: ReadonlyMap<string, string>): CheckToken {
   const option = (name: string) => options.get(`unsecuredValidator${name}`)?.trim() ?? '';
   const skew = option('AllowableClockSkewMs') || '0';
@@ -59,7 +62,7 @@ function check(token: string, rules: UnsecuredRules, nowMs: number): GoodToken |
   };
 }
 
-/** A text is one scope, as in Apache Kafka, also with spaces. */
+/** As in Kafka, a string claim is a single scope even if it contains spaces. */
 function scopesOf(claims: JsonFields, name: string): readonly string[] {
   const value = fieldOf(claims, name);
   const scopes: readonly unknown[] = Array.isArray(value) ? value : [value];

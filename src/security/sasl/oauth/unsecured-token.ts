@@ -1,8 +1,5 @@
 import type { WallClock } from '../../../io/clock.ts';
-/**
- * Tokens without a signature as a client writes them, from the options `unsecuredLogin…` of its login module
- * that Apache Kafka has for them.
- */
+/** Creates unsigned client tokens from Kafka's `unsecuredLogin*` login module options. */
 
 const STRING = 'unsecuredLoginStringClaim_';
 const NUMBER = 'unsecuredLoginNumberClaim_';
@@ -10,8 +7,9 @@ const LIST = 'unsecuredLoginListClaim_';
 const DEFAULT_LIFETIME_SECONDS = 3600;
 
 /**
- * Writes a new token at each call. @param options of the login module @throws Error that names an option
- * which is missing or has a bad value
+ * Returns a function that creates a fresh token on each call.
+ * @param options the JAAS login module's options.
+ * @throws Error naming an option that is missing or invalid.
  */
 export function unsecuredTokens(clock: WallClock, options: ReadonlyMap<string, string>): () => string {
   const claims = Object.fromEntries([...options].flatMap(([name, value]) => claimOf(name, value) ?? []));
@@ -36,7 +34,7 @@ function claimOf(option: string, value: string): [[string, unknown]] | null {
   if (name === 'iat' || name === 'exp')
     throw new Error(`${option} is not allowed: the token gets its own times`);
   if (prefix === STRING) return [[name, value]];
-  // The first character of a list separates its elements.
+  // The first character of a list value is its delimiter.
   if (prefix === LIST) return [[name, value.length <= 1 ? [] : value.slice(1).split(value.charAt(0))]];
   if (value.trim() === '' || !Number.isFinite(Number(value))) throw new Error(`${option} is no number`);
   return [[name, Number(value)]];
