@@ -18,11 +18,12 @@ export function clientLogin(
   const mechanism = properties.get('sasl.mechanism')?.trim() ?? 'GSSAPI';
   if (mechanism === 'GSSAPI')
     throw configError([
-      `sasl.mechanism is GSSAPI, its default: this version has no Kerberos; allowed: ${CLIENT_MECHANISMS.join(', ')}`,
+      'sasl.mechanism is GSSAPI (the default), but Kerberos is not supported; allowed: ' +
+        `${CLIENT_MECHANISMS.join(', ')}`,
     ]);
   const jaas =
     properties.get('sasl.jaas.config') ?? clientLoginOf(jaasFile?.section('KafkaClient') ?? [], mechanism);
-  if (jaas === null) throw configError([`sasl.jaas.config is not set, which ${mechanism} needs`]);
+  if (jaas === null) throw configError([`sasl.jaas.config must be set for ${mechanism}`]);
   try {
     return loginFactory(ports, mechanism, jaas, new ClientSettings(properties));
   } catch (error) {

@@ -30,7 +30,7 @@ export function loginFactory(
 ): LoginFactory {
   const login = typeof jaas === 'string' ? parseJaasLogin(jaas) : jaas;
   if (!CLIENT_MECHANISMS.includes(mechanism))
-    throw new Error(`this version does not log in by ${mechanism}; allowed: ${CLIENT_MECHANISMS.join(', ')}`);
+    throw new Error(`unsupported SASL mechanism ${mechanism}; allowed: ${CLIENT_MECHANISMS.join(', ')}`);
   if (mechanism === 'OAUTHBEARER') return oauthLogins(ports, settings, login.options);
   const user = required(login, 'username');
   const password = required(login, 'password');
@@ -42,6 +42,6 @@ export function loginFactory(
 
 function required({ options, module }: JaasLogin, name: string): string {
   const value = options.get(name) ?? '';
-  if (value === '') throw new Error(`${module} has no ${name}="..."`);
+  if (value === '') throw new Error(`${module} requires the option ${name}="..."`);
   return value;
 }

@@ -60,8 +60,8 @@ export function listenerSasl(
   const unknown = names.filter((name) => !CLIENT_MECHANISMS.includes(name));
   if (unknown.length > 0 || names.length === 0) {
     const [name = ''] = unknown;
-    const why = name === 'GSSAPI' ? 'Odradek has no Kerberos' : `this version has no mechanism "${name}"`;
-    const problem = `${why}; set some of these for the listener ${listenerName}: ${CLIENT_MECHANISMS.join(', ')}`;
+    const why = name === 'GSSAPI' ? 'Kerberos is not supported' : `unsupported mechanism "${name}"`;
+    const problem = `${why}; enable one or more of these for listener ${listenerName}: ${CLIENT_MECHANISMS.join(', ')}`;
     const own = `listener.name.${listenerName.toLowerCase()}.${ENABLED}`;
     throw configError([
       config.isSetForListener(listenerName, ENABLED)
@@ -97,7 +97,7 @@ function startOf(
   const login = settings.jaas();
   if (login === null)
     throw configError([
-      `${settings.jaasName} must be set: it names the users of ${name} as user_NAME="PASSWORD"`,
+      `${settings.jaasName} must be set to define the ${name} users as user_NAME="PASSWORD"`,
     ]);
   const users = plainUsers(login.options);
   return () => new PlainServer(ports.secrets, users);

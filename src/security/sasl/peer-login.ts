@@ -20,11 +20,11 @@ export function peerLogin(ports: SecurityPorts, config: BrokerConfig, listenerNa
   const name = settings.jaasName;
   if (mechanism === 'GSSAPI')
     throw configError([
-      config.complaint(setting, `this version has no Kerberos; allowed: ${CLIENT_MECHANISMS.join(', ')}`),
+      config.complaint(setting, `Kerberos is not supported; allowed: ${CLIENT_MECHANISMS.join(', ')}`),
     ]);
   const jaas = settings.clientJaas();
   if (jaas === null)
-    throw configError([`${name} must be set: nodes log in to one another as the user there`]);
+    throw configError([`${name} must be set to the credentials with which nodes authenticate to each other`]);
   try {
     return loginFactory(ports, mechanism, jaas, settings);
   } catch (error) {

@@ -16,6 +16,6 @@ export class PlainLogin implements SaslLogin {
   }
 
   next(challenge: Buffer, done: LoginStep): void {
-    done(challenge.length === 0 ? null : new Error('the server goes on where PLAIN is complete'));
+    done(challenge.length === 0 ? null : new Error('the server sent an unexpected challenge for PLAIN'));
   }
 }

@@ -66,14 +66,14 @@ export class AccessToken {
 
 function hold({ clock, secrets }: SecurityPorts, text: string, rules: RenewalRules): HeldToken {
   const claims = tokenParts(text)?.claims;
-  if (claims === undefined) throw new Error('the identity provider has given no JSON Web Token');
+  if (claims === undefined) throw new Error('the identity provider did not return a JSON Web Token');
   const expires = fieldOf(claims, 'exp');
   const issued = fieldOf(claims, 'iat');
   if (typeof expires !== 'number')
-    throw new Error('the token of the identity provider has no time of expiry');
+    throw new Error('the token from the identity provider has no expiration time');
   const nowMs = clock.wallMs();
   const expiresMs = expires * 1000;
-  if (expiresMs <= nowMs) throw new Error('the token of the identity provider has expired');
+  if (expiresMs <= nowMs) throw new Error('the token from the identity provider has expired');
   const beganMs = typeof issued === 'number' ? Math.min(issued * 1000, nowMs) : nowMs;
   return { text, expiresMs, renewMs: renewalTime(secrets, { nowMs, beganMs, expiresMs }, rules) };
 }

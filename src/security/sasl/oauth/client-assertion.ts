@@ -37,10 +37,9 @@ function assertions(ports: SecurityPorts, settings: SettingsReader): () => Promi
   const ready = settings.get('sasl.oauthbearer.assertion.file');
   if (ready !== null) return async () => (await fileText(ports.resources, ready)).trim();
   const keyFile = settings.get(KEY_FILE);
-  if (keyFile === null)
-    throw configError([`${KEY_FILE} must be set: the key signs what proves who this client is`]);
+  if (keyFile === null) throw configError([`${KEY_FILE} must be set to sign client assertions`]);
   if (settings.get('sasl.oauthbearer.assertion.private.key.passphrase') !== null)
-    throw configError([`${KEY_FILE} must have a key without a passphrase`]);
+    throw configError([`${KEY_FILE} must contain a key without a passphrase`]);
   const templateFile = settings.get(TEMPLATE_FILE);
   const algorithm = settings.get('sasl.oauthbearer.assertion.algorithm').toUpperCase();
   return async () => {
@@ -83,7 +82,7 @@ function templateOf(text: string): Template {
   try {
     return JSON.parse(text) as Template;
   } catch {
-    throw new Error(`the file of ${TEMPLATE_FILE} is no JSON`);
+    throw new Error(`the file in ${TEMPLATE_FILE} is not valid JSON`);
   }
 }
 

@@ -27,12 +27,12 @@ export function oauthLogins(
   const handler = settings.get(HANDLER);
   const handlerName = settings.nameOf(HANDLER);
   if (handler !== null && handler !== PROVIDER_HANDLER && handler !== UNSECURED_HANDLER)
-    throw configError([
-      `${handlerName} names a class that Odradek does not know; allowed: ${PROVIDER_HANDLER}`,
-    ]);
+    throw configError([`${handlerName} names an unsupported class; allowed: ${PROVIDER_HANDLER}`]);
   const getToken = handler === UNSECURED_HANDLER ? null : tokenSource(ports, settings, options);
   if (getToken === null && handler === PROVIDER_HANDLER)
-    throw configError([`sasl.oauthbearer.token.endpoint.url must be set: ${handlerName} gets tokens there`]);
+    throw configError([
+      `sasl.oauthbearer.token.endpoint.url must be set because ${handlerName} fetches tokens from it`,
+    ]);
   const extensions = extensionsOf(options, getToken === null ? 'unsecuredLoginExtension_' : 'extension_');
   if (getToken !== null) return () => new ProvidedLogin(getToken, extensions);
   const token = unsecuredTokens(ports.clock, options);

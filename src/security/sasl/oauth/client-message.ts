@@ -20,18 +20,18 @@ const CREDENTIALS = /^(\w+) +([-_~+/.A-Za-z0-9]+=*)$/;
 export function parseClientMessage(bytes: Buffer): ClientMessage | string {
   const text = bytes.toString('latin1');
   const header = HEADER.exec(text);
-  if (header === null) return 'the message of the client does not begin as one of OAUTHBEARER';
+  if (header === null) return 'the client message has an invalid OAUTHBEARER header';
   const rest = text.slice(header[0].length);
   if (!rest.startsWith(SEPARATOR) || !rest.endsWith(SEPARATOR + SEPARATOR))
-    return 'the message of the client is not complete';
+    return 'the client message is incomplete';
   const fields = new Map<string, string>();
   for (const field of rest.slice(1, -1).split(SEPARATOR).slice(0, -1)) {
     const match = FIELD.exec(field);
-    if (match === null) return 'the message of the client has a field that is not name=value';
+    if (match === null) return 'the client message has a field that is not of the form name=value';
     fields.set(match[1] as string, match[2] as string);
   }
   const [, scheme = '', token = ''] = CREDENTIALS.exec(fields.get(AUTH) ?? '') ?? [];
-  if (scheme.toLowerCase() !== 'bearer') return 'the message of the client has no bearer token';
+  if (scheme.toLowerCase() !== 'bearer') return 'the client message has no bearer token';
   fields.delete(AUTH);
   return { authorizationId: header[1] ?? '', token, extensions: fields };
 }
@@ -47,5 +47,8 @@ export function formatClientMessage(token: string, extensions: ReadonlyMap<strin
 export function checkExtensions(extensions: ReadonlyMap<string, string>): void {
   for (const [name, value] of extensions)
     if (name === AUTH || !FIELD.test(`${name}=${value}`))
-      throw new Error(`the extension "${name}" cannot be sent: its name has letters only and is not auth`);
+      throw new Error(
+        `invalid extension "${name}": the name must contain only letters and must not be "auth", and the ` +
+          'value must be non-empty ASCII text',
+      );
 }

@@ -79,9 +79,9 @@ export class KeySet {
 /** @throws Error if the key set cannot be fetched or is invalid. */
 async function fetchKeys(resources: Resources, request: ResourceRequest): Promise<JSONWebKeySet> {
   const { status, text } = await readResource(resources, request);
-  if (status !== 200) throw new Error(`the answer has status ${status}`);
+  if (status !== 200) throw new Error(`the endpoint responded with status ${status}`);
   const keys = keysOf(text);
-  if (keys === null) throw new Error('it is no JSON with "keys"');
+  if (keys === null) throw new Error('it is not a JSON object with a "keys" array');
   if (keys.length === 0 || keys.length > MAX_KEYS) throw new Error(`it has ${keys.length} keys`);
   return { keys };
 }

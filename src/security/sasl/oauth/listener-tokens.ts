@@ -32,28 +32,26 @@ export function listenerTokens(
   const login = settings.jaas();
   const request = providerRequest(settings, KEY_SET, login?.options ?? new Map());
   if (handler !== null && handler !== SIGNED_HANDLER && handler !== UNSECURED_HANDLER)
-    throw configError([
-      `${settings.nameOf(HANDLER)} names a class that Odradek does not know; allowed: ${SIGNED_HANDLER}`,
-    ]);
+    throw configError([`${settings.nameOf(HANDLER)} names an unsupported class; allowed: ${SIGNED_HANDLER}`]);
   if (request === null) {
     if (handler === SIGNED_HANDLER)
       throw configError([
-        `${KEY_SET} must be set: ${settings.nameOf(HANDLER)} checks tokens with the keys there`,
+        `${KEY_SET} must be set because ${settings.nameOf(HANDLER)} verifies tokens with its keys`,
       ]);
     if (login === null)
       throw configError([
-        `${KEY_SET} must be set: OAUTHBEARER checks tokens with the keys there. For development, ` +
-          `${settings.jaasName} with an OAuthBearerLoginModule allows tokens without a signature`,
+        `${KEY_SET} must be set to verify OAUTHBEARER tokens. For development, set ` +
+          `${settings.jaasName} to an OAuthBearerLoginModule to accept unsigned tokens`,
       ]);
     return settings.checked(() => unsecuredCheck(ports.clock, login.options));
   }
   if (handler === UNSECURED_HANDLER)
     throw configError([
-      `${settings.nameOf(HANDLER)} takes tokens without a signature, but ${KEY_SET} is set; remove one`,
+      `${settings.nameOf(HANDLER)} accepts unsigned tokens, but ${KEY_SET} is set; remove one of them`,
     ]);
   if (!VALIDATORS.includes(settings.get(VALIDATOR)))
     throw configError([
-      `${settings.nameOf(VALIDATOR)} names a class that Odradek does not know; allowed: ${VALIDATORS.join(', ')}`,
+      `${settings.nameOf(VALIDATOR)} names an unsupported class; allowed: ${VALIDATORS.join(', ')}`,
     ]);
   const isFile = request.url.startsWith('file:');
   const problem = isFile ? ports.resources.fileProblem(request.url) : null;

@@ -66,7 +66,7 @@ export function providerRequest(
   const url = settings.get(name)?.trim() ?? '';
   if (url === '') return null;
   if (!PROTOCOLS.includes(URL.parse(url)?.protocol ?? ''))
-    throw configError([`${settings.nameOf(name)} is no URL of a file, or of HTTP`]);
+    throw configError([`${settings.nameOf(name)} must be a file, HTTP or HTTPS URL`]);
   return {
     url,
     form: null,

@@ -82,21 +82,21 @@ async function verify(
 
 /** Error messages from `jose` are safe to log: they contain only claim names, not token contents. */
 function refusal(error: unknown): BadToken {
-  return invalidToken(`the token is refused: ${error instanceof Error ? error.message : String(error)}`);
+  return invalidToken(`the token was rejected: ${error instanceof Error ? error.message : String(error)}`);
 }
 
 function judge(claims: JWTPayload, rules: TokenRules): GoodToken | BadToken {
   const { exp = 0, iat = 0 } = claims;
-  if (exp < 0 || iat < 0 || exp < iat) return invalidToken('the token expires before it is issued');
+  if (exp < 0 || iat < 0 || exp < iat) return invalidToken('the token expires before it was issued');
   if (rules.expectedAudience.length === 0 && fieldOf(claims, 'aud') !== undefined)
-    return invalidToken('the token is for an audience, and no sasl.oauthbearer.expected.audience is set');
+    return invalidToken('the token has an audience, but sasl.oauthbearer.expected.audience is not set');
   const subject = fieldOf(claims, rules.subClaimName);
   if (typeof subject !== 'string' || subject.trim() === '')
-    return invalidToken(`the token has no claim ${rules.subClaimName} with a name`);
+    return invalidToken(`the token's ${rules.subClaimName} claim is missing or empty`);
   const scope = fieldOf(claims, rules.scopeClaimName);
   const scopes: readonly unknown[] = Array.isArray(scope) ? scope : typeof scope === 'string' ? [scope] : [];
   const isScope = scopes.every((one) => typeof one === 'string' && one.trim() !== '');
   if (!isScope || new Set(scopes).size < scopes.length)
-    return invalidToken(`the claim ${rules.scopeClaimName} of the token is no list of names`);
+    return invalidToken(`the token's ${rules.scopeClaimName} claim is not a list of distinct names`);
   return { subject: subject.trim(), expiresAtMs: exp * 1000 };
 }

@@ -39,7 +39,7 @@ export function tokenSource(
   const isAssertion = retriever === 'JwtBearerJwtRetriever';
   if (!isAssertion && !['DefaultJwtRetriever', 'ClientCredentialsJwtRetriever'].includes(retriever))
     throw configError([
-      `${settings.nameOf(RETRIEVER)} names a class that Odradek does not know; allowed: ` +
+      `${settings.nameOf(RETRIEVER)} names an unsupported class; allowed: ` +
         `${PACKAGE}DefaultJwtRetriever and ${PACKAGE}JwtBearerJwtRetriever`,
     ]);
   const grant = isAssertion ? clientAssertion(ports, settings) : clientCredentials(settings, options);
@@ -55,7 +55,7 @@ export function tokenSource(
 
 function checked(text: string, url: string): string {
   const token = text.trim();
-  if (tokenParts(token) === null) throw new Error(`${url} has no JSON Web Token`);
+  if (tokenParts(token) === null) throw new Error(`${url} does not contain a JSON Web Token`);
   return token;
 }
 
@@ -73,8 +73,8 @@ function clientCredentials(settings: SettingsReader, options: ReadonlyMap<string
   const password = values.clientSecret?.trim() ?? '';
   if (id === '' || password === '')
     throw configError([
-      `sasl.oauthbearer.client.credentials.client.${id === '' ? 'id' : 'secret'} must be set: ` +
-        `${ENDPOINT} gives tokens to clients that have both`,
+      `sasl.oauthbearer.client.credentials.client.${id === '' ? 'id' : 'secret'} must be set because ` +
+        `${ENDPOINT} requires a client ID and secret`,
     ]);
   const scope = (settings.get('sasl.oauthbearer.scope') ?? options.get('scope') ?? '').trim();
   const form = new URLSearchParams({ grant_type: 'client_credentials', ...(scope !== '' && { scope }) });
@@ -91,7 +91,7 @@ export async function textOf(resources: Resources, request: ResourceRequest): Pr
   if (status === 200 || status === 201) return text;
   const error = fieldOf(jsonOf(text), 'error');
   const why = typeof error === 'string' && ERROR_CODE.test(error) ? ` (${error})` : '';
-  throw new Error(`the identity provider gives no token: it answers with status ${status}${why}`);
+  throw new Error(`the token request failed: the identity provider responded with status ${status}${why}`);
 }
 
 function tokenOf(text: string): string {
@@ -99,7 +99,7 @@ function tokenOf(text: string): string {
   const token = [fieldOf(fields, 'access_token'), fieldOf(fields, 'id_token')].find(
     (value) => typeof value === 'string' && value.trim() !== '',
   );
-  if (token === undefined) throw new Error('the answer of the identity provider has no access_token');
+  if (token === undefined) throw new Error("the identity provider's response has no access_token");
   return (token as string).trim();
 }
 

@@ -21,7 +21,7 @@ export function unsecuredCheck(clock: WallClock, options: ReadonlyMap<string, st
   const option = (name: string) => options.get(`unsecuredValidator${name}`)?.trim() ?? '';
   const skew = option('AllowableClockSkewMs') || '0';
   if (!/^\d{1,9}$/.test(skew))
-    throw new Error('unsecuredValidatorAllowableClockSkewMs is no number of milliseconds');
+    throw new Error('unsecuredValidatorAllowableClockSkewMs must be a number of milliseconds');
   const rules: UnsecuredRules = {
     subjectClaim: option('PrincipalClaimName') || 'sub',
     scopeClaim: option('ScopeClaimName') || 'scope',
@@ -38,20 +38,20 @@ function check(token: string, rules: UnsecuredRules, nowMs: number): GoodToken |
   if (parts === null) return invalidToken('the token is not a JSON Web Token');
   if (fieldOf(parts.header, 'alg') !== 'none' || parts.signature !== '')
     return invalidToken(
-      'the token is signed, but no sasl.oauthbearer.jwks.endpoint.url is set to check it with',
+      'the token is signed, but sasl.oauthbearer.jwks.endpoint.url is not set, so it cannot be verified',
     );
   const subject = fieldOf(parts.claims, rules.subjectClaim);
   if (typeof subject !== 'string' || subject.trim() === '')
-    return invalidToken(`the token has no claim ${rules.subjectClaim} with a name`);
+    return invalidToken(`the token's ${rules.subjectClaim} claim is missing or empty`);
   const expires = fieldOf(parts.claims, 'exp');
   const issued = fieldOf(parts.claims, 'iat') ?? null;
-  if (typeof expires !== 'number') return invalidToken('the token has no time of expiry');
+  if (typeof expires !== 'number') return invalidToken('the token has no expiration time');
   if (issued !== null && typeof issued !== 'number')
-    return invalidToken('the token has no valid time of issue');
+    return invalidToken('the token has an invalid issue time');
   if (nowMs - rules.clockSkewMs >= expires * 1000) return invalidToken('the token has expired');
   if (issued !== null && issued * 1000 > nowMs + rules.clockSkewMs)
-    return invalidToken('the token is issued in the future');
-  if (issued !== null && expires <= issued) return invalidToken('the token expires before it is issued');
+    return invalidToken('the token was issued in the future');
+  if (issued !== null && expires <= issued) return invalidToken('the token expires before it was issued');
   const scopes = scopesOf(parts.claims, rules.scopeClaim);
   const missing = rules.requiredScope.find((scope) => !scopes.includes(scope));
   if (missing === undefined) return { subject, expiresAtMs: Math.round(expires * 1000) };

@@ -16,10 +16,10 @@ export function unsecuredTokens(clock: WallClock, options: ReadonlyMap<string, s
   const subjectClaim = options.get('unsecuredLoginPrincipalClaimName')?.trim() || 'sub';
   const subject = claims[subjectClaim];
   if (typeof subject !== 'string' || subject.trim() === '')
-    throw new Error(`it has no ${STRING}${subjectClaim}="..." that says who logs in`);
+    throw new Error(`the option ${STRING}${subjectClaim}="..." is required to name the principal`);
   const lifetime = Number(options.get('unsecuredLoginLifetimeSeconds') ?? DEFAULT_LIFETIME_SECONDS);
   if (!Number.isInteger(lifetime) || lifetime <= 0)
-    throw new Error('unsecuredLoginLifetimeSeconds is no number of seconds');
+    throw new Error('unsecuredLoginLifetimeSeconds must be a positive number of seconds');
   const header = encoded({ alg: 'none' });
   return () => {
     const now = clock.wallMs() / 1000;
@@ -32,11 +32,11 @@ function claimOf(option: string, value: string): [[string, unknown]] | null {
   const name = option.slice(prefix?.length ?? option.length);
   if (prefix === undefined || name === '') return null;
   if (name === 'iat' || name === 'exp')
-    throw new Error(`${option} is not allowed: the token gets its own times`);
+    throw new Error(`${option} is not allowed because the claim is set automatically`);
   if (prefix === STRING) return [[name, value]];
   // The first character of a list value is its delimiter.
   if (prefix === LIST) return [[name, value.length <= 1 ? [] : value.slice(1).split(value.charAt(0))]];
-  if (value.trim() === '' || !Number.isFinite(Number(value))) throw new Error(`${option} is no number`);
+  if (value.trim() === '' || !Number.isFinite(Number(value))) throw new Error(`${option} must be a number`);
   return [[name, Number(value)]];
 }
 
