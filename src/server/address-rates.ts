@@ -3,18 +3,17 @@ import type { MetadataDelta } from '../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { TableRecord } from '../metadata/record-table.ts';
 
-/** Name of the quota. */
 const CONNECTION_RATE = 'connection_creation_rate';
 
 /**
- * New connections a second that addresses may open, as the metadata says. A host that is named counts once
- * its address is known.
+ * Tracks the per-IP connection rate quotas in the metadata, in connections per second. A quota set by host
+ * name takes effect once the name has been resolved.
  */
 export class AddressRates {
   readonly #addressOf: Network['addressOf'];
-  /** By host as it was set. */
+  /** Keyed by the host as configured. */
   readonly #ofHost = new Map<string, { rate: number; address: string | null }>();
-  /** By address, then by host: two hosts may have the same. */
+  /** Keyed by address, then by host, since several hosts may resolve to the same address. */
   readonly #ofAddress = new Map<string, Map<string, number>>();
   #default: number | null = null;
 
@@ -22,7 +21,7 @@ export class AddressRates {
     this.#addressOf = addressOf;
   }
 
-  /** Takes over what has changed. */
+  /** Applies the quota changes in a metadata delta. */
   follow(delta: MetadataDelta, image: MetadataImage): void {
     for (const key of delta.clientQuotas?.changedKeys ?? []) {
       const now = image.clientQuotas.records.get(key);
@@ -33,7 +32,7 @@ export class AddressRates {
     }
   }
 
-  /** The quota of an address, as the network tells it; null without one. */
+  /** Returns the quota for a peer address, or null if it has none. */
   of(address: string): number | null {
     const rates = this.#ofAddress.get(address);
     return rates === undefined ? this.#default : Math.min(...rates.values());
@@ -68,7 +67,10 @@ export class AddressRates {
   }
 }
 
-/** The host that a rate of new connections is set for, null for all others; undefined for other quotas. */
+/**
+ * Returns the host of a connection rate quota, null for the default quota, or undefined for any other kind of
+ * quota.
+ */
 function hostOf(record: TableRecord<'ClientQuotaRecord'> | undefined): string | null | undefined {
   if (record?.value.key !== CONNECTION_RATE) return undefined;
   return record.value.entity.find(({ entityType }) => entityType === 'ip')?.entityName;

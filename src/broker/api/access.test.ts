@@ -1,5 +1,5 @@
-// Every request that is served, from clients that may do everything, see everything, or do nothing. What
-// Apache Kafka answers to the same requests is compared in test/interop/acl-table.test.ts.
+// Sends every supported request from clients with full, describe-only and no permissions.
+// test/interop/acl-table.test.ts compares the responses with Apache Kafka's.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isEvent } from '../../../test/harness/logged-events.ts';
@@ -29,9 +29,9 @@ const MISSING: CaseNames = {
   group: 'nobody',
   transaction: 'nothing',
 };
-/** Ids are no secrets: who may not see a topic learns from its id that there is one, as on Apache Kafka. */
+/** Topic ids are not secret: as in Apache Kafka, an unauthorized client can tell whether an id exists. */
 const BY_ID = /by id$/;
-/** What these tell needs no right, or is left out of the answer. */
+/** Cases that need no permission, filter their results, or do not fail with a plain authorization error. */
 const REFUSED_SILENTLY: ReadonlySet<string> = new Set([
   'DescribeCluster',
   'ListGroups',
@@ -46,7 +46,7 @@ const REFUSED_SILENTLY: ReadonlySet<string> = new Set([
   'DescribeDelegationToken',
 ]);
 
-/** A broker with a topic, and clients whose rights are those of their hosts. */
+/** Starts a broker with one topic and three clients whose permissions are set by host-based ACLs. */
 async function open() {
   const world = virtualWorld();
   const broker = await world.start(SETTINGS);
@@ -76,7 +76,7 @@ async function open() {
   };
   for (const keyType of [0, 1])
     await ask(allowed, [ApiKey.FIND_COORDINATOR, 4, { keyType, coordinatorKeys: ['any'] }]);
-  // The broker asks itself about transactions.
+  // The broker sends transaction requests to itself, so its own host needs ACLs too.
   for (const host of ['office', 'broker']) await ask(allowed, accessRights(host, 'viewer'));
   const topicId = created.topics[0]?.topicId ?? '';
   const there: CaseNames = { topic: 'topic-a', topicId, group: 'group-a', transaction: 'transaction-a' };

@@ -23,28 +23,25 @@ const CALLS: Readonly<Record<ClientQuorumApiKey, Call<object, object>>> = {
   [ApiKey.REMOVE_RAFT_VOTER]: callOf(RemoveRaftVoterRequest, RemoveRaftVoterResponse),
 };
 
-/** The quorum as a broker sees it: what clients ask goes to its leader in an Envelope. */
+/** A broker's channel to the quorum. Client requests are forwarded to the quorum leader in an Envelope. */
 export class QuorumLink implements QuorumChannel {
   readonly #requests: LeaderRequests;
   readonly #local: QuorumChannel;
 
-  /** @param local the member of the quorum in this process */
+  /** @param local the quorum member in this process. */
   constructor(requests: LeaderRequests, local: QuorumChannel) {
     this.#requests = requests;
     this.#local = local;
   }
 
-  /** See `QuorumChannel`. */
   get level(): number {
     return this.#local.level;
   }
 
-  /** See `QuorumChannel`. */
   get leaderId(): number {
     return this.#local.leaderId;
   }
 
-  /** See `QuorumChannel`. */
   ask<K extends ClientQuorumApiKey>(
     apiKey: K,
     apiVersion: number,

@@ -7,26 +7,24 @@ import type { RequestContext } from '../../server/request-context.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
 
 const TIMEOUT_MS = 30_000;
-/** Of the CreateTopics that this broker makes. */
+/** Version of the CreateTopics requests that this broker sends. */
 const CREATION_VERSION = 7;
-/** Takes the broker's `num.partitions` and `default.replication.factor`. */
+/** Selects the broker's `num.partitions` or `default.replication.factor`. */
 const DEFAULT = -1;
-/** Refusals that a client should see as they are; for all others it asks again. */
+/** Errors that are returned to the client unchanged. All others are mapped to a retriable error. */
 const TOLD: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.INVALID_TOPIC_EXCEPTION,
   ErrorCode.INVALID_REPLICATION_FACTOR,
   ErrorCode.POLICY_VIOLATION,
 ]);
 
-/** What the creation of topics needs. */
 export interface TopicCreationServices extends ForwardServices {
   readonly counters: Counters;
   readonly logger: Logger;
-  /** The replicas of this broker: `done` is called when they are as the newest metadata says. */
+  /** The local replicas. `done` is called once they reflect the latest metadata. */
   readonly partitions: { whenSettled(done: () => void): void };
 }
 
-/** How a topic is made. */
 export interface NewTopicSettings {
   readonly name: string;
   readonly partitionCount: number;
@@ -34,7 +32,7 @@ export interface NewTopicSettings {
   readonly configs: Readonly<Record<string, string>>;
 }
 
-/** A topic with the broker's defaults. */
+/** Returns settings that create the topic with the broker's defaults. */
 export function defaultTopic(name: string): NewTopicSettings {
   return { name, partitionCount: DEFAULT, replicationFactor: DEFAULT, configs: {} };
 }
@@ -54,8 +52,8 @@ function creationOf(topics: readonly NewTopicSettings[]) {
 }
 
 /**
- * Has the controller make topics that a client asked for. `done` gets the error for each that could not be
- * made; the others exist, though this broker may not have caught up with that yet.
+ * Asks the controller to auto-create topics for a client. `done` receives an error for each topic that could
+ * not be created. The others exist, but may not be in this broker's metadata yet.
  */
 export function createMissingTopics(
   services: TopicCreationServices,
@@ -86,8 +84,9 @@ export function createMissingTopics(
 }
 
 /**
- * Has the controller make an internal topic; `done` is called when this broker has caught up with it, or it
- * could not be made. The topic is the broker's: the client that needs it may have no right to create any.
+ * Asks the controller to create an internal topic. `done` is called once this broker has applied the change,
+ * or if creation fails. The request is sent as the broker, because the client that triggered it may lack
+ * CREATE permission.
  */
 export function createInternalTopic(
   { channel, logger, partitions }: TopicCreationServices,

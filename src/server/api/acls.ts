@@ -1,6 +1,6 @@
 /**
- * DescribeAcls, CreateAcls and DeleteAcls, versions 1–3 (KIP-140, 290): who may do what. This node describes,
- * the active controller changes.
+ * DescribeAcls, CreateAcls and DeleteAcls, versions 1–3 (KIP-140, KIP-290). DescribeAcls is served from the
+ * local metadata; changes are forwarded to the active controller.
  */
 import { ErrorCode } from '../../base/errors.ts';
 import { type AclFilter, filterProblem, matchesAcl } from '../../metadata/acls/acl-filter.ts';
@@ -19,7 +19,6 @@ type Resource = InputOf<typeof DescribeAclsResponse>['resources'][number];
 
 const NO_AUTHORIZER = 'No Authorizer is configured.';
 
-/** The handlers of these APIs. */
 export function aclApis(services: AdminServices): ApiHandler[] {
   return [describeAclsApi(services), createAclsApi(services), deleteAclsApi(services)];
 }
@@ -92,7 +91,7 @@ function deleteAclsApi(services: AdminServices): ApiHandler {
   });
 }
 
-/** What the filter matches, put together by pattern. */
+/** Returns the ACLs that match the filter, grouped by resource pattern. */
 function matching(acls: AclsImage, filter: AclFilter): Resource[] {
   const resources = new Map<string, Resource & { acls: Resource['acls'][number][] }>();
   for (const { value } of acls.toRecords()) {

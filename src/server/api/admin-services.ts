@@ -5,21 +5,21 @@ import type { Authorizer } from '../../security/authorizer.ts';
 import type { Quotas } from '../../security/quotas.ts';
 import type { ForwardServices } from '../forward.ts';
 
-/** What the handlers need that brokers and controllers share. */
+/** Dependencies of the handlers shared by brokers and controllers. */
 export interface AdminServices extends ForwardServices {
   readonly authorizer: Authorizer;
   readonly network: Pick<Network, 'addressOf'>;
   readonly securityPorts: SecurityPorts;
-  /** Left out by controllers, which clients ask through brokers. */
+  /** Absent on controllers, where the forwarding broker enforces quotas. */
   readonly quotas?: Quotas;
-  /** The newest published metadata. */
+  /** The latest published metadata. */
   readonly view: { readonly image: MetadataImage };
   readonly limits: {
     /** `delete.topic.enable`. */
     readonly deleteTopics: boolean;
   };
   readonly partitions: {
-    /** `done` is called when this node has done what the newest metadata asks of it. */
+    /** Calls `done` once this node has applied the latest metadata. */
     whenSettled(done: () => void): void;
   };
 }

@@ -1,9 +1,8 @@
 /**
- * AlterConfigs 0–2 and IncrementalAlterConfigs 0–1. The active controller answers them, but only the broker
- * itself knows whether it can work with configs of its own: it refuses what it cannot, and passes the rest
- * on.
- *
- * Omitted: loggers (8), which Odradek does not have.
+ * AlterConfigs, versions 0–2, and IncrementalAlterConfigs, versions 0–1. The active controller applies the
+ * changes, but only a broker can validate its own configs, so it rejects invalid resources and forwards the
+ * rest.
+ * Not supported: broker loggers (resource type 8).
  */
 import { ErrorCode } from '../../base/errors.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
@@ -30,12 +29,12 @@ import type { AdminServices } from './admin-services.ts';
 import { passOn } from './forwarded.ts';
 
 type Answers = ControllerApis[typeof ApiKey.INCREMENTAL_ALTER_CONFIGS]['response']['responses'];
-/** Why this broker refuses a resource, null where it does not. */
+/** The error for a resource that this node rejects, or null if the resource is accepted. */
 type Refusal = { readonly errorCode: ErrorCode; readonly errorMessage: string | null } | null;
 
 /**
- * The handlers of both. @param configs those of this broker, null on a controller: it checks no more than
- * that a change is one
+ * @param configs this broker's dynamic configs. Null on a controller, which skips the broker-specific
+ * validation.
  */
 export function alterConfigsApis(
   services: AdminServices,
@@ -100,7 +99,7 @@ function incrementalAlterConfigsApi(services: AdminServices, checks: AlterationC
   });
 }
 
-/** What a broker refuses without asking the controller. */
+/** Validation that runs locally before a request is forwarded to the controller. */
 class AlterationChecks {
   readonly #services: AdminServices;
   readonly #configs: DynamicBrokerConfigs | null;
@@ -110,7 +109,7 @@ class AlterationChecks {
     this.#configs = configs;
   }
 
-  /** Why each resource is refused, null for what the controller decides. */
+  /** Returns a rejection for each alteration, or null for those to forward to the controller. */
   refusals(context: RequestContext, alterations: readonly ConfigAlteration[]): Refusal[] {
     const refusals = alterationRefusals(alterations);
     return alterations.map((alteration, i) => {
@@ -121,7 +120,7 @@ class AlterationChecks {
     });
   }
 
-  /** Settings of topics and groups are their own matter, all others that of the cluster. */
+  /** Topic and group configs are authorized on the resource itself, all others on the cluster. */
   #accessRefusal(context: RequestContext, { resourceType, resourceName }: ConfigAlteration): Refusal {
     const may = (type: number, name: string): boolean =>
       this.#services.authorizer.authorize(context, AclOperation.ALTER_CONFIGS, type, name);
@@ -156,8 +155,7 @@ class AlterationChecks {
 }
 
 /**
- * Answers for all resources of a request; `passRest` asks the controller for those that this broker does not
- * refuse.
+ * Responds for all resources of a request, using `forwardAccepted` for those that were not rejected locally.
  */
 function answerAll<R extends { readonly resourceType: number; readonly resourceName: string }>(
   resources: readonly R[],
@@ -172,9 +170,7 @@ function answerAll<R extends { readonly resourceType: number; readonly resourceN
   }
 }
 
-/**
- * One answer for each resource, in the request's order: this broker's refusal or what the controller said.
- */
+/** Combines the local rejections and the controller's results, in request order. */
 function merge(
   resources: readonly { readonly resourceType: number; readonly resourceName: string }[],
   refusals: readonly Refusal[],

@@ -1,7 +1,7 @@
 /**
- * ApiVersions, versions 0–4: what the dispatch table serves, the features this version can run with and those
- * the cluster has finalized. A version that is not served is answered as version 0 with UNSUPPORTED_VERSION
- * and the one entry that tells which versions are (formats §2).
+ * ApiVersions, versions 0–4: reports the APIs in the dispatch table, the supported features and the cluster's
+ * finalized features. An unsupported request version gets a version 0 response with UNSUPPORTED_VERSION and a
+ * single entry giving the supported ApiVersions range.
  */
 import { ErrorCode } from '../../base/errors.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
@@ -15,17 +15,16 @@ const FIRST_VERSION_WITH_SOFTWARE = 3;
 const FIRST_VERSION_WITH_ZERO_FEATURES = 4;
 const SOFTWARE = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
 
-/** What ApiVersions tells. */
+/** The data sources of an ApiVersions response. */
 export interface ApiVersionsSources {
   /** The dispatch table's entries. */
   readonly handlers: () => readonly ApiHandler[];
-  /** The newest published metadata. */
+  /** The latest published metadata. */
   readonly image: () => MetadataImage;
-  /** Level of `kraft.version`, which no metadata record says. */
+  /** The `kraft.version` level, which is not stored in a metadata record. */
   readonly kraftVersion: () => number;
 }
 
-/** The handler of ApiVersions. */
 export function apiVersionsApi(sources: ApiVersionsSources): ApiHandler {
   let apiKeys: { apiKey: number; minVersion: number; maxVersion: number }[] | null = null;
   return api({

@@ -1,6 +1,6 @@
 /**
- * DescribeClientQuotas, versions 0–1, from the metadata of this node; AlterClientQuotas, versions 0–1, which
- * the active controller answers (KIP-546).
+ * DescribeClientQuotas and AlterClientQuotas, versions 0–1 (KIP-546). DescribeClientQuotas is served from the
+ * local metadata; changes are forwarded to the active controller.
  */
 import { ErrorCode } from '../../base/errors.ts';
 import { isHost } from '../../metadata/host-names.ts';
@@ -22,7 +22,6 @@ import type { RequestContext } from '../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
 import { passOn } from './forwarded.ts';
 
-/** How a component of a filter matches. */
 const MatchType = { EXACT: 0, DEFAULT: 1, ANY: 2 } as const;
 
 type Response = InputOf<typeof DescribeClientQuotasResponse>;
@@ -30,7 +29,6 @@ type Alteration = AlterClientQuotasRequest['entries'][number];
 type AlterResults = InputOf<typeof AlterClientQuotasResponse>['entries'];
 type Entry = NonNullable<Response['entries']>[number];
 
-/** DescribeClientQuotas and AlterClientQuotas. */
 export function clientQuotaApis(services: AdminServices): ApiHandler[] {
   return [describeApi(services), alterApi(services)];
 }
@@ -89,8 +87,8 @@ function alterApi(services: AdminServices): ApiHandler {
 }
 
 /**
- * Splits off the entries that set a quota for a host that does not resolve; the controller does no I/O.
- * Removals pass, since a host may have ceased to exist. One lookup runs at a time.
+ * Rejects entries that set a quota for an unresolvable host; this happens here because the controller does no
+ * I/O. Removals are always accepted, since the host may no longer exist. Lookups run one at a time.
  */
 function rejectUnresolvable(
   { network }: AdminServices,
@@ -118,7 +116,7 @@ function rejectUnresolvable(
   resolveNext();
 }
 
-/** The host of a well-formed `ip` entity. */
+/** Returns the host of a well-formed `ip` entity. */
 function hostOf({ entity }: Alteration): string | undefined {
   const [only] = entity;
   if (entity.length !== 1 || only?.entityType !== 'ip' || only.entityName === null) return undefined;
@@ -126,13 +124,13 @@ function hostOf({ entity }: Alteration): string | undefined {
 }
 
 interface Filter {
-  /** Names by type of entity, null for the default; undefined where any will do. */
+  /** The name to match for each entity type. Null matches the default entity and undefined matches any. */
   readonly wanted: ReadonlyMap<string, string | null | undefined>;
-  /** True if an entity may have no other types. */
+  /** Whether to exclude entities that have additional types. */
   readonly strict: boolean;
 }
 
-/** What a request asks for, or why it cannot be answered. */
+/** Parses the request's filter, or returns the reason it is invalid. */
 function filterOf({ components, strict }: DescribeClientQuotasRequest): Filter | Refusal {
   const wanted = new Map<string, string | null | undefined>();
   for (const { entityType, matchType, match } of components) {

@@ -1,6 +1,6 @@
 /**
- * CreateTopics 2–7 and CreatePartitions 0–3. The response is held until this broker has applied the new
- * metadata, so that the client can use the partitions immediately.
+ * CreateTopics, versions 2–7, and CreatePartitions, versions 0–3. The response is delayed until this broker
+ * has applied the new metadata, so that the client can use the partitions immediately.
  */
 import { ErrorCode } from '../../base/errors.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
@@ -19,12 +19,11 @@ import { authorizeTopic, passOnForTopics, type TopicAccess, type TopicRequest } 
 const CREATE: TopicAccess = { operation: AclOperation.CREATE, isImpliedByCluster: true };
 const ALTER: TopicAccess = { operation: AclOperation.ALTER, isImpliedByCluster: false };
 
-/** The handlers of both APIs. */
 export function createTopicsApis(services: AdminServices): ApiHandler[] {
   return [createTopicsApi(services), createPartitionsApi(services)];
 }
 
-/** True if the client has CREATE on the topic or on the cluster. */
+/** Whether the client has CREATE on the topic or on the cluster. */
 export function mayCreateTopic(authorizer: Authorizer, context: RequestContext, topic: string): boolean {
   return authorizeTopic(authorizer, context, CREATE, topic);
 }
@@ -96,7 +95,7 @@ function failures(topics: readonly { readonly name: string }[], errorCode: Error
 
 type CreatedTopic = ControllerApis[typeof ApiKey.CREATE_TOPICS]['response']['topics'][number];
 
-/** The answer for a topic without its settings, where the client may not see them. */
+/** Omits the topic's configs from the result if the client may not describe them. */
 function withoutHidden(
   { authorizer }: AdminServices,
   context: RequestContext,

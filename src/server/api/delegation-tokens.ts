@@ -1,7 +1,8 @@
 /**
- * CreateDelegationToken 1–3, RenewDelegationToken 1–2, ExpireDelegationToken 1–2 and DescribeDelegationToken
- * 1–3 (KIP-48, 373): short-lived logins that a client hands to others in place of its own. This node
- * describes, the active controller changes.
+ * CreateDelegationToken (versions 1–3), RenewDelegationToken (1–2), ExpireDelegationToken (1–2) and
+ * DescribeDelegationToken (1–3). Delegation tokens are short-lived credentials that a client can share
+ * instead of its own (KIP-48, KIP-373). DescribeDelegationToken is served from the local metadata; changes
+ * are forwarded to the active controller.
  */
 import { ErrorCode } from '../../base/errors.ts';
 import type { Secrets } from '../../io/secrets.ts';
@@ -33,11 +34,9 @@ import { passOn } from './forwarded.ts';
 import { principalParts } from '../../protocol/principal-bytes.ts';
 
 const FIRST_VERSION_WITH_REQUESTER = 3;
-/** Timestamps of an answer that has none. */
 const NEVER = -1;
 const ANONYMOUS = 'User:ANONYMOUS';
 
-/** The handlers of these APIs. */
 export function delegationTokenApis(services: AdminServices): ApiHandler[] {
   const tokens = new TokenSettings(services);
   return [
@@ -65,7 +64,7 @@ export function delegationTokenApis(services: AdminServices): ApiHandler[] {
   ];
 }
 
-/** What the node's settings say of tokens. */
+/** The node's delegation token configs and keys. */
 class TokenSettings {
   readonly #services: AdminServices;
   #config: BrokerConfig | null = null;
@@ -75,7 +74,6 @@ class TokenSettings {
     this.#services = services;
   }
 
-  /** See `ApiHandler`. */
   readonly configure = (config: BrokerConfig): void => {
     if (this.#config !== null) return;
     this.#config = config;
@@ -84,9 +82,7 @@ class TokenSettings {
       secretKey === null ? null : new TokenKeys(this.#services.securityPorts.secrets, secretKey.reveal());
   };
 
-  /**
-   * Why a client may not ask for anything: it must have said who it is, and by something better than a token.
-   */
+  /** Returns an error unless the client has authenticated by some means other than a delegation token. */
   refusalOf({ connection }: RequestContext<never>): ErrorCode | null {
     const { broker = [], controller = [] } = this.#config?.listeners ?? {};
     const listener = [...broker, ...controller].find(
@@ -95,14 +91,18 @@ class TokenSettings {
     const protocol = listener?.securityProtocol ?? 'PLAINTEXT';
     const isAnonymous =
       protocol === 'PLAINTEXT' || (protocol === 'SSL' && connection.principal === ANONYMOUS);
-    // The listener of a forwarded request says nothing about the client; the broker has checked its own.
+    // For a forwarded request, the listener says nothing about the client; the forwarding broker has already
+    // checked it.
     const isKnown = connection.isForwarded === true || !isAnonymous;
     return isKnown && connection.isTokenAuthenticated !== true
       ? null
       : ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED;
   }
 
-  /** What the controller needs beside a request; see `TokenWork` there. Never sent. */
+  /**
+   * Builds the node-local inputs that the controller needs in addition to the request. They are never
+   * serialized.
+   */
   workFor({ connection }: RequestContext<never>, hmac: Buffer | null) {
     const { keys } = this;
     const { clock, secrets } = this.#services.securityPorts;
@@ -164,7 +164,7 @@ function createApi(services: AdminServices, tokens: TokenSettings): ApiHandler {
       const asked = { ...request, work: tokens.workFor(context, null) };
       return passOn(services, ApiKey.CREATE_DELEGATION_TOKEN, context, asked, (errorCode, response) => {
         if (response === null) return refuse(errorCode);
-        // The controller has no keys; another node has put the HMAC in already.
+        // The controller state machine has no keys. A response from a remote node already includes the HMAC.
         const isNew = response.errorCode === ErrorCode.NONE && response.hmac.length === 0;
         const hmac = isNew ? tokens.keys?.hmacOf(response.tokenId) : undefined;
         return answer({ ...response, hmac: hmac ?? response.hmac });
@@ -173,7 +173,7 @@ function createApi(services: AdminServices, tokens: TokenSettings): ApiHandler {
   });
 }
 
-/** Renewal and expiry are alike but for a period, which only the controller looks at. */
+/** Handles renewal and expiry, which differ only in a period field that the controller interprets. */
 function change<K extends typeof ApiKey.RENEW_DELEGATION_TOKEN | typeof ApiKey.EXPIRE_DELEGATION_TOKEN>(
   services: AdminServices,
   tokens: TokenSettings,
@@ -247,7 +247,7 @@ function describeApi({ authorizer, view }: AdminServices, tokens: TokenSettings)
   });
 }
 
-/** What is told of a token, without its requester in versions that do not know of one. */
+/** Removes the requester fields for versions that do not support them. */
 function withRequester<T extends object>(apiVersion: number, told: T): T {
   if (apiVersion >= FIRST_VERSION_WITH_REQUESTER) return told;
   return { ...told, tokenRequesterPrincipalType: undefined, tokenRequesterPrincipalName: undefined };

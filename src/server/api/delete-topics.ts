@@ -1,6 +1,7 @@
 /**
- * DeleteTopics, versions 1–6, by name or (v6) by id. The active controller deletes the topics that the client
- * is authorized for. A client that may not describe a topic does not learn whether its name exists.
+ * DeleteTopics, versions 1–6. Version 6 can identify topics by id. The active controller deletes the topics
+ * that the client is authorized for. A client that may not describe a topic cannot tell whether its name
+ * exists.
  */
 import { ErrorCode } from '../../base/errors.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
@@ -19,7 +20,6 @@ const FIRST_VERSION_WITH_DISABLED = 3;
 
 type Result = ControllerApis[typeof ApiKey.DELETE_TOPICS]['response']['responses'][number];
 
-/** The handler of DeleteTopics. */
 export function deleteTopicsApi(services: AdminServices): ApiHandler {
   return api({
     apiKey: ApiKey.DELETE_TOPICS,
@@ -72,7 +72,10 @@ function topicOf(services: AdminServices, context: RequestContext, entry: TopicD
   return isOnlyHidden ? undefined : name;
 }
 
-/** One result per distinct denied entry. Invalid entries get the same result as from the controller. */
+/**
+ * Returns one result per distinct denied entry. Invalid entries get the same result that the controller would
+ * return.
+ */
 function rejections(
   services: AdminServices,
   context: RequestContext,

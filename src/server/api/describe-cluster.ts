@@ -1,6 +1,6 @@
 /**
- * DescribeCluster, versions 0–2 (KIP-919, 1073): the nodes that serve the kind of listener which was asked:
- * brokers, fenced ones too if asked (v2), or controllers.
+ * DescribeCluster, versions 0–2 (KIP-919, KIP-1073): lists the brokers or the controllers, depending on the
+ * endpoint type. Version 2 can include fenced brokers.
  */
 import { ErrorCode } from '../../base/errors.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
@@ -9,10 +9,9 @@ import { AclOperation, type Authorizer, CLUSTER_RESOURCE, ResourceType } from '.
 import { type ApiHandler, api } from '../dispatch.ts';
 import type { RequestContext } from '../request-context.ts';
 
-/** Endpoint types of the request. */
 export const EndpointType = { BROKER: 1, CONTROLLER: 2 } as const;
 
-/** A node as clients of one listener reach it. */
+/** A node's endpoint on one listener. */
 export interface ClusterNode {
   readonly brokerId: number;
   readonly host: string;
@@ -21,20 +20,19 @@ export interface ClusterNode {
   readonly isFenced: boolean;
 }
 
-/** What DescribeCluster tells. */
+/** The data source of a DescribeCluster response. */
 export interface ClusterDescription {
-  /** Of the listeners that the handler serves. */
+  /** The endpoint type of the listeners that this handler serves. */
   readonly endpointType: (typeof EndpointType)[keyof typeof EndpointType];
   readonly clusterId: string;
   readonly authorizer: Authorizer;
-  /** Operation on the cluster that a client needs, null for none. */
+  /** The operation that a client must be authorized for on the cluster, or null if there is none. */
   readonly neededOperation: number | null;
-  /** The node to which clients are to send what a controller does; -1 when there is none. */
+  /** The node that clients should send controller requests to, or -1 if there is none. */
   controllerId(listener: string): number;
   nodes(listener: string, withFenced: boolean): readonly ClusterNode[];
 }
 
-/** The handler of DescribeCluster. */
 export function describeClusterApi(description: ClusterDescription): ApiHandler {
   const { authorizer, clusterId, neededOperation } = description;
   return api({

@@ -34,7 +34,7 @@ function cache(maxSessions = 10) {
   return new FetchSessions({ maxSessions }, new Random(1), new Counters());
 }
 
-/** Pretends that reading found the given bytes, and ends the plan. */
+/** Simulates a read that returned the given byte count per partition, and completes the plan. */
 function answer(sessions: FetchSessions, plan: FetchPlan, bytes: Record<number, number> = {}, nowMs = 0) {
   for (const partition of plan.partitions) {
     partition.errorCode = ErrorCode.NONE;

@@ -24,7 +24,7 @@ const APPENDED: AppendOutcome = {
   duplicate: false,
 };
 
-/** A Produce with acks=all to one partition whose disk and high watermark the test moves. */
+/** Starts an acks=all Produce to one stub partition whose append and high watermark the test controls. */
 function waiting() {
   const state = {
     appended: null as ((outcome: AppendOutcome) => void) | null,
