@@ -83,7 +83,7 @@ async function open() {
   return { world, broker, ask, allowed, viewer, stranger, there };
 }
 
-test('every request that is served is refused to strangers, who do not learn what there is', async () => {
+test('every API denies unauthorized clients without revealing which resources exist', async () => {
   const { world, ask, allowed, viewer, stranger, there } = await open();
   const { apiKeys } = (await ask(allowed, [
     ApiKey.API_VERSIONS,
@@ -98,7 +98,7 @@ test('every request that is served is refused to strangers, who do not learn wha
   assert.deepEqual(
     [...served].filter((apiKey) => !covered.has(apiKey)),
     [],
-    'APIs without a case',
+    'APIs without a test case',
   );
   for (const [name, request] of cases) {
     const toStranger = comparableAnswer(await ask(stranger, request(there)), there);
@@ -120,7 +120,7 @@ test('every request that is served is refused to strangers, who do not learn wha
   await world.end();
 });
 
-test('a follower that may not be one gets no records, and a stranger adds nothing to a transaction', async () => {
+test('an unauthorized client cannot fetch as a follower or add partitions to a transaction', async () => {
   const { world, ask, stranger, allowed, there } = await open();
   const answer = JSON.stringify(await ask(stranger, request('Fetch by a follower', there)));
   assert.match(answer, /"errorCode":29/);
@@ -136,7 +136,7 @@ test('a follower that may not be one gets no records, and a stranger adds nothin
   await world.end();
 });
 
-test('a broker that comes back has its access rights before it serves the first client', async () => {
+test('a restarted broker loads its ACLs before serving the first client', async () => {
   const { world, broker, stranger, ask, there } = await open();
   const refused = await ask(stranger, request('ListOffsets', there));
   assert.match(comparableAnswer(refused, there), /TOPIC_AUTHORIZATION_FAILED/);
@@ -148,7 +148,7 @@ test('a broker that comes back has its access rights before it serves the first 
   await world.end();
 });
 
-test('the audit log tells who makes and deletes topics, also by a right for the whole cluster', async () => {
+test('the audit log records topic creation and deletion authorized at the cluster level', async () => {
   const world = virtualWorld();
   const broker = await world.start({ ...SETTINGS, 'super.users': 'User:ANONYMOUS' });
   const client = await world.connect(broker);

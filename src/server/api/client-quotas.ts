@@ -143,10 +143,11 @@ function filterOf({ components, strict }: DescribeClientQuotasRequest): Filter |
         errorMessage: `Unsupported entity type ${entityType}`,
       };
     if (matchType === MatchType.EXACT) {
-      if (match === null) return invalid('An exact match needs the name to match.');
+      if (match === null) return invalid('An exact match requires an entity name.');
       wanted.set(entityType, match);
     } else if (matchType === MatchType.DEFAULT || matchType === MatchType.ANY) {
-      if (match !== null) return invalid(`Match type ${matchType} takes no name, but there is ${match}.`);
+      if (match !== null)
+        return invalid(`Match type ${matchType} does not take an entity name, but ${match} was specified.`);
       wanted.set(entityType, matchType === MatchType.ANY ? undefined : null);
     } else return invalid(`Unknown match type ${matchType}`);
   }

@@ -74,8 +74,9 @@ function endpointMismatch(served: number, asked: number, apiVersion: number) {
   return {
     errorCode: apiVersion === 0 ? ErrorCode.INVALID_REQUEST : code,
     errorMessage: isKnown
-      ? `This endpoint is of type ${typeName(served)}, and the request is for one of type ${typeName(asked)}`
-      : `There is no endpoint type ${asked}`,
+      ? `The request is for endpoint type ${typeName(asked)}, but this endpoint is of type ` +
+        `${typeName(served)}`
+      : `Unsupported endpoint type ${asked}`,
   };
 }
 

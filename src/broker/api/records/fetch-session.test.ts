@@ -59,7 +59,7 @@ function open(sessions: FetchSessions, partitions: number[], nowMs = 0): number 
   return answer(sessions, plan, {}, nowMs).sessionId;
 }
 
-test('a request that wants no session gets none', () => {
+test('a sessionless fetch does not create a session', () => {
   const sessions = cache();
   const plan = sessions.begin(request({ sessionEpoch: -1, topics: topics(0, 1) }), VERSION, false, 0);
   const { sessionId, partitions } = answer(sessions, plan);
@@ -68,7 +68,7 @@ test('a request that wants no session gets none', () => {
   assert.equal(sessions.size, 0);
 });
 
-test('a session may begin without partitions and get them later', () => {
+test('a session can start empty and gain partitions later', () => {
   const sessions = cache();
   const sessionId = open(sessions, []);
   assert.ok(sessionId > 0);
@@ -77,7 +77,7 @@ test('a session may begin without partitions and get them later', () => {
   assert.deepEqual(numbers(answer(sessions, next).partitions), [3]);
 });
 
-test('a request whose session went on while it waited is told so, and changes nothing', () => {
+test('a request superseded by a later one in its session fails and changes nothing', () => {
   const sessions = cache();
   const sessionId = open(sessions, [0, 1]);
   const former = sessions.begin(request({ sessionId, sessionEpoch: 1 }), VERSION, false, 0);
@@ -92,7 +92,7 @@ test('a request whose session went on while it waited is told so, and changes no
   assert.deepEqual(numbers(partitions), [1]);
 });
 
-test('a session remembers its partitions and answers only with news', () => {
+test('a session caches its partitions and responds only with those that changed', () => {
   const sessions = cache();
   const sessionId = open(sessions, [0, 1, 2]);
   assert.ok(sessionId > 0);
@@ -105,7 +105,7 @@ test('a session remembers its partitions and answers only with news', () => {
   sessions.checkInvariants();
 });
 
-test('a moved high watermark, a moved start, an error and its end are news', () => {
+test('a partition is included when its high watermark or log start offset changes, or an error occurs or clears', () => {
   const sessions = cache();
   const sessionId = open(sessions, [0]);
   const told: boolean[] = [];
@@ -135,7 +135,7 @@ test('a moved high watermark, a moved start, an error and its end are news', () 
   assert.deepEqual(told, [false, true, false, true, true, true, true]);
 });
 
-test('an incremental request adds, updates and forgets', () => {
+test('an incremental request adds, updates and removes partitions', () => {
   const sessions = cache();
   const sessionId = open(sessions, [0, 1]);
   const plan = sessions.begin(
@@ -175,7 +175,7 @@ test('an incremental request adds, updates and forgets', () => {
   assert.equal(sessions.size, 0);
 });
 
-test('partitions that gave records are read after those that did not', () => {
+test('partitions that returned records are read after those that did not', () => {
   const sessions = cache();
   const sessionId = open(sessions, [0, 1, 2, 3]);
   answer(sessions, sessions.begin(request({ sessionId, sessionEpoch: 1 }), VERSION, false, 0), {
@@ -186,7 +186,7 @@ test('partitions that gave records are read after those that did not', () => {
   assert.deepEqual(numbers(next.partitions), [1, 3, 0, 2]);
 });
 
-test('unknown ids, wrong epochs and a change between names and ids are refused', () => {
+test('an unknown session id, a wrong epoch and a switch between topic names and ids are rejected', () => {
   const sessions = cache();
   const sessionId = open(sessions, [0]);
   const code = (fields: Partial<Input>, version = VERSION) =>
@@ -199,7 +199,7 @@ test('unknown ids, wrong epochs and a change between names and ids are refused',
   assert.equal(code({ sessionId, sessionEpoch: 2 }), ErrorCode.NONE);
 });
 
-test('epoch -1 or 0 with an id ends that session', () => {
+test('epoch -1 or 0 with a session id closes that session', () => {
   const sessions = cache();
   const first = open(sessions, [0]);
   answer(
@@ -219,7 +219,7 @@ test('epoch -1 or 0 with an id ends that session', () => {
   assert.equal(sessions.size, 1);
 });
 
-test('the epoch after 2147483647 is 1', () => {
+test('the epoch wraps from 2147483647 to 1', () => {
   const sessions = cache();
   const sessionId = open(sessions, [0]);
   const plan = sessions.begin(request({ sessionId, sessionEpoch: 1 }), VERSION, false, 0);
@@ -231,7 +231,7 @@ test('the epoch after 2147483647 is 1', () => {
   );
 });
 
-test('a full cache refuses, until a session was unused for two minutes', () => {
+test('a full cache admits no new session until one has been idle for two minutes', () => {
   const sessions = cache(2);
   const first = open(sessions, [0], 0);
   open(sessions, [1], 100_000);
@@ -243,7 +243,7 @@ test('a full cache refuses, until a session was unused for two minutes', () => {
   assert.equal(gone.errorCode, ErrorCode.FETCH_SESSION_ID_NOT_FOUND);
 });
 
-test('an old session in use yields to a larger one, a young one does not', () => {
+test('a larger session evicts an active one only if that is older than two minutes', () => {
   const sessions = cache(1);
   const sessionId = open(sessions, [0], 0);
   let epoch = 1;
@@ -262,7 +262,7 @@ test('an old session in use yields to a larger one, a young one does not', () =>
   assert.equal(sessions.size, 1);
 });
 
-test('a session of a follower takes the place of one of a consumer', () => {
+test('a follower session evicts a consumer session', () => {
   const sessions = cache(1);
   open(sessions, [0, 1], 0);
   const plan = sessions.begin(request({ sessionEpoch: 0, topics: topics(0) }), VERSION, true, 1);
@@ -271,7 +271,7 @@ test('a session of a follower takes the place of one of a consumer', () => {
   assert.equal(answer(sessions, consumer, {}, 2).sessionId, 0);
 });
 
-test('a partition named twice in a full request is in the session once', () => {
+test('a partition listed twice in a full fetch is cached once', () => {
   const sessions = cache();
   const plan = sessions.begin(
     request({ sessionEpoch: 0, topics: [...topics(0), ...topics(0)] }),

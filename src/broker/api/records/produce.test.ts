@@ -84,7 +84,7 @@ function requestOf(records: Buffer): ProduceRequest {
   };
 }
 
-test('what waits for an acknowledgement does not keep the records it was sent', async () => {
+test('a request waiting for acknowledgment does not retain its records', async () => {
   setFlagsFromString('--expose-gc');
   const collectGarbage = runInNewContext('gc') as () => void;
   const { state, held } = waiting();
@@ -92,12 +92,12 @@ test('what waits for an acknowledgement does not keep the records it was sent', 
   state.appended = null;
   await turn();
   collectGarbage();
-  assert.equal(state.waiters.size, 1, 'still waiting');
+  assert.equal(state.waiters.size, 1, 'the request is still waiting');
   assert.equal(state.frameReleased, true);
-  assert.equal(held.deref(), undefined, 'the frame is gone');
+  assert.equal(held.deref(), undefined, 'the frame was garbage collected');
 });
 
-test('nobody waits for an acknowledgement whose connection ended while the disk was at work', () => {
+test('a request whose connection closes during the append does not wait for acknowledgment', () => {
   const { state } = waiting();
   state.cancelled = true;
   state.onCancelled?.();
