@@ -9,13 +9,16 @@ import type { LeaderState, WaitingFetch } from './role-states.ts';
 import { recordFetch } from './roles/leader.ts';
 import { MAX_FETCH_BYTES } from './timeouts.ts';
 
-/** Most fetches that wait at a leader; further ones are answered at once, with what there is. */
+/** Maximum delayed fetches on a leader. Further fetches get an immediate response. */
 const MAX_WAITING_FETCHES = 10_000;
 
 type FetchAnswer = RaftApis[typeof ApiKey.FETCH]['responseInput'];
 type FetchPartition = RaftApis[typeof ApiKey.FETCH]['request']['topics'][number]['partitions'][number];
 
-/** Answers Fetch of the metadata log, now or when there is something new (formats §25, §26). */
+/**
+ * Handles a Fetch of the metadata log. The response is delayed until there is new data or `maxWaitMs`
+ * expires.
+ */
 export function handleFetch(quorum: Quorum, request: RaftRequest<typeof ApiKey.FETCH>): void {
   const { body, requestId } = request;
   if (!isOwnCluster(quorum, body.clusterId)) {
@@ -61,7 +64,7 @@ export function handleFetch(quorum: Quorum, request: RaftRequest<typeof ApiKey.F
     maxBytes: Math.min(Math.max(body.maxBytes, 0), MAX_FETCH_BYTES),
   };
   const position = quorum.log.positionOf(fetchOffset, lastFetchedEpoch);
-  // A replica that differs holds nothing this leader may count.
+  // A diverged replica must not count toward the high watermark.
   if (position.kind === 'valid' && replicaId >= 0) recordFetch(quorum, state, waiter.replica, fetchOffset);
   const isDue = position.kind !== 'valid' || hasNews(quorum, state, waiter) || body.maxWaitMs === 0;
   if (isDue || state.waiting.length >= MAX_WAITING_FETCHES) return serve(quorum, waiter, position);
@@ -69,16 +72,16 @@ export function handleFetch(quorum: Quorum, request: RaftRequest<typeof ApiKey.F
 }
 
 /**
- * A replica has heard of a later epoch than this leader's. Its candidate may be gone by now, and a replica
- * never goes back: an observer, which calls no election itself, would be cut off until somebody else does. So
- * the leader gives way to the epoch, as in Raft for any request; a voter in the replica's place could have it
- * do so by Vote. Apache Kafka leaves the observer waiting.
+ * Called when a replica fetches with a newer epoch than this leader's. The candidate of that epoch may be
+ * gone and a replica never returns to an older epoch, so an observer, which cannot start an election, would
+ * be stuck until the next one. The leader therefore steps down, as standard Raft does for any request with a
+ * higher term. A voter could force the same through Vote. Apache Kafka leaves the observer waiting.
  */
 function followInto(quorum: Quorum, epoch: number): void {
   quorum.becomeUnattached(epoch);
 }
 
-/** Answers the fetches that waited for what is there now, or long enough. */
+/** Completes the delayed fetches that have new data or have expired. */
 export function serveWaiting(quorum: Quorum, state: LeaderState): void {
   if (state.waiting.length === 0) return;
   const due = state.waiting.filter(
@@ -91,7 +94,7 @@ export function serveWaiting(quorum: Quorum, state: LeaderState): void {
   }
 }
 
-/** Tells those who waited for a leader that is none any more. */
+/** Fails the delayed fetches after this node loses leadership. */
 export function refuseWaiting(quorum: Quorum, state: LeaderState): void {
   for (const { requestId } of state.waiting) {
     answer(quorum, requestId, fetchAnswer(quorum, ErrorCode.NOT_LEADER_OR_FOLLOWER));
@@ -100,8 +103,8 @@ export function refuseWaiting(quorum: Quorum, state: LeaderState): void {
 }
 
 /**
- * High watermark as answers carry it: a leader does not know it before something of its own epoch is
- * committed.
+ * The high watermark to report in responses. It is -1 until the leader has committed a record in its own
+ * epoch.
  */
 export function toldHighWatermark(quorum: Quorum): number {
   return quorum.leading?.hasHighWatermark === true ? quorum.highWatermark : -1;

@@ -12,7 +12,7 @@ import { FETCH_MAX_WAIT_MS, MAX_FETCH_BYTES } from './timeouts.ts';
 
 type FetchedPartition = RaftApis[typeof ApiKey.FETCH]['response']['responses'][number]['partitions'][number];
 
-/** Asks any bootstrap server for the next records: its answer tells who leads. */
+/** Fetches from a bootstrap server in order to discover the leader. */
 export function fetchFromBootstrap(quorum: Quorum): void {
   for (const server of readyBootstraps(quorum)) {
     if (mayFetch(quorum))
@@ -20,14 +20,17 @@ export function fetchFromBootstrap(quorum: Quorum): void {
   }
 }
 
-/** Asks the leader for the next records, or for the next piece of the snapshot that is on its way. */
+/** Fetches the next records from the leader, or the next chunk if a snapshot download is in progress. */
 export function fetchFromLeader(quorum: Quorum, role: FollowerState, leader: Destination): void {
   if (role.download !== null) return sendFetchSnapshot(quorum, role.download, leader);
   if (mayFetch(quorum))
     send(quorum, leader, { apiKey: ApiKey.FETCH, body: fetchRequest(quorum), minVersion: 15 });
 }
 
-/** A fetch says that all below its offset is durable here; an observer's says nothing. */
+/**
+ * A voter's fetch offset acknowledges all earlier records as durable, so it must flush first. An observer
+ * need not.
+ */
 function mayFetch(quorum: Quorum): boolean {
   if (quorum.nowMs < quorum.fetchResumeMs) return false;
   return !quorum.options.canBecomeVoter || quorum.log.flushedOffset === quorum.log.endOffset;
@@ -63,8 +66,8 @@ function fetchRequest(quorum: Quorum): RaftApis[typeof ApiKey.FETCH]['requestInp
 }
 
 /**
- * Takes an answer to Fetch: records, a cut, or the id of a snapshot. `batches` are the batches in it that are
- * whole.
+ * Handles a Fetch response, which carries records, a diverging epoch or a snapshot ID. `batches` holds its
+ * complete, valid batches.
  */
 export function readFetchAnswer(
   quorum: Quorum,
@@ -75,7 +78,7 @@ export function readFetchAnswer(
   if (body.errorCode !== ErrorCode.NONE) return 'failed';
   const partition = onlyPartition<FetchedPartition>(
     body.responses,
-    // Versions that name topics leave the id zero, and the other way round; the session is of one topic only.
+    // Depending on the version, either the topic name or the topic ID is set.
     (i) => body.responses[i]?.topic || body.responses[i]?.topicId || '',
     (one) => one.partitionIndex,
   );
@@ -93,12 +96,12 @@ export function readFetchAnswer(
   if (!isCurrent || role.download !== null) return 'done';
   if (!take(quorum, role, partition, { correlationId: sent.correlationId, batches })) return 'failed';
   heardOfLeader(quorum, role);
-  // The leader would send the same corrupt or misplaced batch again.
+  // Back off if nothing was appended, because the leader would resend the same corrupt or out-of-order batch.
   const hasRecords = batches.length > 0 || (partition.records?.length ?? 0) > 0;
   return hasRecords && log.endOffset === sent.logEndOffset ? 'failed' : 'done';
 }
 
-/** The leader has answered in full. */
+/** Resets the fetch timeout after a successful response from the leader. */
 export function heardOfLeader(quorum: Quorum, role: FollowerState): void {
   role.hasFetched = true;
   role.mayLeaveEarly = true;
@@ -133,7 +136,7 @@ function take(
   return true;
 }
 
-/** Appends what continues the log; the rest of an answer that does not is left out. */
+/** Appends the fetched batches, stopping at the first one that is not contiguous with the log. */
 function appendFetched(quorum: Quorum, correlationId: number, batches: readonly FetchedBatch[]): void {
   const { log } = quorum;
   const baseOffset = log.endOffset;

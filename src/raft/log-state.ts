@@ -1,34 +1,37 @@
 import { assert } from '../base/assert.ts';
 
-/** A snapshot: the state before `endOffset`; `epoch` is that of the record at `endOffset - 1`. */
+/** Identifies a snapshot by its exclusive end offset and the epoch of the record at `endOffset - 1`. */
 export interface SnapshotId {
   readonly endOffset: number;
   readonly epoch: number;
 }
 
-/** A snapshot that is whole on disk. */
+/** A complete snapshot on disk. */
 export interface SnapshotFact {
   readonly id: SnapshotId;
   readonly sizeBytes: number;
 }
 
-/** Where an epoch ends: `epoch` is the largest one not above what was asked for. */
+/** The largest epoch less than or equal to a requested epoch, and its end offset. */
 export interface EpochEnd {
   readonly epoch: number;
   readonly endOffset: number;
 }
 
-/** What is in the log when the node starts; all of it is durable. */
+/** The contents of the log at startup, all of which are durable. */
 export interface LogFacts {
   readonly startOffset: number;
   readonly endOffset: number;
   /** First offset of each epoch, ascending. */
   readonly epochs: readonly { readonly epoch: number; readonly startOffset: number }[];
-  /** Whole snapshots, in any order. */
+  /** Complete snapshots, in any order. */
   readonly snapshots: readonly SnapshotFact[];
 }
 
-/** What a fetch at an offset gets: records, or where the replica differs, or a snapshot in their place. */
+/**
+ * The result of validating a fetch offset and epoch: the replica can fetch, has diverged, or needs a
+ * snapshot.
+ */
 export type FetchPosition =
   | { readonly kind: 'valid' }
   | { readonly kind: 'diverging'; readonly end: EpochEnd }
@@ -40,9 +43,9 @@ export function compareSnapshots(a: SnapshotId, b: SnapshotId): number {
 }
 
 /**
- * True if a log holds all that a snapshot stands for, by its end and the epoch of its last record; null where
- * it has none. A log that is longer but ends in an earlier epoch does not: its end is one that the quorum
- * gave up.
+ * Whether a log contains everything in the snapshot. `lastEpoch` is the epoch of the log's last record, or
+ * null if it is empty. A longer log that ends in an earlier epoch does not qualify, because its tail has
+ * diverged.
  */
 export function reachesSnapshot(endOffset: number, lastEpoch: number | null, id: SnapshotId): boolean {
   if (lastEpoch === null || lastEpoch === id.epoch) return id.endOffset <= endOffset;
@@ -50,28 +53,27 @@ export function reachesSnapshot(endOffset: number, lastEpoch: number | null, id:
 }
 
 /**
- * The snapshot a node is formatted with: it holds the first voters only, is never sent, and no log continues
- * after it.
+ * The bootstrap snapshot is written by formatting and holds only the initial voters. It is never sent to
+ * other nodes and covers no log records.
  */
 export function isBootstrapSnapshot(id: SnapshotId): boolean {
   return id.endOffset === 0 && id.epoch === 0;
 }
 
 /**
- * The metadata log as the machine knows it: offsets and epochs, never bytes. It is what the log will be once
- * the effects given out so far are carried out in their order; `flushedOffset` is how far that is known to be
- * durable.
+ * The machine's view of the metadata log, in offsets and epochs only. It reflects the log as it will be once
+ * all emitted effects have been executed; `flushedOffset` tracks how much is known to be durable.
  *
- *     start <= flushed <= end        epochs rise with offsets        the log begins at 0 or continues a snapshot
+ * Invariants: `startOffset <= flushedOffset <= endOffset`, epochs increase with offsets, and the log either
+ * starts at 0 or is preceded by a snapshot.
  */
 export class LogState {
   startOffset: number;
   endOffset: number;
-  /** All below is durable. */
+  /** All records below this offset are durable. */
   flushedOffset: number;
   /**
-   * Rises whenever something was cut off or replaced: what was asked of the log before does not tell about it
-   * any more.
+   * Incremented on every truncation or reset, to invalidate flushes and requests that were already in flight.
    */
   generation = 0;
   #epochs: { readonly epoch: number; readonly startOffset: number }[];
@@ -84,16 +86,13 @@ export class LogState {
     this.#epochs = facts.epochs.slice();
     this.#snapshots = facts.snapshots.toSorted((a, b) => compareSnapshots(a.id, b.id));
     const latest = this.latestSnapshot;
-    // A crash may have come between a snapshot that was fetched and the log's being replaced by it.
+    // The node may have crashed after fetching a snapshot but before installing it.
     if (latest !== null && this.isBehind(latest)) this.#continueAfter(latest);
     this.#addSnapshotEpoch();
     this.checkInvariants();
   }
 
-  /**
-   * Epoch of the last record; where the log holds none, that of the snapshot it continues; 0 when there is
-   * neither.
-   */
+  /** The epoch of the last record, falling back to that of the preceding snapshot, and then to 0. */
   get lastEpoch(): number {
     return this.#epochs.at(-1)?.epoch ?? 0;
   }
@@ -106,12 +105,12 @@ export class LogState {
     return this.#snapshots[0]?.id ?? null;
   }
 
-  /** Size of a snapshot in bytes; null when it is not there. */
+  /** Returns the size in bytes, or null if the snapshot does not exist. */
   snapshotSize(id: SnapshotId): number | null {
     return this.#snapshots.find((one) => compareSnapshots(one.id, id) === 0)?.sizeBytes ?? null;
   }
 
-  /** Largest epoch not above `epoch`, and its end. */
+  /** Returns the largest epoch less than or equal to `epoch`, and its end offset. */
   endOfEpoch(epoch: number): EpochEnd {
     const index = this.#epochs.findLastIndex((entry) => entry.epoch <= epoch);
     const entry = this.#epochs[index];
@@ -121,13 +120,13 @@ export class LogState {
     return { epoch: entry.epoch, endOffset: this.#epochs[index + 1]?.startOffset ?? this.endOffset };
   }
 
-  /** Epoch of the record at an offset that is in the log. */
+  /** `offset` must be in the log. */
   epochAt(offset: number): number {
     return this.#epochs.findLast((entry) => entry.startOffset <= offset)?.epoch ?? 0;
   }
 
   /**
-   * What a replica gets whose log ends at `fetchOffset` with a record of `lastFetchedEpoch` (formats §26).
+   * Validates the log end of a replica, given as its fetch offset and last fetched epoch, against this log.
    */
   positionOf(fetchOffset: number, lastFetchedEpoch: number): FetchPosition {
     const latest = this.latestSnapshot;
@@ -147,14 +146,14 @@ export class LogState {
     return { kind: 'valid' };
   }
 
-  /** Where a replica cuts its log when its leader says where an epoch ends there. */
+  /** Returns the offset that a follower must truncate to, given the leader's diverging epoch. */
   truncationOffset(leaders: EpochEnd): number {
     const own = this.endOfEpoch(leaders.epoch);
     const offset = own.epoch === leaders.epoch ? Math.min(own.endOffset, leaders.endOffset) : own.endOffset;
     return Math.min(offset, this.endOffset);
   }
 
-  /** Adds records of one epoch. @returns their base offset */
+  /** Appends `count` records and returns their base offset. */
   append(epoch: number, count: number): number {
     assert(epoch >= this.lastEpoch, 'epochs never fall within a log');
     assert(count > 0, 'an append has records');
@@ -164,7 +163,7 @@ export class LogState {
     return baseOffset;
   }
 
-  /** Cuts off everything at or past an offset. */
+  /** Removes all records at or above `endOffset`. */
   truncate(endOffset: number): void {
     assert(endOffset <= this.endOffset && endOffset >= this.startOffset, 'a log is cut within its bounds');
     this.endOffset = endOffset;
@@ -174,19 +173,19 @@ export class LogState {
     this.generation++;
   }
 
-  /** True if the log would be replaced by this snapshot: it is past what the log holds. */
+  /** Whether the snapshot is ahead of this log, so that installing it would replace the log. */
   isBehind(id: SnapshotId): boolean {
     return !reachesSnapshot(this.endOffset, this.lastEpoch, id);
   }
 
-  /** Replaces the whole log by a snapshot. */
+  /** Replaces the entire log with a snapshot. */
   install(fact: SnapshotFact): void {
     assert(this.isBehind(fact.id), 'a snapshot is loaded only by a log that does not reach it');
     this.addSnapshot(fact);
     this.#continueAfter(fact.id);
   }
 
-  /** A snapshot was written or fetched. */
+  /** Registers a snapshot that was written locally or fetched. */
   addSnapshot(fact: SnapshotFact): void {
     this.#snapshots = this.#snapshots
       .filter(({ id }) => compareSnapshots(id, fact.id) !== 0)
@@ -195,8 +194,8 @@ export class LogState {
   }
 
   /**
-   * The log now starts later, and older snapshots are gone. What was dropped before it was flushed is durable
-   * in a snapshot.
+   * Advances the log start offset and drops older snapshots. Deleted records count as flushed, because a
+   * snapshot contains them.
    */
   startAt(startOffset: number): void {
     assert(startOffset >= this.startOffset && startOffset <= this.endOffset, 'the log start only rises');
@@ -235,10 +234,7 @@ export class LogState {
     this.generation++;
   }
 
-  /**
-   * The epoch of the snapshot that the log continues is one the log knows, though its last record may be in
-   * the snapshot only.
-   */
+  /** Adds an entry for the epoch of the preceding snapshot, whose records may no longer be in the log. */
   #addSnapshotEpoch(): void {
     const before = this.#snapshots.find(({ id }) => id.endOffset === this.startOffset);
     if (before === undefined || this.startOffset === 0) return;

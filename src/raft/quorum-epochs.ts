@@ -26,14 +26,14 @@ type BegunPartition =
 type EndedPartition =
   RaftApis[typeof ApiKey.END_QUORUM_EPOCH]['request']['topics'][number]['partitions'][number];
 
-/** What both requests say. */
+/** The fields common to BeginQuorumEpoch and EndQuorumEpoch requests. */
 interface SenderBody<P> {
   readonly clusterId: string | null;
   readonly topics: readonly { readonly topicName: string; readonly partitions: readonly P[] }[];
   readonly leaderEndpoints: readonly Endpoint[];
 }
 
-/** Answers BeginQuorumEpoch: the sender leads its epoch. */
+/** Handles BeginQuorumEpoch, in which the sender announces that it leads the epoch. */
 export function handleBeginQuorumEpoch(
   quorum: Quorum,
   request: RaftRequest<typeof ApiKey.BEGIN_QUORUM_EPOCH>,
@@ -44,7 +44,7 @@ export function handleBeginQuorumEpoch(
   );
 }
 
-/** Answers EndQuorumEpoch: the leader leads no more, and names who should follow it. */
+/** Handles EndQuorumEpoch, in which the leader resigns and lists its preferred successors. */
 export function handleEndQuorumEpoch(
   quorum: Quorum,
   request: RaftRequest<typeof ApiKey.END_QUORUM_EPOCH>,
@@ -61,7 +61,7 @@ export function handleEndQuorumEpoch(
   });
 }
 
-/** Who should lead next, in the order in which they are to try; older leaders leave the directories out. */
+/** Returns the preferred successors in priority order. Older request versions carry no directory IDs. */
 function successorsOf({ preferredCandidates, preferredSuccessors }: EndedPartition): ReplicaKey[] {
   if (preferredCandidates.length === 0)
     return preferredSuccessors.map((id) => ({ id, directoryId: ZERO_UUID }));
@@ -69,8 +69,8 @@ function successorsOf({ preferredCandidates, preferredSuccessors }: EndedPartiti
 }
 
 /**
- * Answers a request of a node that leads, or led, its epoch: who leads counts before anything else it says.
- * @param act does the rest, if there is nothing wrong until then
+ * Validates a BeginQuorumEpoch or EndQuorumEpoch request, applies its leader and epoch, and responds.
+ * @param handlePartition API-specific handling, called only if the common checks pass
  */
 function answerSender<P extends BegunPartition | EndedPartition>(
   quorum: Quorum,
@@ -125,7 +125,7 @@ function epochAnswer(quorum: Quorum, errorCode: ErrorCode): EpochAnswer {
   };
 }
 
-/** Tells a voter that this node leads. */
+/** Announces this node's leadership to a voter. */
 export function sendBeginQuorumEpoch(quorum: Quorum, voterId: number): void {
   const destination = voterDestination(quorum, voterId);
   if (destination === null) return;
@@ -153,7 +153,7 @@ export function sendBeginQuorumEpoch(quorum: Quorum, voterId: number): void {
   });
 }
 
-/** Tells a voter that this node leads no more. */
+/** Announces this node's resignation to a voter. */
 export function sendEndQuorumEpoch(quorum: Quorum, voterId: number, successors: readonly ReplicaKey[]): void {
   const destination = voterDestination(quorum, voterId);
   if (destination === null) return;
@@ -184,7 +184,7 @@ export function sendEndQuorumEpoch(quorum: Quorum, voterId: number, successors: 
   });
 }
 
-/** Reads an answer to BeginQuorumEpoch or EndQuorumEpoch. */
+/** Handles a BeginQuorumEpoch or EndQuorumEpoch response. */
 export function readEpochAnswer(
   quorum: Quorum,
   sent: SentRequest,

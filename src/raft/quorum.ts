@@ -19,18 +19,18 @@ import { VoteCount } from './vote-count.ts';
 import { VoterHistory } from './voter-history.ts';
 import { type Endpoint, type ReplicaKey, type Voter, VoterSet } from './voter-set.ts';
 
-/** Lowest kraft.version that this program can work with: fixed voters. */
+/** The lowest supported kraft.version: a static voter set. */
 export const MIN_KRAFT_VERSION = 0;
-/** Highest kraft.version that this program can work with: voters in the log (KIP-853). */
+/** The highest supported kraft.version: a dynamic voter set stored in the log (KIP-853). */
 export const MAX_KRAFT_VERSION = 1;
 
 /**
- * What all roles share: the log as it will be, the voters, epoch, leader and vote, the role, and the effects
- * to be carried out. Its transitions are the only places where the role, the epoch and the vote change; each
- * checks that it is one of the table in `role-states.ts` and has the new state persisted.
+ * The state shared by all roles: the log, voters, epoch, leader, vote, current role and pending effects. The
+ * role, epoch and vote change only through the transition methods, which validate the transition against the
+ * table in `role-states.ts` and persist the new state.
  *
- * No message leaves while an election state that was to be persisted before it is not durable: neither vote
- * nor epoch is ever told and then forgotten.
+ * Outbound messages are held until every earlier election state is durable, so a crash can never lose a vote
+ * or epoch that a peer has seen.
  */
 export class Quorum {
   readonly options: RaftOptions;
@@ -39,33 +39,34 @@ export class Quorum {
   readonly requests: Requests;
   role: RoleState;
   epoch = 0;
-  /** Leader of the epoch; -1 while it is not known. */
+  /** The leader of the current epoch, or -1 if unknown. */
   leaderId = NO_NODE;
-  /** Whom this node gave its vote in the epoch; null for nobody. */
+  /** The candidate that this node voted for in the current epoch, or null. */
   vote: ReplicaKey | null = null;
-  /** End of the committed part of this log; -1 while unknown. Falls only in `discardUnwritten`. */
-  highWatermark = -1;
   /**
-   * The highest high watermark that a leader told since the start, also above the end of the log; -1 before.
+   * End offset of the committed prefix of the local log, or -1 if unknown. Decreases only in
+   * `discardUnwritten`.
    */
+  highWatermark = -1;
+  /** The largest high watermark reported by a leader since startup, or -1. May exceed the log end offset. */
   toldHighWatermark = -1;
-  /** Why the machine stopped for good; null while it runs. */
+  /** The fatal error that stopped the machine, or null while it is running. */
   failure: string | null = null;
   isShuttingDown = false;
   /**
-   * Asked for its vote as one of the voters by a node whose log is behind, while no leader is heard of; see
-   * `mayStand`.
+   * Whether a candidate with a stale log has treated this non-voter as a voter since the last successful
+   * fetch. See `canStartElection`.
    */
   isCalledUpon = false;
   /**
-   * A committed voter set had this node since it was started. If it is a voter no more, somebody has removed
-   * it, and it does not ask to join by itself before its next start.
+   * Whether this node has been in a committed voter set since startup. If it is no longer a voter, it was
+   * removed deliberately and does not auto-join again until it restarts.
    */
   hasBeenVoter = false;
   nowMs: number;
   /** Fetching pauses until then after a failed write. */
   fetchResumeMs = -Infinity;
-  /** Leaders this node no longer is: who waits for them is to be told. */
+  /** States of past leaderships whose pending requests have yet to be failed. */
   abandoned: LeaderState[] = [];
 
   #effects: RaftEffect[] = [];
@@ -103,13 +104,13 @@ export class Quorum {
     return { id: this.options.nodeId, directoryId: this.options.directoryId };
   }
 
-  /** This node as a voter's entry should have it. */
+  /** The voter set entry that describes this node. */
   get ownVoter(): Voter {
     const { endpoints, nodeId } = this.options;
     return {
       voterId: this.options.nodeId,
       voterDirectoryId: this.options.directoryId,
-      // A node that is not reached by the others leaves what is known of it.
+      // Keep the recorded endpoints if this node has none configured.
       endpoints: endpoints.length > 0 ? endpoints : this.voters.endpointsOf(nodeId),
       minSupportedVersion: MIN_KRAFT_VERSION,
       maxSupportedVersion: MAX_KRAFT_VERSION,
@@ -125,28 +126,30 @@ export class Quorum {
   }
 
   /**
-   * True for a voter, and for a node that others take for one, which must deny them its vote because their
-   * logs are behind (`callUpon`). Those who go by a voter set with this node need not reach a majority
-   * without it, so it stands in their place, without counting itself. It may hold alone the record that
-   * removed it (Raft dissertation, section 4.2.2), or its log may have gone on in a later epoch without the
-   * record that added it. Apache Kafka's node would wait for a leader forever.
+   * True for a voter, and for a non-voter that had to reject a vote request because the candidate's log is
+   * behind (`markPresumedVoter`). Nodes whose voter set still includes this node may be unable to form a
+   * majority without it, so it runs for election itself, without counting its own vote.
+   *
+   * This happens when it holds the only copy of the record that removed it (Raft dissertation, section
+   * 4.2.2), or when its log continued in a later epoch without the record that added it. In Apache Kafka,
+   * such a node waits for a leader forever.
    */
   get mayStand(): boolean {
     return this.isVoter || (this.isCalledUpon && this.options.canBecomeVoter);
   }
 
-  /** The leader's state; null in any other role. */
+  /** The leader state, or null in any other role. */
   get leading(): LeaderState | null {
     return this.role.name === 'leader' ? this.role : null;
   }
 
-  /** Notes whether a committed voter set has this node. */
+  /** Updates `hasBeenVoter`. */
   noteMembership(): void {
     const { votersOffset } = this.history;
     if (this.isVoter && votersOffset !== null && votersOffset < this.highWatermark) this.hasBeenVoter = true;
   }
 
-  /** Endpoints of the leader of the epoch; none while it or they are not known. */
+  /** The current leader's endpoints, or empty if unknown. */
   get leaderEndpoints(): readonly Endpoint[] {
     const { role } = this;
     if (role.name === 'follower' || role.name === 'prospective') return role.leaderEndpoints;
@@ -206,7 +209,7 @@ export class Quorum {
     votes.record(this.options.nodeId, true);
     const leaderEndpoints = name === 'follower' ? this.leaderEndpoints : [];
     const electionDeadlineMs = this.nowMs + this.#electionTimeoutMs();
-    // Nobody but a candidate could lead its epoch.
+    // A candidate's epoch has no known leader.
     const leaderId = name === 'candidate' ? NO_NODE : this.leaderId;
     this.#enter(
       { name: 'prospective', electionDeadlineMs, votes, leaderEndpoints },
@@ -232,7 +235,7 @@ export class Quorum {
     this.#countOwnVote();
   }
 
-  /** The caller appends the records that begin the epoch. */
+  /** The caller must append the control records that start the epoch. */
   becomeLeader(state: LeaderState): void {
     assert(this.role.name === 'candidate' && this.role.votes.isWon, 'a majority elects a leader');
     this.#enter(state, { epoch: this.epoch, leaderId: this.options.nodeId });
@@ -251,7 +254,7 @@ export class Quorum {
     );
   }
 
-  /** Gives the vote of this epoch. */
+  /** Casts this node's vote for the current epoch. */
   voteFor(candidate: ReplicaKey): void {
     const { role } = this;
     assert(role.name === 'unattached' || role.name === 'prospective', 'only who waits for a leader votes');
@@ -265,8 +268,8 @@ export class Quorum {
   }
 
   /**
-   * A voter takes this node for one, too, and has to be denied its vote for a log that is behind: this node
-   * stands in its place.
+   * Called when a candidate that considers this node a voter is rejected because its log is behind. Makes
+   * this node eligible to start an election itself.
    */
   callUpon(): void {
     if (this.mayStand || !this.options.canBecomeVoter || this.history.kraftVersion === 0) return;
@@ -275,9 +278,9 @@ export class Quorum {
     this.role = { name: 'unattached', electionDeadlineMs: this.nowMs + this.#electionTimeoutMs() };
   }
 
-  // The log.
+  // Log.
 
-  /** Appends a leader's control records, which count at once. @returns the offset past them */
+  /** Appends control records as leader and returns the new log end offset. They take effect immediately. */
   appendControl(records: readonly LeaderRecord[]): number {
     const baseOffset = this.log.append(this.epoch, records.length);
     this.emit({ type: 'append-control', baseOffset, epoch: this.epoch, records });
@@ -287,13 +290,13 @@ export class Quorum {
     return this.log.endOffset;
   }
 
-  /** A control record is in the log at `offset`. */
+  /** Applies the control record at `offset` to the voter history. */
   replay(offset: number, record: QuorumRecord): void {
     if (record.type === 'KRAFT_VERSION') this.history.addVersion(offset, record.kraftVersion);
     else this.history.addVoters(offset, new VoterSet(record.voters));
   }
 
-  /** Cuts the log. What is committed is never cut: a node that is asked to stops. */
+  /** Truncates the log. Truncating committed records is a fatal error, in which case this returns false. */
   truncate(endOffset: number): boolean {
     if (endOffset < this.highWatermark) {
       this.fail(
@@ -309,8 +312,9 @@ export class Quorum {
   }
 
   /**
-   * Drops the records that could not be written. A follower learns that records are committed before it has
-   * written them, so some may be below its high watermark. The quorum still has those: they are refetched.
+   * Drops the records that could not be written. A follower can learn that records are committed before it
+   * has written them, so some may be below its high watermark. Those are safe in the quorum and will be
+   * refetched.
    */
   discardUnwritten(endOffset: number): void {
     const { leading } = this;
@@ -321,10 +325,7 @@ export class Quorum {
     this.truncate(endOffset);
   }
 
-  /**
-   * Has all that was appended made durable, unless that is under way: what comes meanwhile shares the next
-   * flush.
-   */
+  /** Requests a flush unless one is in flight. Records appended in the meantime share the next flush. */
   requestFlush(): void {
     const { log } = this;
     if (log.flushedOffset === log.endOffset) return;
@@ -333,7 +334,7 @@ export class Quorum {
     this.emit({ type: 'flush', endOffset: log.endOffset, ticket: this.#flush.ticket });
   }
 
-  /** A flush is done. One from before a cut says nothing about what is there now. */
+  /** Called when a flush completes. A flush that started before a truncation is ignored. */
   flushed(ticket: number): void {
     const flush = this.#flush;
     if (flush === null || flush.ticket !== ticket) return;
@@ -342,7 +343,7 @@ export class Quorum {
     this.log.flushedOffset = Math.max(this.log.flushedOffset, flush.endOffset);
   }
 
-  /** Raises the high watermark; it never falls. True if it moved. */
+  /** Advances the high watermark, and returns true if it changed. */
   raiseHighWatermark(offset: number): boolean {
     assert(offset <= this.log.endOffset, 'only what is in the log is committed');
     if (offset <= this.highWatermark) return false;
@@ -357,21 +358,23 @@ export class Quorum {
     this.#effects.push(effect);
   }
 
-  /** Sends a message once all that it tells is durable. */
+  /** Emits a message as soon as the current election state is durable. */
   emitMessage(effect: RequestToSend | AnswerToSend): void {
     if (this.#durableTicket >= this.#electionTicket) this.#effects.push(effect);
     else this.#held.push({ ticket: this.#electionTicket, generation: this.log.generation, effect });
   }
 
-  /** The election state of this ticket is durable: what waited for it leaves. */
+  /**
+   * Called when the election state for `ticket` is durable. Releases the messages that were waiting for it.
+   */
   electionPersisted(ticket: number): void {
     this.#durableTicket = Math.max(this.#durableTicket, ticket);
     const due = this.#held.filter((one) => one.ticket <= this.#durableTicket);
     this.#held = this.#held.filter((one) => one.ticket > this.#durableTicket);
     for (const { effect, generation } of due) {
-      // The role has changed since: nobody waits for its answer.
+      // The role has changed since, so the request is obsolete.
       if (effect.type === 'send' && !this.requests.isUnderWay(effect.correlationId)) continue;
-      // Records that were cut meanwhile must not be sent for those that were meant.
+      // The log was truncated in the meantime, so these offsets may now hold different records.
       const isStale = effect.type === 'answer' && generation !== this.log.generation;
       this.#effects.push(isStale ? { ...effect, records: null } : effect);
     }
@@ -413,7 +416,7 @@ export class Quorum {
     if (role.name === 'candidate' || role.name === 'prospective') role.votes.checkInvariants();
   }
 
-  // Inner.
+  // Internals.
 
   #begin(election: ElectionState): void {
     const { log, options } = this;
@@ -428,7 +431,7 @@ export class Quorum {
       this.vote?.id === options.nodeId &&
       (this.vote.directoryId === options.directoryId || this.vote.directoryId === ZERO_UUID);
     const electionDeadlineMs = this.mayStand ? this.nowMs + this.#electionTimeoutMs() : Infinity;
-    // Nobody else can have been elected meanwhile.
+    // The only voter need not wait, since no other leader can have been elected.
     const isAlone = this.isVoter && this.voters.isOnlyVoter(this.key);
     if (leaderId === options.nodeId) {
       const unacknowledged = new Set(this.voters.ids.filter((id) => id !== options.nodeId));
@@ -442,7 +445,7 @@ export class Quorum {
         { epoch, leaderId },
       );
     } else if (votedForItself && leaderId === NO_NODE && log.lastEpoch < epoch && this.mayStand) {
-      // An epoch that has records has had its leader.
+      // Resume the candidacy only if the epoch has no records; otherwise it already had a leader.
       this.becomeCandidate(epoch);
     } else if (leaderId !== NO_NODE && this.voters.endpointsOf(leaderId).length > 0) {
       this.becomeFollower(epoch, leaderId, this.voters.endpointsOf(leaderId));
@@ -463,7 +466,7 @@ export class Quorum {
     if (before.name === 'follower' && before.download !== null) {
       this.emit({ type: 'discard-snapshot', id: before.download.id });
     }
-    // A leader that resigns was persisted as leader: that is how it knows after a restart.
+    // A resigned leader stays persisted as the leader, so that it resumes as resigned after a restart.
     this.#persist();
     if (before.name === 'leader') {
       this.abandoned.push(before);
@@ -472,7 +475,7 @@ export class Quorum {
     this.#announce();
   }
 
-  /** A candidate's own vote counts once it is durable. */
+  /** A candidate counts its own vote only once the vote is durable. */
   #countOwnVote(): void {
     const { role } = this;
     if (role.name === 'candidate' && role.voteTicket <= this.#durableTicket) {

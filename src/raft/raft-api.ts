@@ -29,7 +29,10 @@ import type { RaftTimeouts } from './timeouts.ts';
 import type { QuorumFacts } from './voter-history.ts';
 import type { Endpoint, Voter, VoterSet } from './voter-set.ts';
 
-/** The APIs of the quorum by their keys: decoded bodies come in, bodies to be encoded go out. */
+/**
+ * Message types by API key. `request` and `response` are decoded bodies; the `Input` variants are for
+ * encoding.
+ */
 export interface RaftApis {
   [ApiKey.FETCH]: Api<typeof FetchRequest, typeof FetchResponse>;
   [ApiKey.API_VERSIONS]: Api<typeof ApiVersionsRequest, typeof ApiVersionsResponse>;
@@ -50,48 +53,45 @@ interface Api<Request extends MessageSpec, Response extends MessageSpec> {
   readonly responseInput: InputOf<Response>;
 }
 
-/** API key of a request of the quorum. */
 export type RaftApiKey = keyof RaftApis;
-/** Requests the machine answers; ApiVersions is only ever sent by it. */
+/** The APIs that the machine serves. It only ever sends ApiVersions. */
 export type ServedApiKey = Exclude<RaftApiKey, typeof ApiKey.API_VERSIONS>;
 
-/** What a machine is made with. */
 export interface RaftOptions {
   readonly nodeId: number;
-  /** Id of the directory that holds the metadata log. */
+  /** ID of the directory that holds the metadata log. */
   readonly directoryId: Uuid;
   readonly clusterId: string;
-  /** True for a node with the role controller: it may be a voter. */
+  /** True if this node has the controller role. */
   readonly canBecomeVoter: boolean;
   /** `controller.quorum.auto.join.enable` */
   readonly autoJoin: boolean;
-  /** This node's own listeners, as other voters should know them. */
+  /** This node's listeners, as advertised to the other voters. */
   readonly endpoints: readonly Endpoint[];
-  /** Name of the listener voters use among themselves; one of `controller.listener.names`. */
+  /** The listener used between voters; one of `controller.listener.names`. */
   readonly listenerName: string;
-  /** Voters of `controller.quorum.voters`; empty with dynamic voters. */
+  /** The voters in `controller.quorum.voters`, or empty for a dynamic quorum. */
   readonly configuredVoters: VoterSet;
-  /** Endpoints of `controller.quorum.bootstrap.servers`; when empty, the configured voters serve. */
+  /** `controller.quorum.bootstrap.servers`. If empty, the configured voters are used instead. */
   readonly bootstrapServers: readonly { readonly host: string; readonly port: number }[];
   readonly timeouts: RaftTimeouts;
   readonly random: Random;
 }
 
-/** What the machine begins with: what the node's files say. */
+/** The state recovered from disk at startup. */
 export interface RaftStart {
-  /** From `quorum-state`; null when there is none. */
+  /** The contents of `quorum-state`, or null if the file does not exist. */
   readonly election: ElectionState | null;
   readonly log: LogFacts;
-  /**
-   * From the newest snapshot at or before the log's start; null when there is none. Its offset is that of the
-   * earliest snapshot.
-   */
+  /** The snapshot loaded at startup, or null if there is none. */
   readonly snapshot: { readonly id: SnapshotId; readonly facts: QuorumFacts } | null;
-  /** KRAFT_VERSION and KRAFT_VOTERS records of the log, in order. */
+  /** The KRAFT_VERSION and KRAFT_VOTERS records in the log, in order. */
   readonly controlRecords: readonly { readonly offset: number; readonly record: QuorumRecord }[];
 }
 
-/** Control records that change the quorum. Structurally those of `records/control-records.ts`. */
+/**
+ * Control records that change the quorum. Structurally compatible with those in `records/control-records.ts`.
+ */
 export type QuorumRecord =
   | { readonly type: 'KRAFT_VERSION'; readonly kraftVersion: number }
   | { readonly type: 'KRAFT_VOTERS'; readonly voters: readonly Voter[] };
@@ -106,7 +106,7 @@ export type LeaderRecord =
       readonly grantingVoterIds: readonly number[];
     };
 
-/** A request that arrived. `requestId` is the driver's own; its answer carries it. */
+/** An inbound request. The driver assigns `requestId`, and the response effect echoes it. */
 export interface RaftRequest<K extends ServedApiKey = ServedApiKey> {
   readonly requestId: number;
   readonly apiKey: K;
@@ -114,19 +114,16 @@ export interface RaftRequest<K extends ServedApiKey = ServedApiKey> {
   readonly body: RaftApis[K]['request'];
 }
 
-/** A batch in an answer to Fetch, as the driver found it: whole and with a right checksum. */
+/** A complete batch from a Fetch response. The driver has already verified its CRC. */
 export interface FetchedBatch {
   readonly baseOffset: number;
   /** Exclusive. */
   readonly endOffset: number;
   readonly epoch: number;
-  /** Quorum records in it, with their offsets. */
   readonly controlRecords: readonly { readonly offset: number; readonly record: QuorumRecord }[];
 }
 
-/**
- * Where a request goes: a voter by its id, or a bootstrap server by its place in the list, whoever that is.
- */
+/** The target of a request. `id` is a node ID, or for a bootstrap server its index in the list. */
 export interface Destination {
   readonly kind: 'node' | 'bootstrap';
   readonly id: number;
@@ -134,52 +131,49 @@ export interface Destination {
   readonly port: number;
 }
 
-/**
- * What an answer to Fetch must be filled with: whole batches from the offset on, as the log has them when the
- * effect is carried out.
- */
+/** The log range that the driver must read into a Fetch response when it executes the effect. */
 export interface RecordsToRead {
   readonly fromOffset: number;
-  /** Exclusive; the log's end when the answer was made. */
+  /** Exclusive. The log end offset at the time the response was created. */
   readonly endOffset: number;
   readonly maxBytes: number;
 }
 
-/** What an answer to FetchSnapshot must be filled with. */
+/** The snapshot range that the driver must read into a FetchSnapshot response. */
 export interface SnapshotToRead {
   readonly id: SnapshotId;
   readonly position: number;
   readonly maxBytes: number;
 }
 
-/** A request of the machine's. */
+/** An outbound request. */
 export type RequestToSend = {
   [K in Exclude<RaftApiKey, typeof ApiKey.DESCRIBE_QUORUM>]: {
     readonly type: 'send';
     readonly correlationId: number;
     readonly destination: Destination;
     readonly apiKey: K;
-    /** Lowest version that can say it: 2 for a pre-vote, else 0. */
+    /** The lowest API version that can express this request, such as 2 for a pre-vote. */
     readonly minVersion: number;
     readonly body: RaftApis[K]['requestInput'];
   };
 }[Exclude<RaftApiKey, typeof ApiKey.DESCRIBE_QUORUM>];
 
-/** The answer to a request. */
+/** A response to an inbound request. */
 export type AnswerToSend = {
   [K in ServedApiKey]: {
     readonly type: 'answer';
     readonly requestId: number;
     readonly apiKey: K;
     readonly body: RaftApis[K]['responseInput'];
-    /** Goes into the one partition's `records`. */
+    /** Read into the partition's `records` field. */
     readonly records: RecordsToRead | null;
-    /** Goes into the one partition's `unalignedRecords`. */
+    /** Read into the partition's `unalignedRecords` field. */
     readonly snapshot: SnapshotToRead | null;
   };
 }[ServedApiKey];
 
-/** What the machine wants done, in this order. See the head of `raft-machine.ts`. */
+/** An action that the driver must execute. See `RaftMachine` for the contract. */
 export type RaftEffect =
   | { readonly type: 'persist-election'; readonly ticket: number; readonly state: ElectionState }
   | {
@@ -192,7 +186,7 @@ export type RaftEffect =
       readonly type: 'append-fetched';
       readonly baseOffset: number;
       readonly endOffset: number;
-      /** The response that holds the bytes. */
+      /** Identifies the response that holds the bytes. */
       readonly correlationId: number;
     }
   | { readonly type: 'flush'; readonly endOffset: number; readonly ticket: number }
@@ -202,7 +196,7 @@ export type RaftEffect =
       readonly type: 'write-snapshot';
       readonly id: SnapshotId;
       readonly position: number;
-      /** The response that holds the bytes. */
+      /** Identifies the response that holds the bytes. */
       readonly correlationId: number;
     }
   | { readonly type: 'freeze-snapshot'; readonly id: SnapshotId }
@@ -217,13 +211,13 @@ export type RaftEffect =
   | { readonly type: 'warn'; readonly message: string; readonly fields: EventFields }
   | { readonly type: 'fatal'; readonly message: string };
 
-/** What a driver must know of a snapshot that was fetched and frozen. */
+/** Describes a fetched snapshot after the driver has frozen it. */
 export interface FrozenSnapshot {
   readonly fact: SnapshotFact;
   readonly facts: QuorumFacts;
 }
 
-/** Outcome of an upgrade of kraft.version. */
+/** The result of a kraft.version upgrade. */
 export interface UpgradeOutcome {
   readonly errorCode: ErrorCode;
   readonly errorMessage: string | null;

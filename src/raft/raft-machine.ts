@@ -41,7 +41,7 @@ import type { VoterSet } from './voter-set.ts';
 import { readJoinAnswer, readUpdateAnswer } from './voter-requests.ts';
 import { handleVote, readVoteAnswer } from './votes.ts';
 
-/** So many roles in a row are entered in one event at most. */
+/** Upper bound on the role transitions that a single event can trigger. */
 const MAX_ROLES_PER_EVENT = 8;
 
 /**
@@ -112,41 +112,38 @@ export class RaftMachine {
     return this.#quorum.epoch;
   }
 
-  /** Leader of the epoch; -1 while it is not known. */
+  /** The leader of the current epoch, or -1 if unknown. */
   get leaderId(): number {
     return this.#quorum.leaderId;
   }
 
-  /** Where the leader listens for other members; null while that is not known. */
+  /** The leader's controller listener, or null if unknown. */
   get leaderAddress(): { readonly host: string; readonly port: number } | null {
     return leaderNode(this.#quorum)[0] ?? null;
   }
 
-  /** End of what is known to be committed; -1 while nothing is. */
+  /** -1 if unknown. */
   get highWatermark(): number {
     return this.#quorum.highWatermark;
   }
 
-  /**
-   * The highest high watermark that a leader told this node since its start; -1 before. The log may not be
-   * there yet.
-   */
+  /** The largest high watermark reported by a leader since startup, or -1. May exceed the log end offset. */
   get toldHighWatermark(): number {
     return this.#quorum.toldHighWatermark;
   }
 
-  /** False while it leads, and while a voter has yet to hear that it does no longer. */
+  /** Whether this node is not the leader and every voter has acknowledged its resignation, if any. */
   get hasHandedOver(): boolean {
     const { role } = this.#quorum;
     return role.name !== 'leader' && (role.name !== 'resigned' || role.unacknowledged.size === 0);
   }
 
-  /** End of the log as it will be. */
+  /** Includes appends that have not been written yet. */
   get logEndOffset(): number {
     return this.#quorum.log.endOffset;
   }
 
-  /** Where the newest snapshot ends; 0 while there is none. */
+  /** 0 if there is no snapshot. */
   get latestSnapshotEndOffset(): number {
     return this.#quorum.log.latestSnapshot?.endOffset ?? 0;
   }
@@ -155,18 +152,18 @@ export class RaftMachine {
     return this.#quorum.log.startOffset;
   }
 
-  /** Epoch of the record at an offset in the log. */
+  /** `offset` must be in the log. */
   epochAt(offset: number): number {
     return this.#quorum.log.epochAt(offset);
   }
 
-  /** True while it leads and another replica is a voter, or fetches. */
+  /** Whether this node is the leader and has other voters or observers. */
   get isFollowed(): boolean {
     const { leading, voters } = this.#quorum;
     return leading !== null && (leading.observers.size > 0 || !voters.isOnlyVoter(this.#quorum.key));
   }
 
-  /** True while it leads, or its leader has served a fetch within the fetch timeout. */
+  /** Whether this node is the leader, or has fetched from the leader within the fetch timeout. */
   hasLeaderContact(nowMs: number): boolean {
     const { role } = this.#quorum;
     if (role.name !== 'follower') return role.name === 'leader';
@@ -181,7 +178,7 @@ export class RaftMachine {
     return this.#quorum.isVoter;
   }
 
-  /** The latest voters and kraft.version, committed or not. */
+  /** The latest voter set, which may be uncommitted. */
   get voters(): VoterSet {
     return this.#quorum.voters;
   }
@@ -190,17 +187,17 @@ export class RaftMachine {
     return this.#quorum.history.kraftVersion;
   }
 
-  /** What a snapshot that ends at `endOffset` must say in its header. */
+  /** Returns the kraft.version and voters for the header of a snapshot that ends at `endOffset`. */
   quorumAt(endOffset: number): QuorumFacts {
     return this.#quorum.history.at(endOffset - 1);
   }
 
-  /** Why it stopped; null while it runs. */
+  /** The fatal error that stopped the machine, or null while it is running. */
   get failure(): string | null {
     return this.#quorum.failure;
   }
 
-  /** When `tick` is next needed; Infinity for never. */
+  /** When `tick` must next be called, or Infinity if nothing is scheduled. */
   get nextDeadlineMs(): number {
     const { role, nowMs, requests, failure, fetchResumeMs } = this.#quorum;
     if (failure !== null) return Infinity;
@@ -237,10 +234,7 @@ export class RaftMachine {
     this.#on(nowMs, () => undefined);
   }
 
-  /**
-   * @param wallClockAheadMs what to add to the machine's times for those of the wall clock; DescribeQuorum
-   * tells them
-   */
+  /** @param wallClockOffsetMs wall-clock time minus monotonic time, for the timestamps in DescribeQuorum */
   request(request: RaftRequest, nowMs: number, wallClockAheadMs = 0): void {
     this.#on(nowMs, () => this.#handle(request, wallClockAheadMs));
   }
@@ -257,7 +251,7 @@ export class RaftMachine {
       this.#quorum.requests.setSilent(sent.destination, false);
       if (body.errorCode === ErrorCode.INCONSISTENT_CLUSTER_ID) this.#warnOfCluster(sent);
       const reading = this.#read(sent, body, batches);
-      // A bootstrap server that does not help is not asked again at once: while nobody leads, none does.
+      // Back off if a bootstrap server did not lead to a transition, as happens while there is no leader.
       const isNoHelp = sent.destination.kind === 'bootstrap' && this.#quorum.role === sent.role;
       if (reading === 'failed' || isNoHelp) this.#quorum.requests.failed(sent.destination, nowMs);
     });
@@ -271,7 +265,7 @@ export class RaftMachine {
       quorum.requests.setSilent(sent.destination, errorCode === ErrorCode.REQUEST_TIMED_OUT);
       if (sent.apiKey === ApiKey.API_VERSIONS) readVersionsAnswer(quorum, correlationId, null);
       if (errorCode === ErrorCode.UNSUPPORTED_VERSION) {
-        // A voter older than KIP-996 is in the quorum: elections go without pre-votes, as it knows them.
+        // This voter predates KIP-996, so skip the pre-vote and start a regular election.
         if (sent.apiKey === ApiKey.VOTE && quorum.role === sent.role && quorum.role.name === 'prospective') {
           return quorum.becomeCandidate();
         }
@@ -292,7 +286,7 @@ export class RaftMachine {
   }
 
   /**
-   * Reserves offsets for records that the controller appends now; all of one epoch. @returns the first one
+   * Reserves `count` offsets in the current epoch for the controller's records, and returns the base offset.
    */
   append(count: number, nowMs: number): number {
     let baseOffset = -1;
@@ -333,7 +327,7 @@ export class RaftMachine {
     this.#on(nowMs, () => this.#quorum.log.startAt(startOffset));
   }
 
-  /** Gives up the lead of an epoch, if it still has it. */
+  /** Resigns if this node is still the leader of `epoch`. */
   resign(epoch: number, nowMs: number): void {
     this.#on(nowMs, () => {
       const { leading } = this.#quorum;
@@ -341,14 +335,14 @@ export class RaftMachine {
     });
   }
 
-  /** Takes no part any more but to hand over the lead. */
+  /** Starts a graceful shutdown. From now on the machine only hands over leadership. */
   shutdown(nowMs: number): void {
     this.#on(nowMs, () => {
       this.#quorum.isShuttingDown = true;
     });
   }
 
-  /** Raises kraft.version (KIP-853); appends unless `validateOnly`. */
+  /** Upgrades kraft.version (KIP-853) by appending control records, unless `validateOnly` is set. */
   upgradeKraftVersion(kraftVersion: number, validateOnly: boolean, nowMs: number): UpgradeOutcome {
     let outcome: UpgradeOutcome = { errorCode: ErrorCode.NOT_CONTROLLER, errorMessage: null };
     this.#on(nowMs, () => {
@@ -357,7 +351,7 @@ export class RaftMachine {
     return outcome;
   }
 
-  /** Asserts what must hold between two events. */
+  /** Asserts the invariants that hold between events. */
   checkInvariants(): void {
     this.#quorum.checkInvariants();
   }
@@ -380,7 +374,7 @@ export class RaftMachine {
     this.#settle();
   }
 
-  /** Lets the role do what is due, until nothing is. */
+  /** Polls the current role until there are no more transitions. */
   #settle(): void {
     const quorum = this.#quorum;
     for (let i = 0; quorum.failure === null; i++) {
@@ -400,7 +394,7 @@ export class RaftMachine {
     const quorum = this.#quorum;
     switch (quorum.role.name) {
       case 'leader':
-        // A leader that was removed resigns when that is committed; who asked for it is told so first.
+        // A removed leader resigns once its removal is committed, so respond to the removal request first.
         if (quorum.leading !== null) settleChange(quorum, quorum.leading);
         pollLeader(quorum);
         if (quorum.leading !== null) {
