@@ -155,8 +155,8 @@ export class LogState {
 
   /** Appends `count` records and returns their base offset. */
   append(epoch: number, count: number): number {
-    assert(epoch >= this.lastEpoch, 'epochs never fall within a log');
-    assert(count > 0, 'an append has records');
+    assert(epoch >= this.lastEpoch, 'epochs in the log must not decrease');
+    assert(count > 0, 'an append must contain at least one record');
     const baseOffset = this.endOffset;
     if (epoch > this.lastEpoch) this.#epochs.push({ epoch, startOffset: baseOffset });
     this.endOffset += count;
@@ -165,7 +165,10 @@ export class LogState {
 
   /** Removes all records at or above `endOffset`. */
   truncate(endOffset: number): void {
-    assert(endOffset <= this.endOffset && endOffset >= this.startOffset, 'a log is cut within its bounds');
+    assert(
+      endOffset <= this.endOffset && endOffset >= this.startOffset,
+      'the truncation offset must be within the log',
+    );
     this.endOffset = endOffset;
     this.flushedOffset = Math.min(this.flushedOffset, endOffset);
     this.#epochs = this.#epochs.filter(({ startOffset }) => startOffset < endOffset);
@@ -180,7 +183,7 @@ export class LogState {
 
   /** Replaces the entire log with a snapshot. */
   install(fact: SnapshotFact): void {
-    assert(this.isBehind(fact.id), 'a snapshot is loaded only by a log that does not reach it');
+    assert(this.isBehind(fact.id), 'a snapshot can be installed only if it is ahead of the log');
     this.addSnapshot(fact);
     this.#continueAfter(fact.id);
   }
@@ -198,10 +201,13 @@ export class LogState {
    * snapshot contains them.
    */
   startAt(startOffset: number): void {
-    assert(startOffset >= this.startOffset && startOffset <= this.endOffset, 'the log start only rises');
+    assert(
+      startOffset >= this.startOffset && startOffset <= this.endOffset,
+      'the log start offset must not decrease or exceed the end offset',
+    );
     assert(
       this.#snapshots.some(({ id }) => id.endOffset >= startOffset),
-      'what is dropped from the log is in a snapshot',
+      'deleted records must be covered by a snapshot',
     );
     this.startOffset = startOffset;
     this.flushedOffset = Math.max(this.flushedOffset, startOffset);
@@ -212,16 +218,22 @@ export class LogState {
   }
 
   checkInvariants(): void {
-    assert(this.startOffset <= this.flushedOffset, 'what is durable is in the log');
-    assert(this.flushedOffset <= this.endOffset, 'nothing past the end is durable');
+    assert(
+      this.startOffset <= this.flushedOffset,
+      'the flushed offset must not be below the log start offset',
+    );
+    assert(this.flushedOffset <= this.endOffset, 'the flushed offset must not exceed the log end offset');
     assert(
       this.startOffset === 0 || this.#snapshots.some(({ id }) => id.endOffset >= this.startOffset),
-      'a log that does not begin at 0 continues a snapshot',
+      'a log with a nonzero start offset must be preceded by a snapshot',
     );
     for (const [i, entry] of this.#epochs.entries()) {
       const next = this.#epochs[i + 1];
       if (next === undefined) break;
-      assert(entry.epoch < next.epoch && entry.startOffset <= next.startOffset, 'epochs rise with offsets');
+      assert(
+        entry.epoch < next.epoch && entry.startOffset <= next.startOffset,
+        'epochs must increase with offsets',
+      );
     }
   }
 

@@ -161,7 +161,10 @@ export class Quorum {
 
   becomeUnattached(epoch: number, leaderId = NO_NODE): void {
     const { role } = this;
-    assert(epoch > this.epoch || role.name === 'prospective', 'a known epoch is not taken up again');
+    assert(
+      epoch > this.epoch || role.name === 'prospective',
+      'only a prospective node may become unattached in the same epoch',
+    );
     let electionDeadlineMs = this.nowMs + this.#electionTimeoutMs();
     if (!this.mayStand) electionDeadlineMs = Infinity;
     else if (role.name === 'candidate' || role.name === 'unattached' || role.name === 'resigned') {
@@ -176,10 +179,13 @@ export class Quorum {
   }
 
   becomeFollower(epoch: number, leaderId: number, leaderEndpoints: readonly Endpoint[]): void {
-    assert(leaderId !== this.options.nodeId, 'no node follows itself');
-    assert(epoch >= this.epoch, 'an epoch never falls');
+    assert(leaderId !== this.options.nodeId, 'a node cannot follow itself');
+    assert(epoch >= this.epoch, 'the epoch must not decrease');
     if (epoch === this.epoch) {
-      assert(this.leaderId === NO_NODE || this.leaderId === leaderId, 'an epoch has one leader');
+      assert(
+        this.leaderId === NO_NODE || this.leaderId === leaderId,
+        'an epoch must have at most one leader',
+      );
     }
     const { fetchTimeoutMs } = this.options.timeouts;
     this.#enter(
@@ -200,10 +206,10 @@ export class Quorum {
 
   becomeProspective(): void {
     const { name } = this.role;
-    assert(this.mayStand, 'only voters stand for election');
+    assert(this.mayStand, 'this node is not eligible to start an election');
     assert(
       name === 'unattached' || name === 'follower' || name === 'candidate',
-      `a node that is ${name} does not ask for pre-votes`,
+      `cannot transition from ${name} to prospective`,
     );
     const votes = new VoteCount(this.voters);
     votes.record(this.options.nodeId, true);
@@ -218,7 +224,7 @@ export class Quorum {
   }
 
   becomeCandidate(epoch = this.epoch + 1): void {
-    assert(this.mayStand, 'only voters stand for election');
+    assert(this.mayStand, 'this node is not eligible to start an election');
     this.epoch = epoch;
     this.vote = this.key;
     this.leaderId = NO_NODE;
@@ -237,12 +243,15 @@ export class Quorum {
 
   /** The caller must append the control records that start the epoch. */
   becomeLeader(state: LeaderState): void {
-    assert(this.role.name === 'candidate' && this.role.votes.isWon, 'a majority elects a leader');
+    assert(
+      this.role.name === 'candidate' && this.role.votes.isWon,
+      'only a candidate with a majority may become leader',
+    );
     this.#enter(state, { epoch: this.epoch, leaderId: this.options.nodeId });
   }
 
   becomeResigned(preferredSuccessors: readonly ReplicaKey[]): void {
-    assert(this.role.name === 'leader', 'a leader resigns');
+    assert(this.role.name === 'leader', 'only a leader can resign');
     this.#enter(
       {
         name: 'resigned',
@@ -257,8 +266,14 @@ export class Quorum {
   /** Casts this node's vote for the current epoch. */
   voteFor(candidate: ReplicaKey): void {
     const { role } = this;
-    assert(role.name === 'unattached' || role.name === 'prospective', 'only who waits for a leader votes');
-    assert(this.vote === null && this.leaderId === NO_NODE, 'a vote is given once, and not against a leader');
+    assert(
+      role.name === 'unattached' || role.name === 'prospective',
+      'only an unattached or prospective node may vote',
+    );
+    assert(
+      this.vote === null && this.leaderId === NO_NODE,
+      'cannot vote twice in an epoch, or when its leader is known',
+    );
     this.vote = candidate;
     const electionDeadlineMs = this.nowMs + this.#electionTimeoutMs();
     if (role.name === 'unattached') {
@@ -300,7 +315,8 @@ export class Quorum {
   truncate(endOffset: number): boolean {
     if (endOffset < this.highWatermark) {
       this.fail(
-        `the leader ${this.leaderId} of epoch ${this.epoch} has this node cut its log at ${endOffset}, below its high watermark ${this.highWatermark}: committed records were lost`,
+        `leader ${this.leaderId} of epoch ${this.epoch} requires truncation to offset ${endOffset}, ` +
+          `below the local high watermark ${this.highWatermark}: committed records were lost`,
       );
       return false;
     }
@@ -345,7 +361,7 @@ export class Quorum {
 
   /** Advances the high watermark, and returns true if it changed. */
   raiseHighWatermark(offset: number): boolean {
-    assert(offset <= this.log.endOffset, 'only what is in the log is committed');
+    assert(offset <= this.log.endOffset, 'the high watermark must not exceed the log end offset');
     if (offset <= this.highWatermark) return false;
     this.highWatermark = offset;
     this.emit({ type: 'high-watermark', offset });
@@ -403,16 +419,17 @@ export class Quorum {
 
   checkInvariants(): void {
     this.log.checkInvariants();
-    assert(this.highWatermark <= this.log.endOffset, 'only what is in the log is committed');
-    assert(this.log.lastEpoch <= this.epoch, 'no record is of an epoch to come');
-    assert(this.#persisted.epoch <= this.epoch, 'what was persisted is not forgotten');
+    assert(this.highWatermark <= this.log.endOffset, 'the high watermark must not exceed the log end offset');
+    assert(this.log.lastEpoch <= this.epoch, 'the log must not contain a future epoch');
+    assert(this.#persisted.epoch <= this.epoch, 'the epoch must not be below the persisted epoch');
     const { role } = this;
     if (role.name === 'leader' || role.name === 'resigned') {
-      assert(this.leaderId === this.options.nodeId, 'a leader knows that it leads');
+      assert(this.leaderId === this.options.nodeId, 'a leader or resigned node must be the recorded leader');
     }
     if (role.name === 'candidate')
-      assert(this.vote?.id === this.options.nodeId, 'a candidate votes for itself');
-    if (role.name === 'follower') assert(this.leaderId === role.leaderId, 'a follower has one leader');
+      assert(this.vote?.id === this.options.nodeId, 'a candidate must vote for itself');
+    if (role.name === 'follower')
+      assert(this.leaderId === role.leaderId, 'a follower must follow the recorded leader');
     if (role.name === 'candidate' || role.name === 'prospective') role.votes.checkInvariants();
   }
 
@@ -455,7 +472,7 @@ export class Quorum {
   }
 
   #enter(role: RoleState, election: { readonly epoch: number; readonly leaderId: number }): void {
-    assert(election.epoch >= this.epoch, 'an epoch never falls');
+    assert(election.epoch >= this.epoch, 'the epoch must not decrease');
     const before = this.role;
     const epochBefore = this.epoch;
     if (election.epoch > this.epoch) this.vote = null;

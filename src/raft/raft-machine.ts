@@ -291,7 +291,7 @@ export class RaftMachine {
   append(count: number, nowMs: number): number {
     let baseOffset = -1;
     this.#on(nowMs, () => {
-      assert(this.#quorum.leading !== null, 'only a leader appends');
+      assert(this.#quorum.leading !== null, 'only the leader can append');
       baseOffset = this.#quorum.log.append(this.#quorum.epoch, count);
     });
     return baseOffset;
@@ -317,7 +317,10 @@ export class RaftMachine {
 
   snapshotWritten(fact: SnapshotFact, nowMs: number): void {
     this.#on(nowMs, () => {
-      assert(fact.id.endOffset <= this.#quorum.highWatermark, 'a snapshot holds what is committed');
+      assert(
+        fact.id.endOffset <= this.#quorum.highWatermark,
+        'a snapshot must contain only committed records',
+      );
       this.#quorum.log.addSnapshot(fact);
       this.#quorum.history.prune(fact.id.endOffset);
     });
@@ -367,7 +370,7 @@ export class RaftMachine {
   #on(nowMs: number, event: () => void): void {
     const quorum = this.#quorum;
     if (quorum.failure !== null) return;
-    assert(nowMs >= quorum.nowMs, 'time never falls');
+    assert(nowMs >= quorum.nowMs, 'time must not go backward');
     quorum.nowMs = nowMs;
     event();
     quorum.noteMembership();
@@ -378,7 +381,7 @@ export class RaftMachine {
   #settle(): void {
     const quorum = this.#quorum;
     for (let i = 0; quorum.failure === null; i++) {
-      assert(i < MAX_ROLES_PER_EVENT, 'an event ends in a role');
+      assert(i < MAX_ROLES_PER_EVENT, 'too many role transitions in one event');
       const { role } = quorum;
       this.#poll();
       for (const state of quorum.abandoned.splice(0)) {
