@@ -21,18 +21,18 @@ import { QuorumController } from './quorum-controller.ts';
 const ANYONE = { principal: 'User:ANONYMOUS', clientHost: '127.0.0.1' };
 const compute = new PortableCompute();
 
-/** What an image holds, to compare images by. */
+/** Returns the contents of an image in a comparable form. */
 export function contentOf(image: MetadataImage): unknown {
   return { provenance: image.provenance, records: [...image.toRecords()] };
 }
 
-/** A subscriber that checks the chain of publications. */
+/** A subscriber that verifies that publications form an unbroken chain. */
 export class Follower implements MetadataPublisher {
   image = MetadataImage.EMPTY;
   calls = 0;
-  /** All that was published. */
+  /** Every published image, in order. */
   readonly images: MetadataImage[] = [];
-  /** The image of the first call: after a restart, what was replayed. */
+  /** The first published image. After a restart, this is the replayed state. */
   first: MetadataImage | null = null;
 
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
@@ -45,13 +45,15 @@ export class Follower implements MetadataPublisher {
   }
 }
 
-/** What became of one request. */
+/** The outcome of a request. Both fields are null while it is pending. */
 export interface Answer<R> {
   errorCode: ErrorCode | null;
   response: R | null;
 }
 
-/** A machine with a virtual disk, on which drivers come and go. */
+/**
+ * A simulated host with a virtual disk, on which a `QuorumController` can be started, stopped and crashed.
+ */
 export class Machine {
   readonly clock = new VirtualClock();
   readonly disk: VirtualDisk;
@@ -76,7 +78,7 @@ export class Machine {
     return `${this.config.metadataLogDir}/__cluster_metadata-0`;
   }
 
-  /** Starts a driver and runs until it leads, or returns why it does not. */
+  /** Starts a controller and runs until it is the leader. Returns the startup error, or null. */
   tryStart(): BrokerError | null {
     this.#host.stop();
     this.#host = this.clock.forHost();
@@ -114,14 +116,14 @@ export class Machine {
     return outcome as BrokerError | null;
   }
 
-  /** Starts a driver. */
+  /** Like `tryStart`, but throws the startup error. */
   start(): QuorumController {
     const problem = this.tryStart();
     if (problem !== null) throw problem;
     return this.driver as QuorumController;
   }
 
-  /** Stops in good order. */
+  /** Shuts down cleanly. */
   stop(): void {
     let closed = false;
     this.driver?.close(() => {
@@ -132,7 +134,7 @@ export class Machine {
     this.driver = null;
   }
 
-  /** Does what a broker does before it stops in good order. */
+  /** Writes the snapshot that precedes a clean shutdown. */
   writeLastSnapshot(): void {
     let done = false;
     this.driver?.writeLastSnapshot(() => {
@@ -141,14 +143,14 @@ export class Machine {
     assert.ok(this.clock.runUntilTrue(() => done));
   }
 
-  /** The machine loses its power, or the process its life. */
+  /** Simulates a power failure or a process crash. */
   crash(kind: 'power' | 'process'): void {
     this.#host.stop();
     this.disk.crash(kind);
     this.driver = null;
   }
 
-  /** Asks; the answer is filled in when it comes. */
+  /** Sends a request. The returned outcome is filled in when the response arrives. */
   ask<K extends ControllerApiKey>(
     apiKey: K,
     body: ControllerApis[K]['request'],
@@ -166,7 +168,7 @@ export class Machine {
     return answer;
   }
 
-  /** Asks and runs until the answer is there. */
+  /** Sends a request and runs until the response arrives. */
   call<K extends ControllerApiKey>(
     apiKey: K,
     body: ControllerApis[K]['request'],
@@ -180,7 +182,7 @@ export class Machine {
     return answer;
   }
 
-  /** Registers broker 1 and has it unfenced; returns its epoch. */
+  /** Registers and unfences broker 1, and returns its broker epoch. */
   joinBroker(incarnation = 1): number {
     const brokerEpoch =
       this.call(ApiKey.BROKER_REGISTRATION, registration(1, { incarnation }), 4).response?.brokerEpoch ?? -1;

@@ -10,9 +10,9 @@ import { type ControllerApis } from '../metadata/channel/controller-apis.ts';
 import { ApiKey, apiByKey } from '../protocol/api-keys.ts';
 import { formatKey, keyOf, type VoterSet } from '../raft/voter-set.ts';
 
-/** A change with more events of one kind gets a single summary line for them. */
+/** If a change has more events of one kind than this, they are logged as a single summary line. */
 const MAX_LINES_PER_KIND = 10;
-/** How many subjects a summary line names. */
+/** Number of examples in a summary line. */
 const MAX_EXAMPLES = 5;
 
 /** Why the controller made a change. */
@@ -22,7 +22,7 @@ export interface ChangeCause {
   readonly isShutdown: boolean;
 }
 
-/** Logs what the active controller did to the cluster, and why. */
+/** Logs the cluster changes made by the active controller, with their causes. */
 export class EventLog {
   readonly #logger: Logger;
   #voters: { readonly epoch: number; readonly set: VoterSet } | null = null;
@@ -31,7 +31,7 @@ export class EventLog {
     this.#logger = logger;
   }
 
-  /** Logs the events of a change that has been committed. */
+  /** Logs the events of a committed change. */
   committed(change: MetadataChange & ChangeCause): void {
     const { reason } = change;
     const kinds = new Map<ClusterEvent['event'], { count: number; readonly first: ClusterEvent[] }>();
@@ -49,7 +49,7 @@ export class EventLog {
     }
   }
 
-  /** Logs how the voter set differs from the previous call in the same leader epoch. */
+  /** Logs the voters added or removed since the previous call in the same leader epoch. */
   observeVoters(epoch: number, set: VoterSet): void {
     const previous = this.#voters;
     if (previous?.set === set && previous.epoch === epoch) return;
@@ -63,7 +63,7 @@ export class EventLog {
   }
 }
 
-/** The cause of the changes that a request leads to. */
+/** Describes a request as the cause of the changes that it produces. */
 export function causeOf({ apiKey, body }: ControllerRequest): ChangeCause {
   if (apiKey === ApiKey.BROKER_HEARTBEAT) {
     const heartbeat = body as ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['request'];

@@ -1,9 +1,9 @@
 import type { Clock, TimerHandle } from '../io/clock.ts';
 
 /**
- * Has the active controller write a record when nothing else was written for a while
- * (`metadata.max.idle.interval.ms`, KIP-835), so that whoever follows the log can tell a quiet cluster from
- * one it is cut off from. A node that nobody follows writes none.
+ * Makes the active controller append a no-op record after `metadata.max.idle.interval.ms` without a write
+ * (KIP-835), so that followers can tell an idle cluster from a network partition. Nothing is written if the
+ * log has no followers.
  */
 export class IdleRecords {
   readonly #clock: Clock;
@@ -12,14 +12,20 @@ export class IdleRecords {
   #lastMs = 0;
   #timer: TimerHandle | null = null;
 
-  /** @param intervalMs 0 for never @param write appends the record, if this node still leads */
+  /**
+   * @param intervalMs 0 disables idle records
+   * @param write appends the record if this node is still the leader
+   */
   constructor(clock: Clock, intervalMs: number, write: () => void) {
     this.#clock = clock;
     this.#intervalMs = intervalMs;
     this.#write = write;
   }
 
-  /** Something was written. @param isFollowed whether anybody else reads it */
+  /**
+   * Called after each append.
+   * @param isFollowed whether any other node fetches the log
+   */
   written(isFollowed: boolean): void {
     this.#lastMs = this.#clock.monotonicMs();
     if (isFollowed && this.#intervalMs > 0 && this.#timer === null) this.#arm();

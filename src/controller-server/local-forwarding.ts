@@ -7,8 +7,8 @@ import type { AnswerSink } from '../server/request-context.ts';
 const SIZE_PREFIX_BYTES = 4;
 
 /**
- * Serves the requests that the broker of this process forwards, with the handlers that serve the content of
- * another broker's Envelope. Only the Envelope's own authorization is left out.
+ * Handles requests forwarded by the broker in this process. They go through the same handlers as the contents
+ * of a remote broker's Envelope; only the authorization of the Envelope itself is skipped.
  */
 export class LocalForwarding {
   readonly #table: DispatchTable;
@@ -22,7 +22,7 @@ export class LocalForwarding {
     this.#logger = logger;
   }
 
-  /** Frames include their size prefix. `done` gets null on a failure, and may be called within this call. */
+  /** Frames include their size prefix. `done` receives null on failure and may be called synchronously. */
   serve(frame: Buffer, client: ForwardContext, done: (response: Buffer | null) => void): void {
     const { principal, clientHost, isTokenAuthenticated = false } = client;
     const fail = (error: unknown): void => {

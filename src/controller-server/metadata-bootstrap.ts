@@ -8,10 +8,11 @@ import type { MetadataRecord } from '../metadata/metadata-record.ts';
 import { readSnapshot, snapshotBatches } from '../quorum/snapshot-format.ts';
 
 /**
- * The records a new cluster begins with: those of `bootstrap.checkpoint` in the directory (Kafka's `format`
- * writes one), else this version's defaults, which are then written there if `isNew`, so that Kafka's tools
- * and a Kafka node find what they expect.
- * @throws BrokerError for a file that cannot be used, DiskError when it cannot be read or written
+ * Returns the records that bootstrap a new cluster. They come from `bootstrap.checkpoint` if the directory
+ * has one (Kafka's `format` writes it), otherwise from this version's defaults. If `isNew` is set, the
+ * defaults are also written to that file, which Kafka's tools and nodes expect.
+ * @throws BrokerError if the file is corrupt or unsupported
+ * @throws DiskError if it cannot be read or written
  */
 export function* openBootstrap(
   disk: Disk,
@@ -30,13 +31,16 @@ export function* openBootstrap(
   return records;
 }
 
-/** The file's content: a snapshot of epoch 0 (formats §16). */
+/** Encodes the records as a bootstrap file, which is a snapshot with epoch 0. */
 export function formatBootstrap(records: readonly MetadataRecord[], nowMs: number, compute: Compute): Buffer {
   const preamble = { lastContainedLogTimestampMs: 0, kraftVersion: 0, voters: null };
   return Buffer.concat([...snapshotBatches(preamble, records, { epoch: 0, nowMs }, compute)]);
 }
 
-/** The records in the file's content. @throws BrokerError `METADATA_CORRUPT`, `METADATA_UNSUPPORTED` */
+/**
+ * Decodes the records of a bootstrap file.
+ * @throws BrokerError `METADATA_CORRUPT` or `METADATA_UNSUPPORTED`
+ */
 export function* parseBootstrap(content: Buffer, path: string, compute: Compute): Steps<MetadataRecord[]> {
   const records: MetadataRecord[] = [];
   const source = {

@@ -2,18 +2,15 @@ import { assert } from '../base/assert.ts';
 import { ErrorCode } from '../base/errors.ts';
 import type { MetadataPublication } from '../metadata/metadata-loader.ts';
 
-/** Most requests that may wait for their commit; further ones are refused. */
+/** Maximum number of requests waiting for a commit. Further requests are rejected. */
 export const MAX_WAITING_ANSWERS = 10_000;
 
-/** Called once: `NONE` when what the answer rests on is committed, else why it never was. */
+/** Called once, with `NONE` when the awaited offset is committed or with the error that ended the wait. */
 export type CommitCallback = (errorCode: ErrorCode) => void;
 
-/**
- * What waits for the committed end of the metadata log to move: images to be published and requests to be
- * answered.
- */
+/** Holds images and responses until the metadata log has committed the records that they depend on. */
 export class MetadataCommits {
-  /** All below is committed. */
+  /** Exclusive. */
   committedEndOffset = 0;
   #publications: { readonly endOffset: number; readonly publication: MetadataPublication }[] = [];
   #answers: { readonly endOffset: number; readonly done: CommitCallback }[] = [];
@@ -23,31 +20,33 @@ export class MetadataCommits {
     this.#publish = publish;
   }
 
-  /** True if an answer that waits for no more than this end could be given. */
+  /** Whether a response is waiting for an offset that is already committed. */
   get hasDueAnswer(): boolean {
     const [first] = this.#answers;
     return first !== undefined && first.endOffset <= this.committedEndOffset;
   }
 
-  /** True if no more requests should be taken. */
+  /** Whether new requests should be rejected. */
   get isFull(): boolean {
     return this.#answers.length >= MAX_WAITING_ANSWERS;
   }
 
-  /** Has an image published when all below `endOffset` is committed. Ends never fall. */
+  /**
+   * Publishes an image once `endOffset` (exclusive) is committed. Offsets must not decrease between calls.
+   */
   addPublication(endOffset: number, publication: MetadataPublication): void {
     assert(endOffset > this.committedEndOffset, 'what is committed cannot be published again');
     this.#publications.push({ endOffset, publication });
   }
 
-  /** Has `done` called when all below `endOffset` is committed. Ends never fall. */
+  /** Calls `done` once `endOffset` (exclusive) is committed. Offsets must not decrease between calls. */
   addAnswer(endOffset: number, done: CommitCallback): void {
     const last = this.#answers.at(-1);
     assert(last === undefined || last.endOffset <= endOffset, 'answers wait in the order of their requests');
     this.#answers.push({ endOffset, done });
   }
 
-  /** All below `endOffset` is committed: publishes, then answers. */
+  /** Advances the committed end offset. Images are published before responses are sent. */
   commit(endOffset: number): void {
     assert(endOffset >= this.committedEndOffset, 'the committed end never falls');
     this.committedEndOffset = endOffset;
@@ -57,7 +56,7 @@ export class MetadataCommits {
     this.answerDue();
   }
 
-  /** Answers what waits for nothing more. */
+  /** Completes the responses whose offset is committed. */
   answerDue(): void {
     const count = this.#answers.findIndex(({ endOffset }) => endOffset > this.committedEndOffset);
     for (const { done } of this.#answers.splice(0, count < 0 ? this.#answers.length : count)) {
@@ -65,7 +64,9 @@ export class MetadataCommits {
     }
   }
 
-  /** Nothing of what waits will be committed by this leader: drops it, and returns whom to tell. */
+  /**
+   * Drops all pending entries after a loss of leadership. Returns the callbacks, which the caller must fail.
+   */
   abandon(): CommitCallback[] {
     this.#publications = [];
     return this.#answers.splice(0).map(({ done }) => done);

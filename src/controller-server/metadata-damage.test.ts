@@ -8,7 +8,7 @@ import { expectErrors } from '../../test/harness/error-guard.ts';
 
 const SEGMENT = '00000000000000000000.log';
 
-/** A machine whose node has stopped, with some topics. */
+/** Returns a machine whose controller created five topics and then stopped. */
 function stopped(): Machine {
   const machine = new Machine();
   machine.start();
@@ -32,7 +32,7 @@ function write(machine: Machine, path: string, content: Buffer): void {
   assert.ok(machine.clock.runUntilTrue(() => done));
 }
 
-/** Start of each batch of the log. */
+/** Returns the byte position of each batch. */
 function batchStarts(bytes: Buffer): number[] {
   const view = new BatchView();
   const starts: number[] = [];

@@ -1,7 +1,7 @@
 /**
- * What the nodes of a cluster ask the active controller for themselves: brokers register, send heartbeats and
- * change their replicas; controllers register (KIP-631, 866, 919). The active controller answers; any other
- * says NOT_CONTROLLER.
+ * The APIs that cluster nodes call on their own behalf: broker registration, heartbeats, replica changes,
+ * producer id allocation and controller registration (KIP-631, KIP-866, KIP-919). An inactive controller
+ * responds with NOT_CONTROLLER.
  */
 import { ErrorCode } from '../base/errors.ts';
 import type { ControllerApiKey, ControllerApis } from '../metadata/channel/controller-apis.ts';
@@ -39,17 +39,15 @@ const APIS: readonly (readonly [ControllerApiKey, MessageSpec, MessageSpec])[] =
   [ApiKey.ASSIGN_REPLICAS_TO_DIRS, AssignReplicasToDirsRequest, AssignReplicasToDirsResponse],
 ];
 
-/** What these APIs work with. */
 export interface NodeApisServices extends ForwardServices {
   readonly authorizer: Authorizer;
-  /** The connection on which a broker sent its heartbeats has ended. */
+  /** Called when the connection that carried a broker's heartbeats closes. */
   readonly brokerLost: (brokerId: number, brokerEpoch: number) => void;
 }
 
-/** The handlers of these APIs. */
 export function nodeApis(services: NodeApisServices): ApiHandler[] {
-  // A broker replaces its connection when a heartbeat times out. The end of the old connection, which
-  // may be noticed later, says nothing about the broker.
+  // A broker reconnects when a heartbeat times out. The old connection may close later, which does not mean
+  // that the broker is down, so only the latest connection of each incarnation is tracked.
   const heartbeatConnections = new Map<string, number>();
   return APIS.map(([apiKey, request, response]) => {
     return api({

@@ -33,41 +33,41 @@ import type { BatchPosition, RaftClient, RaftClientListener } from '../quorum/ra
 import { metadataLogConfig, metadataLogFailure, type QuorumOptions } from '../quorum/raft-start.ts';
 
 /**
- * Where a driver stands.
- * - `claiming`: has the lead, or waits for it, and replays the log
- * - `leading`: the controller answers
- * - `resigned`: it led, and does no longer
- * - `offline`: the log cannot be trusted any more; for good
- * - `closed`
+ * Lifecycle of a `QuorumController`.
+ * - `claiming`: replaying the log, either as the new leader or while waiting for leadership
+ * - `leading`: the controller is active and handles requests
+ * - `resigned`: leadership was lost
+ * - `offline`: the log can no longer be trusted; permanent
+ * - `closed`: shut down
  */
 export type DriverState = 'claiming' | 'leading' | 'resigned' | 'offline' | 'closed';
 
 /**
- * A node alone in its quorum that resigned leads again after this time at the latest: the longest election
- * timeout, and what it takes.
+ * Upper bound on the time until a sole voter that resigned is the leader again: the maximum election timeout
+ * plus the election itself.
  */
 export const RECLAIM_DELAY_MS = 2100;
 
-/** An epoch in which this node leads. */
+/** An epoch in which this node is the leader. */
 interface Lead {
   readonly epoch: number;
   readonly epochStartOffset: number;
-  /** End of the records the controller began with; Infinity until it is active. */
+  /** End offset of the controller's activation records; Infinity until it is active. */
   firstEndOffset: number;
 }
 
 /**
- * The controller over its replicated log. The Raft machine decides who leads and what is committed; this
- * carries out its effects on the log and on `quorum-state`, and runs the controller on top:
+ * Drives the controller on top of the replicated metadata log. The Raft machine decides who leads and what is
+ * committed; this class applies its effects to the log and to `quorum-state`.
  *
- *     request → controller → records → offsets from the machine → appended and replayed → flushed → committed → published → answered
+ * The controller turns a request into records, which are assigned offsets, appended and replayed immediately,
+ * so that the next request sees them. The new image is published and the response is sent only after the
+ * records are flushed and committed. Appends made during one flush share the next flush.
  *
- * State changes at the append, so that the next request sees it; answers wait for the commit, and what is
- * appended while one flush runs shares the next. The controller is active only while this node leads, and
- * only once all that came before is committed and replayed. When the lead is lost, everything not committed
- * is rolled back, and what waited gets NOT_CONTROLLER (whether it was done shows the next leader's log). A
- * failed write is such a loss; after a failed flush nobody can know what is on the device, and the driver
- * goes offline for good.
+ * The controller is active only while this node is the leader and all earlier records are committed and
+ * replayed. When leadership is lost, uncommitted state is rolled back and pending requests fail with
+ * NOT_CONTROLLER; the next leader's log determines whether they took effect. A failed write ends the
+ * leadership. A failed flush leaves the disk contents unknown, so the controller goes offline permanently.
  */
 export class QuorumController extends RequestChannel implements MetadataSource {
   readonly #environment: LogEnvironment;
@@ -83,21 +83,20 @@ export class QuorumController extends RequestChannel implements MetadataSource {
   readonly #following: MetadataFollowing;
   readonly #idle: IdleRecords;
   readonly #leaveDirectory: () => void;
-  /** Of the records that this node has appended as leader. */
+  /** Covers the records that this node appended as the leader. */
   readonly commitLatency: CommitLatency;
-  /** Failures to read or write the metadata log. */
+  /** Number of failures to read or write the metadata log. */
   metadataErrors = 0;
-  /** What others than the controller may ask the quorum. */
+  /** Exposes quorum state and operations to other components. */
   readonly quorum: QuorumAccess;
-  /** Null until the log was looked at. */
+  /** Null until startup has joined the quorum. */
   #node: RaftClient | null = null;
   #state: DriverState = 'claiming';
   #lead: Lead | null = null;
-  /** The newest that was published. */
   #published: MetadataPublication | null = null;
   #handsOver = true;
   #workScheduled = false;
-  /** Told once about the first lead; null afterwards. */
+  /** Receives the outcome of `open`; null once it has been called. */
   #opened: ((error: BrokerError | null) => void) | null = null;
 
   private constructor(options: QuorumOptions, log: PartitionLog) {
@@ -155,10 +154,11 @@ export class QuorumController extends RequestChannel implements MetadataSource {
   }
 
   /**
-   * Opens the metadata log, or makes it with the records of a new cluster, and takes part in the quorum.
-   * `done` is called once, in a later turn: with a driver whose first images are ready for subscribers, or
-   * with why there is none; nothing stays open then. `created` gets the driver before that, to be served to
-   * the other members, without whom there may be no image.
+   * Opens or creates the metadata log and joins the quorum.
+   * @param done called once, in a later event loop iteration, when the first images are ready for
+   * subscribers. After an error, nothing remains open.
+   * @param onCreated called earlier, so that the caller can serve the other quorum members, which may be
+   * needed to commit the first image
    */
   static open(
     options: QuorumOptions,
@@ -193,22 +193,25 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     return this.#state;
   }
 
-  /** Epoch it is in; 0 before the first. */
+  /** The current Raft epoch; 0 before the first. */
   get epoch(): number {
     return this.#node?.machine.epoch ?? 0;
   }
 
-  /** End of the committed part of the log (exclusive). */
+  /** End offset of the committed part of the log (exclusive). */
   get committedEndOffset(): number {
     return this.#commits.committedEndOffset;
   }
 
-  /** Brokers that this controller has fenced because they were silent. */
+  /** Number of brokers that this controller has fenced after a heartbeat timeout. */
   get timedOutHeartbeats(): number {
     return this.#controller.timedOutHeartbeats;
   }
 
-  /** The newest state, committed or not; for tests and metrics. Subscribers get what is committed. */
+  /**
+   * The latest state, including uncommitted changes, for tests and metrics. Subscribers see only committed
+   * state.
+   */
   get image(): MetadataImage {
     return this.#controller.image;
   }
@@ -217,26 +220,26 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     this.#feed.subscribe(publisher);
   }
 
-  /** For a stop in good order, before `close`: see `MetadataSnapshots.writeLast`. */
+  /** Call before `close` during a clean shutdown; see `MetadataSnapshots.writeLast`. */
   writeLastSnapshot(done: () => void): void {
     this.#snapshots.writeLast(done);
   }
 
-  /** From now on `handOver` does nothing: the other voters stop, too. */
+  /** Makes `handOver` a no-op. Used when the other voters are shutting down too. */
   forgoHandOver(): void {
     this.#handsOver = false;
   }
 
-  /** Before `close`: a leader has the other voters elect another one; `done` when they know. */
+  /**
+   * If this node is the leader, asks the other voters to elect a successor and calls `done` once they are
+   * notified.
+   */
   handOver(done: () => void): void {
     if (this.#node === null || !this.#handsOver) done();
     else this.#node.handOver(done);
   }
 
-  /**
-   * Hands the lead over and closes the log; what is written is flushed. Requests that wait get
-   * NOT_CONTROLLER.
-   */
+  /** Hands over leadership, then flushes and closes the log. Pending requests fail with NOT_CONTROLLER. */
   close(done: () => void): void {
     this.handOver(() => this.#close(done));
   }
@@ -256,9 +259,9 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     });
   }
 
-  /** Asserts what must hold between two events. Costs O(state). */
+  /** Costs O(size of the metadata). */
   checkInvariants(): void {
-    // What is replayed in slices is whole only in the end.
+    // A replay that spans time slices is consistent only when it completes.
     if (!this.#following.isReplaying) this.#controller.checkInvariants();
     const machine = this.#node?.machine ?? null;
     const committed = this.#commits.committedEndOffset;
@@ -270,8 +273,6 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     assert(machine.role === 'leader', 'the controller is active only while this node leads');
     assert(this.#controller.nextOffset === machine.logEndOffset, 'what is appended is replayed at once');
   }
-
-  // Requests.
 
   protected submit<K extends ControllerApiKey>(
     { apiKey, apiVersion, body }: ControllerCall<K>,
@@ -290,15 +291,15 @@ export class QuorumController extends RequestChannel implements MetadataSource {
   }
 
   /**
-   * True while the controller is active and the machine still leads: a loss that is being carried out ends
-   * both.
+   * Checks both the controller and the Raft machine, which can disagree while a loss of leadership is being
+   * processed.
    */
   #mayAppend(): boolean {
     const machine = this.#node?.machine;
     return this.#controller.isActive && machine?.role === 'leader' && machine.epoch === this.#lead?.epoch;
   }
 
-  /** A batch of this leader is about to be written; while the controller is active, it has replayed it. */
+  /** Called before a batch of this leader is written. An active controller has already replayed it. */
   #ownBatch(buffer: Buffer, position: BatchPosition): void {
     const { endOffset, epoch, timestampMs } = position;
     this.#snapshots.addBytes(buffer.length);
@@ -309,9 +310,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     this.#commits.addPublication(endOffset, this.#controller.completeBatch(provenance));
   }
 
-  // Commit.
-
-  /** Has `#settle` run in a later turn: nobody is answered within his own call. */
+  /** Defers `#advance`, so that no response callback runs within the call that submitted its request. */
   #scheduleWork(): void {
     if (this.#workScheduled) return;
     this.#workScheduled = true;
@@ -321,7 +320,10 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     });
   }
 
-  /** Does what the state of the node allows: replays what is committed, takes the lead, or commits. */
+  /**
+   * Replays committed records as a follower, activates the controller on a new leader, or commits and
+   * responds as the active controller.
+   */
   #settle(): void {
     const node = this.#node;
     if (node === null || this.#isOver()) return;
@@ -357,9 +359,10 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     this.#feed.publish(publication);
   }
 
-  // Leadership.
-
-  /** Looks at what the node's files say, and joins the quorum. @throws BrokerError, DiskError */
+  /**
+   * Loads the node's persistent state and joins the quorum.
+   * @throws BrokerError, DiskError
+   */
   *#startSteps(): Steps<void> {
     const joined = yield* joinQuorum({
       options: this.#options,
@@ -401,7 +404,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     });
   }
 
-  /** All of the log up to this epoch is committed: replays it, and has the controller lead. */
+  /** Replays the log and activates the controller. All records of earlier epochs must be committed. */
   *#claimSteps(lead: Lead): Steps<void> {
     const { disk, compute, clock } = this.#environment;
     const { epoch, epochStartOffset } = lead;
@@ -421,7 +424,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     if (before !== null) this.#commits.addPublication(before.image.provenance.offset + 1, before);
     if (begun !== null) this.#commits.addPublication(begun.image.provenance.offset + 1, begun);
     this.#state = 'leading';
-    // Active from here on, so that a failure of the very first append finds the state it undoes.
+    // Activate before the first append, so that a failure of that append finds the state to roll back.
     const first = this.#controller.activate(clock.monotonicMs(), bootstrap);
     const fits = this.#work.append(first);
     assert(fits, 'the first records of a leader fit a batch');
@@ -434,7 +437,10 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     });
   }
 
-  /** A controller that did not answer in the election is a process that may have been a broker, too. */
+  /**
+   * A controller that was unreachable during the election may have been a combined node, so its broker is
+   * suspect too.
+   */
   #doubtUnreached(): void {
     const transport = this.#options.quorum?.transport;
     const { brokers, controllers } = this.#controller.image.cluster;
@@ -445,14 +451,14 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     }
   }
 
-  /** The connection of a broker is gone: if it is not heard of soon, it is fenced. */
+  /** Called when a broker's connection closes. The broker is fenced unless it sends a heartbeat soon. */
   brokerLost(brokerId: number, brokerEpoch: number): void {
     if (this.#state !== 'leading') return;
     this.#controller.brokerLost(brokerId, brokerEpoch, this.#environment.clock.monotonicMs());
     this.#work.armTimer();
   }
 
-  /** A start that cannot write is none. */
+  /** Fails startup if the log cannot be written. Does nothing after startup. */
   #cannotWrite(why: string): void {
     if (this.#opened === null) return;
     this.#reportOpened(
@@ -460,12 +466,12 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     );
   }
 
-  /** The log cannot be opened or replayed. */
+  /** Handles a failure to open or replay the log. */
   #failed(error: unknown): void {
     this.metadataErrors++;
     if (error instanceof DiskError) {
-      // A full disk or table of open files may have room again; what another failure left behind cannot be
-      // known.
+      // Running out of disk space or file descriptors is transient. Any other error leaves the disk state
+      // unknown.
       if (!isShortage(error)) return this.#directory.fail(error);
       const node = this.#node;
       node?.on((nowMs) => node.machine.resign(node.machine.epoch, nowMs));
@@ -497,17 +503,18 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     this.#work.stop();
   }
 
-  /** Leads no more: what is not committed is forgotten, whoever waits gets `errorCode`. */
+  /** Ends the leadership: rolls back uncommitted state and fails pending requests with `errorCode`. */
   #abdicate(state: DriverState, errorCode: ErrorCode): void {
     this.#state = state;
     this.#lead = null;
     this.#idle.stop();
-    // A claim that is under way takes care of what it replayed when it notices.
+    // An activation in progress rolls back its own replay when it notices the loss of leadership.
     if (!this.#following.isReplaying) this.#following.forgetUncommitted();
     this.#controller.deactivate();
     this.commitLatency.abandon();
     const failed = this.#commits.abandon();
-    // A write may have failed within the call of one of them.
+    // Deferred, because a write may have failed synchronously while one of these requests was being
+    // submitted.
     if (failed.length > 0) this.#environment.clock.defer(() => failed.forEach((done) => done(errorCode)));
   }
 

@@ -1,6 +1,5 @@
 /**
- * What the members of a quorum ask each other on controller listeners: Fetch and FetchSnapshot of the
- * metadata log, Vote, BeginQuorumEpoch, EndQuorumEpoch and UpdateRaftVoter (KIP-595, 630, 853).
+ * The Raft APIs that quorum members call on each other's controller listeners (KIP-595, KIP-630, KIP-853).
  */
 import { ErrorCode } from '../base/errors.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
@@ -28,7 +27,7 @@ const APIS: readonly (readonly [PeerRequest['apiKey'], MessageSpec, MessageSpec]
   [ApiKey.UPDATE_RAFT_VOTER, UpdateRaftVoterRequest, UpdateRaftVoterResponse],
 ];
 
-/** The answer of each of these APIs to a peer that may not take part. */
+/** Valid as a response of every API in `APIS`. */
 const REFUSAL = {
   throttleTimeMs: 0,
   errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
@@ -36,14 +35,14 @@ const REFUSAL = {
   topics: [],
 };
 
-/** Where requests of other members go; see `NetworkTransport.receive`. */
+/** Receives the requests of other quorum members; see `NetworkTransport.receive`. */
 export interface RaftReceiver {
   receive(request: PeerRequest, done: PeerAnswer): boolean;
 }
 
 /**
- * The handlers of these APIs. A peer that asks before this node takes part loses its connection and tries
- * again.
+ * Creates the Raft API handlers. A request that arrives before this node has joined the quorum closes its
+ * connection, and the peer retries.
  */
 export function raftApis(authorizer: Authorizer, receiver: RaftReceiver): ApiHandler[] {
   return APIS.map(([apiKey, request, response]) => {
