@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CommitLatency } from './commit-latency.ts';
 
-test('the time from append to commit is told for about a minute', () => {
+test('commit latency covers roughly the last minute', () => {
   let nowMs = 1000;
   const latency = new CommitLatency(() => nowMs);
   assert.deepEqual([latency.averageMs, latency.maxMs], [0, 0]);

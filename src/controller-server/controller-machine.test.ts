@@ -36,7 +36,7 @@ export class Follower implements MetadataPublisher {
   first: MetadataImage | null = null;
 
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
-    assert.equal(delta.image, this.image, 'a delta starts where the image before ended');
+    assert.equal(delta.image, this.image, 'each delta must start from the previous image');
     assert.ok(image.provenance.offset > this.image.provenance.offset);
     this.image = image;
     this.images.push(image);
@@ -110,7 +110,7 @@ export class Machine {
     );
     assert.ok(
       this.clock.runUntilTrue(() => outcome !== undefined),
-      'the start came to no end',
+      'startup did not finish',
     );
     if (outcome !== null) this.directory?.release();
     return outcome as BrokerError | null;
@@ -159,8 +159,8 @@ export class Machine {
     const answer: Answer<ControllerApis[K]['response']> = { errorCode: null, response: null };
     let inCall = true;
     this.driver?.forward(apiKey, apiVersion, body, ANYONE, (errorCode, response) => {
-      assert.ok(!inCall, 'no answer comes within the call');
-      assert.equal(answer.errorCode, null, 'an answer comes once');
+      assert.ok(!inCall, 'the callback must not be called synchronously');
+      assert.equal(answer.errorCode, null, 'the callback must be called only once');
       answer.errorCode = errorCode;
       answer.response = response;
     });
@@ -177,7 +177,7 @@ export class Machine {
     const answer = this.ask(apiKey, body, apiVersion);
     assert.ok(
       this.clock.runUntilTrue(() => answer.errorCode !== null),
-      'no answer came',
+      'no response arrived',
     );
     return answer;
   }

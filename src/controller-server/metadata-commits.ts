@@ -35,20 +35,20 @@ export class MetadataCommits {
    * Publishes an image once `endOffset` (exclusive) is committed. Offsets must not decrease between calls.
    */
   addPublication(endOffset: number, publication: MetadataPublication): void {
-    assert(endOffset > this.committedEndOffset, 'what is committed cannot be published again');
+    assert(endOffset > this.committedEndOffset, 'cannot add a publication at or below the committed offset');
     this.#publications.push({ endOffset, publication });
   }
 
   /** Calls `done` once `endOffset` (exclusive) is committed. Offsets must not decrease between calls. */
   addAnswer(endOffset: number, done: CommitCallback): void {
     const last = this.#answers.at(-1);
-    assert(last === undefined || last.endOffset <= endOffset, 'answers wait in the order of their requests');
+    assert(last === undefined || last.endOffset <= endOffset, 'responses must be added in offset order');
     this.#answers.push({ endOffset, done });
   }
 
   /** Advances the committed end offset. Images are published before responses are sent. */
   commit(endOffset: number): void {
-    assert(endOffset >= this.committedEndOffset, 'the committed end never falls');
+    assert(endOffset >= this.committedEndOffset, 'the committed end offset must not decrease');
     this.committedEndOffset = endOffset;
     const due = this.#publications.filter((entry) => entry.endOffset <= endOffset);
     this.#publications = this.#publications.slice(due.length);

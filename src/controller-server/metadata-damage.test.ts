@@ -49,7 +49,7 @@ function damaged(bytes: Buffer, position: number): Buffer {
   return copy;
 }
 
-test('a metadata log that is damaged though the node had stopped in good order is refused and left as it is, and goes on once it is restored', () => {
+test('a corrupt metadata log after a clean shutdown fails startup, is left untouched, and works once restored', () => {
   const machine = stopped();
   const path = `${machine.logPath}/${SEGMENT}`;
   const marker = `${machine.config.metadataLogDir}/.kafka_cleanshutdown`;
@@ -72,7 +72,7 @@ test('a metadata log that is damaged though the node had stopped in good order i
   assert.equal(machine.start().image.topics.size, 5);
 });
 
-test('after a crash the log is cut where its batches end to be whole, and so it is when the operator has taken the marker away', () => {
+test('without a clean shutdown marker, the log is truncated at the first invalid batch', () => {
   const machine = stopped();
   const path = `${machine.logPath}/${SEGMENT}`;
   const whole = machine.disk.readFile(path);
@@ -81,7 +81,7 @@ test('after a crash the log is cut where its batches end to be whole, and so it 
   assert.equal(machine.start().image.topics.size, 4);
 });
 
-test('a damaged quorum-state is refused by its name, or is one that a node may go on from; epochs never go back behind the log', () => {
+test('a corrupt quorum-state either fails startup with its path or still yields a higher epoch than the log', () => {
   expectErrors('controller.activation_failed', 'controller.offline');
   const machine = stopped();
   const path = `${machine.logPath}/quorum-state`;
@@ -105,5 +105,5 @@ test('a damaged quorum-state is refused by its name, or is one that a node may g
       machine.stop();
     }
   }
-  assert.ok(refused > whole.length, `${refused} were refused`);
+  assert.ok(refused > whole.length, `only ${refused} files were rejected`);
 });

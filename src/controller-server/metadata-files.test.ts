@@ -30,7 +30,7 @@ function golden(name: string): { hex: string; text: string } {
   for (const line of readFileSync(path, 'utf8').split('\n')) {
     if (line.includes(`"case":"${name}"`)) return JSON.parse(line) as { hex: string; text: string };
   }
-  throw new Error(`there is no golden file ${name}`);
+  throw new Error(`golden file ${name} not found`);
 }
 
 /** Returns a copy with all timestamps and CRCs zeroed. */
@@ -45,7 +45,7 @@ function withoutTimes(file: Buffer): Buffer {
   return out;
 }
 
-test('bootstrap.checkpoint is Kafka’s, byte for byte but for its times', () => {
+test("bootstrap.checkpoint is byte-identical to Kafka's except for timestamps", () => {
   const kafkas = Buffer.from(golden('bootstrap.checkpoint').hex, 'hex');
   const records = parse(kafkas, 'bootstrap.checkpoint');
   assert.deepEqual(records, [
@@ -56,7 +56,7 @@ test('bootstrap.checkpoint is Kafka’s, byte for byte but for its times', () =>
   assert.deepEqual(parse(ours, 'bootstrap.checkpoint'), bootstrapRecords());
 });
 
-test('a damaged bootstrap.checkpoint is refused whatever byte is wrong, and however short it is', () => {
+test('a bootstrap.checkpoint with a corrupt or truncated batch is rejected', () => {
   const good = formatBootstrap(bootstrapRecords(), 12_345, compute);
   const view = new BatchView();
   for (let at = 0; at < good.length; at += view.sizeBytes) {
@@ -69,7 +69,7 @@ test('a damaged bootstrap.checkpoint is refused whatever byte is wrong, and howe
   }
 });
 
-test('quorum-state is Kafka’s, byte for byte', () => {
+test("quorum-state is byte-identical to Kafka's", () => {
   const { text } = golden('quorum-state-v0');
   const state = parseQuorumState(text, 'quorum-state');
   const common = { epoch: 5, leaderId: -1, votedId: 2 };
@@ -86,7 +86,7 @@ test('quorum-state is Kafka’s, byte for byte', () => {
   }
 });
 
-test('records that must stay together are one batch, others are split', () => {
+test('atomic records form a single batch, and other records are split', () => {
   const count = 2 * MAX_RECORDS_A_BATCH + 1;
   const records = Array.from({ length: count }, (_, i) =>
     metadataRecord('FeatureLevelRecord', { name: `f${i}`, featureLevel: 1 }),

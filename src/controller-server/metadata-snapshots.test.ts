@@ -75,10 +75,10 @@ function snapshots(machine: Machine): number[] {
     .filter((offset) => offset !== undefined);
 }
 
-const placeOf = ({ provenance }: MetadataImage) => `${provenance.offset} of epoch ${provenance.epoch}`;
+const placeOf = ({ provenance }: MetadataImage) => `offset ${provenance.offset}, epoch ${provenance.epoch}`;
 const contentWithoutPlace = (image: MetadataImage) => [...image.toRecords()];
 
-test('a snapshot is Kafka’s, byte for byte but for its times', () => {
+test("a snapshot is byte-identical to Kafka's except for timestamps", () => {
   const kafkas = golden();
   const { preamble, records } = read(kafkas);
   assert.deepEqual(preamble, {
@@ -102,7 +102,7 @@ test('a snapshot is Kafka’s, byte for byte but for its times', () => {
   assert.deepEqual(ours, kafkas);
 });
 
-test('a snapshot with voters is read as it was written', () => {
+test('a snapshot with voters round-trips', () => {
   const preamble = {
     lastContainedLogTimestampMs: 77,
     kraftVersion: 1,
@@ -120,7 +120,7 @@ test('a snapshot with voters is read as it was written', () => {
   assert.deepEqual(read(content), { preamble, records: [] });
 });
 
-test('a damaged snapshot is refused whatever byte is wrong, and wherever it ends', () => {
+test('a snapshot that is corrupt or truncated at any byte is rejected', () => {
   const good = golden();
   for (let at = 0; at < good.length; at++) {
     const bad = Buffer.from(good);
@@ -137,18 +137,21 @@ test('a damaged snapshot is refused whatever byte is wrong, and wherever it ends
   }
 });
 
-test('snapshots are written as the log grows, the log begins where the oldest does, and a start goes on from the newest', () => {
+test('snapshots are written as the log grows, old segments are deleted, and startup loads the latest snapshot', () => {
   const machine = new Machine({ configs: SMALL });
   machine.start();
   machine.joinBroker();
   for (let i = 0; i < 60; i++) machine.call(ApiKey.CREATE_TOPICS, topic(`t${i}`), 7);
   machine.clock.runFor(200_000);
   const there = snapshots(machine);
-  assert.ok(there.length >= 1 && (there[0] as number) > 50, `old snapshots go: ${there.join(', ')}`);
+  assert.ok(
+    there.length >= 1 && (there[0] as number) > 50,
+    `old snapshots must be deleted: ${there.join(', ')}`,
+  );
   const segments = machine.disk.list(machine.logPath).filter(({ name }) => name.endsWith('.log'));
   assert.ok(
     !segments.some(({ name }) => name.startsWith('00000000000000000000')),
-    'the log’s beginning is gone',
+    'the first segment must be deleted',
   );
   const before = contentWithoutPlace(machine.follower.image);
   machine.stop();
@@ -160,7 +163,7 @@ test('snapshots are written as the log grows, the log begins where the oldest do
   machine.stop();
 });
 
-test('a snapshot is written for time’s sake while there is something new, and only then', () => {
+test('a time-based snapshot is written only if there are new records', () => {
   const machine = new Machine({ configs: { 'metadata.log.max.snapshot.interval.ms': '60000' } });
   machine.start();
   machine.joinBroker();
@@ -178,14 +181,14 @@ test('a snapshot is written for time’s sake while there is something new, and 
   machine.stop();
 });
 
-test('a stop writes a snapshot where the next start has clearly less to replay by it, and leaves nothing of one that it gives up', () => {
+test('shutdown writes a snapshot only if it clearly shortens the next replay, and leaves no partial file', () => {
   const machine = new Machine();
   machine.start();
   machine.joinBroker();
   const many = (name: string) => createTopics([{ name, numPartitions: 900, replicationFactor: 1 }]);
   assert.equal(machine.call(ApiKey.CREATE_TOPICS, many('kept'), 7).errorCode, 0);
   machine.writeLastSnapshot();
-  assert.deepEqual(snapshots(machine), [], 'it would hold as much as the log');
+  assert.deepEqual(snapshots(machine), [], 'the snapshot would be as large as the log');
   assert.equal(machine.call(ApiKey.CREATE_TOPICS, many('gone'), 7).errorCode, 0);
   const topicId = machine.follower.image.topics.byName('gone')?.id as string;
   assert.equal(
@@ -200,7 +203,7 @@ test('a stop writes a snapshot where the next start has clearly less to replay b
   const { offset } = machine.follower.image.provenance;
   assert.deepEqual(snapshots(machine), [offset + 1]);
   machine.writeLastSnapshot();
-  assert.deepEqual(snapshots(machine), [offset + 1], 'there is nothing new');
+  assert.deepEqual(snapshots(machine), [offset + 1], 'no new records');
   assert.ok(!machine.disk.list(machine.logPath).some(({ name }) => name.endsWith('.part')));
   const before = contentWithoutPlace(machine.follower.image);
   machine.stop();
@@ -210,7 +213,7 @@ test('a stop writes a snapshot where the next start has clearly less to replay b
   machine.stop();
 });
 
-test('a loss of power at any moment of a stop’s snapshot loses nothing', () => {
+test('a power failure at any point of the shutdown snapshot loses no metadata', () => {
   const found = new Set<number>();
   for (let delayMs = 0; delayMs < 4; delayMs += 0.125) {
     const machine = new Machine({ seed: 7 });
@@ -238,7 +241,11 @@ test('a loss of power at any moment of a stop’s snapshot loses nothing', () =>
     assert.ok(!machine.disk.list(machine.logPath).some(({ name }) => name.endsWith('.part')));
     machine.stop();
   }
-  assert.deepEqual(found, new Set([0, 1]), 'some of them are too early for it and some too late');
+  assert.deepEqual(
+    found,
+    new Set([0, 1]),
+    'crashes must occur both before and after the snapshot is durable',
+  );
 });
 
 /** Returns a stopped machine that has snapshots and a complete log, along with its last published records. */
@@ -253,7 +260,7 @@ function stoppedWithSnapshots(): { readonly machine: Machine; readonly before: u
   return { machine, before };
 }
 
-test('damaged snapshots are removed while the log has everything', () => {
+test('corrupt snapshots are deleted if the log is complete', () => {
   const { machine, before } = stoppedWithSnapshots();
   assert.ok(snapshots(machine).length > 0);
   damageSnapshots(machine, 0.5);
@@ -263,7 +270,7 @@ test('damaged snapshots are removed while the log has everything', () => {
   machine.stop();
 });
 
-test('a damaged snapshot is refused by its name when nothing else has what is in it', () => {
+test('a corrupt snapshot fails startup with its file name if the log no longer has its records', () => {
   expectErrors('controller.activation_failed', 'controller.offline');
   const { machine } = stoppedWithSnapshots();
   damageSnapshots(machine, 0.7);
@@ -279,7 +286,7 @@ test('a damaged snapshot is refused by its name when nothing else has what is in
   assert.equal(machine.tryStart()?.code, 'METADATA_UNREADABLE');
 });
 
-test('a log that ends before the snapshot begins anew after it', () => {
+test("a log that ends before the latest snapshot restarts at the snapshot's end offset", () => {
   const machine = new Machine({ configs: SMALL });
   machine.start();
   machine.joinBroker();
@@ -301,7 +308,7 @@ test('a log that ends before the snapshot begins anew after it', () => {
   machine.stop();
 });
 
-test('a snapshot that was fetched and is not taken yet stands for the log at a start only', () => {
+test('a fetched snapshot that has not been installed replaces the log only at startup', () => {
   const machine = new Machine({ configs: SMALL });
   machine.start();
   machine.joinBroker();
@@ -353,7 +360,7 @@ test('a snapshot that was fetched and is not taken yet stands for the log at a s
   found.close();
 });
 
-test('a snapshot that cannot be written harms nothing and is tried again', () => {
+test('a failed snapshot write is harmless and is retried', () => {
   const machine = new Machine({ configs: SMALL });
   const driver = machine.start();
   machine.joinBroker();
@@ -369,7 +376,7 @@ test('a snapshot that cannot be written harms nothing and is tried again', () =>
   machine.stop();
 });
 
-test('through crashes at any moment a start finds a state that the log went through, and nothing committed is lost', () => {
+test('after a crash at any point, startup recovers a state that the log contained and loses no committed record', () => {
   let loaded = 0;
   for (let seed = 1; seed <= rounds(25); seed++) {
     const random = new Random(seed);
@@ -396,12 +403,12 @@ test('through crashes at any moment a start finds a state that the log went thro
       assert.ok(replayed.length > 0);
       for (const image of replayed) {
         const expected = states.get(placeOf(image));
-        assert.ok(expected !== undefined, `seed ${seed}: ${placeOf(image)} was never a state`);
+        assert.ok(expected !== undefined, `seed ${seed}: no image ever existed at ${placeOf(image)}`);
         assert.deepEqual(contentWithoutPlace(image), expected, `seed ${seed}: ${placeOf(image)}`);
       }
       assert.ok(
         machine.follower.image.provenance.offset >= committedOffset,
-        `seed ${seed}: nothing committed is lost`,
+        `seed ${seed}: committed records were lost`,
       );
       assert.deepEqual(contentOf(again.image), contentOf(machine.follower.image));
       again.checkInvariants();
@@ -409,7 +416,7 @@ test('through crashes at any moment a start finds a state that the log went thro
       machine.stop();
     }
   }
-  assert.ok(loaded > rounds(30), `snapshots were loaded: ${loaded}`);
+  assert.ok(loaded > rounds(30), `only ${loaded} startups loaded a snapshot`);
 });
 
 /** Flips one bit in each snapshot, at the given fraction of its length. */

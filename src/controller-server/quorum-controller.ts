@@ -245,7 +245,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
   }
 
   #close(done: () => void): void {
-    assert(this.#state !== 'closed', 'a driver is closed once');
+    assert(this.#state !== 'closed', 'the controller is already closed');
     this.#stop('closed', ErrorCode.NOT_CONTROLLER);
     this.#snapshots.close();
     this.#leaveDirectory();
@@ -265,13 +265,19 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     if (!this.#following.isReplaying) this.#controller.checkInvariants();
     const machine = this.#node?.machine ?? null;
     const committed = this.#commits.committedEndOffset;
-    assert(this.#controller.nextOffset >= committed, 'what is committed is never rolled back');
+    assert(this.#controller.nextOffset >= committed, 'committed records must not be rolled back');
     if (machine === null || this.#isOver()) return;
     machine.checkInvariants();
-    assert(committed <= Math.max(machine.highWatermark, 0), 'only what the quorum committed is published');
+    assert(
+      committed <= Math.max(machine.highWatermark, 0),
+      'only records committed by the quorum may be published',
+    );
     if (!this.#controller.isActive) return;
-    assert(machine.role === 'leader', 'the controller is active only while this node leads');
-    assert(this.#controller.nextOffset === machine.logEndOffset, 'what is appended is replayed at once');
+    assert(machine.role === 'leader', 'the controller may be active only on the leader');
+    assert(
+      this.#controller.nextOffset === machine.logEndOffset,
+      'appended records must be replayed immediately',
+    );
   }
 
   protected submit<K extends ControllerApiKey>(
@@ -427,7 +433,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     // Activate before the first append, so that a failure of that append finds the state to roll back.
     const first = this.#controller.activate(clock.monotonicMs(), bootstrap);
     const fits = this.#work.append(first);
-    assert(fits, 'the first records of a leader fit a batch');
+    assert(fits, 'the activation records must fit in one batch');
     lead.firstEndOffset = this.#controller.nextOffset;
     this.#doubtUnreached();
     this.#logger.info('Became the active controller', {
@@ -462,7 +468,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
   #cannotWrite(why: string): void {
     if (this.#opened === null) return;
     this.#reportOpened(
-      new BrokerError('DISK_FAILED', `the metadata log in ${this.#directory.path} cannot be written: ${why}`),
+      new BrokerError('DISK_FAILED', `Cannot write the metadata log in ${this.#directory.path}: ${why}`),
     );
   }
 
