@@ -22,24 +22,22 @@ import { processLocks } from './process-locks.ts';
 import { systemCode } from './system-code.ts';
 
 /**
- * Files kept open when the options do not say otherwise, and the part of all that may be open in this
- * process.
+ * By default the disk keeps at most this many files open, and at most this fraction of the process's limit.
  */
 const DEFAULT_MAX_DESCRIPTORS = 1024;
 const SHARE_OF_DESCRIPTORS = 1 / 4;
-/** Age at which a lease is revoked when the options do not say otherwise: its reader is stuck. */
+/** A lease this old is assumed to belong to a stuck reader and is revoked. */
 const DEFAULT_MAX_LEASE_AGE_MS = 10 * 60_000;
 
-/** How a `NodeDisk` is made. */
 export interface NodeDiskOptions {
   readonly clock: Clock;
   readonly operations: FileOperations;
-  /** Files kept open; pinned ones (leases, calls in flight) may exceed it. */
+  /** Maximum open files. Files pinned by leases or in-flight calls may exceed it. */
   readonly maxDescriptors?: number;
   readonly maxLeaseAgeMs?: number;
 }
 
-/** The file system, over either set of system calls. */
+/** `Disk` implementation on top of either `FileOperations` backend. */
 export class NodeDisk implements Disk, NodeFileOwner {
   readonly operations: FileOperations;
   readonly descriptors: DescriptorCache;
@@ -48,12 +46,12 @@ export class NodeDisk implements Disk, NodeFileOwner {
   waitless = false;
   readonly bootId = readBootId();
   readonly #files = new Set<NodeFile>();
-  /** Lane of each device, in the order they were met. */
+  /** Lane of each device, assigned in order of first use. */
   readonly #lanes = new Map<number, number>();
   readonly #prioritized = new Set<string>();
-  /** Replacements and directory flushes, by path. */
+  /** Serializes file replacements and directory flushes per path. */
   readonly #tasks = new KeyedQueue();
-  /** Who waits for a directory flush that has not begun: one serves them all. */
+  /** Callbacks waiting for a directory flush that has not started yet; they all share that flush. */
   readonly #directoryFlushes = new Map<string, DiskCallback[]>();
 
   constructor(options: NodeDiskOptions) {
@@ -144,8 +142,8 @@ export class NodeDisk implements Disk, NodeFileOwner {
 
   lock(path: string): DiskLock {
     const registry = processLocks();
-    // The file must not be opened before the registry was asked: closing it again would drop a record lock of
-    // this process.
+    // Check the registry before opening the file: closing any descriptor for it would drop this process's
+    // record lock.
     const known = fs.statSync(path, { bigint: true, throwIfNoEntry: false });
     if (known !== undefined && registry.has(`${known.dev}:${known.ino}`)) {
       throw new DiskError('ELOCKED', path, 'lock', { detail: `held by this process, ${process.pid}` });
@@ -197,12 +195,12 @@ export class NodeDisk implements Disk, NodeFileOwner {
     this.#tasks.whenIdle(one);
   }
 
-  /** Handles that are open or have calls in flight; for tests that look for leaks. */
+  /** Number of handles that are open or have calls in flight. Used by tests to detect leaks. */
   get openFiles(): number {
     return this.#files.size;
   }
 
-  // What the files ask for.
+  // --- NodeFileOwner ---
 
   inspect(descriptor: number, path: string): { sizeBytes: number; lane: number } {
     const { size, dev } = fs.fstatSync(descriptor);
@@ -220,7 +218,7 @@ export class NodeDisk implements Disk, NodeFileOwner {
     return this.#prioritized.has(path) || this.#prioritized.has(dirname(path));
   }
 
-  /** A call that needs a descriptor for a moment. */
+  /** Runs a call that briefly needs a descriptor, evicting cached files if necessary. */
   #open<T>(path: string, operation: string, operate: () => T): T {
     return call(path, operation, () => this.descriptors.makingRoom(operate));
   }
@@ -234,7 +232,7 @@ export class NodeDisk implements Disk, NodeFileOwner {
       try {
         fs.unlinkSync(temporary);
       } catch {
-        // None was made, or the next replacement overwrites it.
+        // The file was never created, or the next replacement will overwrite it.
       }
       done(new DiskError(systemCode(error), path, 'replace', { cause: error }));
       return;
@@ -250,7 +248,7 @@ export class NodeDisk implements Disk, NodeFileOwner {
     });
   }
 
-  /** Makes a file or directory durable through a descriptor of its own. */
+  /** Syncs a file or directory through a temporary descriptor. */
   #syncPath(path: string, operation: string, done: DiskCallback): void {
     const again = (): void => this.#syncPath(path, operation, done);
     if (!this.#isPrioritized(path) && !this.descriptors.mayWork(again)) return;
@@ -271,7 +269,7 @@ export class NodeDisk implements Disk, NodeFileOwner {
   }
 }
 
-/** Linux names each boot; other systems are taken not to. */
+/** Returns an empty string on systems other than Linux. */
 function readBootId(): string {
   try {
     return fs.readFileSync('/proc/sys/kernel/random/boot_id', 'latin1').trim();
@@ -293,7 +291,7 @@ function registered(registry: Map<string, object>, key: string, lock: FileLock):
   };
 }
 
-/** `fs.rmSync` does not name every error: with too many open files it throws one without a code. */
+/** Avoids `fs.rmSync`, which throws an error without a `code` when there are too many open files. */
 function removeTree(path: string): void {
   for (const entry of fs.readdirSync(path, { withFileTypes: true })) {
     const inner = `${path}/${entry.name}`;
@@ -304,7 +302,7 @@ function removeTree(path: string): void {
 }
 
 function inByteOrder(entries: DirectoryEntry[]): DirectoryEntry[] {
-  // Code units order as UTF-8 bytes do, but for surrogates.
+  // UTF-16 code unit order matches UTF-8 byte order, except for surrogates.
   if (entries.some(({ name }) => SURROGATE.test(name)))
     return entries.sort((a, b) => Buffer.compare(Buffer.from(a.name), Buffer.from(b.name)));
   return entries.sort(({ name: a }, { name: b }) => (a < b ? -1 : a > b ? 1 : 0));
@@ -326,7 +324,7 @@ function defaultMaxDescriptors(): number {
     const [, soft] = /^Max open files +(\d+)/m.exec(fs.readFileSync('/proc/self/limits', 'utf8')) ?? [];
     if (soft !== undefined) limit = Number(soft);
   } catch {
-    // Another system than Linux: its limit is rarely below what is kept.
+    // Not Linux. The limit on other systems is rarely below the default.
   }
   return Math.max(8, Math.min(DEFAULT_MAX_DESCRIPTORS, Math.floor(limit * SHARE_OF_DESCRIPTORS)));
 }

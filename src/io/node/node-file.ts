@@ -14,32 +14,38 @@ import { type DescriptorRange, type FileOperations, PRIORITY_LANE } from './file
 import type { OpenPaths, PathNode } from './open-paths.ts';
 import { systemCode } from './system-code.ts';
 
-/** Bytes of a lease that are loaded into the page cache at once after a miss. */
+/** Number of bytes of a lease to load into the page cache after a miss. */
 const WARM_WINDOW_BYTES = 1 << 20;
 
-/** What the files of one `NodeDisk` share. */
+/** State and operations that a `NodeDisk` provides to its files. */
 export interface NodeFileOwner {
   readonly operations: FileOperations;
   readonly descriptors: DescriptorCache;
   readonly leases: LeaseTable;
   readonly paths: OpenPaths<NodeFile>;
-  /** Size of an open file, and the lane of its device. */
+  /** Returns the size of an open file and the lane of its device. */
   inspect(descriptor: number, path: string): { sizeBytes: number; lane: number };
-  /** Renames on the disk, and follows with all open paths. @throws DiskError */
+  /**
+   * Renames on disk and updates the paths of affected open files.
+   * @throws DiskError
+   */
   rename(from: string, to: string): void;
-  /** Unlinks on the disk, and lets go of the open paths. @throws DiskError */
+  /**
+   * Unlinks on disk and detaches the affected open files.
+   * @throws DiskError
+   */
   remove(path: string): void;
-  /** True while reads may not wait for the device. */
+  /** Whether reads must throw `ColdRead` instead of blocking. */
   readonly waitless: boolean;
-  /** See `Disk.withoutWaiting`. */
+  /** See `Disk.nonBlocking`. */
   withoutWaiting<T>(work: () => T): T;
-  /** The handle is closed and nothing is in flight on it. */
+  /** Called once the handle is closed and has nothing in flight. */
   forget(file: NodeFile): void;
 }
 
-/** The lease of a `NodeDisk`: its file stays open, so it also has a descriptor to send from. */
+/** A lease on a `NodeFile`. It pins the file's descriptor, so the network can send directly from it. */
 class NodeRange extends Lease implements DescriptorRange {
-  /** Its place among the leases of the file; only the file touches it. */
+  /** Index in the file's lease array. Only the file may modify it. */
   place = 0;
 
   acquireDescriptor(): number {
@@ -75,23 +81,23 @@ class AsyncRange extends NodeRange {
 }
 
 /**
- * An open file, whose descriptor comes and goes. It is pinned by appends and flushes in flight and by leases;
- * one that has no name any more is closed for good when the last of them ends.
+ * An open file whose descriptor may be evicted and reopened. Leases and in-flight appends and flushes pin the
+ * descriptor. An unlinked file cannot be reopened once its descriptor is closed.
  */
 export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, WriteTarget {
-  /** -1 until it was open once. */
+  /** -1 until the file is first opened. */
   #lane = -1;
-  /** Its descriptor was given to a network to send from. */
+  /** Whether the current descriptor has been passed to the network, which disables read-ahead on it. */
   #isSentFrom = false;
-  /** It is known from a listing only. */
+  /** Whether the file is only known from a directory listing and has not been opened yet. */
   #unopened = false;
   readonly #owner: NodeFileOwner;
   readonly #place: PathNode<NodeFile>;
   #mode: OpenMode;
   readonly #writer: FileWriter;
   /**
-   * In no order. Not a set: one that is filled and emptied for each fetch leaves a chain of tables behind
-   * that outlives the young generation.
+   * Unordered. A Set that is filled and emptied for every fetch would leave a chain of old hash tables that
+   * survives minor GCs.
    */
   readonly #leases: NodeRange[] = [];
   #path: string;
@@ -100,8 +106,8 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   #named = true;
 
   /**
-   * @param listed what is known of a file that is to be opened later
-   * @throws DiskError when the file cannot be opened
+   * @param listed directory entry of a file to open lazily
+   * @throws DiskError if the file cannot be opened
    */
   constructor(owner: NodeFileOwner, path: string, mode: OpenMode, listed?: DirectoryEntry) {
     super();
@@ -111,7 +117,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     this.#mode = mode;
     if (listed === undefined) {
       const descriptor = this.#acquire('open');
-      // Opened again after an eviction, the file must be there.
+      // Reopening after an eviction must not create the file.
       this.#mode = mode === 'read' ? 'read' : 'read-write';
       const { sizeBytes, lane } = owner.inspect(descriptor, path);
       this.#lane = lane;
@@ -215,20 +221,22 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     });
   }
 
-  /** Its name is gone (unlinked, or replaced by a rename): only what is pinned can be read from now on. */
+  /**
+   * Called when the file is unlinked or replaced by a rename. From then on it is only readable while pinned.
+   */
   lostName(): void {
     this.#path = this.path;
     this.#named = false;
   }
 
-  /** Calls back when no append or flush is in flight. */
+  /** Calls `callback` once no append or flush is in flight. */
   whenIdle(callback: () => void): void {
     this.#writer.whenIdle(callback);
   }
 
-  // What leases ask for.
+  // --- Lease support ---
 
-  /** The descriptor while a lease lives, to send from. */
+  /** Returns the descriptor to send from. The caller must hold a lease. */
   pinnedDescriptor(): number {
     assert(this.pins > 0, 'a leased file is pinned');
     if (!this.#isSentFrom) this.#owner.operations.noReadAhead(this.descriptor);
@@ -240,7 +248,10 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     return this.#read(position, target, targetStart, lengthBytes);
   }
 
-  /** Fills `target` in a thread. The caller holds a lease until `done`, which gets an error code or null. */
+  /**
+   * Fills `target` on a worker thread. The caller must hold a lease until `done` receives an error code or
+   * null.
+   */
   readLeasedAsync(target: Buffer, position: number, done: (code: string | null) => void): void {
     const { operations } = this.#owner;
     assert(operations.readAsync !== undefined && this.pins > 0, 'an asynchronous read needs a lease');
@@ -251,7 +262,9 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     });
   }
 
-  /** Runs `read` without waiting. On a miss, the `ColdRead` loads the whole window. */
+  /**
+   * Runs `read` in non-blocking mode. On a page cache miss, throws a `ColdRead` that loads the whole window.
+   */
   readWindow(read: () => void, position: number, lengthBytes: number): void {
     try {
       this.#owner.withoutWaiting(read);
@@ -271,7 +284,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     this.#unpin();
   }
 
-  // What the writer asks for.
+  // --- WriteTarget ---
 
   writeParts(
     parts: readonly Buffer[],
@@ -314,7 +327,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     }
   }
 
-  // What the descriptor cache asks for.
+  // --- CachedDescriptor ---
 
   openDescriptor(): number {
     if (!this.#named) throw new DiskError('ENOENT', this.path, 'open again');
@@ -324,7 +337,8 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   }
 
   /**
-   * The first time that a listed file is open: nothing was changed through this handle yet. @throws DiskError
+   * Verifies on first open that the file still has the size from the directory listing.
+   * @throws DiskError
    */
   #checkListed(descriptor: number): void {
     const { sizeBytes, lane } = this.#owner.inspect(descriptor, this.path);
@@ -357,7 +371,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     throw new ColdRead(this.path, (done) => this.#warm(position, lengthBytes, done));
   }
 
-  /** Has a range brought into memory by the thread of the device. */
+  /** Loads a range into the page cache on the device's thread. */
   #warm(position: number, lengthBytes: number, done: () => void): void {
     const descriptor = this.#tryPin(done);
     if (descriptor < 0) return;
@@ -385,8 +399,8 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   }
 
   /**
-   * Pins, or returns -1 and tells the failure; for want of descriptors `again` is called later, where it is
-   * given.
+   * Pins the descriptor, or returns -1 and calls `onError`. If `retry` is provided and descriptors ran out,
+   * schedules it instead of failing.
    */
   #tryPin(failed: (code: string, writtenBytes: number) => void, again?: () => void): number {
     try {
@@ -403,7 +417,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     this.#closeIfDone();
   }
 
-  /** A closed handle needs no descriptor once nothing hangs on it. */
+  /** Releases the descriptor of a closed handle once it is unpinned and idle. */
   #closeIfDone(): void {
     if (!this.#open && this.pins === 0 && !this.#writer.busy) this.#owner.descriptors.drop(this);
   }

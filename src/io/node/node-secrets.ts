@@ -1,14 +1,11 @@
 import type { SecretHash, Secrets } from '../secrets.ts';
 
-/** Lengths of results in bytes. */
 const HASH_BYTES: Readonly<Record<SecretHash, number>> = { sha256: 32, sha512: 64 };
 
-/**
- * Loaded by the first login: it brings OpenSSL into memory, which a node without SASL and TLS never needs.
- */
+/** Loaded on first use, because it pulls in OpenSSL, which a node without SASL or TLS never needs. */
 const crypto = () => process.getBuiltinModule('node:crypto');
 
-/** Secrets by Node's own cryptography. */
+/** `Secrets` implementation on `node:crypto`. */
 export const nodeSecrets: Secrets = {
   hash: (hash, data) => crypto().createHash(hash).update(data).digest(),
   hmac: (hash, key, data) => crypto().createHmac(hash, key).update(data).digest(),

@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.ts';
 
-/** One name in the tree of the paths that open files have. */
+/** One path component in an `OpenPaths` tree. */
 export class PathNode<F> {
   name: string;
   parent: PathNode<F> | null;
@@ -14,35 +14,35 @@ export class PathNode<F> {
 }
 
 /**
- * Paths of open files as a tree, so that the rename of a directory costs its depth and not the number of open
- * files below it.
+ * Stores the paths of open files as a tree, so that the cost of renaming a directory depends on its depth and
+ * not on the number of open files in it.
  */
 export class OpenPaths<F> {
   readonly #root = new PathNode<F>('', null);
-  /** Grows with every rename: who remembers a path looks here whether it may have changed. */
+  /** Incremented on every rename, so that callers can tell when a cached path may be stale. */
   renames = 0;
 
-  /** Enters an open file; the node is the file's place from now on. */
+  /** Registers an open file and returns the node that tracks its path. */
   add(path: string, file: F): PathNode<F> {
     const node = this.#reach(path);
     node.files.add(file);
     return node;
   }
 
-  /** Takes a closed file out. */
+  /** Unregisters a closed file. */
   remove(node: PathNode<F>, file: F): void {
     assert(node.files.delete(file), 'an open file stands at its path');
     prune(node);
   }
 
-  /** Absolute path of a node. */
+  /** Returns the absolute path of a node. */
   pathOf(node: PathNode<F>): string {
     const names: string[] = [];
     for (let at: PathNode<F> | null = node; at !== null; at = at.parent) names.push(at.name);
     return names.reverse().join('/');
   }
 
-  /** Follows a rename of a file or directory. What was open at `to` has lost its name: it is returned. */
+  /** Applies the rename of a file or directory. Returns the open files at `to` that it replaced. */
   rename(from: string, to: string): F[] {
     const node = this.#find(from);
     const replaced = this.detach(to);
@@ -61,8 +61,8 @@ export class OpenPaths<F> {
   }
 
   /**
-   * Files open at or below a path that is being unlinked; they stand nowhere from now on, though their nodes
-   * still tell the former path.
+   * Removes an unlinked path from the tree and returns the open files at or below it. Their nodes still
+   * resolve to the old path.
    */
   detach(path: string): F[] {
     const node = this.#find(path);
@@ -92,7 +92,7 @@ export class OpenPaths<F> {
   }
 }
 
-/** Removes nodes that hold nothing, upwards. */
+/** Removes the node and its ancestors while they are empty. */
 function prune<F>(node: PathNode<F>): void {
   let at = node;
   while (at.parent !== null && at.files.size === 0 && at.children.size === 0) {

@@ -21,7 +21,7 @@ import { PortableFileOperations } from './portable/file-operations.ts';
 import { PortableNetwork } from './portable/network.ts';
 import { nodeResources } from './resources.ts';
 
-/** Everything a broker needs of the machine. */
+/** All the I/O interfaces that a broker needs. */
 export interface Ports {
   readonly clock: Clock;
   readonly disk: Disk;
@@ -30,32 +30,30 @@ export interface Ports {
   readonly http: HttpServer;
   readonly secrets: Secrets;
   readonly resources: Resources;
-  /** Seeded by the system. Not for secrets. */
+  /** Seeded from system entropy, but not cryptographically secure. */
   readonly random: Random;
-  /** Which implementation serves. */
   readonly implementation: 'addon' | 'portable';
-  /** Why it is not the addon though that was preferred, for one log line; null else. */
+  /** Why the addon is unavailable even though it was preferred, for logging; otherwise null. */
   readonly reason: string | null;
 }
 
-/** How ports are made. */
 export interface PortsOptions {
-  /** The addon by default; where it cannot be loaded the portable implementation serves. */
+  /** Defaults to `addon`, and falls back to `portable` if the addon cannot be loaded. */
   readonly prefer?: 'addon' | 'portable';
-  /** Files kept open at most, pinned ones not counted. */
+  /** Maximum open files, excluding pinned files. */
   readonly maxDescriptors?: number;
-  /** Age at which the lease of a stuck reader is revoked. */
+  /** Age at which a lease is revoked because its reader is assumed to be stuck. */
   readonly maxLeaseAgeMs?: number;
-  /** Overwrites received frames after use, so that who keeps a view is found out. For tests. */
+  /** For tests: overwrites received frames after use, to expose code that keeps a view of them. */
   readonly debugPoison?: boolean;
   /**
-   * Sockets and timers do not keep the process alive; work on files does until it is done. Who needs more
-   * holds a `LoopHold`.
+   * If set, sockets and timers do not keep the process alive, although in-flight file operations still do.
+   * Use a `ProcessKeepAlive` to keep it running.
    */
   readonly background?: boolean;
 }
 
-/** Makes the ports of this machine. */
+/** Creates the ports backed by the real system. */
 export function createPorts(options: PortsOptions = {}): Ports {
   const { prefer = 'addon', debugPoison = false, background = false, ...limits } = options;
   const clock = new NodeClock({ background });

@@ -1,14 +1,14 @@
-/** What is done when the process ends and somebody has forgotten to do it before. */
+/** Fallback cleanup for resources that are still open when the process exits. */
 export interface EndTasks {
-  /** Nothing keeps the process alive any more. What is begun here still comes to its end. */
+  /** Called when the event loop has drained (`beforeExit`). May start asynchronous work. */
   readonly idle: () => void;
-  /** The process ends now, also by `process.exit`. Only what is done within the call is done. */
+  /** Called on exit, including through `process.exit`. Only synchronous work completes. */
   readonly exit: () => void;
 }
 
 const registered = new Set<EndTasks>();
 
-/** One listener for all: Node warns of more than ten. */
+/** All hooks share one listener, because Node warns about more than ten. */
 const onIdle = (): void => {
   for (const tasks of registered) tasks.idle();
 };
@@ -16,7 +16,7 @@ const onExit = (): void => {
   for (const tasks of registered) tasks.exit();
 };
 
-/** Has the tasks done when the process ends. @returns a function that takes this back */
+/** Registers exit hooks and returns a function that unregisters them. */
 export function whenProcessEnds(tasks: EndTasks): () => void {
   if (registered.size === 0) process.on('beforeExit', onIdle).on('exit', onExit);
   registered.add(tasks);

@@ -1,12 +1,12 @@
 /**
- * Locks taken within this process, by device and inode; the list also keeps them from being collected, which
- * would let go of them. The system's record locks belong to the process, so that without this list two
- * brokers in one process would both get one. It hangs on the global object because a process may load this
- * file twice (two bundles, two versions of the package).
+ * Key of the registry of locks held by this process, by device and inode. Record locks are per process, so
+ * without the registry two brokers in one process could both lock the same file. It also keeps the lock
+ * objects from being garbage collected, which would release them. It lives on the global object because this
+ * module may be loaded twice (two bundles or package versions).
  */
 const KEY = Symbol.for('odradek.io.locks');
 
-/** The process's one list. */
+/** Returns the process-wide lock registry. */
 export function processLocks(): Map<string, object> {
   const holder = globalThis as { [KEY]?: Map<string, object> };
   return (holder[KEY] ??= new Map());

@@ -1,16 +1,17 @@
-/** The process as the commands see it: the only place for its side effects. */
+/**
+ * The CLI's interface to the current process. All of its side effects on the process go through this module.
+ */
 import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { isatty } from 'node:tty';
 import { clearStatus } from './status-line.ts';
 
-/** A stream that lines go to. */
 export type OutputStream = 'stdout' | 'stderr';
 
-/** Signals that ask the process to end. */
+/** Signals that request termination. */
 export type EndSignal = 'SIGHUP' | 'SIGINT' | 'SIGTERM';
 
-/** Numbers of the signals; a process that one ended exits with 128 + number. */
+/** A process terminated by a signal exits with 128 plus the signal number. */
 export const SIGNAL_NUMBERS: Readonly<Record<EndSignal, number>> = {
   SIGHUP: 1,
   SIGINT: 2,
@@ -18,8 +19,8 @@ export const SIGNAL_NUMBERS: Readonly<Record<EndSignal, number>> = {
 };
 
 /**
- * A function that writes one line (its end is added). A reader that has gone away is no error: the lines are
- * lost, the process lives.
+ * Returns a function that writes a line, appending the newline. If the reader has closed the stream, lines
+ * are silently dropped.
  */
 export function lineSink(stream: OutputStream): (line: string) => void {
   const target = process[stream];
@@ -30,73 +31,65 @@ export function lineSink(stream: OutputStream): (line: string) => void {
   };
 }
 
-/** True if the stream shows on a terminal. */
 export function isTerminal(stream: OutputStream): boolean {
   return process[stream].isTTY === true;
 }
 
-/**
- * True if the terminal of the stream shall be given colours: the user has not said `NO_COLOR`, and the
- * terminal knows some.
- */
+/** Whether to use color: the stream is a terminal, `NO_COLOR` is not set and `TERM` is not `dumb`. */
 export function wantsColour(stream: OutputStream): boolean {
   const { NO_COLOR, TERM } = process.env;
   return isTerminal(stream) && (NO_COLOR === undefined || NO_COLOR === '') && TERM !== 'dumb';
 }
 
-/** The environment's variables, as they are now. */
 export function environment(): Readonly<Record<string, string | undefined>> {
   return process.env;
 }
 
-/** The command's arguments, without the names of Node and of the script. */
+/** Returns the command-line arguments after the Node executable and script path. */
 export function commandArguments(): string[] {
   return process.argv.slice(2);
 }
 
-/** The directory that relative paths of the command line are below. */
 export function workingDirectory(): string {
   return process.cwd();
 }
 
-/** This machine's name on the network as it knows it. */
 export function hostName(): string {
   return hostname();
 }
 
-/** Number of this process. */
 export function processId(): number {
   return process.pid;
 }
 
-/** Milliseconds since the process was started by the system, with the time that loading the program took. */
+/** Milliseconds since the process started, including the time spent loading the program. */
 export function uptimeMs(): number {
   return process.uptime() * 1000;
 }
 
-/** Bytes of memory: all that is resident, and the part of it that the JavaScript heap and buffers take. */
+/** Returns the resident set size and the portions used by the JavaScript heap and by buffers. */
 export function memoryUsage(): { residentBytes: number; heapUsedBytes: number; externalBytes: number } {
   const { rss, heapUsed, external } = process.memoryUsage();
   return { residentBytes: rss, heapUsedBytes: heapUsed, externalBytes: external };
 }
 
-/** Reads a whole small file, such as a configuration. @throws the system's error with its `code`. */
+/** Reads a small file, such as a config file. Throws the system error on failure. */
 export function readSmallFile(path: string): Buffer {
   return readFileSync(path);
 }
 
 /**
- * The name under which the process is listed, by `ps` and in the message of whoever finds a directory locked
- * by it.
+ * Sets the process name shown by `ps` and in the error that another process reports when a directory is
+ * locked.
  */
 export function nameProcess(name: string): void {
   process.title = name;
 }
 
 /**
- * Calls `handler` on every such signal, instead of ending the process. SIGHUP says that the terminal was
- * closed, and counts only for a process that has one: `nohup` and service managers start programs that are
- * to outlive it. That the signal was ignored at the start cannot be seen, since Node.js resets it.
+ * Calls `handler` for each termination signal instead of exiting. SIGHUP is ignored unless the process has a
+ * terminal, because programs started by `nohup` or a service manager must outlive it. Node resets signal
+ * dispositions at startup, so an inherited `SIG_IGN` cannot be detected.
  */
 export function onEndSignal(handler: (signal: EndSignal) => void): void {
   const hasTerminal = [0, 1, 2].some((descriptor) => isatty(descriptor));
@@ -107,16 +100,13 @@ export function onEndSignal(handler: (signal: EndSignal) => void): void {
   process.on('SIGTERM', () => handler('SIGTERM'));
 }
 
-/**
- * Calls `handler` for an error that nothing caught, also for a promise that nobody awaited. The handler must
- * end the process.
- */
+/** Calls `handler` for uncaught exceptions and unhandled rejections. The handler must exit the process. */
 export function onUncaught(handler: (error: unknown) => void): void {
   process.on('uncaughtException', handler);
   process.on('unhandledRejection', handler);
 }
 
-/** Ends the process at once. What was written to a terminal, a file or a pipe has left before. */
+/** Exits immediately. Output to a terminal, file or pipe has already been written by then. */
 export function exit(code: number): never {
   clearStatus();
   process.exit(code);

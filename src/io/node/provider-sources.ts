@@ -1,7 +1,7 @@
-/** What `config.providers` may look at on this machine. */
+/** The local resources that `config.providers` can read. */
 import { readFileSync, statSync } from 'node:fs';
 
-/** The environment of the process, and files as far as it may read them. */
+/** Returns accessors for the process environment and the file system. */
 export function providerSources(): {
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly readFile: (path: string) => Buffer;

@@ -1,9 +1,9 @@
-/** Bytes that are read from a file and written to a socket in one piece. */
+/** Size of each read from a file and the corresponding socket write. */
 const CHUNK_BYTES = 256 * 1024;
-/** Chunks kept for the next use; more are left to the garbage collector. */
+/** Maximum chunks kept for reuse; the rest are garbage collected. */
 const MAX_KEPT = 16;
 
-/** Buffers between files and sockets, used again and again. */
+/** Reusable buffers for copying file data to sockets. */
 export class ChunkPool {
   readonly chunkBytes = CHUNK_BYTES;
   readonly #kept: Buffer[] = [];
@@ -12,7 +12,7 @@ export class ChunkPool {
     return this.#kept.pop() ?? Buffer.allocUnsafeSlow(CHUNK_BYTES);
   }
 
-  /** Gives a chunk back that nobody reads any more. */
+  /** Returns a chunk that is no longer in use. */
   give(chunk: Buffer): void {
     if (this.#kept.length < MAX_KEPT) this.#kept.push(chunk);
   }

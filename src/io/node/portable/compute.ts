@@ -3,7 +3,7 @@ import { compress, decompress } from '../compression.ts';
 import { crc32c } from './crc32c.ts';
 import { RecordWalker } from './record-walk.ts';
 
-/** Checksums and record walks in JavaScript. */
+/** Implements checksums and record validation in JavaScript. */
 export class PortableCompute implements Compute {
   readonly #walker = new RecordWalker();
 

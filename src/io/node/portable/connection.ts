@@ -13,18 +13,21 @@ import { SendQueue } from '../../send-queue.ts';
 import { readDirectly } from '../tls/direct-reads.ts';
 import type { ChunkPool } from './chunk-pool.ts';
 
-/** Bytes given to the socket that the kernel has not taken: above this the rest waits in the queue. */
+/** Once the socket has buffered this many bytes, further data stays in the send queue. */
 const SOCKET_BACKLOG_BYTES = 256 * 1024;
-/** Bytes one connection sends in one turn, so that a quick reader does not starve the rest. */
+/**
+ * Maximum bytes that a connection sends per event loop iteration, so that a fast reader cannot starve the
+ * others.
+ */
 const TURN_BYTES = 1024 * 1024;
 
-/** What the connections of one `PortableNetwork` share. */
+/** State shared by the connections of one `PortableNetwork`. */
 export interface ConnectionShared extends ReceiveShared {
   readonly chunks: ChunkPool;
-  /** Where the records of TLS are decrypted to, one after the other; see `readDirectly`. */
+  /** Reused buffer into which TLS records are decrypted; see `readDirectly`. */
   readonly records: Buffer;
   gateOf(limits: ConnectionLimits): BudgetGate;
-  /** The connection is gone. */
+  /** Called when a connection has closed. */
   forget(id: ConnectionId): void;
 }
 
@@ -38,14 +41,14 @@ export class PortableConnection implements ReceiveSource {
   readonly #queue: SendQueue;
   readonly #isSecured: boolean;
   #established = false;
-  /** Why it ends; the first reason counts. */
+  /** The first recorded close reason. */
   #ending: { reason: CloseReason; detail: string } | null = null;
   #draining = false;
   #drainOwed = false;
-  /** Writes to the socket that have not been called back. */
+  /** Socket writes whose callback has not run yet. */
   #writesInSocket = 0;
   #activeMs: number;
-  /** Chunks whose bytes the socket still needs. */
+  /** Pooled chunks referenced by pending socket writes. */
   #chunksInSocket: Buffer[] = [];
 
   constructor(
@@ -75,9 +78,7 @@ export class PortableConnection implements ReceiveSource {
     socket.on('close', () => this.#gone());
   }
 
-  /**
-   * The connection stands. It is paused: there are no credits yet. @param subject of the peer's certificate
-   */
+  /** Called when the connection is established. The socket stays paused until credits are granted. */
   opened(secured: Pick<Peer, 'subject' | 'handshake'> = {}): void {
     const socket = this.#socket;
     this.#established = true;
@@ -138,7 +139,7 @@ export class PortableConnection implements ReceiveSource {
     this.#receive.close();
   }
 
-  // What the receiving side asks for.
+  // --- ReceiveSource ---
 
   setReading(reading: boolean): void {
     if (reading === !this.#socket.isPaused()) return;
@@ -158,7 +159,10 @@ export class PortableConnection implements ReceiveSource {
     this.#socket.destroy();
   }
 
-  /** Moves bytes from the queue to the socket until it has enough, or this turn's share is used up. */
+  /**
+   * Moves data from the queue to the socket until the socket's buffer is full or the per-iteration limit is
+   * reached.
+   */
   #pump(): void {
     if (this.#isSecured) return this.#pumpSecured();
     const socket = this.#socket;
@@ -184,7 +188,10 @@ export class PortableConnection implements ReceiveSource {
     socket.uncork();
   }
 
-  /** Gives the socket one piece at a time: several are copied into new memory before they are encrypted. */
+  /**
+   * Writes one buffer at a time, because Node would copy multiple buffers into a new allocation before
+   * encrypting them.
+   */
   #pumpSecured(): void {
     try {
       const bytes = this.#takeTogether();
@@ -196,7 +203,7 @@ export class PortableConnection implements ReceiveSource {
     }
   }
 
-  /** The next bytes up to the length of a chunk, in one piece. */
+  /** Returns up to one chunk of queued bytes as a contiguous buffer. */
   #takeTogether(): Buffer | null {
     const { chunkBytes } = this.#shared.chunks;
     const first = this.#queue.take(chunkBytes, this.#scratch);
@@ -221,7 +228,7 @@ export class PortableConnection implements ReceiveSource {
     return chunk;
   };
 
-  /** What was given to the socket up to some point has left. Not called inside `send`. */
+  /** Called when a batch of socket writes completes. Never called synchronously from `send`. */
   readonly #onWritten = (error?: Error | null): void => {
     this.#activeMs = this.#shared.clock.monotonicMs();
     if (error || --this.#writesInSocket > 0) return;
@@ -254,7 +261,7 @@ export class PortableConnection implements ReceiveSource {
   }
 }
 
-/** An IPv4 peer of a socket that takes both kinds shows as `::ffff:10.0.0.1`. */
+/** Strips the IPv4-mapped prefix that dual-stack sockets report, as in `::ffff:10.0.0.1`. */
 export function plainAddress(address: string | undefined): string {
   return (address ?? '').replace(/^::ffff:(?=\d+\.)/, '');
 }

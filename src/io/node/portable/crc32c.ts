@@ -1,11 +1,11 @@
-/** Castagnoli's polynomial, bits reversed. */
+/** The Castagnoli polynomial in reversed bit order. */
 const POLYNOMIAL = 0x82f63b78;
-/** Bytes that one step of the loop takes in; each has a table of 256 words. */
+/** Bytes processed per loop iteration, each with its own 256-entry table. */
 const SLICES = 8;
 
 /**
- * `TABLES[k * 256 + b]` is the crc of byte `b` followed by `k` zero bytes; so the effects of eight bytes at
- * once are eight look-ups that do not wait for each other (Intel's "slicing by eight").
+ * `TABLES[k * 256 + b]` is the CRC of byte `b` followed by `k` zero bytes. This allows eight bytes to be
+ * processed with eight independent lookups (Intel's slicing-by-8).
  */
 const TABLES = makeTables();
 
@@ -23,7 +23,7 @@ function makeTables(): Int32Array {
   return tables;
 }
 
-/** CRC-32C of `[start, end)`, continued from `seed`, a finished crc (0 to begin). Unsigned 32-bit. */
+/** See `Compute.crc32c`. */
 export function crc32c(buffer: Uint8Array, start: number, end: number, seed = 0): number {
   const t = TABLES;
   const b = buffer;

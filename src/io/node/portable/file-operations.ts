@@ -17,12 +17,15 @@ const FLAGS: Record<OpenMode, number> = {
 /** Size of libuv's thread pool unless `UV_THREADPOOL_SIZE` is set. */
 const DEFAULT_POOL_THREADS = 4;
 
-/** `node:fs`: writes and lookups run inline; syncs and reads of data to send run in libuv's threads. */
+/**
+ * `FileOperations` on `node:fs`. Writes and lookups run inline; syncs and reads of data to be sent run on
+ * libuv's thread pool.
+ */
 export class PortableFileOperations implements FileOperations {
   readonly name = 'portable';
-  /** Leaves one thread of the pool to the priority lane. */
+  /** Reserves one pool thread for the priority lane. */
   readonly #pool = new JobQueue(Math.max(1, poolThreads() - 1));
-  /** Leaves another one to reads, so that slow syncs do not stall consumers and followers. */
+  /** Reserves another thread for reads, so that slow syncs do not stall consumers and followers. */
   readonly #syncs = new JobQueue(Math.max(1, poolThreads() - 2));
 
   open(path: string, mode: OpenMode): number {
@@ -33,7 +36,7 @@ export class PortableFileOperations implements FileOperations {
     try {
       fs.closeSync(descriptor);
     } catch {
-      // Nothing can be done about it, and the descriptor is gone either way.
+      // The descriptor is released even if close fails.
     }
   }
 
@@ -74,7 +77,7 @@ export class PortableFileOperations implements FileOperations {
     return fs.readSync(descriptor, target, targetStart, lengthBytes, position);
   }
 
-  /** Node cannot tell what is in memory: reads as always. */
+  /** Node cannot detect page cache misses, so this read may block. */
   readCached(
     descriptor: number,
     target: Buffer,
@@ -120,7 +123,7 @@ export class PortableFileOperations implements FileOperations {
     });
   }
 
-  /** Nothing is listed before it is asked for: Node's threads take longer over it than the loop does. */
+  /** Lists directories lazily and synchronously, which is faster than going through Node's thread pool. */
   listInside(path: string, done: (found: ListedDirectories) => void): void {
     done((name) => {
       try {

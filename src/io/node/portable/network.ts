@@ -22,30 +22,29 @@ import { type ConnectionShared, PortableConnection } from './connection.ts';
 import { listenNow } from './server-handle.ts';
 import { TlsListener } from './tls-listener.ts';
 
-/** What used frames are overwritten with in tests. */
+/** In tests, this byte overwrites recycled frames. */
 const RECYCLED = 0xdb;
 
-/** The content of the longest record of TLS. */
+/** Maximum plaintext size of a TLS record. */
 const RECORD_BYTES = 16 * 1024;
 
-/** How a `PortableNetwork` is made. */
 export interface PortableNetworkOptions {
   readonly clock: Clock;
   /**
-   * Overwrites frames after each `onFrames` unless they were retained, so that who keeps a view is found out.
-   * For tests.
+   * For tests: overwrites frames that were not retained after each `onFrames`, to expose code that keeps a
+   * view of them.
    */
   readonly debugPoison?: boolean;
   /** See `PortsOptions.background`. */
   readonly background?: boolean;
   readonly resolver?: HostResolver;
-  /** The id of the first connection, where another network beside this one has lower ones. */
+  /** First connection ID to assign, if lower IDs belong to another network. */
   readonly firstId?: ConnectionId;
 }
 
 /**
- * Sockets by `node:net`. It has no way to set the system's socket buffers: `sendBufferBytes` and
- * `receiveBufferBytes` are not honoured.
+ * `Network` implementation on `node:net`. Node cannot set socket buffer sizes, so `sendBufferBytes` and
+ * `receiveBufferBytes` are ignored.
  */
 export class PortableNetwork implements Network {
   readonly #connections = new Map<ConnectionId, PortableConnection>();
@@ -95,13 +94,13 @@ export class PortableNetwork implements Network {
         : new TlsListener(tls, options.handler, (socket, peer) => this.#add(socket, options).opened(peer));
     const server = process
       .getBuiltinModule('node:net')
-      // Without delay from the beginning: a handshake would wait for an acknowledgement of its first part.
+      // Disable Nagle's algorithm from the start, or the TLS handshake would stall on a delayed ACK.
       .createServer({ allowHalfOpen: true, noDelay: true, pauseOnConnect: acceptor === null }, (socket) => {
         if (acceptor === null) this.#add(socket, options).opened();
         else acceptor.accept(socket);
       });
     const port = listenNow(server, options.host, options.port, options.backlog);
-    // What may fail from now on is one accept, which the client notices.
+    // Later errors only affect a single accept, and the client sees that failure.
     server.on('error', () => {});
     if (this.#background) server.unref();
     const close = (): void => {
@@ -110,7 +109,7 @@ export class PortableNetwork implements Network {
       acceptor?.close();
     };
     this.#servers.add(close);
-    // Node cannot leave connections in the system's queue; it closes those that it may not keep.
+    // Node cannot leave connections in the backlog; it closes those that exceed `maxConnections`.
     const setAccepting = (accepting: boolean): void => {
       server.maxConnections = accepting ? Number.POSITIVE_INFINITY : 0;
     };

@@ -13,12 +13,12 @@ const MAX_VARLONG_BYTES = 10;
  *     header := keyLength varint (not negative), key, valueLength varint, value
  */
 export class RecordWalker {
-  /** What the last walk found; overwritten by the next. */
+  /** Result of the last walk; overwritten by the next. */
   readonly result: RecordWalk = emptyRecordWalk();
   #buffer: Uint8Array = new Uint8Array(0);
   #at = 0;
   #firstOffsetDelta = 0;
-  /** Set when a read ran past its end or a varint did not end. */
+  /** Set when a read overruns its bounds or a varint is unterminated. */
   #bad = false;
 
   /** See `Compute.walkRecords`. */
@@ -53,7 +53,7 @@ export class RecordWalker {
     return result;
   }
 
-  /** Walks one record; false if it is malformed. */
+  /** Parses one record. Returns false if it is malformed. */
   #record(limit: number): boolean {
     const length = this.#varint(limit);
     if (this.#bad || length < 1 || length > limit - this.#at) return false;
@@ -118,15 +118,14 @@ export class RecordWalker {
     return 0;
   }
 
-  /** Exact for values of up to 2^53 either way; larger ones are rounded, but stay larger. */
+  /** Exact for magnitudes up to 2^53. Larger values are rounded but stay outside the safe integer range. */
   #varlong(end: number): number {
     const first = this.#at < end ? (this.#buffer[this.#at] as number) : 0x80;
     if (first < 0x80) {
       this.#at++;
       return (first >>> 1) ^ -(first & 1);
     }
-    // The sign is the lowest bit; the magnitude is summed without it, so that no bit of a 53-bit value is
-    // lost.
+    // The lowest bit is the sign. Accumulate the magnitude without it, so that 53-bit values stay exact.
     let magnitude = 0;
     let unit = 0.5;
     for (let i = 0; i < MAX_VARLONG_BYTES && this.#at < end; i++) {

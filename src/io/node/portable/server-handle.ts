@@ -1,23 +1,23 @@
 import type net from 'node:net';
 import { BrokerError } from '../../../base/broker-error.ts';
 
-/** What is used of libuv's handle of a listening socket. */
+/** The subset of libuv's listening socket handle that is used here. */
 interface ServerHandle {
   getsockname(out: object): number;
   close(): void;
 }
 
 /**
- * Node's own way to bind: not documented, but stable through all supported versions, and the only one that
- * says at once whether it worked.
+ * Node's internal bind function. It is undocumented but stable across all supported versions, and is the only
+ * way to learn synchronously whether binding succeeded.
  */
 type CreateServerHandle = (address: string, port: number, addressType: 4 | 6) => ServerHandle | number;
 
 /**
- * Binds `server` and makes it listen before it returns. An empty host stands for all addresses. @throws
- * BrokerError `LISTEN_FAILED`
- * @param backlog length of the system's queue of connections that wait to be accepted; 511 when left out
- * @returns the port bound
+ * Binds `server` and starts listening synchronously. An empty host means all interfaces.
+ * @param backlog length of the kernel's accept queue; defaults to 511
+ * @returns the bound port
+ * @throws BrokerError `LISTEN_FAILED`
  */
 export function listenNow(server: net.Server, host: string, port: number, backlog?: number): number {
   const failed = (code: string): BrokerError =>
@@ -33,10 +33,10 @@ export function listenNow(server: net.Server, host: string, port: number, backlo
   const address = resolveNow(host);
   if (address === null) throw failed('ENOTFOUND');
   let handle = bind(address);
-  // A machine without IPv6 has no ::, which else takes IPv4 connections too.
+  // `::` also accepts IPv4 connections, but is unavailable on hosts without IPv6.
   if (typeof handle === 'number' && host === '') handle = bind('0.0.0.0');
   if (typeof handle === 'number') throw failed(getSystemErrorName(handle));
-  // An address in use is found by bind, but told by the next call only.
+  // libuv defers an EADDRINUSE from bind until the next call on the handle.
   const bound: { port?: number } = {};
   const status = handle.getsockname(bound);
   if (status !== 0) {
@@ -51,8 +51,8 @@ export function listenNow(server: net.Server, host: string, port: number, backlo
 }
 
 /**
- * The address of a host name, looked up at once as the system does it; null when there is none. For the few
- * names of a configuration.
+ * Resolves a host name synchronously with the system resolver, or returns null. This may spawn a process, so
+ * use it only for the few names in the config.
  */
 function resolveNow(host: string): string | null {
   if (host === '') return '::';

@@ -3,19 +3,19 @@ import { createRequire } from 'node:module';
 import type * as sqlite from 'node:sqlite';
 import type { FileLock } from '../file-operations.ts';
 
-/** SQLite's result code when another process has the file locked. */
+/** SQLite's result code when another process holds the lock. */
 const SQLITE_BUSY = 5;
 
 /**
- * Takes a record lock on a file without the addon. Node has no `fcntl`, but the SQLite inside it locks its
- * database files by just that system call (on Windows by `LockFileEx`, again as Java does): an empty file is
- * an empty database, and an exclusive transaction on it is a write lock on some of its byte range. Apache
- * Kafka locks the whole range of `.lock`, so the two exclude each other. Nothing is ever written.
+ * Takes a record lock on a file without the addon. Node does not expose `fcntl`, but its bundled SQLite uses
+ * that call to lock database files (`LockFileEx` on Windows, as Java does). An empty file is a valid
+ * database, and an exclusive transaction write-locks part of its byte range. Apache Kafka locks the whole
+ * range of `.lock`, so the two locks conflict. Nothing is written to the file.
  *
- * Such a lock belongs to the process and is lost when the process closes any descriptor of the file, so
- * nobody else here may open it.
- * @returns null when another process holds it. @throws Error with a system `code`: `ENOTSUP` where Node was
- * built without SQLite
+ * The lock belongs to the process and is dropped when the process closes any descriptor for the file, so no
+ * other code may open it.
+ * @returns null if another process holds the lock
+ * @throws Error with an errno `code`; `ENOTSUP` if Node was built without SQLite
  */
 export function lockWithSqlite(path: string): FileLock | null {
   const { DatabaseSync } = loadSqlite();
@@ -23,7 +23,7 @@ export function lockWithSqlite(path: string): FileLock | null {
   let database: sqlite.DatabaseSync | null = null;
   try {
     database = new DatabaseSync(path);
-    // A journal in memory: else an empty `.lock-journal` would appear beside the file.
+    // An in-memory journal avoids creating an empty `.lock-journal` file.
     database.exec('PRAGMA journal_mode = MEMORY; PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE');
   } catch (error) {
     database?.close();

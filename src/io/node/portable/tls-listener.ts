@@ -4,14 +4,14 @@ import type { TlsServer } from '../../tls.ts';
 import { peerOf, TlsAcceptor } from '../tls/acceptor.ts';
 import { plainAddress } from './connection.ts';
 
-/** Takes a socket whose handshake has succeeded. */
+/** Receives a socket whose handshake has succeeded. */
 type OnSecure = (socket: net.Socket, peer: Pick<Peer, 'subject' | 'handshake'>) => void;
 
-/** The TLS side of a listening socket: the handler decides whether and when each handshake starts. */
+/** Handles TLS for a listening socket. The handler decides whether and when each handshake starts. */
 export class TlsListener {
   readonly #handler: NetworkHandler;
   readonly #acceptor: TlsAcceptor;
-  /** Unfinished handshakes by the peer's address and port. */
+  /** Pending handshakes by peer address and port. */
   readonly #handshakes = new Map<string, Handshake>();
 
   /** @throws BrokerError `TLS_INVALID` */
@@ -27,7 +27,7 @@ export class TlsListener {
     });
   }
 
-  /** Takes a socket that was just accepted. */
+  /** Called for each newly accepted socket. */
   accept(socket: net.Socket): void {
     if (this.#handler.onHandshake === undefined) return this.#acceptor.accept(socket);
     const peer = peerOf(socket);
@@ -39,7 +39,7 @@ export class TlsListener {
       abort: () => void socket.destroy(),
     };
     this.#handshakes.set(peer, handshake);
-    // A reset while the handshake waits for admission is followed by `close`.
+    // Ignore errors such as a reset while the handshake awaits admission; a `close` event follows.
     socket.on('error', () => {});
     socket.once('close', () => {
       if (this.#handshakes.get(peer) === handshake) this.#handshakes.delete(peer);
@@ -48,7 +48,7 @@ export class TlsListener {
     return this.#handler.onHandshake(handshake);
   }
 
-  /** Closes the sockets of all unfinished handshakes. */
+  /** Closes the sockets of all pending handshakes. */
   close(): void {
     for (const handshake of this.#handshakes.values()) handshake.abort();
     this.#acceptor.close();
