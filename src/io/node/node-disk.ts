@@ -146,7 +146,7 @@ export class NodeDisk implements Disk, NodeFileOwner {
     // record lock.
     const known = fs.statSync(path, { bigint: true, throwIfNoEntry: false });
     if (known !== undefined && registry.has(`${known.dev}:${known.ino}`)) {
-      throw new DiskError('ELOCKED', path, 'lock', { detail: `held by this process, ${process.pid}` });
+      throw new DiskError('ELOCKED', path, 'lock', { detail: `held by this process (PID ${process.pid})` });
     }
     const lock = this.#open(path, 'lock', () => this.operations.lock(path));
     if (lock === null) {
@@ -158,7 +158,7 @@ export class NodeDisk implements Disk, NodeFileOwner {
   }
 
   withoutWaiting<T>(work: () => T): T {
-    assert(!this.waitless, 'what may not wait does not nest');
+    assert(!this.waitless, 'nonBlocking calls must not be nested');
     this.waitless = true;
     try {
       return work();

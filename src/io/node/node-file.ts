@@ -123,7 +123,10 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
       this.#lane = lane;
       this.#writer = new FileWriter(this, sizeBytes);
     } else {
-      assert(mode === 'read' || mode === 'read-write', 'a listed file is there');
+      assert(
+        mode === 'read' || mode === 'read-write',
+        'a lazily opened file cannot use a mode that creates it',
+      );
       this.#unopened = true;
       this.#writer = new FileWriter(this, listed.sizeBytes);
     }
@@ -131,7 +134,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   }
 
   get lane(): number {
-    assert(this.#lane >= 0, 'the file was open once');
+    assert(this.#lane >= 0, 'file has not been opened yet');
     return this.#lane;
   }
 
@@ -155,19 +158,19 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
 
   write(position: number, data: Buffer): void {
     this.#check(true);
-    assert(position >= 0 && position + data.length <= this.sizeBytes, 'write lies inside the file');
+    assert(position >= 0 && position + data.length <= this.sizeBytes, 'write extends outside the file');
     this.#call('write', (descriptor) => this.#owner.operations.writeNow(descriptor, data, position));
   }
 
   read(position: number, target: Buffer, targetStart: number, lengthBytes: number): number {
     this.#check(false);
-    assert(targetStart + lengthBytes <= target.length, 'what is read fits its target');
+    assert(targetStart + lengthBytes <= target.length, 'read does not fit in the target buffer');
     return this.#read(position, target, targetStart, lengthBytes);
   }
 
   truncate(sizeBytes: number): void {
     this.#check(true);
-    assert(!this.#writer.appending, 'a file is not truncated with appends in flight');
+    assert(!this.#writer.appending, 'cannot truncate a file with appends in flight');
     const cut = this.#leases.filter(
       ({ position, lengthBytes, zerosBehind }) => position + lengthBytes + zerosBehind > sizeBytes,
     );
@@ -178,8 +181,8 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
 
   preallocate(lengthBytes: number): void {
     this.#check(true);
-    assert(!this.#writer.appending, 'a file is not preallocated with appends in flight');
-    assert(lengthBytes >= this.sizeBytes, 'preallocation takes nothing away');
+    assert(!this.#writer.appending, 'cannot preallocate a file with appends in flight');
+    assert(lengthBytes >= this.sizeBytes, 'preallocation must not shrink the file');
     this.#call('preallocate', (descriptor) => this.#owner.operations.truncate(descriptor, lengthBytes));
   }
 
@@ -190,7 +193,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
 
   lease(position: number, lengthBytes: number): NodeRange {
     this.#check(false);
-    assert(position + lengthBytes <= this.sizeBytes, 'a lease lies inside the file');
+    assert(position + lengthBytes <= this.sizeBytes, 'lease extends past the end of the file');
     this.#acquire('open');
     this.#owner.descriptors.pin(this);
     const Range = this.#owner.operations.readAsync === undefined ? CacheAwareRange : AsyncRange;
@@ -212,7 +215,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
 
   close(): void {
     if (!this.#open) return;
-    assert(!this.#writer.appending, 'a file is not closed with appends in flight');
+    assert(!this.#writer.appending, 'cannot close a file with appends in flight');
     this.#open = false;
     if (this.#named) this.#owner.paths.remove(this.#place, this);
     this.#writer.whenIdle(() => {
@@ -238,7 +241,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
 
   /** Returns the descriptor to send from. The caller must hold a lease. */
   pinnedDescriptor(): number {
-    assert(this.pins > 0, 'a leased file is pinned');
+    assert(this.pins > 0, 'a leased file must be pinned');
     if (!this.#isSentFrom) this.#owner.operations.noReadAhead(this.descriptor);
     this.#isSentFrom = true;
     return this.descriptor;
@@ -254,7 +257,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
    */
   readLeasedAsync(target: Buffer, position: number, done: (code: string | null) => void): void {
     const { operations } = this.#owner;
-    assert(operations.readAsync !== undefined && this.pins > 0, 'an asynchronous read needs a lease');
+    assert(operations.readAsync !== undefined && this.pins > 0, 'an asynchronous read requires a lease');
     operations.readAsync(this.descriptor, target, position, (code, readBytes) => {
       if (code !== null || readBytes === target.length) done(code);
       else if (readBytes === 0) done('ESHORT');
@@ -275,7 +278,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   }
 
   leaseEnded(lease: NodeRange): void {
-    assert(this.#leases[lease.place] === lease, 'a lease ends once');
+    assert(this.#leases[lease.place] === lease, 'lease ended more than once');
     const last = this.#leases.pop() as NodeRange;
     if (last !== lease) {
       this.#leases[lease.place] = last;
@@ -330,7 +333,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   // --- CachedDescriptor ---
 
   openDescriptor(): number {
-    if (!this.#named) throw new DiskError('ENOENT', this.path, 'open again');
+    if (!this.#named) throw new DiskError('ENOENT', this.path, 'reopen');
     const descriptor = this.#owner.operations.open(this.path, this.#mode);
     if (this.#unopened) this.#checkListed(descriptor);
     return descriptor;
@@ -349,7 +352,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     }
     this.#owner.operations.close(descriptor);
     throw new DiskError('ESTALE', this.path, 'open', {
-      detail: `it has ${sizeBytes} bytes, and had ${this.sizeBytes}`,
+      detail: `size changed from ${this.sizeBytes} to ${sizeBytes} bytes since the directory was listed`,
     });
   }
 
@@ -424,7 +427,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
 
   #check(writing: boolean): void {
     assert(this.#open, `${this.#path} is closed`);
-    assert(!writing || this.#mode !== 'read', `${this.#path} is open for reading only`);
+    assert(!writing || this.#mode !== 'read', `${this.#path} is open read-only`);
   }
 
   #diskError(error: unknown, operation: string): DiskError {

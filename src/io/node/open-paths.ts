@@ -31,7 +31,7 @@ export class OpenPaths<F> {
 
   /** Unregisters a closed file. */
   remove(node: PathNode<F>, file: F): void {
-    assert(node.files.delete(file), 'an open file stands at its path');
+    assert(node.files.delete(file), 'file is not registered at this path');
     prune(node);
   }
 
@@ -49,7 +49,7 @@ export class OpenPaths<F> {
     if (node === null) return replaced;
     this.renames++;
     const formerParent = node.parent;
-    assert(formerParent !== null, 'the root is not renamed');
+    assert(formerParent !== null, 'cannot rename the root');
     formerParent.children.delete(node.name);
     const slash = to.lastIndexOf('/');
     const parent = this.#reach(to.slice(0, slash));

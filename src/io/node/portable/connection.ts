@@ -69,7 +69,7 @@ export class PortableConnection implements ReceiveSource {
       gate: shared.gateOf(options.limits),
     });
     this.#queue = new SendQueue(
-      (range) => this.cut('range', `${range.path} was truncated or its lease is too old`),
+      (range) => this.cut('range', `${range.path} was truncated or its lease expired`),
       () => {
         if (this.#writesInSocket === 0) this.#pump();
       },

@@ -66,9 +66,10 @@ function resolveNow(host: string): string | null {
 }
 
 function explain(code: string): string {
-  if (code === 'EADDRINUSE') return `${code}, another program listens there; choose another port or stop it`;
-  if (code === 'EADDRNOTAVAIL') return `${code}, this machine does not have that address`;
-  if (code === 'EACCES') return `${code}, ports below 1024 need more rights`;
-  if (code === 'ENOTFOUND') return `${code}, the host name is not known`;
+  if (code === 'EADDRINUSE')
+    return `${code}, the address is already in use; choose another port or stop the process that is using it`;
+  if (code === 'EADDRNOTAVAIL') return `${code}, the address is not assigned to this host`;
+  if (code === 'EACCES') return `${code}, ports below 1024 require privileges`;
+  if (code === 'ENOTFOUND') return `${code}, the host name cannot be resolved`;
   return code;
 }

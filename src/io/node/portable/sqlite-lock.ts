@@ -28,7 +28,7 @@ export function lockWithSqlite(path: string): FileLock | null {
   } catch (error) {
     database?.close();
     if ((error as { errcode?: number }).errcode === SQLITE_BUSY) return null;
-    throw Object.assign(new Error(`the lock file cannot be used: ${String(error)}`, { cause: error }), {
+    throw Object.assign(new Error(`cannot use the lock file: ${String(error)}`, { cause: error }), {
       code: 'ENOLCK',
     });
   }
@@ -47,8 +47,11 @@ function loadSqlite(): typeof sqlite {
   try {
     return createRequire(import.meta.url)('node:sqlite') as typeof sqlite;
   } catch (error) {
-    throw Object.assign(new Error('this Node has no SQLite, and the addon is missing', { cause: error }), {
-      code: 'ENOTSUP',
-    });
+    throw Object.assign(
+      new Error('file locking requires the native addon or a Node build with SQLite', { cause: error }),
+      {
+        code: 'ENOTSUP',
+      },
+    );
   }
 }
