@@ -33,7 +33,7 @@ function acl(over: Partial<Acl>): Acl {
   };
 }
 
-/** Access rights that change while an authorizer works on them. */
+/** A mutable metadata view, so that ACLs can change under a running authorizer. */
 class World {
   image = MetadataImage.EMPTY;
   #offset = 0;
@@ -193,7 +193,7 @@ test('some topic may be written unless each permission is under a denial', () =>
   }
 });
 
-/** The rules of a decision, entry by entry. */
+/** Reference implementation that scans every ACL. */
 function decide(acls: readonly Acl[], { connection }: Requester, operation: number, topic: string): boolean {
   const matching = acls.filter(
     (a) =>

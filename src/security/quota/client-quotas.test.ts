@@ -11,10 +11,10 @@ const SAMPLE_COUNT = 11;
 const SAMPLE_MS = 1000;
 const FIRST_STRICT_CREATE_TOPICS = 6;
 
-/** A user and a client id: null for any, undefined for neither. */
+/** A user and a client ID. Null denotes the default entity, and undefined omits the component. */
 type Names = readonly [user?: string | null | undefined, clientId?: string | null];
 
-/** Quotas of a broker whose time and metadata the test moves. */
+/** A broker's quotas with a manual clock and mutable metadata. */
 class World {
   nowMs = 1_000_000;
   image = MetadataImage.EMPTY;
@@ -34,7 +34,7 @@ class World {
     this.image = delta.apply(this.image.provenance);
   }
 
-  /** Sets a quota, or removes it for null. */
+  /** Sets a quota, or removes it if `value` is null. */
   set(key: string, names: Names, value: number | null): void {
     const entity = [
       { entityType: 'user', entityName: names[0] },
@@ -100,7 +100,7 @@ test('the first of these levels that has a quota decides: both names, the user, 
   for (const [i, names] of levels.entries()) {
     const rate = 10 ** (i + 1);
     world.set('producer_byte_rate', names, rate);
-    // Twice what the window holds: the delay is as long as the window.
+    // Producing twice the window's capacity throttles for one full window.
     assert.equal(world.produce('alice', 'app', rate * 20), 10_000, `level ${i}`);
     world.nowMs += 30_000;
   }

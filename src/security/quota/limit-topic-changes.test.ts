@@ -6,7 +6,7 @@ import { limitTopicChanges } from './limit-topic-changes.ts';
 
 const THROTTLING_QUOTA_EXCEEDED = 89;
 
-/** Refuses what is called `over`. */
+/** Rejects the topic named `over`. */
 const changes: TopicChanges = {
   mayCreate: ({ name }) => name !== 'over',
   mayDelete: ({ name }) => name !== 'over',

@@ -2,11 +2,10 @@ import type { Secrets } from '../../io/secrets.ts';
 import type { LoginStep, SaslLogin } from '../peer-security.ts';
 import { MIN_ITERATIONS, type ScramMechanism, scramKeys } from './scram.ts';
 
-/** Who logs in. */
 export interface ScramUser {
   readonly user: string;
   readonly password: string;
-  /** True if the two are the id and the HMAC of a delegation token. */
+  /** Whether `user` and `password` are the ID and HMAC of a delegation token. */
   readonly isToken: boolean;
 }
 
@@ -14,14 +13,14 @@ const HEADER = 'n,,';
 const SERVER_FIRST = /^r=([!-+\--~]+),s=([A-Za-z0-9+/]+={0,2}),i=(\d{1,7})(?:,|$)/;
 const NONCE_BYTES = 18;
 
-/** SCRAM as the client speaks it (RFC 5802), without channel binding. */
+/** The client side of SCRAM (RFC 5802), without channel binding. */
 export class ScramLogin implements SaslLogin {
   readonly mechanism: string;
   readonly #secrets: Secrets;
   readonly #mechanism: ScramMechanism;
   readonly #user: ScramUser;
   readonly #nonce: string;
-  /** What the server must prove itself with; null before it has been asked to. */
+  /** The expected server signature. Null until the client proof has been computed. */
   #expected: Buffer | null = null;
 
   constructor(secrets: Secrets, mechanism: ScramMechanism, user: ScramUser) {
@@ -32,12 +31,10 @@ export class ScramLogin implements SaslLogin {
     this.#nonce = secrets.random(NONCE_BYTES).toString('base64url');
   }
 
-  /** See `SaslLogin`. */
   first(): Buffer {
     return Buffer.from(`${HEADER}${this.#firstBare()}`);
   }
 
-  /** See `SaslLogin`. */
   next(challenge: Buffer, done: LoginStep): void {
     const text = challenge.toString();
     if (this.#expected !== null) done(this.#check(text, this.#expected));

@@ -3,7 +3,7 @@ import type { ScramMechanism } from './scram.ts';
 import { MIN_ITERATIONS } from './scram.ts';
 import { type Identity, refused, type ServerMechanism, type ServerStep } from './server-mechanism.ts';
 
-/** What a server keeps of a password. */
+/** What the server stores instead of a password. */
 export interface ScramCredential {
   readonly salt: Buffer;
   readonly storedKey: Buffer;
@@ -11,18 +11,18 @@ export interface ScramCredential {
   readonly iterations: number;
 }
 
-/** A user with a password, or a delegation token. */
+/** A SCRAM user or a delegation token. */
 export interface ScramAccount {
   readonly credential: ScramCredential;
   readonly identity: Identity;
 }
 
-/** What an account is asked with, as far as a client sees it. */
+/** The part of a credential that the server reveals to the client. */
 export type ScramSalting = Pick<ScramCredential, 'salt' | 'iterations'>;
 
 /**
- * Finds who logs in; `done` gets null where there is no such user, or no such token, before the call returns
- * or in a later turn. `examples` are of others, which the client must not tell it from.
+ * Looks up a user or delegation token and calls `done`, possibly synchronously, with null if it does not
+ * exist. In that case, `samples` are real credentials that the fake challenge should resemble.
  */
 export type FindAccount = (
   mechanism: ScramMechanism,
@@ -31,20 +31,20 @@ export type FindAccount = (
   done: (account: ScramAccount | null, examples?: readonly ScramSalting[]) => void,
 ) => void;
 
-/** A client's first message: `n,[a=authorization id],[m=…,]n=user,r=nonce[,extension=value]…`. */
+/** The client-first message: `n,[a=authorization ID],[m=…,]n=user,r=nonce[,extension=value]…`. */
 const CLIENT_FIRST =
   /^(n,(?:a=((?:[^,=\0]|=2C|=3D)+))?,)((?:m=[^,\0]+,)?n=((?:[^,=\0]|=2C|=3D)+),r=([!-+\--~]+)((?:,[A-Za-z]+=[^,\0]+)*))$/;
-/** Its last one: `c=header,r=nonce[,extension=value]…,p=proof`. */
+/** The client-final message: `c=header,r=nonce[,extension=value]…,p=proof`. */
 const CLIENT_FINAL = /^(c=([A-Za-z0-9+/=]*),r=([!-+\--~]+)(?:,[A-Za-z]+=[^,\0]+)*),p=([A-Za-z0-9+/]+={0,2})$/;
 
 const NONCE_TWICE = 'the client puts its nonce before that of the server, as librdkafka does before 2.6.1';
 const NONCE_BYTES = 18;
 const SALT_BYTES = 20;
-/** Apache Kafka's tools draw salts of these characters. */
+/** Matches the alphanumeric salts that Kafka's tools generate. */
 const TEXT_SALT = /^[\da-z]+$/;
 /**
- * The key that derives the salts of unknown users, one per port. A salt must be the same on every attempt and
- * every listener, or it would reveal that the user does not exist.
+ * The key from which fake salts for unknown users are derived, one per `Secrets` instance. A salt must be the
+ * same on every attempt and every listener, or it would reveal that the user does not exist.
  */
 const imaginaryKeys = new WeakMap<Secrets, Buffer>();
 
@@ -58,8 +58,8 @@ interface Challenge {
 }
 
 /**
- * SCRAM as the server takes it (RFC 5802), without channel binding. A user that does not exist is asked for a
- * proof like any other.
+ * The server side of SCRAM (RFC 5802), without channel binding. An unknown user gets a normal-looking
+ * challenge, which prevents user enumeration.
  */
 export class ScramServer implements ServerMechanism {
   readonly #secrets: Secrets;
@@ -73,7 +73,6 @@ export class ScramServer implements ServerMechanism {
     this.#find = find;
   }
 
-  /** See `ServerMechanism`. */
   step(token: Buffer, done: (step: ServerStep) => void): void {
     const text = token.toString();
     if (this.#challenge === null) this.#begin(text, done);
@@ -137,7 +136,7 @@ export class ScramServer implements ServerMechanism {
   }
 }
 
-/** What a user without a credential is asked with; nothing proves it. */
+/** Derives a plausible credential for an unknown user. No proof can match it. */
 function imaginary(
   secrets: Secrets,
   { hash }: ScramMechanism,

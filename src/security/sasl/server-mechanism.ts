@@ -1,44 +1,43 @@
-/** Who a client is, as its login has shown. */
+/** The identity established by authentication. */
 export interface Identity {
-  /** Such as `User:anna`. */
+  /** For example `User:anna`. */
   readonly principal: string;
-  /** True if a delegation token was shown. */
+  /** Whether the client authenticated with a delegation token. */
   readonly isTokenAuthenticated: boolean;
-  /** When what was shown expires, in ms since 1970; null for never. */
+  /** When the credential expires, in epoch milliseconds, or null if it never does. */
   readonly expiresAtMs: number | null;
 }
 
 /**
- * What a server makes of a token: it goes on, the login is complete, or it is refused. A refusal without a
- * message has the usual one, which tells nothing of whether the user exists.
+ * The result of processing one client token: another challenge, success or rejection. A rejection without a
+ * message gets a generic one that does not reveal whether the user exists.
  */
 export type ServerStep =
   | {
       readonly kind: 'challenge';
       readonly token: Buffer;
-      /** Why the login has failed already, where the client has to answer all the same. For the log. */
+      /** Set if authentication has already failed but the client must still respond. For the log only. */
       readonly failure?: string;
     }
   | { readonly kind: 'complete'; readonly token: Buffer; readonly identity: Identity }
   | {
       readonly kind: 'refused';
       readonly message: string | null;
-      /** For the log alone. */
+      /** For the log only. */
       readonly detail?: string;
     };
 
-/** The server's side of one login. */
+/** The server side of one SASL exchange. */
 export interface ServerMechanism {
-  /** Takes a token of the client; `done` is called once, before the call returns or in a later turn. */
+  /** Processes a client token. `done` is called exactly once, possibly synchronously. */
   step(token: Buffer, done: (step: ServerStep) => void): void;
 }
 
-/** A refusal. */
 export function refused(message: string | null = null): ServerStep {
   return { kind: 'refused', message };
 }
 
-/** A complete login with a password. */
+/** Returns the successful result for a user authenticated by password. */
 export function completeFor(user: string, token: Buffer): ServerStep {
   const identity = { principal: `User:${user}`, isTokenAuthenticated: false, expiresAtMs: null };
   return { kind: 'complete', token, identity };

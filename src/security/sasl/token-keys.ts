@@ -1,17 +1,17 @@
 import type { Secrets } from '../../io/secrets.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 
-/** Remembered for tokens that are gone, at most. */
+/** How many entries for deleted tokens the cache tolerates before it is rebuilt. */
 const MAX_FORGOTTEN = 1000;
 
 /**
- * What delegation tokens are shown by: an HMAC of their id, which is written nowhere. All nodes have the same
- * `delegation.token.secret.key` and so the same ones.
+ * Derives the secret of a delegation token, which is an HMAC of its ID and is never stored. All nodes share
+ * `delegation.token.secret.key` and therefore derive the same HMACs.
  */
 export class TokenKeys {
   readonly #secrets: Secrets;
   readonly #secretKey: Buffer;
-  /** Ids by HMAC in base64, and the other way round. */
+  /** Token IDs by base64 HMAC. `#hmacs` is the inverse. */
   readonly #ids = new Map<string, string>();
   readonly #hmacs = new Map<string, Buffer>();
 
@@ -20,17 +20,17 @@ export class TokenKeys {
     this.#secretKey = Buffer.from(secretKey);
   }
 
-  /** The HMAC of a token; in base64 it is the password of a login. */
+  /** Returns a token's HMAC. Its base64 encoding is the token's SCRAM password. */
   hmacOf(tokenId: string): Buffer {
     return this.#secrets.hmac('sha512', this.#secretKey, Buffer.from(tokenId));
   }
 
-  /** A salt for the password of a token, the same on all nodes. */
+  /** Returns the SCRAM salt for a token, which is the same on all nodes. */
   saltOf(tokenId: string): Buffer {
     return this.#secrets.hmac('sha256', this.#secretKey, Buffer.from(`salt of ${tokenId}`));
   }
 
-  /** The id of the token that is shown; empty when there is none like it. */
+  /** Returns the ID of the token with this HMAC, or an empty string if there is none. */
   find({ delegationTokens }: MetadataImage, hmac: Buffer): string {
     const { records } = delegationTokens;
     if (this.#hmacs.size > 2 * records.size + MAX_FORGOTTEN) {

@@ -1,4 +1,4 @@
-/** TLS of one node, as its settings are now. */
+/** A node's TLS configuration, including dynamic updates. */
 import type { Logger } from '../../base/logger.ts';
 import { limitRepeats } from '../../base/repeat-limiter.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
@@ -21,32 +21,31 @@ import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { type TlsReader, tlsSettings } from './tls-settings.ts';
 
-/** Equal lines about peers that are written in one interval. */
+/** Rate limit for repeated log messages about peers. */
 const PEER_LINES = { maxPerInterval: 10, intervalMs: 10_000 };
 
-/** Of each node by the configuration that it was started with, which all of its parts have. */
+/** Keyed by the startup configuration, which all components of a node share. */
 const nodes = new WeakMap<BrokerConfig, NodeTls>();
 
-/** TLS of the node with this configuration. */
+/** Returns the node's `NodeTls`, creating it on first use. */
 export function nodeTls(config: BrokerConfig): NodeTls {
   let found = nodes.get(config);
   if (found === undefined) nodes.set(config, (found = new NodeTls(config)));
   return found;
 }
 
-/** True if connections of the protocol are encrypted. */
 export function isEncrypted(protocol: SecurityProtocol): boolean {
   return protocol === 'SSL' || protocol === 'SASL_SSL';
 }
 
 /**
- * Follows the settings `ssl.*`, which may change while the node runs. The network looks at them, and at the
- * files that they name, whenever somebody connects.
+ * Tracks the `ssl.*` settings, which can change at runtime. The network layer checks them, and the files that
+ * they name, on every new connection.
  */
 export class NodeTls implements MetadataPublisher {
   readonly #config: BrokerConfig;
   readonly #dynamic: DynamicBrokerConfigs;
-  /** By side and listener name, for those that have loaded their stores. */
+  /** Keyed by side and listener name. An entry is added once the stores have been loaded. */
   readonly #validators = new Map<string, (next: BrokerConfig) => string | null>();
   #stored = ConfigurationsImage.EMPTY;
   #logger: Logger | null = null;
@@ -56,29 +55,31 @@ export class NodeTls implements MetadataPublisher {
     this.#dynamic = new DynamicBrokerConfigs(config);
   }
 
-  /** From now on failed handshakes and renewed certificates are logged there. */
+  /** Starts logging failed handshakes and certificate reloads to `logger`. */
   logTo(logger: Logger, monotonicMs: () => number): void {
     this.#logger = limitRepeats(logger, { ...PEER_LINES, monotonicMs }).logger;
   }
 
-  /** See `MetadataPublisher`. */
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
     if (delta.configs !== null) this.#stored = image.configs;
   }
 
-  /** What the listener shows and asks. */
+  /** Returns the server-side TLS configuration of a listener. */
   server(listenerName: string, protocol: SecurityProtocol): TlsServer {
     const read = (live: BrokerConfig) => serverSettings(live, this.#config, listenerName, protocol);
     return { side: 'server', ...this.#side('server', listenerName, read) };
   }
 
-  /** Whom this node trusts when it connects to listeners of that name, and what it shows there. */
+  /** Returns the client-side TLS configuration for connecting to the named listener on other nodes. */
   client(listenerName: string): TlsClient {
     const read = (live: BrokerConfig) => clientSettings(live, this.#config, listenerName);
     return { side: 'client', ...this.#side('client', listenerName, read) };
   }
 
-  /** Loads the stores that a proposed configuration changes; returns why they are unusable, or null. */
+  /**
+   * Loads the stores that a proposed configuration would change. Returns an error message, or null if they
+   * are valid.
+   */
   validate(next: BrokerConfig): string | null {
     for (const validate of this.#validators.values()) {
       const problem = validate(next);
@@ -98,7 +99,8 @@ export class NodeTls implements MetadataPublisher {
     return {
       settings,
       report: (level, message, details) => this.#logger?.[level](message, { listener, ...details }),
-      // Only what can fail to load falls back: a stored ssl.client.auth=required stays.
+      // Only settings that can fail to load fall back to their static values, so a dynamic
+      // ssl.client.auth=required stays in effect.
       fallbacks: () => {
         const { keyStore, trustStore, protocols, cipherSuites } = read(this.#config);
         return [{ keyStore }, { trustStore }, { keyStore, trustStore, protocols, cipherSuites }].map(
@@ -115,7 +117,7 @@ export class NodeTls implements MetadataPublisher {
     };
   }
 
-  /** Settings that are the same object until one of them changes. */
+  /** Returns a getter for the current settings. It returns the same object until a setting changes. */
   #following<Settings extends TlsSettings>(read: (live: BrokerConfig) => Settings): () => Settings {
     let from = configInForce(this.#dynamic, this.#stored);
     let settings = read(from);
@@ -140,7 +142,7 @@ function serverSettings(
   listenerName: string,
   protocol: SecurityProtocol,
 ): TlsServerSettings {
-  // Clients that log in by SASL need no certificate unless the listener itself asks for one.
+  // SASL clients need no certificate unless `ssl.client.auth` is set for this specific listener.
   const isExempt = protocol === 'SASL_SSL' && !live.isSetForListener(listenerName, 'ssl.client.auth');
   const clientAuth = isExempt ? 'none' : live.getForListener(listenerName, 'ssl.client.auth');
   return {
@@ -165,7 +167,8 @@ function readerOf(live: BrokerConfig, config: BrokerConfig, listenerName: string
     text(name) {
       const found: string | Password | null = live.getForListener(listenerName, name);
       if (found instanceof Password) return found.reveal();
-      // A controller lets clients set what only this node can refuse.
+      // The controller cannot validate store paths for this node, so a disallowed path falls back to the
+      // static value.
       const isForeign =
         found !== null && namesStoreFile(name) && !mayTakeStoreFile(config, listenerName, found);
       return isForeign ? config.getForListener(listenerName, name) : found;

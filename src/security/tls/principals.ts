@@ -1,30 +1,30 @@
-/** Names of clients that show a certificate: `ssl.principal.mapping.rules` (KIP-371). */
+/** Maps client certificates to principals according to `ssl.principal.mapping.rules` (KIP-371). */
 import { RE2JS } from 're2js';
 import { BrokerError } from '../../base/broker-error.ts';
 import { type JavaRegex, translateJavaRegex } from '../../base/java-regex.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 
-/** The principal of a connection over TLS that shows no certificate. */
+/** The principal of a TLS client that presents no certificate. */
 export const ANONYMOUS = 'User:ANONYMOUS';
 
-/** Gives the name for a distinguished name; null where the rule does not apply. */
+/** Maps a distinguished name to a user name, or returns null if the rule does not apply. */
 type Rule = (distinguishedName: string) => string | null;
 
-/** One match of a pattern in a text. */
 interface Match {
   readonly start: number;
-  /** The whole match first. */
+  /** Index 0 is the entire match. */
   readonly groups: readonly (string | undefined)[];
 }
 
 const RULES = 'ssl.principal.mapping.rules';
-/** In a replacement: an escaped character, a group number, or a group name. */
+/** Matches an escaped character, a group number or a group name in a replacement string. */
 const REFERENCE = /\\(.)|\$(\d+)|\$\{([^}]*)\}/gs;
 const KEEP: Rule = (distinguishedName) => distinguishedName;
 
 /**
- * The function that gives principals, such as `User:CN=anna,O=x`, for the subjects of `Peer`; undefined is a
- * client without a certificate. Null where no rule applies: such a client is not let in.
+ * Returns a function that maps a certificate subject to a principal such as `User:CN=anna,O=x`. The subject
+ * is undefined for a client without a certificate. The function returns null if no rule applies, in which
+ * case the client must be rejected.
  * @throws BrokerError `CONFIG_INVALID`
  */
 export function principalOf(
@@ -48,9 +48,9 @@ export function principalOf(
 }
 
 /**
- * Reads rules with commas between them: `DEFAULT`, or `RULE:pattern/replacement/` with an optional `L` or `U`
- * at the end. Empty ones count for nothing.
- * @throws Error that says what is wrong
+ * Parses a comma-separated list of rules, each either `DEFAULT` or `RULE:pattern/replacement/` with an
+ * optional `L` or `U` suffix. Empty entries are ignored.
+ * @throws Error if a rule is invalid.
  */
 export function parseMappingRules(text: string): Rule[] {
   const rules: Rule[] = [];
@@ -107,8 +107,8 @@ function translated(pattern: string): JavaRegex {
 }
 
 /**
- * All matches of a pattern in a text that it matches as a whole, else null. RE2 runs in linear time, so it is
- * used wherever it can express the pattern.
+ * Returns a function that finds all matches in a string, or returns null unless the entire string matches.
+ * RE2 runs in linear time, so it is used whenever it can express the pattern.
  */
 function matcher(regex: JavaRegex): (text: string) => Match[] | null {
   if (regex.re2 === null) return byRegExp(regex);
@@ -143,8 +143,9 @@ function byRegExp({ javascript, groupCount }: JavaRegex): (text: string) => Matc
 }
 
 /**
- * A replacement in Java's notation: `${name}` or `$1` is a group, with as many digits as there are groups
- * for, and a backslash escapes the next character. A group number that the pattern lacks stays as written.
+ * Expands a replacement string in Java's notation. `${name}` and `$1` refer to groups, using the longest run
+ * of digits that names an existing group, and a backslash escapes the next character. A reference to a
+ * nonexistent group number is left unchanged.
  */
 function expand(replacement: string, groups: Match['groups'], names: JavaRegex['groupNames']): string {
   return replacement.replace(REFERENCE, (written, literal?: string, digits?: string, name?: string) => {

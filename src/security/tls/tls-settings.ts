@@ -1,7 +1,9 @@
-/** The settings `ssl.*`, which nodes and clients of Apache Kafka have alike, as the network takes them. */
+/**
+ * Converts Kafka's `ssl.*` settings, which are the same for nodes and clients, to the network layer's format.
+ */
 import type { TlsKeyStore, TlsSettings, TlsStore } from '../../io/tls.ts';
 
-/** Settings with one text. */
+/** String-valued settings. */
 export type TlsTextName =
   | 'ssl.key.password'
   | 'ssl.keystore.certificate.chain'
@@ -15,17 +17,16 @@ export type TlsTextName =
   | 'ssl.truststore.password'
   | 'ssl.truststore.type';
 
-/** Settings with several. */
+/** List-valued settings. */
 export type TlsListName = 'ssl.cipher.suites' | 'ssl.enabled.protocols';
 
-/** Gives the values of settings. */
 export interface TlsReader {
-  /** Null where it is not set and has no default. */
+  /** Returns null if the setting is unset and has no default. */
   text(name: TlsTextName): string | null;
   list(name: TlsListName): readonly string[];
 }
 
-/** What both sides of a connection take. */
+/** Reads the settings common to clients and servers. */
 export function tlsSettings(read: TlsReader): TlsSettings {
   const protocols = read.list('ssl.enabled.protocols');
   return {

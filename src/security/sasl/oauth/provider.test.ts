@@ -1,4 +1,4 @@
-// Tokens that are signed, against identity providers on this machine that answer well, badly or not at all.
+// Validates signed tokens against local identity providers that respond correctly, incorrectly or not at all.
 import assert from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
@@ -35,7 +35,7 @@ before(async () => {
   second = await generateKeyPair('RS256');
 });
 
-/** A provider on this machine. @returns its URL, and how often it was asked */
+/** Starts a local identity provider and returns its URL and a request counter. */
 async function serve(
   t: TestContext,
   answer: (response: ServerResponse, request: IncomingMessage) => void,
@@ -87,7 +87,7 @@ function checkOf(
 const outcomeOf = (check: CheckToken, token: string) =>
   new Promise<GoodToken | BadToken>((resolve) => check(token, resolve));
 
-/** Who is let in, or why nobody is. */
+/** Returns the authenticated subject, or the reason for the rejection. */
 async function verdict(check: CheckToken, token: string): Promise<string> {
   const outcome = await outcomeOf(check, token);
   if (!('status' in outcome)) return outcome.subject;
