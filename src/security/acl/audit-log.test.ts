@@ -32,7 +32,7 @@ function refusal(resourceName: string) {
   return { operation: AclOperation.WRITE, resourceType: ResourceType.TOPIC, resourceName, isAllowed: false };
 }
 
-test('a refusal is one line with who, from where, what and the result', () => {
+test('logs a denial as one line with the principal, host, operation, resource and result', () => {
   const { lines, audit } = bench();
   audit.write(ANNA, refusal('orders'));
   assert.deepEqual(lines, [
@@ -53,7 +53,7 @@ test('a refusal is one line with who, from where, what and the result', () => {
   ]);
 });
 
-test('equal lines are written once a minute, with how many there were between', () => {
+test('logs identical entries once a minute and reports how many were suppressed', () => {
   const { lines, audit, pass } = bench();
   for (let i = 0; i < 5; i++) audit.write(ANNA, refusal('orders'));
   audit.write(ANNA, refusal('news'));
@@ -69,7 +69,7 @@ test('equal lines are written once a minute, with how many there were between', 
   );
 });
 
-test('of long names only the beginning is written and remembered', () => {
+test('truncates long resource names before logging and deduplicating them', () => {
   const { lines, audit } = bench();
   for (const end of ['a', 'b']) audit.write(ANNA, refusal('x'.repeat(30_000) + end));
   assert.deepEqual(
@@ -78,7 +78,7 @@ test('of long names only the beginning is written and remembered', () => {
   );
 });
 
-test('one client cannot fill the log with ever other names', () => {
+test('one client cannot flood the log with distinct resource names', () => {
   const { lines, audit, pass } = bench();
   for (let i = 0; i < 2_000; i++) audit.write(ANNA, refusal(`topic-${i}`));
   assert.equal(lines.length, 500);
@@ -93,7 +93,7 @@ test('one client cannot fill the log with ever other names', () => {
   );
 });
 
-test('many refusals of one kind hide nothing else that a client does', () => {
+test("a flood of denials for one operation does not hide a client's other operations", () => {
   const { lines, audit } = bench();
   for (let i = 0; i < 2_000; i++) audit.write(ANNA, refusal(`topic-${i}`));
   const { ALTER } = AclOperation;

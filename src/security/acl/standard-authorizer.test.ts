@@ -61,7 +61,7 @@ function client(principal = 'User:anna', peerHost = '10.0.0.1'): Requester {
   return { clientId: '', connection: { principal, peerHost, listener: 'PLAINTEXT' } };
 }
 
-test('a literal pattern is for one name, a prefixed one for all that begin with it, a star for all', () => {
+test('a literal pattern matches one name, a prefixed pattern matches by prefix, and * matches all', () => {
   const names = ['orders', 'orders-eu', 'order', '*', 'o'];
   const cases: readonly (readonly [Partial<Acl>, readonly string[]])[] = [
     [{}, ['orders']],
@@ -79,7 +79,7 @@ test('a literal pattern is for one name, a prefixed one for all that begin with 
   }
 });
 
-test('an access right is for its principal and its host, and a star for all of them', () => {
+test('an ACL applies to its principal and host, and * matches any', () => {
   const world = new World(
     acl({ host: '10.0.0.1' }),
     acl({ principal: 'User:*', resourceName: 'news' }),
@@ -96,7 +96,7 @@ test('an access right is for its principal and its host, and a star for all of t
   assert.ok(!mayRead(client('User:anna', '::2'), 'local'));
 });
 
-test('a denial goes before every permission, but not before super users', () => {
+test('DENY overrides ALLOW but does not apply to super users', () => {
   const world = new World(
     acl({ operation: ALL }),
     acl({ operation: WRITE, permissionType: DENY, principal: 'User:*', resourceName: '*' }),
@@ -107,7 +107,7 @@ test('a denial goes before every permission, but not before super users', () => 
   assert.ok(authorizer.authorize(client('User:root'), WRITE, TOPIC, 'orders'));
 });
 
-test('permission to read, write, delete or alter includes to describe; a denial of them does not', () => {
+test('allowing READ, WRITE, DELETE or ALTER implies DESCRIBE, but denying them does not deny it', () => {
   for (const operation of [READ, WRITE, DELETE, ALTER]) {
     const allowing = new StandardAuthorizer(STRICT, new World(acl({ operation })));
     assert.ok(allowing.authorize(client(), DESCRIBE, TOPIC, 'orders'));
@@ -120,7 +120,7 @@ test('permission to read, write, delete or alter includes to describe; a denial 
   assert.ok(!authorizer.authorize(client(), DESCRIBE, TOPIC, 'orders'));
 });
 
-test('what no access right is about is open only where the configuration says so', () => {
+test('a resource without ACLs is accessible only with allow.everyone.if.no.acl.found', () => {
   const world = new World(acl({ principal: 'User:bert', patternType: PatternType.PREFIXED }));
   const open = new StandardAuthorizer(OPEN, world);
   const strict = new StandardAuthorizer(STRICT, world);
@@ -129,7 +129,7 @@ test('what no access right is about is open only where the configuration says so
   assert.ok(!strict.authorize(client(), READ, TOPIC, 'news'));
 });
 
-test('removing one access right leaves its siblings', () => {
+test('removing an ACL leaves the others in effect', () => {
   const [read, write] = [acl({}), acl({ operation: WRITE })];
   const world = new World(read, write, acl({ principal: 'User:bert' }), acl({ resourceName: 'orders-eu' }));
   const authorizer = new StandardAuthorizer(STRICT, world);
@@ -142,13 +142,13 @@ test('removing one access right leaves its siblings', () => {
   assert.ok(authorizer.authorize(client('User:bert'), READ, TOPIC, 'orders'));
 });
 
-test('until the metadata is there only super users may do anything', () => {
+test('only super users are allowed until the metadata is loaded', () => {
   const authorizer = new StandardAuthorizer(OPEN, { image: MetadataImage.EMPTY });
   assert.ok(!authorizer.authorize(client(), READ, TOPIC, 'orders'));
   assert.ok(authorizer.authorize(client('User:root'), READ, TOPIC, 'orders'));
 });
 
-test('a connection remembers what it may do with topics, but no names too long for one', () => {
+test('caches topic permissions per connection, except for names too long to be topics', () => {
   let lookups = 0;
   class SuperUsers extends Set<string> {
     override has(principal: string): boolean {
@@ -167,14 +167,14 @@ test('a connection remembers what it may do with topics, but no names too long f
   assert.deepEqual([lookupsOf('x'.repeat(249)), lookupsOf('x'.repeat(250))], [1, 3]);
 });
 
-test('the operations that are allowed are told as bits', () => {
+test('reports the authorized operations as a bit field', () => {
   const authorizer = new StandardAuthorizer(STRICT, new World(acl({ operation: WRITE })));
   const bits = authorizer.authorizedOperations(client(), TOPIC, 'orders');
   assert.equal(bits, (1 << WRITE) | (1 << DESCRIBE));
   assert.equal(authorizer.authorizedOperations(client(), CLUSTER, 'kafka-cluster'), 0);
 });
 
-test('some topic may be written unless each permission is under a denial', () => {
+test('permitsAny is true unless every ALLOW is overridden by a DENY', () => {
   const denied = { operation: WRITE, permissionType: DENY };
   const cases: readonly (readonly [boolean, readonly Partial<Acl>[]])[] = [
     [false, []],
@@ -208,7 +208,7 @@ function decide(acls: readonly Acl[], { connection }: Requester, operation: numb
   return matching.some((a) => a.permissionType === ALLOW && isAbout(a));
 }
 
-test('an index that followed many changes decides as all entries one by one do', () => {
+test('the ACL index agrees with a linear scan across random changes', () => {
   const names = ['a', 'ab', 'abc', 'abd', 'b', 'ba', '*', 'abcde', 'c'];
   const world = new World();
   const authorizer = new StandardAuthorizer(STRICT, world);

@@ -68,24 +68,24 @@ function request({ user = 'ANONYMOUS', isReplica = false, ...rest }: Sent): Mete
   };
 }
 
-test('a producer over its quota waits until its rate is down to it, and without a quota nothing is kept', () => {
+test('throttles a producer until its rate falls to the quota, and keeps no meters without a quota', () => {
   const world = new World();
   assert.equal(world.produce('alice', 'app', 1e9), 0);
   assert.equal(world.quotas.meterCount, 0);
   world.set('producer_byte_rate', ['alice'], 1000);
-  assert.equal(world.produce('alice', 'app', 10_000), 0, 'ten seconds worth fit into the window');
-  assert.equal(world.produce('alice', 'other', 5000), 5000, 'all clients of the user share it');
+  assert.equal(world.produce('alice', 'app', 10_000), 0, "ten seconds' worth fits in the window");
+  assert.equal(world.produce('alice', 'other', 5000), 5000, "all of the user's clients share the quota");
   assert.equal(world.produce('bob', 'app', 1e9), 0);
   world.nowMs += 20_000;
   assert.equal(world.produce('alice', 'app', 10_000), 0);
   world.set('producer_byte_rate', ['alice'], 500);
-  assert.equal(world.produce('alice', 'app', 0), 10_000, 'a change counts at once');
+  assert.equal(world.produce('alice', 'app', 0), 10_000, 'a quota change takes effect immediately');
   world.set('producer_byte_rate', ['alice'], null);
   assert.equal(world.produce('alice', 'app', 1e9), 0);
   assert.equal(world.quotas.meterCount, 0);
 });
 
-test('the first of these levels that has a quota decides: both names, the user, any user, the client id', () => {
+test('resolves quotas by precedence: user and client ID, user, default user, client ID', () => {
   const world = new World();
   const levels: readonly Names[] = [
     [undefined, null],
@@ -106,38 +106,38 @@ test('the first of these levels that has a quota decides: both names, the user, 
   }
 });
 
-test('clients without an id fall under the quota of all client ids', () => {
+test('a client without an ID gets the default client ID quota', () => {
   const world = new World();
   world.set('producer_byte_rate', [undefined, null], 1000);
   assert.equal(world.produce('alice', '', 20_000), 10_000);
   assert.equal(world.produce('bob', '', 0), 10_000);
 });
 
-test('a consumer gets what it asks for while it is within its quota, and waits afterwards', () => {
+test('serves a consumer in full while it is within its quota and throttles it afterwards', () => {
   const world = new World();
   world.set('consumer_byte_rate', [undefined, 'app'], 1000);
   const consumer = request({ clientId: 'app' });
   const fetch = (from: MeteredRequest) => world.quotas.fetchThrottleMs(from, 20_000);
-  assert.equal(fetch(consumer), 0, 'even one answer that is larger than the quota');
+  assert.equal(fetch(consumer), 0, 'one response may exceed the quota');
   assert.equal(fetch(consumer), 10_000);
-  assert.equal(fetch(consumer), 10_000, 'what was not sent does not count');
+  assert.equal(fetch(consumer), 10_000, 'a throttled response is not charged');
   assert.equal(fetch(request({ clientId: 'app', isReplica: true })), 0, 'followers are exempt');
   world.nowMs += 11_000;
   assert.equal(fetch(consumer), 0);
 });
 
-test('processor time counts in per cent of a second, and what brokers ask each other does not', () => {
+test('charges CPU time as a percentage of a second and exempts inter-broker requests', () => {
   const world = new World();
   const any = request({ user: 'alice', apiKey: ApiKey.METADATA });
   assert.equal(world.quotas.requestThrottleMs(any), null);
   world.set('request_percentage', ['alice'], 10);
-  assert.equal(world.quotas.requestThrottleMs(request({ user: 'bob' })), null, 'without a quota of his own');
+  assert.equal(world.quotas.requestThrottleMs(request({ user: 'bob' })), null, 'bob has no quota');
   world.quotas.requestHandled(any, 1000);
   assert.equal(world.quotas.requestThrottleMs(any), 0);
   world.quotas.requestHandled(any, 50);
   assert.equal(world.quotas.requestThrottleMs(any), 500);
   world.quotas.requestHandled(any, 5000);
-  assert.equal(world.quotas.requestThrottleMs(any), SAMPLE_MS, 'at most a sample');
+  assert.equal(world.quotas.requestThrottleMs(any), SAMPLE_MS, 'capped at one sample');
   assert.equal(
     world.quotas.requestThrottleMs(request({ user: 'alice', apiKey: ApiKey.WRITE_TXN_MARKERS })),
     null,
@@ -145,13 +145,17 @@ test('processor time counts in per cent of a second, and what brokers ask each o
   world.set('request_percentage', ['mallory'], 10);
   const refused = request({ user: 'mallory', apiKey: ApiKey.WRITE_TXN_MARKERS });
   world.quotas.requestHandled(refused, 5000);
-  assert.equal(world.quotas.requestThrottleMs(refused), SAMPLE_MS, 'but what strangers ask so does');
+  assert.equal(
+    world.quotas.requestThrottleMs(refused),
+    SAMPLE_MS,
+    'unauthorized inter-broker requests are charged',
+  );
   const throttled = { ...any, throttleMs: 500 };
-  assert.equal(world.quotas.produceThrottleMs(throttled), 500, 'the longer of both counts');
+  assert.equal(world.quotas.produceThrottleMs(throttled), 500, 'the longer throttle time wins');
   assert.equal(world.quotas.fetchThrottleMs(throttled, 10), 500);
 });
 
-test('new partitions are taken from a bucket: new versions are refused, old ones wait', () => {
+test('the mutation quota rejects newer API versions and throttles older ones', () => {
   const world = new World();
   const changes = (apiVersion: number, clientId = 'app') => {
     const found = world.quotas.topicChanges(request({ clientId, apiKey: ApiKey.CREATE_TOPICS, apiVersion }));
@@ -166,24 +170,32 @@ test('new partitions are taken from a bucket: new versions are refused, old ones
   assert.equal(world.quotas.topicChanges(request({})), null);
   world.set('controller_mutation_rate', [undefined, null], 1);
   const strict = changes(FIRST_STRICT_CREATE_TOPICS);
-  assert.equal(strict.mayCreate(topic(20)), true, 'more than the eleven that there are');
+  assert.equal(strict.mayCreate(topic(20)), true, 'a burst may exceed the 11 available tokens');
   assert.equal(strict.throttleMs, 0);
   assert.equal(strict.mayCreate(topic(1)), false);
   assert.equal(strict.throttleMs, 9000);
-  assert.equal(strict.mayDelete({ name: 'absent', topicId: undefined }), true, 'it changes nothing');
+  assert.equal(
+    strict.mayDelete({ name: 'absent', topicId: undefined }),
+    true,
+    'deleting an unknown topic is free',
+  );
   const old = changes(FIRST_STRICT_CREATE_TOPICS - 1);
   assert.equal(old.mayCreate(topic(-1)), true);
-  assert.equal(old.throttleMs, 12_000, 'three partitions by default');
+  assert.equal(old.throttleMs, 12_000, 'num.partitions is 3');
   assert.equal(old.mayCreate(topic(-1, [1, 2])), true);
   assert.equal(old.throttleMs, 14_000);
   world.nowMs += 13_000;
   for (let i = 0; i < 3; i++) changes(FIRST_STRICT_CREATE_TOPICS, `other-${i}`);
-  assert.equal(changes(FIRST_STRICT_CREATE_TOPICS).mayCreate(topic(1)), false, 'a debt is not forgotten');
+  assert.equal(
+    changes(FIRST_STRICT_CREATE_TOPICS).mayCreate(topic(1)),
+    false,
+    'a bucket in debt is not evicted',
+  );
   world.nowMs += 1000;
   assert.equal(changes(FIRST_STRICT_CREATE_TOPICS).mayCreate(topic(1)), true);
 });
 
-test('a request for more partitions than there may be costs nothing, since it is refused', () => {
+test('a request that exceeds the partition limit is not charged, since it will be rejected', () => {
   const world = new World();
   world.set('controller_mutation_rate', ['alice'], 1);
   const alice = request({
@@ -196,7 +208,7 @@ test('a request for more partitions than there may be costs nothing, since it is
   assert.equal(world.quotas.topicChanges(alice)?.mayCreate(topic(1)), true);
 });
 
-test('clients are forgotten soon after their last request', () => {
+test('evicts the meters of idle clients', () => {
   const world = new World();
   world.set('producer_byte_rate', [undefined, null], 1000);
   for (let i = 0; i < 2000; i++) world.produce('', `client-${i}`, 1);

@@ -20,7 +20,7 @@ function contextOf(apiKey: number, apiVersion: number): MeteredRequest & { throt
   return { clientId: '', apiKey, apiVersion, requestBytes: 0, throttleMs: 0, connection };
 }
 
-test('topics over the quota do not reach the controller, and are refused in its answer', () => {
+test('removes topics that exceed the quota from the request and reports them in the response', () => {
   const cases = [
     {
       apiKey: ApiKey.CREATE_TOPICS,
@@ -65,7 +65,7 @@ test('topics over the quota do not reach the controller, and are refused in its 
   }
 });
 
-test('other requests, those that only ask, and clients without a quota are left alone', () => {
+test('ignores other APIs, validate-only requests and clients without a quota', () => {
   assert.equal(limitTopicChanges(quotas, contextOf(ApiKey.METADATA, 9), { topics: [] }), null);
   assert.equal(
     limitTopicChanges(quotas, contextOf(ApiKey.CREATE_TOPICS, 7), { topics: [], validateOnly: true }),

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RecentMap } from './recent-map.ts';
 
-test('a value stays while it is used, and goes within twice the time after that', () => {
+test('keeps an entry while it is used and evicts it within twice the idle time', () => {
   const map = new RecentMap<string>({ idleMs: 10, maxValues: 100 });
   map.add('used', 'a', 10);
   map.add('unused', 'b', 10);
@@ -13,7 +13,7 @@ test('a value stays while it is used, and goes within twice the time after that'
   assert.equal(map.size, 0);
 });
 
-test('a million values are not kept, but those that are used all the time are', () => {
+test('bounds the number of entries but keeps frequently used ones', () => {
   const map = new RecentMap<number>({ idleMs: 1e9, maxValues: 1000 });
   map.add('used', -1, 0);
   for (let i = 0; i < 1_000_000; i++) {
@@ -24,14 +24,14 @@ test('a million values are not kept, but those that are used all the time are', 
   assert.equal(map.get('value-999999', 0), 999_999);
 });
 
-test('a client that names itself anew in each request, and at length, takes no more memory for that', () => {
+test('bounds the total key length when clients send many long keys', () => {
   const map = new RecentMap<number>({ idleMs: 1e9, maxValues: 1e9, maxKeyCharacters: 100_000 });
   for (let i = 0; i < 1000; i++) map.add(`${i}`.padEnd(1000, 'x'), i, 0);
   assert.ok(map.size <= 200, `${map.size} keys`);
   assert.equal(map.get('999'.padEnd(1000, 'x'), 0), 999);
 });
 
-test('a value that is needed stays however long it is not used', () => {
+test('keeps an idle entry for which shouldRetain returns true', () => {
   let needed = 'a';
   const map = new RecentMap<string>({ idleMs: 10, maxValues: 10, isNeeded: (value) => value === needed });
   map.add('a', 'a', 0);
@@ -44,5 +44,5 @@ test('a value that is needed stays however long it is not used', () => {
   assert.equal(map.size, 0);
   const all = new RecentMap<number>({ idleMs: 10, maxValues: 10, isNeeded: () => true });
   for (let i = 0; i < 1000; i++) all.add(`value-${i}`, i, 0);
-  assert.ok(all.size <= 30, `${all.size} values, however many are needed`);
+  assert.ok(all.size <= 30, `${all.size} entries were retained`);
 });

@@ -32,14 +32,14 @@ function settingsOf(
 
 const usersOf = (settings: MechanismSettings): string[] => [...(settings.jaas()?.options.keys() ?? [])];
 
-test("the setting goes before the listener's section, and that before KafkaServer", () => {
+test("sasl.jaas.config overrides the listener's section, which overrides KafkaServer", () => {
   const inline = { 'listener.name.external.plain.sasl.jaas.config': `${PLAIN} user_cleo="c";` };
   assert.deepEqual(usersOf(settingsOf('INTERNAL', Buffer.from(FILE))), ['user_anna']);
   assert.deepEqual(usersOf(settingsOf('EXTERNAL', Buffer.from(FILE))), ['user_ben']);
   assert.deepEqual(usersOf(settingsOf('EXTERNAL', Buffer.from('never read'), inline)), ['user_cleo']);
 });
 
-test('a node authenticates as the first user in its section, however the file was saved', () => {
+test('a node authenticates as the first user in its section, regardless of line endings and encoding', () => {
   const windows = `\uFEFF${FILE.replaceAll('\n', '\r\n')}`;
   for (const content of [
     Buffer.from(FILE.replaceAll('\n', '\r')),
@@ -52,7 +52,7 @@ test('a node authenticates as the first user in its section, however the file wa
     );
 });
 
-test('a malformed file is named without its passwords', () => {
+test('the error for a malformed file names the file but no passwords', () => {
   assert.throws(() => settingsOf('INTERNAL', Buffer.from(`KafkaServer { ${PLAIN} user_a="secret";`)).jaas(), {
     message:
       'Cannot use the JAAS file /etc/jaas.conf (KAFKA_OPTS): the section KafkaServer does not end with };',

@@ -51,9 +51,11 @@ export class ScramLogin implements SaslLogin {
     const [, nonce = '', saltText = '', iterationsText = ''] = SERVER_FIRST.exec(serverFirst) ?? [];
     const iterations = Number(iterationsText);
     if (!nonce.startsWith(this.#nonce) || nonce === this.#nonce)
-      return done(new Error('the server does not continue the nonce of this client'));
+      return done(new Error('the server nonce does not extend the client nonce'));
     if (iterations < MIN_ITERATIONS)
-      return done(new Error(`the server asks for ${iterations} iterations, fewer than ${MIN_ITERATIONS}`));
+      return done(
+        new Error(`the server requested ${iterations} iterations, but the minimum is ${MIN_ITERATIONS}`),
+      );
     const { hash } = this.#mechanism;
     const salting = { salt: Buffer.from(saltText, 'base64'), iterations };
     const secrets = this.#secrets;
@@ -73,6 +75,6 @@ export class ScramLogin implements SaslLogin {
     const [, signature = ''] = /^v=([A-Za-z0-9+/]+={0,2})(?:,|$)/.exec(serverFinal) ?? [];
     return this.#secrets.areEqual(Buffer.from(signature, 'base64'), expected)
       ? null
-      : new Error('the server does not know the password either');
+      : new Error('invalid server signature');
   }
 }

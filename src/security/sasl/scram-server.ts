@@ -37,7 +37,8 @@ const CLIENT_FIRST =
 /** The client-final message: `c=header,r=nonce[,extension=value]…,p=proof`. */
 const CLIENT_FINAL = /^(c=([A-Za-z0-9+/=]*),r=([!-+\--~]+)(?:,[A-Za-z]+=[^,\0]+)*),p=([A-Za-z0-9+/]+={0,2})$/;
 
-const NONCE_TWICE = 'the client puts its nonce before that of the server, as librdkafka does before 2.6.1';
+const NONCE_TWICE =
+  'the client prepended its nonce to the server nonce, as librdkafka does before version 2.6.1';
 const NONCE_BYTES = 18;
 const SALT_BYTES = 20;
 /** Matches the alphanumeric salts that Kafka's tools generate. */

@@ -63,7 +63,8 @@ export function parseMappingRules(text: string): Rule[] {
     if (found === null && begin < rest.length) {
       const [rule = ''] = rest.slice(begin).split(/,\s*(?=RULE:|DEFAULT)/);
       throw new Error(
-        `"${rule.trim()}" is no rule; allowed: DEFAULT, RULE:pattern/replacement/, and L or U behind it`,
+        `"${rule.trim()}" is not a valid rule; expected DEFAULT or RULE:pattern/replacement/ with an ` +
+          'optional L or U suffix',
       );
     }
     if (found !== null) {
@@ -100,7 +101,7 @@ function translated(pattern: string): JavaRegex {
   try {
     return translateJavaRegex(pattern);
   } catch (cause) {
-    throw new Error(`"${pattern}" is no regular expression that can be used: ${(cause as Error).message}`, {
+    throw new Error(`"${pattern}" is not a supported regular expression: ${(cause as Error).message}`, {
       cause,
     });
   }

@@ -31,9 +31,9 @@ function open(config: BrokerConfig): void {
 }
 
 const warningOf = (config: BrokerConfig) =>
-  config.warnings.filter((line) => line.includes('can log in as anybody')).length;
+  config.warnings.filter((line) => line.includes('any client can authenticate as any user')).length;
 
-test('a listener takes unsigned tokens with a warning, and none of them where there is a key set', (t) => {
+test('a listener warns that it accepts unsigned tokens unless a key set is configured', (t) => {
   const directory = temporaryDirectory('listener-tokens');
   t.after(directory.remove);
   const path = join(directory.path, 'keys.json');
@@ -49,7 +49,7 @@ test('a listener takes unsigned tokens with a warning, and none of them where th
   assert.equal(warningOf(configOf({ ...JAAS, 'sasl.enabled.mechanisms': 'PLAIN' })), 0);
 });
 
-test('a listener whose tokens cannot be checked stops the start with one clear line', () => {
+test('an invalid OAUTHBEARER listener configuration fails startup with a one-line error', () => {
   const cases: readonly (readonly [Readonly<Record<string, string>>, RegExp])[] = [
     [{}, /^sasl\.oauthbearer\.jwks\.endpoint\.url must be set: .*tokens without a signature$/],
     [

@@ -91,7 +91,11 @@ const outcomeOf = (check: CheckToken, token: string) =>
 async function verdict(check: CheckToken, token: string): Promise<string> {
   const outcome = await outcomeOf(check, token);
   if (!('status' in outcome)) return outcome.subject;
-  assert.doesNotMatch(outcome.detail, new RegExp(token.slice(0, 20)), 'no part of the token is told');
+  assert.doesNotMatch(
+    outcome.detail,
+    new RegExp(token.slice(0, 20)),
+    'the detail must not contain the token',
+  );
   return outcome.detail;
 }
 
@@ -107,7 +111,7 @@ const claims = (changes: Readonly<Record<string, unknown>> = {}): JWTPayload => 
 const sign = (payload: JWTPayload, { privateKey }: KeyPair = first, kid = 'first') =>
   new SignJWT(payload).setProtectedHeader({ alg: 'RS256', kid }).sign(privateKey);
 
-test('a token that the provider has signed names the user, and when its session ends', async (t) => {
+test('a token signed by the provider yields the subject and the expiration time', async (t) => {
   const keys = await keySetOf({ first, second });
   const { url, count } = await serve(t, (response) => response.end(keys));
   const check = checkOf(url);
@@ -122,7 +126,7 @@ test('a token that the provider has signed names the user, and when its session 
   assert.equal(count(), 1, 'the keys are fetched once');
 });
 
-test('tokens that are not good are refused', async (t) => {
+test('rejects invalid tokens', async (t) => {
   const keys = await keySetOf({ first });
   const { url, count } = await serve(t, (response) => response.end(keys));
   const check = checkOf(url);
@@ -136,31 +140,31 @@ test('tokens that are not good are refused', async (t) => {
       await sign(claims({ exp: nowMs / 1000 - 31 })),
       /"exp" claim timestamp check failed|before it is issued/,
     ],
-    ['not valid yet', await sign(claims({ nbf: nowMs / 1000 + 31 })), /"nbf" claim/],
-    ['without an end', await sign(claims({ exp: undefined })), /missing required "exp"/],
-    ['for others', await sign(claims({ aud: ['mail', 'web'] })), /"aud" claim/],
-    ['of another issuer', await sign(claims({ iss: 'other' })), /"iss" claim/],
-    ['without a user', await sign(claims({ sub: ' ' })), /no claim sub/],
-    ['with a wrong signature', await sign(claims(), second), /signature verification failed/],
+    ['not yet valid', await sign(claims({ nbf: nowMs / 1000 + 31 })), /"nbf" claim/],
+    ['no expiration', await sign(claims({ exp: undefined })), /missing required "exp"/],
+    ['wrong audience', await sign(claims({ aud: ['mail', 'web'] })), /"aud" claim/],
+    ['wrong issuer', await sign(claims({ iss: 'other' })), /"iss" claim/],
+    ['blank subject', await sign(claims({ sub: ' ' })), /no claim sub/],
+    ['wrong signature', await sign(claims(), second), /signature verification failed/],
     [
       'changed',
       good.replace(/\.[^.]+\./, `.${part(claims({ sub: 'root' }))}.`),
       /signature verification failed/,
     ],
-    ['without a signature', `${part({ alg: 'none' })}.${part(claims())}.`, /"alg"/],
+    ['unsigned', `${part({ alg: 'none' })}.${part(claims())}.`, /"alg"/],
     [
-      'with the public key as a shared secret',
+      'public key used as HMAC secret',
       `${hmac}.${createHmac('sha256', publicKey).update(hmac).digest('base64url')}`,
       /"alg"/,
     ],
-    ['no token', 'abc', /Invalid Compact JWS/],
-    ['of 500 KB', `${good}${'A'.repeat(500_000)}`, /signature verification failed/],
+    ['not a JWT', 'abc', /Invalid Compact JWS/],
+    ['500 KB signature', `${good}${'A'.repeat(500_000)}`, /signature verification failed/],
   ];
   for (const [what, token, reason] of cases) assert.match(await verdict(check, token), reason, what);
   assert.equal(count(), 1);
 });
 
-test('a token for an audience is refused where none is expected, as by Apache Kafka', async (t) => {
+test('rejects a token with an audience if none is expected, as Kafka does', async (t) => {
   const keys = await keySetOf({ first });
   const { url } = await serve(t, (response) => response.end(keys));
   const check = checkOf(url, { expectedAudience: [] });
@@ -168,7 +172,7 @@ test('a token for an audience is refused where none is expected, as by Apache Ka
   assert.equal(await verdict(check, await sign(claims({ aud: undefined }))), 'anna');
 });
 
-test('a new key is fetched for the first token that needs it, and invented ones cost one request', async (t) => {
+test('fetches a new key on first use, and made-up key IDs cause only one request', async (t) => {
   let keys = await keySetOf({ first });
   const { url, count } = await serve(t, (response) => response.end(keys));
   const check = checkOf(url);
@@ -178,7 +182,7 @@ test('a new key is fetched for the first token that needs it, and invented ones 
   assert.match(
     await verdict(check, rotated),
     /the key "second" that is not in the key set/,
-    'asked a moment ago',
+    'the keys were fetched too recently',
   );
   nowMs += 5000;
   const invented = await sign(claims(), second, 'invented');
@@ -190,7 +194,7 @@ test('a new key is fetched for the first token that needs it, and invented ones 
   assert.equal(count(), 2);
 });
 
-test('keys remain while the provider does not answer', async (t) => {
+test('keeps using cached keys while the provider is down', async (t) => {
   const keys = await keySetOf({ first });
   let isDown = false;
   const { url, count } = await serve(
@@ -204,27 +208,31 @@ test('keys remain while the provider does not answer', async (t) => {
   nowMs += 200_000;
   assert.equal(await verdict(check, await sign(claims())), 'anna');
   assert.equal(count(), 2);
-  assert.deepEqual(problems, ['the key set cannot be used: the answer has status 503'], 'it is told');
+  assert.deepEqual(
+    problems,
+    ['the key set cannot be used: the endpoint responded with status 503'],
+    'the failure is reported',
+  );
   const unknown = await verdict(check, await sign(claims(), second, 'second'));
   assert.match(unknown, /not in the key set; the key set cannot be used: the answer has status 503/);
 });
 
-test('providers that give no keys leave everybody out, and cost neither memory nor patience', async (t) => {
+test('rejects all tokens, in bounded time and memory, if the provider returns no usable keys', async (t) => {
   const keys = await keySetOf({ first });
   const elsewhere = await serve(t, (response) => response.end(keys));
   const answers: readonly (readonly [string, (response: ServerResponse) => void, RegExp])[] = [
-    ['a page', (response) => response.end('<html>'), /is no JSON with "keys"/],
-    ['other JSON', (response) => response.end('[1]'), /is no JSON with "keys"/],
+    ['an HTML page', (response) => response.end('<html>'), /is no JSON with "keys"/],
+    ['unexpected JSON', (response) => response.end('[1]'), /is no JSON with "keys"/],
     ['no keys', (response) => response.end('{"keys":[]}'), /has 0 keys/],
     ['a redirect', (response) => response.writeHead(302, { location: elsewhere.url }).end(), /status 302/],
     [
-      'too much',
+      'an oversized response',
       (response) => response.end(Buffer.alloc(MAX_RESOURCE_BYTES + 1, 32)),
       /has more than 1048576 bytes/,
     ],
-    ['an endless answer', (response) => response.write('{'), /does not answer in time/],
+    ['an endless response', (response) => response.write('{'), /does not answer in time/],
     ['nothing', () => undefined, /does not answer in time/],
-    ['an end', (response) => response.destroy(), /socket hang up/],
+    ['a closed connection', (response) => response.destroy(), /socket hang up/],
   ];
   const token = await sign(claims());
   for (const [what, answer, reason] of answers) {
@@ -235,7 +243,7 @@ test('providers that give no keys leave everybody out, and cost neither memory n
   assert.match(await verdict(checkOf(`http://127.0.0.1:${await freePort()}/keys`), token), /ECONNREFUSED/);
 });
 
-test('a provider that fails for a moment is asked again', async (t) => {
+test('retries a provider that fails temporarily', async (t) => {
   const keys = await keySetOf({ first });
   let failures = 2;
   const { url } = await serve(t, (response) =>
@@ -247,7 +255,7 @@ test('a provider that fails for a moment is asked again', async (t) => {
   );
 });
 
-test('keys in a file are read again when it has changed', async (t) => {
+test('reloads a key set file after it changes', async (t) => {
   const directory = temporaryDirectory('key-set');
   t.after(directory.remove);
   const path = join(directory.path, 'keys.json');
