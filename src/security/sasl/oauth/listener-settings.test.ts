@@ -51,25 +51,28 @@ test('a listener warns that it accepts unsigned tokens unless a key set is confi
 
 test('an invalid OAUTHBEARER listener configuration fails startup with a one-line error', () => {
   const cases: readonly (readonly [Readonly<Record<string, string>>, RegExp])[] = [
-    [{}, /^sasl\.oauthbearer\.jwks\.endpoint\.url must be set: .*tokens without a signature$/],
+    [{}, /^sasl\.oauthbearer\.jwks\.endpoint\.url must be set to verify .*unsigned tokens$/],
     [
       { ...JAAS, [HANDLER]: `${PACKAGE}OAuthBearerValidatorCallbackHandler` },
-      /^sasl\.oauthbearer\.jwks\.endpoint\.url must be set: sasl\.server\.callback\.handler\.class checks/,
+      /^sasl\.oauthbearer\.jwks\.endpoint\.url must be set because sasl\.server\.callback\.handler\.class verifies/,
     ],
     [
       { [`${PREFIX}${KEY_SET}`]: 'id.example.com/keys' },
-      /^listener\.name\.sasl_plaintext\.oauthbearer\.sasl\.oauthbearer\.jwks\.endpoint\.url is no URL/,
+      /^listener\.name\.sasl_plaintext\.oauthbearer\.sasl\.oauthbearer\.jwks\.endpoint\.url must be a file, HTTP/,
     ],
     [
       { [KEY_SET]: 'file:///no/such/keys.json' },
       /^sasl\.oauthbearer\.jwks\.endpoint\.url cannot be read: ENOENT/,
     ],
     [{ [KEY_SET]: 'file:///' }, /is no file$/],
-    [{ ...JAAS, [HANDLER]: 'com.example.Mine' }, /^sasl\.server\.callback\.handler\.class names a class/],
-    [{ [KEY_SET]: 'https://h/keys', [HANDLER]: UNSECURED }, /is set; remove one$/],
+    [
+      { ...JAAS, [HANDLER]: 'com.example.Mine' },
+      /^sasl\.server\.callback\.handler\.class names an unsupported class/,
+    ],
+    [{ [KEY_SET]: 'https://h/keys', [HANDLER]: UNSECURED }, /is set; remove one of them$/],
     [
       { [KEY_SET]: 'https://h/keys', 'sasl.oauthbearer.jwt.validator.class': 'com.example.Mine' },
-      /^sasl\.oauthbearer\.jwt\.validator\.class names a class/,
+      /^sasl\.oauthbearer\.jwt\.validator\.class names an unsupported class/,
     ],
   ];
   for (const [settings, message] of cases)

@@ -138,16 +138,16 @@ test('rejects invalid tokens', async (t) => {
     [
       'expired',
       await sign(claims({ exp: nowMs / 1000 - 31 })),
-      /"exp" claim timestamp check failed|before it is issued/,
+      /"exp" claim timestamp check failed|before it was issued/,
     ],
     ['not yet valid', await sign(claims({ nbf: nowMs / 1000 + 31 })), /"nbf" claim/],
     ['no expiration', await sign(claims({ exp: undefined })), /missing required "exp"/],
     ['wrong audience', await sign(claims({ aud: ['mail', 'web'] })), /"aud" claim/],
     ['wrong issuer', await sign(claims({ iss: 'other' })), /"iss" claim/],
-    ['blank subject', await sign(claims({ sub: ' ' })), /no claim sub/],
+    ['blank subject', await sign(claims({ sub: ' ' })), /sub claim is missing or empty/],
     ['wrong signature', await sign(claims(), second), /signature verification failed/],
     [
-      'changed',
+      'tampered claims',
       good.replace(/\.[^.]+\./, `.${part(claims({ sub: 'root' }))}.`),
       /signature verification failed/,
     ],
@@ -214,15 +214,18 @@ test('keeps using cached keys while the provider is down', async (t) => {
     'the failure is reported',
   );
   const unknown = await verdict(check, await sign(claims(), second, 'second'));
-  assert.match(unknown, /not in the key set; the key set cannot be used: the answer has status 503/);
+  assert.match(
+    unknown,
+    /not in the key set; the key set cannot be used: the endpoint responded with status 503/,
+  );
 });
 
 test('rejects all tokens, in bounded time and memory, if the provider returns no usable keys', async (t) => {
   const keys = await keySetOf({ first });
   const elsewhere = await serve(t, (response) => response.end(keys));
   const answers: readonly (readonly [string, (response: ServerResponse) => void, RegExp])[] = [
-    ['an HTML page', (response) => response.end('<html>'), /is no JSON with "keys"/],
-    ['unexpected JSON', (response) => response.end('[1]'), /is no JSON with "keys"/],
+    ['an HTML page', (response) => response.end('<html>'), /is not a JSON object with a "keys" array/],
+    ['unexpected JSON', (response) => response.end('[1]'), /is not a JSON object with a "keys" array/],
     ['no keys', (response) => response.end('{"keys":[]}'), /has 0 keys/],
     ['a redirect', (response) => response.writeHead(302, { location: elsewhere.url }).end(), /status 302/],
     [
@@ -231,7 +234,7 @@ test('rejects all tokens, in bounded time and memory, if the provider returns no
       /has more than 1048576 bytes/,
     ],
     ['an endless response', (response) => response.write('{'), /does not answer in time/],
-    ['nothing', () => undefined, /does not answer in time/],
+    ['no response', () => undefined, /does not answer in time/],
     ['a closed connection', (response) => response.destroy(), /socket hang up/],
   ];
   const token = await sign(claims());
