@@ -1,21 +1,19 @@
 import { uptimeMs } from '../io/node/process.ts';
 import { canShowStatus, showStatus } from '../io/node/status-line.ts';
 
-/** Work that is done sooner shows no progress. */
+/** Commands that finish within this time show no progress. */
 const FIRST_MS = 1000;
-/** Between two changes of the line. */
 const PAUSE_MS = 200;
 
 let nextMs = FIRST_MS;
 
 /**
- * Tells a person how far long work is, such as `12000 records written`, in one line of the terminal that the
- * next call replaces. May be called as often as there is news: it writes a few times a second at most, and
- * nothing where standard error is no terminal or standard output is a pipe. The line disappears by itself
- * when a line is written or the process ends.
- * @param line printable text without an end of line.
- * @param options `printing` for a command that writes records to standard output meanwhile: it shows progress
- * only where they go to a file.
+ * Shows a status line such as `12000 records written`, replacing the previous one. Updates are rate-limited,
+ * so this is cheap to call often. Does nothing if stderr is not a terminal or stdout is a pipe. The line is
+ * cleared by any other output and on exit.
+ * @param line printable text without a line terminator
+ * @param options set `printing` if the command is writing records to stdout; progress is then shown only if
+ * stdout is a file
  */
 export function progress(line: string, options: { readonly printing?: boolean } = {}): void {
   const nowMs = uptimeMs();

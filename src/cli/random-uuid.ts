@@ -1,11 +1,10 @@
-/** `odradek random-uuid`: an id for a cluster or a directory. */
+/** Defines `odradek random-uuid`. */
 import { Command } from 'commander';
 import { Random } from '../base/random.ts';
 import { randomUuid } from '../base/uuid.ts';
 import { entropy } from '../io/node/entropy.ts';
 import { lineSink } from '../io/node/process.ts';
 
-/** The command. */
 export function randomUuidCommand(): Command {
   return new Command('random-uuid')
     .description('Print a new id for a cluster or a directory, for odradek format.')

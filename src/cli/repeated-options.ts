@@ -17,7 +17,7 @@ const OVERRIDABLE: ReadonlySet<string> = new Set([
 export function rejectRepeatedOptions(command: Command): void {
   for (const option of command.options) {
     if (!option.required || option.variadic || OVERRIDABLE.has(option.long ?? '')) continue;
-    // A parser of its own accumulates the values, except that of `choices`.
+    // Options with a custom parser accumulate values, unless the parser comes from `choices()`.
     if (option.parseArg !== undefined && option.argChoices === undefined) continue;
     const parse = option.parseArg;
     let first: string | undefined;

@@ -1,4 +1,4 @@
-/** The life of a broker's process: start, readiness, signals, end. */
+/** Broker process lifecycle: startup, readiness, signal handling and shutdown. */
 import { BrokerError } from '../base/broker-error.ts';
 import type { Logger } from '../base/logger.ts';
 import { VERSION } from '../base/version.ts';
@@ -11,62 +11,63 @@ import { failureLines } from './failure.ts';
 import type { SecuredStart } from './secure/secured-start.ts';
 
 /**
- * What comes so soon after the first signal is the same one: `timeout` and others send it to the process and
- * to its group.
+ * Signals within this window are duplicates: `timeout` and similar tools signal both the process and its
+ * process group.
  */
 export const SAME_SIGNAL_MS = 300;
 
-/** A broker that answers clients. */
 export interface RunningBroker {
-  /** Where it listens: the ports that were really bound. */
+  /** Listener addresses with their bound ports. */
   readonly addresses: readonly {
     readonly listenerName: string;
     readonly host: string;
     readonly port: number;
   }[];
-  /** Where other nodes reach its controller; empty on a node without one. */
+  /** Controller listener addresses. Empty on a broker-only node. */
   readonly controllerAddresses: readonly { readonly host: string; readonly port: number }[];
-  /** Where /metrics, /healthz and /readyz are; null if they are not served. */
+  /** Address of /metrics, /healthz and /readyz, or null if the admin server is disabled. */
   readonly adminAddress: { readonly host: string; readonly port: number } | null;
-  /** Resolves when the broker cannot go on for want of its disks. */
+  /** Resolves when a storage failure prevents the broker from continuing. */
   readonly storageLost: Promise<Error>;
   /** See `Broker.leave`. */
   leave(): Promise<void>;
-  /** Answers what is in progress, flushes, leaves the marker of a clean shutdown. */
+  /** Completes in-flight requests, flushes the logs and writes the clean shutdown marker. */
   close(): Promise<void>;
 }
 
-/** What the process gives. */
+/** Process-level operations that `serve` depends on. */
 export interface ServeSystem {
   readonly out: (line: string) => void;
   readonly err: (line: string) => void;
-  /** The signal is null where the program that started this one asks for the end. */
+  /** The signal is null if the parent process requested the shutdown. */
   readonly onEndSignal: (handler: (signal: EndSignal | null) => void) => void;
   readonly onUncaught: (handler: (error: unknown) => void) => void;
   readonly exit: (code: number) => void;
-  /** Tells what supervises the process that the broker answers clients. */
+  /** Notifies the service manager or parent process that the broker is ready. */
   readonly tellReady: (onFailure: (error: Error) => void) => void;
-  /** Since the system started the process. */
+  /** Time since this process started. */
   readonly uptimeMs: () => number;
 }
 
-/** What is served, and how it speaks. */
+/** The broker to run and its output settings. */
 export interface Service {
   readonly config: BrokerConfig;
   readonly logger: Logger;
-  /** True when lines are for people: then a hint follows the readiness. */
+  /** Whether logs are human-readable. If so, connection hints are printed once the broker is ready. */
   readonly human: boolean;
-  /** @param signal gives up a start that waits for other nodes */
+  /** @param signal aborts a startup that is waiting for other nodes */
   readonly startBroker: (signal: AbortSignal) => Promise<RunningBroker>;
-  /** Tells clients what they need; null or left out without `--secure`. */
+  /** Set only with `--secure`. */
   readonly secured?: Pick<SecuredStart, 'introduce'> | null;
 }
 
 /**
- * Starts a broker and ties its life to the process: the first SIGINT, SIGTERM or SIGHUP (its terminal was
- * closed) closes it and exits with 0, also when it comes during the start; the second one exits at once. An
- * error that nothing caught leaves the state unknown, so the process ends without closing, and the next start
- * recovers. Resolves when the broker is ready or the process is about to end.
+ * Starts a broker and ties its lifetime to the process. Resolves when the broker is ready or the process is
+ * about to exit.
+ *
+ * The first SIGINT, SIGTERM or SIGHUP triggers a clean shutdown with exit code 0, even during startup; a
+ * second signal exits immediately. After an uncaught error the broker's state is unknown, so the process
+ * exits without a clean shutdown and relies on recovery at the next startup.
  */
 export async function serve(service: Service, system: ServeSystem): Promise<void> {
   const { config, logger } = service;
@@ -126,7 +127,7 @@ export async function serve(service: Service, system: ServeSystem): Promise<void
     return;
   }
   void broker.storageLost.then((error) => {
-    // Whoever supervises the process is to see that it does not serve.
+    // Exit with a failure code so that the service manager sees that the broker is down.
     logger.error('Stopping because of a storage failure', {
       event: 'node.storage_failed',
       reason: error.message,
@@ -167,10 +168,7 @@ function announce(service: Service, system: ServeSystem, broker: RunningBroker):
   system.out(`  Data is in ${data}; Ctrl-C stops. What can be set: odradek --help`);
 }
 
-/**
- * What clients are told to connect to, with the ports that were really bound where the configuration left
- * them open.
- */
+/** Returns the advertised listeners, with port 0 replaced by the bound port. */
 function connectListeners(config: BrokerConfig, broker: RunningBroker): ListenerEndpoint[] {
   return config.listeners.advertised.map((endpoint) => {
     const bound = broker.addresses.find((address) => address.listenerName === endpoint.listenerName);

@@ -11,31 +11,29 @@ import { EXIT_FAILURE } from './exit-codes.ts';
 import { failureLines } from './failure.ts';
 import { connectionOf } from './profile/connection.ts';
 
-/** What a command towards a cluster works with. */
+/** Clients and output helpers for a command that connects to a cluster. */
 export interface Session {
   readonly ports: ClientPorts & Pick<Ports, 'secrets'>;
   readonly bootstrap: readonly string[];
-  /** For every client that the command makes. */
+  /** TLS and SASL settings for any additional clients that the command creates. */
   readonly security: PeerSecurity;
-  /** True when these are controllers, which know no topics. */
+  /** Whether the session is connected to controllers, which do not serve topic metadata. */
   readonly ofControllers: boolean;
   readonly timeoutMs: number;
-  /** Whoever reads is a program. */
+  /** Whether `--json` is set. */
   readonly json: boolean;
   readonly admin: Admin;
   /** Writes one line to standard output. */
   out(line: string): void;
-  /** Writes one line to standard error: what is not the answer itself. */
+  /** Writes one diagnostic line to standard error. */
   note(line: string): void;
-  /** Says what failed while the rest goes on; the process then exits with `EXIT_FAILURE`. */
+  /** Reports an error without stopping the command. The process will exit with `EXIT_FAILURE`. */
   fail(error: Error): void;
 }
 
 /**
- * Runs a command: makes its ports, sees that a broker can be reached, and ends the process when the work is
- * done. A broker that cannot be reached at the beginning fails at once: nothing is gained by trying for the
- * whole of `--timeout`.
- * @throws what the work throws.
+ * Connects to the cluster, runs `action` and exits the process. If the initial connection fails, the command
+ * fails immediately instead of retrying until `--timeout`. Errors from `action` propagate to the caller.
  */
 export async function inSession(
   flags: ConnectionFlags & { readonly dryRun?: boolean },
@@ -82,8 +80,8 @@ export async function inSession(
 }
 
 /**
- * The failure of the first request with what the command line does not say: where the address is from, and
- * that it is of another kind of node.
+ * Adds hints to an initial connection error: where the address came from, or that it may be the wrong node
+ * type.
  */
 function explained(error: unknown, origin: string): unknown {
   if (!(error instanceof ClientError)) return error;
@@ -99,14 +97,13 @@ function explained(error: unknown, origin: string): unknown {
   return new ClientError(reason, `${message} (for brokers there is --bootstrap-server)`, { errorCode });
 }
 
-/** What the commands' clients call themselves. */
 export const CLIENT_ID = 'odradek-cli';
 
 /**
- * Asks whether to do what cannot be undone, unless `--yes` was given.
- * @param what it is, as a sentence without its end: `Delete topic a and all its records`.
- * @returns false when the person said no.
- * @throws UsageError where nobody can be asked.
+ * Prompts for confirmation of a destructive action, unless `--yes` is set.
+ * @param question the prompt without a question mark, such as `Delete topic a and all its records`
+ * @returns false if the user declined
+ * @throws UsageError if there is no terminal to prompt on
  */
 export async function confirmed(flags: ConfirmationFlags, what: string): Promise<boolean> {
   if (flags.yes === true) return true;

@@ -4,7 +4,7 @@ import { lineSink } from '../io/node/process.ts';
 import { UsageError } from './command-options.ts';
 import type { StartFlags } from './start-flags.ts';
 
-/** `odradek start`, which is also what `odradek` does without a command. */
+/** Defines `odradek start`, the default command. */
 export function startCommand(): Command {
   const collect = (value: string, former: string[] | undefined) => [...(former ?? []), value];
   return new Command('start')
@@ -52,7 +52,7 @@ export function startCommand(): Command {
     });
 }
 
-/** Of several files the last counts, which is said. */
+/** If `--config` is repeated, uses the last file and prints a warning. */
 function lastFile(path: string, former: string | undefined): string {
   if (former !== undefined && former !== path)
     lineSink('stderr')(`odradek: only one --config counts, the last; ${printable(former, 500)} is not read`);

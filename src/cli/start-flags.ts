@@ -1,17 +1,17 @@
 import type { ConfigFlags } from '../config/sources.ts';
 
-/** Options of `odradek start` as they were typed. */
+/** Unparsed options of `odradek start`. */
 export interface StartFlags extends ConfigFlags {
   /** Path of a properties file. */
   readonly config?: string;
-  /** Reads the settings, prints what was set, and ends. */
+  /** Validate and print the config, then exit. */
   readonly check?: boolean;
-  /** How many nodes to start. */
+  /** Number of nodes in the local cluster. */
   readonly nodes?: string;
-  /** Gives the nodes certificates, and lets only clients with credentials in. */
+  /** Enable TLS, authentication and ACLs with generated certificates. */
   readonly secure?: boolean;
-  /** Racks of these nodes, with commas. */
+  /** Comma-separated rack names for the local cluster's nodes. */
   readonly racks?: string;
-  /** Set by a start of several nodes for the process of each. */
+  /** Internal option that `--nodes` passes to its child processes. */
   readonly member?: boolean;
 }

@@ -1,4 +1,4 @@
-/** `odradek start`: the composition of configuration, ports and broker in this process. */
+/** Implements `odradek start` for a single node: wires up the config, the I/O ports and the broker. */
 import { Random } from '../base/random.ts';
 import { Broker, type BrokerOptions } from '../node/broker.ts';
 import { refuseLocalCluster } from '../node/local-cluster.ts';
@@ -23,7 +23,7 @@ import type { SecuredStart } from './secure/secured-start.ts';
 import type { StartFlags } from './start-flags.ts';
 import { type RunningBroker, serve } from './serve.ts';
 
-/** Starts a broker; resolves when it is ready. It then lives until a signal. */
+/** Starts a broker and resolves when it is ready. The broker then runs until the process is signaled. */
 export async function start(flags: StartFlags): Promise<void> {
   nameProcess('odradek');
   const out = lineSink('stdout');
@@ -50,7 +50,7 @@ export async function start(flags: StartFlags): Promise<void> {
   const member = flags.member === true ? GroupMember.connect(config.nodeId) : null;
   const logger = member === null ? output.logger : output.logger.child({ nodeId: config.nodeId });
   for (const warning of warnings) logger.warn(warning, { event: 'config.warning' });
-  // Names may have to be looked up, which the start does not wait for.
+  // This may require DNS lookups, so do not block startup on it.
   void openListenerWarnings(config).then((lines) =>
     lines.forEach((line) => logger.warn(line, { event: 'config.open_listener' })),
   );
@@ -67,7 +67,7 @@ export async function start(flags: StartFlags): Promise<void> {
   else await member.serve({ config, logger, startBroker }, system);
 }
 
-/** A broker on the ports of this machine, which are closed after it. */
+/** Starts a broker that owns `ports` and closes them when it shuts down. */
 async function startOn(
   ports: Ports,
   { config, logger, signal }: Pick<BrokerOptions, 'config' | 'logger' | 'signal'>,

@@ -3,7 +3,7 @@ import { ClientError } from '../client/client-error.ts';
 import { nearestName } from '../config/nearest.ts';
 import type { Session } from './session.ts';
 
-/** The error with the nearest of the names that there are, if one is much like `name`. */
+/** Appends a "did you mean" suggestion to the error if one of the known names is close to `name`. */
 export function withNearest(error: ClientError, name: string, known: Iterable<string>): ClientError {
   const nearest = nearestName(name, known);
   if (nearest === null || nearest === name) return error;
@@ -12,8 +12,8 @@ export function withNearest(error: ClientError, name: string, known: Iterable<st
 }
 
 /**
- * Of errors about topics that are not there, the same with the nearest topic that is; others as they are.
- * @throws ClientError when topics cannot be listed.
+ * Appends the closest existing topic name to an unknown-topic error. Other errors are returned unchanged.
+ * @throws ClientError if the topics cannot be listed
  */
 export async function withNearestTopic(
   session: Session,

@@ -1,15 +1,11 @@
 import { printable } from '../base/printable.ts';
 
-/** Longest text of a cell. */
 const MAX_CELL_LENGTH = 300;
 
-/** A cell: text stands at the left, a number at the right, null is a dash. */
+/** Strings are left-aligned, numbers are right-aligned, and null is shown as a dash. */
 export type Cell = string | number | null;
 
-/**
- * Lines of a table for people: a head, columns aligned, two blanks between them. A column is as wide as its
- * widest cell.
- */
+/** Formats a table with a header row. Columns are sized to fit and separated by two spaces. */
 export function tableLines(head: readonly string[], rows: readonly (readonly Cell[])[]): string[] {
   const texts = rows.map((row) => row.map(cellText));
   const widths = head.map((title, i) => Math.max(title.length, ...texts.map((row) => row[i]?.length ?? 0)));
@@ -26,14 +22,14 @@ function cellText(cell: Cell): string {
   return cell === null || cell === '' ? '-' : printable(String(cell), MAX_CELL_LENGTH);
 }
 
-/** A number of things in words: `1 topic`, `3 topics`. */
+/** Formats a count with its noun: `1 topic`, `3 topics`. */
 export function counted(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
 
 const SIZE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
 
-/** A number of bytes as people read it: `0 B`, `1023 B`, `1.5 KiB`, `34 GiB`. */
+/** Formats a size in binary units: `0 B`, `1023 B`, `1.5 KiB`, `34 GiB`. */
 export function sizeText(bytes: number): string {
   let value = bytes;
   let unit = 0;

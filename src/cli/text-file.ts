@@ -3,7 +3,7 @@ import { decodePropertiesFile } from '../config/properties.ts';
 import { readSmallFile } from '../io/node/process.ts';
 
 /**
- * Reads the text file that an option names, in any encoding that properties files may have.
+ * Reads the text file given by a command-line option, accepting the same encodings as properties files.
  * @throws BrokerError `FILE_UNREADABLE`
  */
 export function readTextFile(path: string, option: string): string {

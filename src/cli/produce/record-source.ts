@@ -1,10 +1,10 @@
 import type { ProducerRecord } from '../../client/producer.ts';
 
-/** What every record of the command has, and how a line becomes one. */
+/** Command-line options that apply to every produced record. */
 export interface LineShape {
   readonly topic: string;
   readonly partition: number | null;
-  /** The partition of a line of JSON has no effect. */
+  /** Whether to ignore the `partition` field of JSON lines. */
   readonly repartition: boolean;
   readonly key: Buffer | null;
   readonly keySeparator: Buffer | null;
@@ -12,7 +12,7 @@ export interface LineShape {
   readonly emptyIsNull: boolean;
 }
 
-/** The record of a line. A line without the separator has no key. */
+/** Converts a text line to a record. A line without the key separator gets the template's key. */
 export function recordOfLine(line: Buffer, shape: LineShape): ProducerRecord {
   const { topic, keySeparator, headers, partition, emptyIsNull } = shape;
   const at = keySeparator === null ? -1 : line.indexOf(keySeparator);
@@ -27,10 +27,12 @@ export function recordOfLine(line: Buffer, shape: LineShape): ProducerRecord {
   };
 }
 
-/** Bytes that a record has for certain in a batch of its own: the batch's header, and one for each length. */
+/**
+ * Minimum overhead of a single-record batch: the 61-byte batch header plus one byte for each record field.
+ */
 const LEAST_OVERHEAD_BYTES = 61 + 7;
 
-/** The least that a batch with this record alone takes before compression, in bytes. */
+/** Returns a lower bound on the uncompressed size of a batch containing only this record. */
 export function leastBatchBytes({ key, value, headers }: ProducerRecord): number {
   let size = LEAST_OVERHEAD_BYTES + Buffer.byteLength(key ?? '') + Buffer.byteLength(value ?? '');
   for (const header of headers ?? []) size += 2 + Buffer.byteLength(header.key) + (header.value?.length ?? 0);

@@ -3,8 +3,9 @@ const BACKSLASH = 0x5c;
 const BLANKS: ReadonlySet<string> = new Set([' ', '\t', '\r', '\n']);
 
 /**
- * The first name that an object has twice, at any depth; null if there is none. `JSON.parse` takes the last
- * of them in silence. @param json valid JSON
+ * Returns the first duplicate key in any object of the document, or null. `JSON.parse` would silently keep
+ * the last value.
+ * @param json must be valid JSON
  */
 export function repeatedField(json: string): string | null {
   const open: Set<string>[] = [];
@@ -24,7 +25,7 @@ export function repeatedField(json: string): string | null {
   return null;
 }
 
-/** Where the text that begins at `start` has its last quotation mark. */
+/** Returns the index of the closing quote of the string that opens at `start`. */
 function endOfText(json: string, start: number): number {
   for (let end = json.indexOf(QUOTE, start + 1); ; end = json.indexOf(QUOTE, end + 1)) {
     let backslashes = 0;
@@ -33,7 +34,7 @@ function endOfText(json: string, start: number): number {
   }
 }
 
-/** True if a colon follows, after blanks. */
+/** Whether the next non-whitespace character is a colon. */
 function isName(json: string, from: number): boolean {
   let i = from;
   while (BLANKS.has(json[i] ?? '')) i++;

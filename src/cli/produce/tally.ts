@@ -7,24 +7,24 @@ import type { Session } from '../session.ts';
 import { counted } from '../table.ts';
 import { type InputProblem, tooLarge } from './input.ts';
 
-/** Failed records that are told one by one. */
+/** Maximum number of failed records that are reported individually. */
 const MAX_TOLD_FAILURES = 5;
 
-/** Counts what became of the records, and tells it. */
+/** Counts delivery results and prints the summary. */
 export class Tally {
   readonly #session: Session;
   readonly #topic: string;
-  /** Most bytes of a batch of this topic; null where it is not known. */
+  /** The topic's maximum batch size, or null if unknown. */
   readonly #maxBatchBytes: number | null;
-  /** Acknowledged by the broker. */
+  /** Number of records acknowledged by the broker. */
   #written = 0;
-  /** Those of them in committed transactions; null without transactions. */
+  /** Number of records in committed transactions, or null if not transactional. */
   #committed: number | null = null;
   #failed = 0;
   #notText = 0;
   #firstNotText = 0;
 
-  /** @param inTransactions records count once they are committed. */
+  /** @param isTransactional if true, records are counted as written only once they are committed */
   constructor(session: Session, topic: string, maxBatchBytes: number | null, inTransactions: boolean) {
     if (inTransactions) this.#committed = 0;
     this.#session = session;
@@ -32,28 +32,28 @@ export class Tally {
     this.#maxBatchBytes = maxBatchBytes;
   }
 
-  /** Records that the broker has acknowledged, and committed where they are in transactions. */
+  /** Number of acknowledged records or, if transactional, committed records. */
   get written(): number {
     return this.#committed ?? this.#written;
   }
 
-  /** All that was acknowledged so far is committed. */
+  /** Marks all records acknowledged so far as committed. */
   committed(): void {
     this.#committed = this.#written;
   }
 
-  /** What became of a record. @param lineNumber null for the whole input */
+  /** Records the result of a send. @param lineNumber null if the entire input is one record */
   delivered(error: ClientError | null, lineNumber: number | null): void {
     if (error === null) this.#written++;
     else if (++this.#failed <= MAX_TOLD_FAILURES) this.#session.fail(this.refusal(error, lineNumber));
   }
 
-  /** A line was written that is not UTF-8. */
+  /** Records that a line was sent although it is not valid UTF-8. */
   tookOddLine(lineNumber: number | null): void {
     if (this.#notText++ === 0) this.#firstNotText = lineNumber ?? 1;
   }
 
-  /** Tells the result when all of the input was read. */
+  /** Prints the summary after the entire input has been read. */
   finish(): void {
     const session = this.#session;
     this.#tellOddLines();
@@ -65,7 +65,7 @@ export class Tally {
     else session.note(`Wrote ${counted(this.written, 'record')} to ${printable(this.#topic, 249)}.`);
   }
 
-  /** Tells how far a command came that a signal ended. @param unanswered records that were sent meanwhile */
+  /** Prints the summary after a signal. @param inFlight number of records sent but not yet acknowledged */
   interrupted(unanswered: number): void {
     const session = this.#session;
     this.#tellOddLines();
@@ -77,7 +77,7 @@ export class Tally {
     session.note(`odradek: interrupted; ${written}${failed}${unknown}`);
   }
 
-  /** The error of an input that cannot be read further, with what was written before. */
+  /** Builds the error for invalid input, including how many records were written before it. */
   stoppedBy(problem: InputProblem): UsageError {
     if (problem.beforeWriting) return new UsageError(`${problem.message}; nothing was written`);
     this.#tellOddLines();
@@ -90,7 +90,7 @@ export class Tally {
     );
   }
 
-  /** The error that ended the transactions, with what was committed before. */
+  /** Builds the error for a failed transaction, including how many records were committed before it. */
   brokenBy(error: Error): BrokerError {
     this.#tellOddLines();
     if (this.#session.json) this.#tellCounts({});
@@ -122,7 +122,7 @@ export class Tally {
       : `line ${this.#firstNotText} of the input and ${counted(others, 'other')} are`;
   }
 
-  /** Why a record was not written: an answer that concerns it is told with its line. */
+  /** Adds the input location to an error that the broker returned for a record. */
   refusal(error: ClientError, lineNumber: number | null): Error {
     if (error.code !== 'BROKER_ANSWER') return error;
     const place = lineNumber === null ? 'the input' : `line ${lineNumber} of the input`;

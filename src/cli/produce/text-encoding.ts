@@ -1,25 +1,24 @@
-/** Input in any encoding becomes UTF-8, piece by piece. */
+/** Streaming conversion of the input to UTF-8. */
 import { UsageError } from '../command-options.ts';
 import { LineProblem } from './line-problem.ts';
 
-/** Byte-order marks, as the first bytes of a file. */
 const MARKS: readonly (readonly [string, Buffer])[] = [
   ['utf-8', Buffer.from([0xef, 0xbb, 0xbf])],
   ['utf-16le', Buffer.from([0xff, 0xfe])],
   ['utf-16be', Buffer.from([0xfe, 0xff])],
 ];
 
-/** Bytes that tell UTF-16 without a mark; they are looked at where they come at once, as from a file. */
+/** Number of leading bytes inspected to detect UTF-16 without a BOM. Only the first chunk is sampled. */
 const SAMPLE_BYTES = 1024;
 const LEAST_SAMPLE_BYTES = 4;
 
 /**
- * Windows-1252 from 0x80 to 0x9f. Some versions of Node.js take these bytes for the control characters of
- * Latin-1.
+ * Windows-1252 characters 0x80 to 0x9f. Some Node.js versions decode these bytes as Latin-1 control
+ * characters.
  */
 const WINDOWS_1252 = '€\x81‚ƒ„…†‡ˆ‰Š‹Œ\x8dŽ\x8f\x90‘’“”•–—˜™š›œ\x9džŸ';
 
-/** The name of an encoding as `Utf8Converter` takes it. @throws UsageError */
+/** Returns the canonical name of an encoding. @throws UsageError */
 export function encodingNamed(option: string, name: string): string {
   try {
     return new TextDecoder(name.trim()).encoding;
@@ -31,22 +30,23 @@ export function encodingNamed(option: string, name: string): string {
 }
 
 /**
- * Converts to UTF-8 without a byte-order mark. A mark at the beginning says what the encoding is; without one
- * it is the given, or UTF-16 where every other byte is zero, or UTF-8, which passes as it is.
+ * Converts input to UTF-8 and strips the byte order mark (BOM). The encoding is taken from the BOM, then from
+ * the constructor argument, then from UTF-16 detection. Otherwise the input is assumed to be UTF-8 and passed
+ * through.
  */
 export class Utf8Converter {
   readonly #given: string | null;
-  /** Bytes that may be a part of a mark. */
+  /** Leading bytes buffered while they may still be a partial BOM. */
   #start: Buffer = Buffer.alloc(0);
   #begun = false;
-  /** Null for UTF-8. */
+  /** Null for UTF-8, which needs no conversion. */
   #decoder: InstanceType<typeof TextDecoder> | null = null;
 
   constructor(encoding: string | null) {
     this.#given = encoding;
   }
 
-  /** The bytes that are whole with this piece. @throws LineProblem */
+  /** Returns the characters completed by this chunk, as UTF-8. @throws InvalidLineError */
   push(piece: Buffer): Buffer {
     if (this.#begun) return this.#convert(piece, true);
     const start = this.#start.length === 0 ? piece : Buffer.concat([this.#start, piece]);
@@ -59,7 +59,7 @@ export class Utf8Converter {
     return this.#begin(start);
   }
 
-  /** What is left at the end. @throws LineProblem */
+  /** Flushes any buffered bytes. @throws InvalidLineError */
   end(): Buffer {
     const start = this.#begun ? Buffer.alloc(0) : this.#begin(this.#start);
     return Buffer.concat([start, this.#convert(Buffer.alloc(0), false)]);
@@ -89,7 +89,7 @@ function windows1252(character: string): string {
   return WINDOWS_1252[character.charCodeAt(0) - 0x80] ?? character;
 }
 
-/** Text in UTF-16 without a mark, by the zero bytes that Latin letters, blanks and line ends have in it. */
+/** Detects UTF-16 without a BOM from the zero byte in each ASCII character. */
 function unmarkedUtf16(start: Buffer): string | null {
   const sample = start.subarray(0, SAMPLE_BYTES);
   if (sample.length < LEAST_SAMPLE_BYTES) return null;

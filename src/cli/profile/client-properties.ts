@@ -1,4 +1,4 @@
-/** Properties of Apache Kafka's clients, as profiles and the files of `--command-config` have them. */
+/** Kafka client properties, as stored in profiles and `--command-config` files. */
 import { BrokerError } from '../../base/broker-error.ts';
 import { nodeSecurityPorts } from '../../io/node/security-ports.ts';
 import type { PeerSecurity } from '../../security/peer-security.ts';
@@ -9,21 +9,20 @@ import type { TlsReport } from '../../io/tls.ts';
 import { clientSecurity } from '../../node/client-security.ts';
 import { UsageError } from '../command-options.ts';
 
-/** Values by name; of a name that comes twice the later counts. */
+/** If a key is repeated, the last value wins. */
 export type ClientProperties = ReadonlyMap<string, string>;
 
-/** Names the brokers to ask first. */
 export const BOOTSTRAP_SERVERS = 'bootstrap.servers';
 
 const SECRET = /password|passphrase|secret|jaas|\.key$|token|user\.info$/i;
 
-/** Properties of a file's content. @throws BrokerError that names the line of a malformed one */
+/** @throws BrokerError with the line number if the file is malformed */
 export function parseClientProperties(content: Buffer, path: string): ClientProperties {
   const entries = parseProperties(decodePropertiesFile(content), path);
   return new Map(entries.map(({ key, value }) => [key, value.trimEnd()]));
 }
 
-/** Properties of a file that the command line names. @throws BrokerError */
+/** Reads the properties file given by a command-line option. @throws BrokerError */
 export function readClientProperties(option: string, path: string): ClientProperties {
   let content: Buffer;
   try {
@@ -34,7 +33,7 @@ export function readClientProperties(option: string, path: string): ClientProper
   return parseClientProperties(content, path);
 }
 
-/** How the properties have the commands connect. @throws UsageError that names where they are from */
+/** Builds the TLS and SASL settings. @throws UsageError prefixed with `origin` if they are invalid */
 export function securityOf(properties: ClientProperties, origin: string): PeerSecurity {
   const report: TlsReport = (_level, message, details) =>
     lineSink('stderr')(`odradek: ${message} (${Object.values(details).join(', ')})`);
@@ -46,7 +45,7 @@ export function securityOf(properties: ClientProperties, origin: string): PeerSe
   }
 }
 
-/** A value as it may be shown. */
+/** Masks the value if the property is sensitive. */
 export function shownValue(name: string, value: string): string {
   return SECRET.test(name) ? '(hidden)' : value;
 }

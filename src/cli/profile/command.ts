@@ -1,4 +1,4 @@
-/** `odradek profile`: addresses of clusters under names. */
+/** Defines `odradek profile`, which manages named sets of connection settings. */
 import { Command } from 'commander';
 import { lineSink } from '../../io/node/process.ts';
 import { collected, parseAddresses, settingsOf, UsageError } from '../command-options.ts';
@@ -13,7 +13,6 @@ interface CreateFlags {
   readonly force?: boolean;
 }
 
-/** The command with its verbs. */
 export function profileCommand(): Command {
   const profile = new Command('profile')
     .helpCommand(false)

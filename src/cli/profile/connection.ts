@@ -17,24 +17,24 @@ import {
 } from './client-properties.ts';
 import { Profiles } from './profiles.ts';
 
-/** Variable with the brokers to ask first. */
 const VARIABLE = 'ODRADEK_BOOTSTRAP_SERVERS';
 
-/** The brokers that a command asks first. */
 export interface Connection {
-  /** `host:port`, at least one. */
+  /** At least one `host:port` address. */
   readonly bootstrap: readonly string[];
-  /** Where they come from, for messages; empty where the command line says it, or nothing does. */
+  /** Source of the addresses, for error messages. Empty for command-line options and the default address. */
   readonly origin: string;
-  /** True when they are controllers. */
+  /** Whether the addresses refer to controllers rather than brokers. */
   readonly ofControllers?: boolean;
   readonly security: PeerSecurity;
 }
 
 /**
- * Which brokers the command line, the environment and the profile in use name; the first that does counts.
- * Properties that came with an address do not count for another one: credentials stay with their cluster.
- * @throws UsageError, also for properties that are not valid; BrokerError for unreadable files
+ * Resolves the bootstrap addresses from the command line, the environment or the current profile, in that
+ * order. The current profile's credentials are used only with its own addresses, so they are never sent to
+ * another cluster.
+ * @throws UsageError if the options or properties are invalid
+ * @throws BrokerError if a file cannot be read
  */
 export function connectionOf(flags: ConnectionFlags): Connection {
   const { bootstrapServer = [], commandConfig, profile } = flags;
@@ -63,7 +63,7 @@ export function connectionOf(flags: ConnectionFlags): Connection {
 
 interface NamedProperties {
   readonly properties: ClientProperties;
-  /** `profile prod`, or the path of a file. */
+  /** `profile NAME` or a file path. */
   readonly origin: string;
 }
 

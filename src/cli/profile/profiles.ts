@@ -1,6 +1,6 @@
 /**
- * Profiles: one file of client properties each, `profiles/NAME.properties` in the user's directory, and the
- * file `profile` with the name of the one in use.
+ * Each profile is stored as `profiles/NAME.properties` in the user's config directory. The file `profile`
+ * holds the name of the current one.
  */
 import { join } from 'node:path';
 import { BrokerError } from '../../base/broker-error.ts';
@@ -19,7 +19,6 @@ import { type ClientProperties, parseClientProperties } from './client-propertie
 const SUFFIX = '.properties';
 const NAME = /^[A-Za-z0-9_][A-Za-z0-9._-]{0,99}$/;
 
-/** The profiles of this user. */
 export class Profiles {
   readonly #directory: string;
 
@@ -27,7 +26,7 @@ export class Profiles {
     this.#directory = directory;
   }
 
-  /** Names in alphabetical order. @throws BrokerError */
+  /** Returns the profile names in alphabetical order. @throws BrokerError */
   list(): string[] {
     return this.#reading(() =>
       listUserFiles(join(this.#directory, 'profiles'))
@@ -38,13 +37,16 @@ export class Profiles {
     );
   }
 
-  /** The profile in use, null for none. @throws BrokerError */
+  /** Returns the name of the current profile, or null if none is set. @throws BrokerError */
   current(): string | null {
     const name = this.#reading(() => readUserFile(this.#currentPath)?.toString('utf8').trim() ?? '');
     return name === '' ? null : name;
   }
 
-  /** @throws UsageError for one that is not there, BrokerError */
+  /**
+   * @throws UsageError if the profile does not exist
+   * @throws BrokerError if it cannot be read
+   */
   read(name: string): ClientProperties {
     const path = this.path(name);
     const content = this.#reading(() => readUserFile(path));
@@ -57,26 +59,36 @@ export class Profiles {
     throw new UsageError(`there is no profile ${name}${meant}`);
   }
 
-  /** True if there is one of the name. @throws UsageError for a name that none can have, BrokerError */
+  /**
+   * @throws UsageError if the name is invalid
+   * @throws BrokerError if the profile cannot be read
+   */
   has(name: string): boolean {
     const path = this.path(name);
     return this.#reading(() => readUserFile(path)) !== null;
   }
 
-  /** Writes a profile, over a former one of the name. @throws UsageError, BrokerError */
+  /** Creates or overwrites a profile. @throws UsageError, BrokerError */
   write(name: string, properties: ClientProperties): void {
     const path = this.path(name);
     this.#writing(() => writeUserFile(path, formatProperties(properties)));
   }
 
-  /** Deletes a profile that is there; none is in use if it was this one. @throws UsageError, BrokerError */
+  /**
+   * Deletes an existing profile, and unsets the current profile if it was this one. @throws UsageError,
+   * BrokerError
+   */
   delete(name: string): void {
     this.read(name);
     this.#writing(() => deleteUserFile(this.path(name)));
     if (this.current() === name) this.use(null);
   }
 
-  /** Chooses the profile in use, null for none. @throws UsageError for one that is not there, BrokerError */
+  /**
+   * Sets the current profile, or unsets it if `name` is null.
+   * @throws UsageError if the profile does not exist
+   * @throws BrokerError if a file cannot be read or written
+   */
   use(name: string | null): void {
     if (name !== null) this.read(name);
     this.#writing(() => {
@@ -85,7 +97,7 @@ export class Profiles {
     });
   }
 
-  /** File of a profile. @throws UsageError for a name that none can have */
+  /** Returns the path of a profile's file. @throws UsageError if the name is invalid */
   path(name: string): string {
     if (NAME.test(name)) return join(this.#directory, 'profiles', name + SUFFIX);
     throw new UsageError(`${name} is no name of a profile: take letters, digits, ".", "_" and "-"`);

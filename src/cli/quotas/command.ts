@@ -1,4 +1,4 @@
-/** `odradek quotas`: what users, client ids and addresses may use at most. */
+/** Defines `odradek quotas` and its subcommands. */
 import { Command } from 'commander';
 import { ConfigOperation } from '../../client/configs.ts';
 import { type ConnectionFlags, UsageError, withConnection } from '../command-options.ts';
@@ -27,7 +27,6 @@ interface ChangeFlags extends ConnectionFlags {
   readonly dryRun?: boolean;
 }
 
-/** The command with its verbs. */
 export function quotasCommand(): Command {
   const quotas = new Command('quotas')
     .helpCommand(false)
@@ -74,7 +73,7 @@ async function removeQuotas(words: readonly string[], flags: ChangeFlags): Promi
   await alterQuotas(clients, flags, changes);
 }
 
-/** Words that name clients, and those that name quotas. @throws UsageError */
+/** Separates the entity arguments from the quota arguments. @throws UsageError */
 function sorted(words: readonly string[]): { clients: string[]; quotas: string[] } {
   const clients = words.filter((word) => !isQuotaWord(word));
   if (clients.length === 0) throw new UsageError('say whose quota: user=name, client-id=id or ip=address');

@@ -2,7 +2,7 @@ import type { Settings } from '../../config/settings.ts';
 import type { StartFlags } from '../start-flags.ts';
 import type { SecuredStart } from './secured-start.ts';
 
-/** Secures a start; null for one without `--secure`, which loads nothing that certificates take. */
+/** Returns null without `--secure`. The certificate code is imported lazily to keep normal startup fast. */
 export async function secureIfAsked(
   { secure }: StartFlags,
   settings: Settings,

@@ -1,4 +1,7 @@
-/** `odradek start --secure`: the certificates of a cluster for development, and what its clients need. */
+/**
+ * Implements `odradek start --secure`: provisions development certificates and prints client connection
+ * instructions.
+ */
 import { join } from 'node:path';
 import { BrokerError } from '../../base/broker-error.ts';
 import type { Logger } from '../../base/logger.ts';
@@ -12,24 +15,23 @@ import { CertificateDirectory } from '../certificates/directory.ts';
 import { LOCAL_HOSTS } from '../certificates/local-hosts.ts';
 import { UsageError } from '../command-options.ts';
 
-/** What clients of a secured start are told. */
+/** Instructions for connecting to a secured cluster. */
 export interface Introduction {
-  /** File for `--command-config`. */
+  /** Path to pass to `--command-config`. */
   readonly commandConfig: string;
-  /** For people, to paste from. */
+  /** Human-readable instructions with commands to copy. */
   readonly lines: readonly string[];
 }
 
-/** Secures the nodes of one start. */
+/** Applies `--secure` to one node or to all nodes of a local cluster. */
 export class SecuredStart {
-  /** Those of the start with what secures it. */
+  /** The original settings plus the TLS, authentication and authorization settings. */
   readonly settings: Settings;
   readonly #certificates: CertificateDirectory;
 
   /**
-   * @param settings as they were given
-   * @param folder of the certificates in the data directory; the directory itself for a node that may move to
-   * Apache Kafka, which refuses folders that are no partitions
+   * @param subdirectory location of the certificates within the data directory. Empty for a single node,
+   * whose data may later move to Apache Kafka, which rejects subdirectories that are not partitions.
    */
   constructor(settings: Settings, folder: '' | 'certificates') {
     const [directory = ''] = (settings.get('log.dirs') ?? settings.get('log.dir'))?.text.split(',') ?? [];
@@ -37,7 +39,7 @@ export class SecuredStart {
     this.settings = securedSettings(settings, this.#certificates.settings(SecuredUser.NODE));
   }
 
-  /** @throws UsageError if settings leave a listener open */
+  /** @throws UsageError if a listener does not require authentication */
   check(config: BrokerConfig): void {
     const [open] = openListeners(config);
     if (open !== undefined)
@@ -46,7 +48,7 @@ export class SecuredStart {
       );
   }
 
-  /** Makes certificates that are missing, and renews those that end soon. @throws BrokerError */
+  /** Creates missing certificates and renews expiring ones. @throws BrokerError */
   provide(nodes: readonly BrokerConfig[], nowMs: number): void {
     const named = nodes
       .flatMap(({ listeners }) => [...listeners.advertised, ...listeners.advertisedController])
@@ -56,8 +58,8 @@ export class SecuredStart {
   }
 
   /**
-   * Completes the files for clients.
-   * @param listeners what all nodes tell clients, with the ports that were bound
+   * Writes the bootstrap servers to the client config files and returns connection instructions.
+   * @param listeners the advertised listeners of all nodes, with their bound ports
    */
   introduce(listeners: readonly ListenerEndpoint[], logger: Logger): Introduction {
     const serversOf = (protocol: string) =>

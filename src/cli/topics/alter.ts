@@ -7,13 +7,12 @@ import { inSession } from '../session.ts';
 import { withNearestTopic } from '../suggestion.ts';
 import { type RegexFlags, selectedTopics } from './matching.ts';
 
-/** Options of `topics alter`. */
 export interface AlterFlags extends ConnectionFlags, ChangeFlags, RegexFlags {
   readonly partitions?: string;
   readonly ifExists?: boolean;
 }
 
-/** `odradek topics alter`. */
+/** Implements `odradek topics alter`. */
 export async function alterTopics(names: readonly string[], flags: AlterFlags): Promise<void> {
   const changes = changesOf(flags);
   const partitions = flags.partitions === undefined ? null : wholeNumber('--partitions', flags.partitions, 1);

@@ -1,4 +1,4 @@
-/** `odradek topics`: what there is, made, changed and deleted. */
+/** Defines `odradek topics` and its subcommands. */
 import { Command } from 'commander';
 import { collected, joined, withConfirmation, withConnection } from '../command-options.ts';
 import { withChanges } from '../configs/changes.ts';
@@ -13,7 +13,6 @@ import { topicOffsets } from './offsets.ts';
 import { reassignTopics } from './reassign.ts';
 import { trimTopics } from './trim.ts';
 
-/** The command with its verbs. */
 export function topicsCommand(): Command {
   const topics = new Command('topics')
     .helpCommand(false)

@@ -4,7 +4,6 @@ import { type ConnectionFlags, settingsOf, wholeNumber } from '../command-option
 import { withNearestConfig } from '../configs/changes.ts';
 import { inSession } from '../session.ts';
 
-/** Options of `topics create`. */
 export interface CreateFlags extends ConnectionFlags {
   readonly partitions?: string;
   readonly replicationFactor?: string;
@@ -13,10 +12,10 @@ export interface CreateFlags extends ConnectionFlags {
   readonly dryRun?: boolean;
 }
 
-/** Most replicas a request can name. */
+/** The protocol encodes the replication factor as an int16. */
 const MAX_REPLICATION_FACTOR = 32_767;
 
-/** `odradek topics create`. */
+/** Implements `odradek topics create`. */
 export async function createTopics(names: readonly string[], flags: CreateFlags): Promise<void> {
   const shape = {
     ...(flags.partitions === undefined

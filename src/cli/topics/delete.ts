@@ -4,12 +4,11 @@ import { confirmed, inSession } from '../session.ts';
 import { withNearestTopic } from '../suggestion.ts';
 import { type RegexFlags, selectedTopics } from './matching.ts';
 
-/** Options of `topics delete`. */
 export interface DeleteFlags extends ConnectionFlags, ConfirmationFlags, RegexFlags {
   readonly ifExists?: boolean;
 }
 
-/** `odradek topics delete`. */
+/** Implements `odradek topics delete`. */
 export async function deleteTopics(names: readonly string[], flags: DeleteFlags): Promise<void> {
   const agreed = async (topics: readonly string[]) =>
     await confirmed(

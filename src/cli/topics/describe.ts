@@ -13,16 +13,12 @@ import { topicSummary } from './list.ts';
 import { type RegexFlags, selectedTopics, visible } from './matching.ts';
 import { describePicked, picksPartitions, type ReplicaFilterFlags } from './replica-filter.ts';
 
-/** Options of `topics describe`. */
 export interface DescribeFlags extends ConnectionFlags, RegexFlags, ReplicaFilterFlags {
   readonly internal?: boolean;
   readonly allConfigs?: boolean;
 }
 
-/**
- * A partition with where its records begin and end, null where no leader could say, and its eligible leader
- * replicas.
- */
+/** `earliest` and `latest` are null if the partition's leader is unavailable. */
 interface DescribedPartition extends EligibleReplicas {
   readonly partition: number;
   readonly leader: number | null;
@@ -33,13 +29,13 @@ interface DescribedPartition extends EligibleReplicas {
   readonly latest: number | null;
 }
 
-/** `odradek topics describe`. */
+/** Implements `odradek topics describe`. */
 export function describeTopics(names: readonly string[], flags: DescribeFlags): Promise<void> {
   return inSession(flags, async (session) => {
     const wanted = await selectedTopics(session, names, flags);
     const found = await session.admin.describeTopics(wanted.length === 0 ? null : wanted);
     const isPicked = picksPartitions(flags);
-    // Internal topics need their replicas as much as others do.
+    // Replica health filters always include internal topics, whose availability matters just as much.
     const topics = wanted.length === 0 ? visible(found, isPicked || (flags.internal ?? false)) : found;
     const known = topics.filter(({ errorCode }) => errorCode === ErrorCode.NONE);
     for (const { name, errorCode } of topics) {
@@ -87,7 +83,7 @@ async function describedPartitions(
   );
   const offsets = async (timestampMs: number) => {
     const queries = led.map((place) => ({ ...place, timestampMs }));
-    // A leader may be gone since the topics were asked for.
+    // A partition may have lost its leader since the metadata was fetched.
     const answers = await session.admin.listOffsets(queries, undefined, { passesLeaderless: true });
     const found = answers.filter(({ error }) => error === null);
     return new Map(found.map(({ topic, partition, offset }) => [`${topic}-${partition}`, offset]));

@@ -3,19 +3,18 @@ import { type ConfirmationFlags, type ConnectionFlags, UsageError } from '../com
 import { partitionsOf, placesText } from '../groups/topic-argument.ts';
 import { confirmed, inSession } from '../session.ts';
 
-/** Options of `topics elect-leaders`. */
 export interface ElectLeadersFlags extends ConnectionFlags, ConfirmationFlags {
   readonly all?: boolean;
   readonly unclean?: boolean;
 }
 
-/** What is said of partitions that got a leader, and of those that had one. */
+/** Message prefixes for partitions that got a new leader and for those that needed no election. */
 const WORDS: Readonly<Record<ElectionType, readonly [elected: string, kept: string]>> = {
   preferred: ['Elected the preferred leader of', 'The preferred replica leads already:'],
   unclean: ['Elected a leader of', 'There is a leader already:'],
 };
 
-/** `odradek topics elect-leaders`. */
+/** Implements `odradek topics elect-leaders`. */
 export async function electTopicLeaders(texts: readonly string[], flags: ElectLeadersFlags): Promise<void> {
   const { all = false, unclean = false } = flags;
   if (all === texts.length > 0)

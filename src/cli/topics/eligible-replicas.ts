@@ -3,7 +3,10 @@ import { describeEligibleReplicas, type EligibleReplicas } from '../../client/re
 import type { Session } from '../session.ts';
 import { type Cell, tableLines } from '../table.ts';
 
-/** Tells the eligible leader replicas of partitions; there are none where all replicas are in sync. */
+/**
+ * Returns a lookup function for the eligible leader replicas (ELR) of each partition. Fully in-sync topics
+ * have no ELR and are not queried.
+ */
 export async function eligibleReplicas(
   session: Session,
   topics: readonly TopicInfo[],
@@ -16,7 +19,7 @@ export async function eligibleReplicas(
   return (topic, partition) => found?.get(`${topic}:${partition}`) ?? { elr: [], lastKnownElr: [] };
 }
 
-/** A table of partitions, with columns for eligible leader replicas where there are some. */
+/** Formats a partition table, adding the ELR columns only if they have values. */
 export function withEligible(
   head: readonly string[],
   rows: readonly (readonly Cell[])[],
