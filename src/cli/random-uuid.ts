@@ -7,7 +7,7 @@ import { lineSink } from '../io/node/process.ts';
 
 export function randomUuidCommand(): Command {
   return new Command('random-uuid')
-    .description('Print a new id for a cluster or a directory, for odradek format.')
+    .description('Generate a random cluster ID or directory ID for use with "odradek format".')
     .allowExcessArguments(false)
     .action(() => lineSink('stdout')(randomUuid(new Random(...entropy(3)))));
 }

@@ -165,7 +165,7 @@ function announce(service: Service, system: ServeSystem, broker: RunningBroker):
     system.out(
       `  Connect Kafka clients to ${address}, for example: echo hello | kcat -b ${address} -P -t greetings`,
     );
-  system.out(`  Data is in ${data}; Ctrl-C stops. What can be set: odradek --help`);
+  system.out(`  Data directory: ${data}. Press Ctrl-C to stop, or run "odradek --help" for options.`);
 }
 
 /** Returns the advertised listeners, with port 0 replaced by the bound port. */

@@ -87,14 +87,14 @@ function explained(error: unknown, origin: string): unknown {
   if (!(error instanceof ClientError)) return error;
   const { reason, errorCode, message } = error;
   if (reason === 'CONNECT_FAILED' && origin !== '')
-    return new ClientError(reason, `${message} (the address is from ${origin})`);
+    return new ClientError(reason, `${message} (address taken from ${origin})`);
   if (reason === 'VERSION_UNSUPPORTED')
     return new ClientError(
       reason,
-      `${message} (if it is a controller: odradek cluster --bootstrap-controller)`,
+      `${message} (if this is a controller, use "odradek cluster --bootstrap-controller")`,
     );
   if (errorCode !== ErrorCode.MISMATCHED_ENDPOINT_TYPE) return error;
-  return new ClientError(reason, `${message} (for brokers there is --bootstrap-server)`, { errorCode });
+  return new ClientError(reason, `${message} (use --bootstrap-server to connect to a broker)`, { errorCode });
 }
 
 export const CLIENT_ID = 'odradek-cli';
@@ -107,10 +107,11 @@ export const CLIENT_ID = 'odradek-cli';
  */
 export async function confirmed(flags: ConfirmationFlags, what: string): Promise<boolean> {
   if (flags.yes === true) return true;
-  if (!canAsk()) throw new UsageError(`${what}? Nobody can be asked here: give --yes to do it`);
+  if (!canAsk())
+    throw new UsageError(`${what}? Cannot prompt for confirmation without a terminal; use --yes to proceed`);
   const answer = await ask(`${what}? [y/N] `);
   if (/^y(es)?$/i.test(answer?.trim() ?? '')) return true;
-  lineSink('stderr')('Nothing was done.');
+  lineSink('stderr')('Canceled. No changes were made.');
   return false;
 }
 

@@ -8,44 +8,52 @@ import type { StartFlags } from './start-flags.ts';
 export function startCommand(): Command {
   const collect = (value: string, former: string[] | undefined) => [...(former ?? []), value];
   return new Command('start')
-    .description('Start a broker; "odradek" alone does the same.')
-    .helpOption('-h, --help', 'print this help')
+    .description('Start a broker (the default command).')
+    .helpOption('-h, --help', 'show help')
     .option(
       '-c, --config <file>',
-      "a properties file with Apache Kafka's names, instead of the development profile",
+      'Kafka server properties file to use instead of the development defaults',
       lastFile,
     )
-    .option('-p, --port <port>', 'port that clients connect to; 0 takes any free one (default: 9092)')
-    .option('-d, --data-dir <directory>', 'where data is kept (default: ./odradek-data)')
+    .option('-p, --port <port>', 'client listener port, or 0 for any free port (default: 9092)')
+    .option('-d, --data-dir <directory>', 'data directory (default: ./odradek-data)')
     .option(
       '-s, --set <name=value>',
-      'any setting, such as log.retention.hours=24; may be repeated',
+      'override a broker config, e.g. log.retention.hours=24 (repeatable)',
       collect,
       [],
     )
     .option('--admin-port <port>', 'serve /metrics, /healthz and /readyz over HTTP on this port')
     .option(
       '--nodes <number>',
-      'a cluster of so many nodes for development, on ports from --port on, with data in ./odradek-cluster',
+      'start a development cluster with this many nodes, on consecutive ports from --port, with data ' +
+        'in ./odradek-cluster',
     )
-    .option('--racks <names>', 'with --nodes: racks of the nodes, such as a,b,c; consumers read in theirs')
+    .option(
+      '--racks <names>',
+      'with --nodes, racks to assign to the nodes, e.g. a,b,c; enables fetching from followers',
+    )
     .option(
       '--secure',
-      'TLS, access rights, and only clients with credentials; makes certificates in the data directory',
+      'enable TLS, authentication and ACLs, with certificates generated in the data directory',
     )
-    .option('--cluster-id <id>', 'cluster id for a new data directory, instead of a random one')
-    .option('--format', 'with --config: format the data directories if they are empty')
-    .option('--check', 'verify the settings, keystores and directories, print the settings, and exit')
-    .option('--log-format <format>', 'human, json, or auto: human on a terminal (default: auto)')
-    .option('--log-level <level>', 'debug, info, warn or error (default: info)')
+    .option('--cluster-id <id>', 'cluster ID for a new data directory (default: random)')
+    .option('--format', 'with --config, format the data directories if they are empty')
+    .option('--check', 'validate the config, keystores and directories, print the config and exit')
+    .option(
+      '--log-format <format>',
+      'log format: human, json or auto (default: auto, which is human on a terminal)',
+    )
+    .option('--log-level <level>', 'log level: debug, info, warn or error (default: info)')
     .addOption(new Option('--member').hideHelp())
     .allowExcessArguments(false)
     .action(async (flags: StartFlags) => {
       if (flags.racks !== undefined && flags.nodes === undefined)
-        throw new UsageError('--racks is for --nodes; one node has --set broker.rack=NAME');
+        throw new UsageError('--racks requires --nodes; for a single node, use --set broker.rack=NAME');
       if (flags.secure === true && flags.config !== undefined)
         throw new UsageError(
-          '--secure and --config cannot be combined, since a file has its own settings of TLS: odradek certificates makes what they need',
+          '--secure cannot be combined with --config; configure TLS in the file instead, and use ' +
+            '"odradek certificates" to generate certificates',
         );
       if (flags.nodes === undefined) await (await import('./start.ts')).start(flags);
       else await (await import('./nodes/start-nodes.ts')).startNodes(flags, flags.nodes);
@@ -55,6 +63,6 @@ export function startCommand(): Command {
 /** If `--config` is repeated, uses the last file and prints a warning. */
 function lastFile(path: string, former: string | undefined): string {
   if (former !== undefined && former !== path)
-    lineSink('stderr')(`odradek: only one --config counts, the last; ${printable(former, 500)} is not read`);
+    lineSink('stderr')(`odradek: only the last --config is used; ignoring ${printable(former, 500)}`);
   return path;
 }

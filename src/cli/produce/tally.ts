@@ -60,7 +60,7 @@ export class Tally {
     if (session.json) this.#tellCounts({});
     else if (this.#failed > 0)
       session.note(
-        `odradek: of ${counted(this.#failed + this.written, 'record')} ${this.#failed} could not be written`,
+        `odradek: failed to write ${this.#failed} of ${counted(this.#failed + this.written, 'record')}`,
       );
     else session.note(`Wrote ${counted(this.written, 'record')} to ${printable(this.#topic, 249)}.`);
   }
@@ -73,7 +73,7 @@ export class Tally {
     const done = this.#committed === null ? 'acknowledged' : 'committed';
     const written = `${counted(this.written, 'record')} written to ${printable(this.#topic, 249)} and ${done}`;
     const failed = this.#failed === 0 ? '' : `, ${this.#failed} failed`;
-    const unknown = unanswered === 0 ? '' : `, ${unanswered} sent without an answer yet`;
+    const unknown = unanswered === 0 ? '' : `, ${unanswered} still in flight`;
     session.note(`odradek: interrupted; ${written}${failed}${unknown}`);
   }
 
@@ -85,8 +85,8 @@ export class Tally {
     const before = counted(this.written, 'record');
     return new UsageError(
       this.#committed === null
-        ? `${problem.message}; ${before} before it written`
-        : `${problem.message}; its transaction was aborted, ${before} before that committed`,
+        ? `${problem.message}; ${before} written before the error`
+        : `${problem.message}; the current transaction was aborted (${before} committed before the error)`,
     );
   }
 
@@ -98,7 +98,7 @@ export class Tally {
       error instanceof ClientError || error instanceof BrokerError ? error.code : 'TRANSACTION_FAILED';
     return new BrokerError(
       code,
-      `${error.message}; ${counted(this.written, 'record')} before that committed`,
+      `${error.message}; ${counted(this.written, 'record')} committed before the error`,
     );
   }
 
@@ -110,16 +110,16 @@ export class Tally {
   #tellOddLines(): void {
     if (this.#notText === 0) return;
     this.#session.note(
-      `odradek: ${this.#oddLines()} not UTF-8 and written unchanged; --encoding windows-1252 (or another ` +
-        'code page) converts such text, --raw says that it is meant',
+      `odradek: ${this.#oddLines()} not valid UTF-8 and sent without conversion; specify the encoding ` +
+        '(for example --encoding windows-1252), or use --raw to suppress this warning',
     );
   }
 
   #oddLines(): string {
     const others = this.#notText - 1;
     return others === 0
-      ? `line ${this.#firstNotText} of the input is`
-      : `line ${this.#firstNotText} of the input and ${counted(others, 'other')} are`;
+      ? `line ${this.#firstNotText} of the input was`
+      : `line ${this.#firstNotText} of the input and ${counted(others, 'other line')} were`;
   }
 
   /** Adds the input location to an error that the broker returned for a record. */

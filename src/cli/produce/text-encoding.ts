@@ -24,7 +24,8 @@ export function encodingNamed(option: string, name: string): string {
     return new TextDecoder(name.trim()).encoding;
   } catch {
     throw new UsageError(
-      `${option} ${name} is not known; write for example windows-1252, iso-8859-2, shift_jis or utf-16le`,
+      `unknown ${option} "${name}": expected an encoding such as windows-1252, iso-8859-2, shift_jis ` +
+        'or utf-16le',
     );
   }
 }
@@ -80,7 +81,10 @@ export class Utf8Converter {
       const text = this.#decoder.decode(piece, { stream });
       return Buffer.from(encoding === 'windows-1252' ? text.replace(/[\x80-\x9f]/g, windows1252) : text);
     } catch {
-      throw new LineProblem(`or one soon after it is not ${encoding}; --encoding names another encoding`);
+      throw new LineProblem(
+        `is not valid ${encoding} (the invalid bytes may be slightly further on); use --encoding to ` +
+          'specify the correct encoding',
+      );
     }
   }
 }

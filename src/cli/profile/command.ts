@@ -17,34 +17,39 @@ export function profileCommand(): Command {
   const profile = new Command('profile')
     .helpCommand(false)
     .description(
-      'Keep addresses of clusters under names; commands talk to the cluster of the profile in use.',
+      "Manage connection profiles. A profile stores a cluster's bootstrap servers and client " +
+        'properties, and commands use the current profile by default.',
     );
   profile
     .command('create <name>')
-    .description('Make a profile and use it.')
-    .option('-b, --bootstrap-server <host:port>', 'brokers to ask first, with commas or repeated', collected)
+    .description('Create a profile and make it the current one.')
     .option(
-      '-c, --config <name=value>',
-      "a property of Apache Kafka's clients, such as security.protocol=SASL_SSL; may be repeated",
+      '-b, --bootstrap-server <host:port>',
+      'brokers to connect to, comma-separated or repeated',
       collected,
     )
-    .option('--from-file <file>', 'take the properties of a file such as client.properties')
-    .option('-f, --force', 'replace a profile of this name')
+    .option(
+      '-c, --config <name=value>',
+      'set a Kafka client property, e.g. security.protocol=SASL_SSL (repeatable)',
+      collected,
+    )
+    .option('--from-file <file>', 'import client properties from a file')
+    .option('-f, --force', 'overwrite an existing profile with the same name')
     .action(createProfile);
   profile
     .command('use [name]')
-    .description('Choose the profile in use.')
-    .option('--none', 'use none')
+    .description('Set the current profile.')
+    .option('--none', 'unset the current profile')
     .action(useProfile);
   profile
     .command('list')
-    .description('Profiles with their addresses; the one in use has a star.')
-    .option('--json', 'print JSON, for programs')
+    .description('List profiles and their bootstrap servers. The current profile is marked with "*".')
+    .option('--json', 'print output as JSON')
     .action(listProfiles);
   profile
     .command('show [name]')
-    .description('The properties of a profile, or of the one in use; secrets are hidden.')
-    .option('--json', 'print JSON, for programs')
+    .description("Show a profile's properties with secrets hidden. Defaults to the current profile.")
+    .option('--json', 'print output as JSON')
     .action(showProfile);
   profile.command('delete <name...>').description('Delete profiles.').action(deleteProfiles);
   return profile;
@@ -53,7 +58,7 @@ export function profileCommand(): Command {
 function createProfile(name: string, flags: CreateFlags): void {
   const profiles = new Profiles();
   if (profiles.has(name) && flags.force !== true)
-    throw new UsageError(`there is a profile ${name} already: --force replaces it`);
+    throw new UsageError(`profile ${name} already exists; use --force to overwrite it`);
   const properties = new Map([
     ...(flags.fromFile === undefined ? [] : readClientProperties('--from-file', flags.fromFile)),
     ...Object.entries(settingsOf('--config', flags.config ?? [])),
@@ -61,11 +66,12 @@ function createProfile(name: string, flags: CreateFlags): void {
   const given = parseAddresses('--bootstrap-server', flags.bootstrapServer ?? []);
   const addresses =
     given.length > 0 ? given : parseAddresses(BOOTSTRAP_SERVERS, [properties.get(BOOTSTRAP_SERVERS) ?? '']);
-  if (addresses.length === 0) throw new UsageError('say where the cluster is: --bootstrap-server host:port');
+  if (addresses.length === 0)
+    throw new UsageError('no bootstrap servers specified; use --bootstrap-server host:port');
   properties.set(BOOTSTRAP_SERVERS, addresses.join(','));
   profiles.write(name, properties);
   profiles.use(name);
-  lineSink('stdout')(`Created profile ${name}, which is in use now.`);
+  lineSink('stdout')(`Created profile ${name} and set it as the current profile.`);
   try {
     securityOf(properties, `profile ${name}`);
   } catch (error) {
@@ -76,9 +82,9 @@ function createProfile(name: string, flags: CreateFlags): void {
 
 function useProfile(name: string | undefined, flags: { readonly none?: boolean }): void {
   if ((name === undefined) !== (flags.none === true))
-    throw new UsageError('name the profile to use, or say --none');
+    throw new UsageError('specify either a profile name or --none');
   new Profiles().use(name ?? null);
-  lineSink('stdout')(name === undefined ? 'No profile is in use now.' : `Profile ${name} is in use now.`);
+  lineSink('stdout')(name === undefined ? 'Unset the current profile.' : `Switched to profile ${name}.`);
 }
 
 function listProfiles(flags: { readonly json?: boolean }): void {
@@ -92,7 +98,7 @@ function listProfiles(flags: { readonly json?: boolean }): void {
   const out = lineSink('stdout');
   if (flags.json === true) out(JSON.stringify(listed, null, 2));
   else if (listed.length === 0)
-    lineSink('stderr')('There are no profiles: odradek profile create makes one.');
+    lineSink('stderr')('No profiles found. Create one with "odradek profile create".');
   else {
     const rows = listed.map(({ name, inUse, bootstrapServers }) => [
       `${inUse ? '*' : ' '} ${name}`,
@@ -105,7 +111,7 @@ function listProfiles(flags: { readonly json?: boolean }): void {
 function showProfile(name: string | undefined, flags: { readonly json?: boolean }): void {
   const profiles = new Profiles();
   const wanted = name ?? profiles.current();
-  if (wanted === null) throw new UsageError('no profile is in use: name one');
+  if (wanted === null) throw new UsageError('no current profile is set; specify a profile name');
   const shown = [...profiles.read(wanted)].map(([key, value]) => [key, shownValue(key, value)] as const);
   const out = lineSink('stdout');
   if (flags.json === true)

@@ -39,14 +39,16 @@ export interface Connection {
 export function connectionOf(flags: ConnectionFlags): Connection {
   const { bootstrapServer = [], commandConfig, profile } = flags;
   if (commandConfig !== undefined && profile !== undefined)
-    throw new UsageError('--profile and --command-config both name properties: leave one out');
+    throw new UsageError('--profile and --command-config are mutually exclusive; specify only one');
   const named = namedProperties(flags);
   const security = named === null ? UNSECURED : securityOf(named.properties, named.origin);
   const fromFlag = parseAddresses('--bootstrap-server', bootstrapServer);
   const controllers = parseControllers(flags.bootstrapController ?? []);
   if (controllers.length > 0) {
     if (fromFlag.length === 0) return { bootstrap: controllers, origin: '', ofControllers: true, security };
-    throw new UsageError('--bootstrap-server and --bootstrap-controller exclude each other: leave one out');
+    throw new UsageError(
+      '--bootstrap-server and --bootstrap-controller are mutually exclusive; specify only one',
+    );
   }
   if (fromFlag.length > 0) return { bootstrap: fromFlag, origin: '', security };
   const fromNamed = named === null ? null : addressesOf(named);
@@ -85,6 +87,6 @@ function readProfile(profiles: Profiles, name: string): NamedProperties {
 
 function addressesOf({ properties, origin }: NamedProperties): Omit<Connection, 'security'> | null {
   const text = resolveProperties(properties, providerSources()).get(BOOTSTRAP_SERVERS) ?? '';
-  const bootstrap = parseAddresses(`${BOOTSTRAP_SERVERS} of ${origin}:`, [text]);
+  const bootstrap = parseAddresses(`${BOOTSTRAP_SERVERS} of ${origin}`, [text]);
   return bootstrap.length === 0 ? null : { bootstrap, origin };
 }

@@ -54,9 +54,10 @@ export class Profiles {
     const names = this.list();
     const nearest = nearestName(name, names);
     if (names.length === 0)
-      throw new UsageError(`there is no profile ${name}: odradek profile create ${name} makes it`);
-    const meant = nearest === null ? `, but ${names.join(', ')}` : ` (did you mean ${nearest}?)`;
-    throw new UsageError(`there is no profile ${name}${meant}`);
+      throw new UsageError(`profile ${name} does not exist; create it with "odradek profile create ${name}"`);
+    const meant =
+      nearest === null ? `; available profiles: ${names.join(', ')}` : ` (did you mean ${nearest}?)`;
+    throw new UsageError(`profile ${name} does not exist${meant}`);
   }
 
   /**
@@ -100,7 +101,10 @@ export class Profiles {
   /** Returns the path of a profile's file. @throws UsageError if the name is invalid */
   path(name: string): string {
     if (NAME.test(name)) return join(this.#directory, 'profiles', name + SUFFIX);
-    throw new UsageError(`${name} is no name of a profile: take letters, digits, ".", "_" and "-"`);
+    throw new UsageError(
+      `invalid profile name "${name}": use up to 100 letters, digits, ".", "_" and "-", starting with a ` +
+        'letter, digit or "_"',
+    );
   }
 
   get #currentPath(): string {

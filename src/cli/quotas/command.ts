@@ -5,22 +5,29 @@ import { type ConnectionFlags, UsageError, withConnection } from '../command-opt
 import { alterQuotas, describeQuotas, isQuotaWord, removeAllQuotas } from '../configs/quotas.ts';
 
 const HELP = `
-Clients:
-  user=NAME client-id=ID   clients of a user with this id; each word also alone
-  user, client-id          all that have no quota of their own
-  ip=ADDRESS, ip           an address, every other address
+Entities:
+  user=NAME, client-id=ID  a user, a client ID, or the combination of both
+  ip=ADDRESS               a client IP address
+  user, client-id, ip      without a name, the default for that entity type
 
-Quotas, each a second:
-  producer_byte_rate        bytes produced
-  consumer_byte_rate        bytes fetched
-  request_percentage        processor time of requests; 100 is all that a broker has
-  controller_mutation_rate  partitions created and deleted
-  connection_creation_rate  new connections; of addresses only
+Quotas:
+  producer_byte_rate        bytes produced per second
+  consumer_byte_rate        bytes fetched per second
+  request_percentage        percentage of a broker's CPU time for handling requests
+  controller_mutation_rate  partitions created or deleted per second
+  connection_creation_rate  new connections per second (ip entities only)
 
 Examples:
+  # Limit one application of one user to producing 1 MB/s
   odradek quotas set user=alice client-id=app producer_byte_rate=1000000
+
+  # Set the default fetch quota for all client IDs
   odradek quotas set client-id consumer_byte_rate=5000000
+
+  # Limit the connection rate of an IP address
   odradek quotas set ip=10.0.0.7 connection_creation_rate=20
+
+  # Remove all quotas of an entity
   odradek quotas remove user=alice client-id=app`;
 
 interface ChangeFlags extends ConnectionFlags {
@@ -30,20 +37,20 @@ interface ChangeFlags extends ConnectionFlags {
 export function quotasCommand(): Command {
   const quotas = new Command('quotas')
     .helpCommand(false)
-    .description('Show, set and remove quotas of users, client ids and addresses.')
+    .description('List, set and remove quotas for users, client IDs and IP addresses.')
     .addHelpText('after', HELP);
   withConnection(quotas.command('list [client...]'))
-    .description('Quotas that are set; only those of clients that are named, if any.')
+    .description('List quotas, optionally filtered by entity.')
     .addHelpText('after', HELP)
     .action(describeQuotas);
   withConnection(quotas.command('set <client-or-quota...>'))
-    .description('Set quotas of the clients that are named together.')
-    .option('--dry-run', 'only ask the broker whether it would be possible')
+    .description('Set one or more quotas for an entity.')
+    .option('--dry-run', 'validate the change on the broker without applying it')
     .addHelpText('after', HELP)
     .action(setQuotas);
   withConnection(quotas.command('remove <client-or-quota...>'))
-    .description('Remove quotas of the clients that are named together: all, or those named too.')
-    .option('--dry-run', 'only ask the broker whether it would be possible')
+    .description('Remove the named quotas from an entity, or all of its quotas if none is named.')
+    .option('--dry-run', 'validate the change on the broker without applying it')
     .addHelpText('after', HELP)
     .action(removeQuotas);
   return quotas;
@@ -51,10 +58,11 @@ export function quotasCommand(): Command {
 
 async function setQuotas(words: readonly string[], flags: ChangeFlags): Promise<void> {
   const { clients, quotas } = sorted(words);
-  if (quotas.length === 0) throw new UsageError('say which quota: producer_byte_rate=1000000');
+  if (quotas.length === 0)
+    throw new UsageError('no quota specified; add one such as producer_byte_rate=1000000');
   const changes = quotas.map((word) => {
     const at = word.indexOf('=');
-    if (at < 0) throw new UsageError(`${word} has no value: write ${word}=1000000`);
+    if (at < 0) throw new UsageError(`missing value for quota ${word}; for example, use ${word}=1000000`);
     return { name: word.slice(0, at), operation: ConfigOperation.SET, value: word.slice(at + 1) };
   });
   await alterQuotas(clients, flags, changes);
@@ -67,7 +75,8 @@ async function removeQuotas(words: readonly string[], flags: ChangeFlags): Promi
     return;
   }
   const changes = quotas.map((name) => {
-    if (name.includes('=')) throw new UsageError(`${name} is to be removed: leave its value out`);
+    if (name.includes('='))
+      throw new UsageError(`invalid argument "${name}": specify the quota to remove without a value`);
     return { name, operation: ConfigOperation.DELETE, value: null };
   });
   await alterQuotas(clients, flags, changes);
@@ -76,6 +85,7 @@ async function removeQuotas(words: readonly string[], flags: ChangeFlags): Promi
 /** Separates the entity arguments from the quota arguments. @throws UsageError */
 function sorted(words: readonly string[]): { clients: string[]; quotas: string[] } {
   const clients = words.filter((word) => !isQuotaWord(word));
-  if (clients.length === 0) throw new UsageError('say whose quota: user=name, client-id=id or ip=address');
+  if (clients.length === 0)
+    throw new UsageError('no entity specified; add user=NAME, client-id=ID or ip=ADDRESS');
   return { clients, quotas: words.filter(isQuotaWord) };
 }

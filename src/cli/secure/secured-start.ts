@@ -44,7 +44,8 @@ export class SecuredStart {
     const [open] = openListeners(config);
     if (open !== undefined)
       throw new UsageError(
-        `--secure is for listeners that ask for credentials, and ${open.endpoint} asks for none: ${open.remedy}`,
+        `--secure requires authentication on every listener, but ${open.endpoint} allows anonymous ` +
+          `clients; ${open.remedy}`,
       );
   }
 
@@ -84,17 +85,18 @@ export class SecuredStart {
     const properties = certificates.propertiesOf(ADMIN);
     const pem = `readFileSync('${certificates.pemOf(ADMIN)}')`;
     const lines = [
-      `  Clients need a certificate at ${servers.join()}. That of ${ADMIN}, who may do everything:`,
+      `  Clients of ${servers.join()} need a certificate. To connect as the super user ${ADMIN}:`,
       `    odradek     odradek cluster --command-config ${properties}`,
-      `    Java        the properties in ${properties}`,
+      `    Java        load the client properties from ${properties}`,
       `    librdkafka  kcat -F ${certificates.librdkafkaOf(ADMIN)} -L`,
       `    kafkajs     ssl: { ca: readFileSync('${certificates.authorityFile}'), cert: ${pem}, key: ${pem} }`,
-      `  To leave --command-config out: odradek profile create secured --from-file ${properties}`,
-      `  Another certificate: odradek certificates anna --directory ${certificates.path}`,
+      `  To save these settings as a profile: odradek profile create secured --from-file ${properties}`,
+      `  To issue another certificate: odradek certificates anna --directory ${certificates.path}`,
     ];
     if (forPasswords.length > 0)
       lines.push(
-        `  A user with a password, for SASL_SSL at ${forPasswords.join()}: odradek users add ben --command-config ${properties}`,
+        `  To add a SCRAM user for SASL_SSL on ${forPasswords.join()}: odradek users add ben ` +
+          `--command-config ${properties}`,
       );
     return lines;
   }

@@ -17,7 +17,7 @@ export async function alterTopics(names: readonly string[], flags: AlterFlags): 
   const changes = changesOf(flags);
   const partitions = flags.partitions === undefined ? null : wholeNumber('--partitions', flags.partitions, 1);
   if (changes.length === 0 && partitions === null)
-    throw new UsageError('say what is to change: --config, --delete-config or --partitions');
+    throw new UsageError('no changes specified; use --config, --delete-config or --partitions');
   const options = { validateOnly: flags.dryRun ?? false };
   await inSession(flags, async (session) => {
     const { admin } = session;
@@ -53,9 +53,9 @@ export async function alterTopics(names: readonly string[], flags: AlterFlags): 
       return;
     }
     for (const { name, missing, error } of results) {
-      if (missing) session.out(`There is no topic ${name}.`);
+      if (missing) session.out(`Topic ${name} does not exist.`);
       else if (error === null)
-        session.out(options.validateOnly ? `Topic ${name} could be altered.` : `Altered topic ${name}.`);
+        session.out(options.validateOnly ? `Would alter topic ${name}.` : `Altered topic ${name}.`);
     }
   });
 }

@@ -16,67 +16,80 @@ import { trimTopics } from './trim.ts';
 export function topicsCommand(): Command {
   const topics = new Command('topics')
     .helpCommand(false)
-    .description('List, create, describe, alter, trim and delete topics.');
+    .description('Create, list, describe, alter, trim and delete topics.');
   withConnection(topics.command('list [regex...]'))
     .description(
-      'Topics with their partitions and replicas; only those whose names match, if something is given.',
+      'List topics with their partition count and replication factor, optionally filtered by regular ' +
+        'expressions.',
     )
-    .option('--internal', 'also those that brokers keep for themselves')
+    .option('--internal', 'include internal topics')
     .action(listTopics);
   withConnection(topics.command('create <name...>'))
-    .description('Make topics.')
-    .option('-p, --partitions <count>', "partitions of each (default: the broker's num.partitions)")
-    .option('-r, --replication-factor <count>', "replicas of each (default: the broker's)")
+    .description('Create topics.')
+    .option('-p, --partitions <count>', "number of partitions (default: the broker's num.partitions)")
+    .option(
+      '-r, --replication-factor <count>',
+      "replication factor (default: the broker's default.replication.factor)",
+    )
     .option(
       '-c, --config <name=value>',
-      'a setting, such as retention.ms=3600000; may be repeated',
+      'set a topic config, e.g. retention.ms=3600000 (repeatable)',
       collected,
     )
-    .option('--if-not-exists', 'a topic that is there already is no failure')
-    .option('--dry-run', 'only ask the broker whether it would be possible')
+    .option('--if-not-exists', 'do not fail if a topic already exists')
+    .option('--dry-run', 'validate the request on the broker without creating the topics')
     .action(createTopics);
   withConnection(topics.command('describe [name...]'))
     .description(
-      'Partitions with leaders, replicas and offsets, and settings; of all topics if none is named.',
+      "Show each topic's configs and its partitions' leaders, replicas and offsets. Describes all " +
+        'topics if none is specified.',
     )
-    .option('--internal', 'also those that brokers keep for themselves')
+    .option('--internal', 'include internal topics')
     .option('--regex', REGEX_HELP)
-    .option('--all-configs', 'every setting in force, not only those that were set for the topic')
-    .option('--under-replicated', 'only partitions with replicas that are not in sync')
-    .option('--under-min-isr', 'only partitions with fewer in-sync replicas than min.insync.replicas')
-    .option('--at-min-isr', 'only partitions with as many in-sync replicas as min.insync.replicas')
-    .option('--unavailable', 'only partitions without a leader that runs')
+    .option('--all-configs', "show all configs, not only the topic's overrides")
+    .option('--under-replicated', 'show only partitions with out-of-sync replicas')
+    .option('--under-min-isr', 'show only partitions whose ISR is smaller than min.insync.replicas')
+    .option('--at-min-isr', 'show only partitions whose ISR size equals min.insync.replicas')
+    .option('--unavailable', 'show only partitions without an available leader')
     .action(describeTopics);
   addElectLeaders(topics);
   addReassign(topics);
   withConnection(topics.command('offsets <topic...>'))
-    .description('Where the records of topics, or of partitions named as topic:0,1, begin and end.')
+    .description('Show the earliest and latest offsets of topics. Use topic:0,1 to select partitions.')
     .option(
       '--at <time>',
-      'also the first offset from a time on: 2026-01-31T12:00:00 (UTC), or so long ago: 90m, 7d',
+      'also show the first offset at or after a timestamp (e.g. 2026-01-31T12:00:00, UTC by default) ' +
+        'or a duration ago (e.g. 90m, 7d)',
     )
     .action(topicOffsets);
   withChanges(withConnection(topics.command('alter <name...>')))
-    .description('Change settings of topics, or give them more partitions.')
-    .option('-p, --partitions <count>', 'how many each shall have; keys may go to other partitions then')
+    .description('Change topic configs or increase the number of partitions.')
+    .option(
+      '-p, --partitions <count>',
+      'new total number of partitions; this changes which partition a key maps to',
+    )
     .option('--regex', REGEX_HELP)
-    .option('--if-exists', 'a topic that is not there is no failure')
+    .option('--if-exists', 'do not fail if a topic does not exist')
     .action(alterTopics);
   withConfirmation(withConnection(topics.command('trim [topic...]')))
-    .description('Delete the oldest records of topics, or of partitions named as topic:0,1.')
-    .option('-o, --offset <offset>', 'those before an offset')
+    .description('Delete records from the beginning of topics. Use topic:0,1 to select partitions.')
+    .option('-o, --offset <offset>', 'delete records before this offset')
     .option(
       '--before <time>',
-      'those before the first one from a time on: 2026-01-31T12:00:00 (UTC), or so long ago: 90m, 7d',
+      'delete records before a timestamp (e.g. 2026-01-31T12:00:00, UTC by default) or older than a ' +
+        'duration (e.g. 90m, 7d)',
     )
-    .option('--all', 'all that there are')
-    .option('--from-file <file>', "lines topic,partition,offset, or the JSON of Kafka's kafka-delete-records")
-    .option('--dry-run', 'only show what would go')
+    .option('--all', 'delete all records')
+    .option(
+      '--from-file <file>',
+      'read offsets from a CSV file (topic,partition,offset) or a kafka-delete-records.sh JSON file',
+    )
+    .option('--dry-run', 'show what would be deleted without deleting it')
     .action(trimTopics);
   withConfirmation(withConnection(topics.command('delete <name...>')))
-    .description('Delete topics with all their records.')
+    .description('Delete topics and all their records.')
     .option('--regex', REGEX_HELP)
-    .option('--if-exists', 'a topic that is not there is no failure')
+    .option('--if-exists', 'do not fail if a topic does not exist')
     .action(deleteTopics);
   return topics;
 }
@@ -84,31 +97,30 @@ export function topicsCommand(): Command {
 function addReassign(topics: Command): void {
   withConnection(topics.command('reassign [topic...]'))
     .description(
-      'Spread topics, or partitions named as topic:0,1, over brokers, with as few copies as possible, and wait until all is copied.',
+      'Balance replicas across brokers with minimal data movement, and wait for the reassignment to ' +
+        'complete. Use topic:0,1 to select partitions.',
     )
-    .option('--all', 'all topics, also those that brokers keep for themselves')
-    .option(
-      '--internal',
-      'topics that brokers keep for themselves and that have fewer replicas than configured',
-    )
-    .option('--brokers <ids>', 'the brokers they may be on, such as 1,2,3 (default: all that run)', joined)
-    .option('--away-from <ids>', 'brokers that are to have none of them any more', joined)
-    .option('-r, --replication-factor <count>', 'replicas of each partition (default: as many as it has)')
-    .option('--throttle <bytes>', 'copy at most so many bytes a second to and from each broker')
-    .option('--dry-run', 'only show what would move')
-    .option('--no-wait', 'do not wait until all is copied')
-    .option('--status', 'show what is on its way')
-    .option('--cancel', 'leave what is on its way where it was')
-    .option('--remove-throttle', 'delete the replication throttle configs of all topics and brokers')
+    .option('--all', 'reassign all topics, including internal topics')
+    .option('--internal', 'reassign internal topics that have fewer replicas than configured')
+    .option('--brokers <ids>', 'target brokers, e.g. 1,2,3 (default: all live brokers)', joined)
+    .option('--away-from <ids>', 'move all replicas off these brokers', joined)
+    .option('-r, --replication-factor <count>', 'new replication factor (default: unchanged)')
+    .option('--throttle <bytes>', 'limit replication traffic to and from each broker, in bytes per second')
+    .option('--dry-run', 'show the plan without executing it')
+    .option('--no-wait', 'start the reassignment and exit without waiting')
+    .option('--status', 'show reassignments in progress')
+    .option('--cancel', 'cancel reassignments in progress')
+    .option('--remove-throttle', 'remove the replication throttle from all topics and brokers')
     .action(reassignTopics);
 }
 
 function addElectLeaders(topics: Command): void {
   withConfirmation(withConnection(topics.command('elect-leaders [topic...]')))
     .description(
-      'Make the preferred replicas of topics, or of partitions named as topic:0,1, their leaders where they are in sync.',
+      "Move leadership to each partition's preferred replica if it is in sync. Use topic:0,1 to select " +
+        'partitions.',
     )
-    .option('--all', 'of all topics')
-    .option('--unclean', 'where there is no leader, take any replica that runs; records may be lost')
+    .option('--all', 'run the election for all topics')
+    .option('--unclean', 'elect any live replica for leaderless partitions; may lose data')
     .action(electTopicLeaders);
 }

@@ -49,9 +49,9 @@ export async function createTopics(names: readonly string[], flags: CreateFlags)
       return;
     }
     for (const { name, existed, error } of results) {
-      if (existed) session.out(`Topic ${name} is there already.`);
+      if (existed) session.out(`Topic ${name} already exists.`);
       else if (error === null)
-        session.out(validateOnly ? `Topic ${name} could be created.` : `Created topic ${name}.`);
+        session.out(validateOnly ? `Would create topic ${name}.` : `Created topic ${name}.`);
     }
   });
 }

@@ -14,8 +14,8 @@ export async function deleteTopics(names: readonly string[], flags: DeleteFlags)
     await confirmed(
       flags,
       topics.length === 1
-        ? `Delete topic ${topics[0]} with all its records`
-        : `Delete topics ${topics.join(', ')} with all their records`,
+        ? `Delete topic ${topics[0]} and all its records`
+        : `Delete topics ${topics.join(', ')} and all their records`,
     );
   if (flags.regex !== true && !(await agreed(names))) return;
   await inSession(flags, async (session) => {
@@ -35,7 +35,7 @@ export async function deleteTopics(names: readonly string[], flags: DeleteFlags)
     }
     for (const { name, deleted, missing } of results) {
       if (deleted) session.out(`Deleted topic ${name}.`);
-      else if (missing) session.out(`There is no topic ${name}.`);
+      else if (missing) session.out(`Topic ${name} does not exist.`);
     }
   });
 }

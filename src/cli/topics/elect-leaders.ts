@@ -10,16 +10,16 @@ export interface ElectLeadersFlags extends ConnectionFlags, ConfirmationFlags {
 
 /** Message prefixes for partitions that got a new leader and for those that needed no election. */
 const WORDS: Readonly<Record<ElectionType, readonly [elected: string, kept: string]>> = {
-  preferred: ['Elected the preferred leader of', 'The preferred replica leads already:'],
-  unclean: ['Elected a leader of', 'There is a leader already:'],
+  preferred: ['Elected the preferred leader for', 'The preferred replica is already the leader for'],
+  unclean: ['Elected a leader for', 'A leader is already available for'],
 };
 
 /** Implements `odradek topics elect-leaders`. */
 export async function electTopicLeaders(texts: readonly string[], flags: ElectLeadersFlags): Promise<void> {
   const { all = false, unclean = false } = flags;
   if (all === texts.length > 0)
-    throw new UsageError('name topics, or partitions of them as topic:0,1, or give --all');
-  const question = 'Elect leaders that may lack acknowledged records, which are lost then';
+    throw new UsageError('specify either topics (use topic:0,1 to select partitions) or --all');
+  const question = 'Run an unclean leader election, which may lose acknowledged records';
   if (unclean && !(await confirmed(flags, question))) return;
   await inSession(flags, async (session) => {
     const type = unclean ? 'unclean' : 'preferred';
@@ -41,6 +41,6 @@ export async function electTopicLeaders(texts: readonly string[], flags: ElectLe
     const kept = outcomes.filter(({ isElected, error }) => !isElected && error === null);
     if (elected.length > 0) session.out(`${ofElected} ${placesText(elected)}.`);
     if (kept.length > 0) session.out(`${ofKept} ${placesText(kept)}.`);
-    if (outcomes.length === 0) session.note('No partition needs an election.');
+    if (outcomes.length === 0) session.note('No partitions need an election.');
   });
 }
