@@ -10,7 +10,7 @@ import type { ServerStep } from './server-mechanism.ts';
 const [SHA_256, SHA_512] = SCRAM_MECHANISMS as readonly [ScramMechanism, ScramMechanism];
 const SALT = Buffer.from('salt of anna');
 
-/** Knows one user with the password `anna-secret`. */
+/** Returns a lookup with a single user whose password is `anna-secret`. */
 async function accounts(mechanism: ScramMechanism, user = 'anna'): Promise<FindAccount> {
   const salted = await saltPassword(nodeSecrets, mechanism.hash, 'anna-secret', {
     salt: SALT,
@@ -33,7 +33,7 @@ const answerOf = (login: SaslLogin, challenge: Buffer) =>
     login.next(challenge, resolve);
   });
 
-/** Logs in as far as it goes. */
+/** Runs the exchange until it completes or fails. */
 async function exchange(server: ScramServer, login: SaslLogin): Promise<ServerStep | Error> {
   let token = login.first();
   for (;;) {

@@ -18,7 +18,7 @@ function saslOf(settings: Readonly<Record<string, string>>) {
   return listenerSasl(config, endpoint, { ports: nodeSecurityPorts, image: () => MetadataImage.EMPTY });
 }
 
-/** The error's message, which must not have a password in it. */
+/** Returns the message of the config error that `action` throws, checking that it contains no password. */
 function problemOf(work: () => unknown): string {
   try {
     work();

@@ -9,7 +9,7 @@ import { nodeTls } from './node-tls.ts';
 
 const LOCATION = 'ssl.keystore.location';
 
-/** The key store of a listener once a client has set `path` for it, however that came into the metadata. */
+/** Returns the listener's keystore path after a dynamic config record has set it to `path`. */
 function storeAfter(path: string): string | null | undefined {
   const settings = { listeners: 'SSL://127.0.0.1:9092', [LOCATION]: '/etc/odradek/node.pem' };
   const config = developmentConfig(settings, { hostName: 'h', workingDirectory: '/' });

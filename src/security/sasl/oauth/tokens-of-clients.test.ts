@@ -1,4 +1,4 @@
-// How a client gets and renews its tokens, from an identity provider on this machine and from files.
+// Tests how a client obtains and refreshes tokens from a local identity provider and from files.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -29,7 +29,7 @@ interface Asked {
   readonly form: Record<string, string>;
 }
 
-/** A token endpoint with one answer. */
+/** Starts a token endpoint that always sends the same response. */
 async function serve(t: TestContext, status: number, answer: string) {
   const asked: Asked[] = [];
   const server = createServer((request, response) => {
@@ -64,7 +64,7 @@ const loginOf = (properties: Readonly<Record<string, string>>, options = '') =>
     ),
   );
 
-/** What the client says first, or why it says nothing. */
+/** Returns the client's initial response, or the error message if it cannot obtain a token. */
 async function firstOf(login: SaslLogin): Promise<string> {
   const error = await new Promise<Error | null>((resolve) => login.prepare?.(resolve));
   const said = error?.message ?? login.first().toString();
