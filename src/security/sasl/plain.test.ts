@@ -15,12 +15,12 @@ function step(token: Buffer | string): string {
   return 'message' in rest ? (rest.message ?? '') : kind;
 }
 
-test('a user with the right password gets its principal', () => {
+test('a correct password authenticates the user', () => {
   assert.equal(step(new PlainLogin('anna', 'geheim').first()), 'User:anna');
   assert.equal(step('anna\0anna\0geheim'), 'User:anna');
 });
 
-test('others are refused in the words of Kafka', () => {
+test("rejects invalid credentials with Kafka's error messages", () => {
   const wrong = 'Authentication failed: Invalid username or password';
   const cases: Readonly<Record<string, string>> = {
     '\0anna\0geheim ': wrong,

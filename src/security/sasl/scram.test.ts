@@ -46,7 +46,7 @@ async function exchange(server: ScramServer, login: SaslLogin): Promise<ServerSt
   }
 }
 
-test('the right password logs in by both mechanisms, also with signs that are escaped', async () => {
+test('a correct password authenticates with both mechanisms, even if the username needs escaping', async () => {
   for (const mechanism of SCRAM_MECHANISMS) {
     const user = 'a=b,c ü';
     const server = new ScramServer(nodeSecrets, mechanism, await accounts(mechanism, user));
@@ -57,7 +57,7 @@ test('the right password logs in by both mechanisms, also with signs that are es
   }
 });
 
-test('an unknown user is refused as late, and in the same words, as a wrong password', async () => {
+test('an unknown user is rejected at the same step and with the same message as a wrong password', async () => {
   const find = await accounts(SHA_512);
   const steps = [];
   for (const user of ['anna', 'nobody']) {
@@ -74,7 +74,7 @@ test('an unknown user is refused as late, and in the same words, as a wrong pass
   ]);
 });
 
-test('a user that does not exist keeps its salt from one login to the next', async () => {
+test('an unknown user gets the same salt on every attempt', async () => {
   const find = await accounts(SHA_256);
   const salts = ['ghost', 'ghost', 'other'].map((user) => {
     const step = stepOf(new ScramServer(nodeSecrets, SHA_256, find), `n,,n=${user},r=abc`);
@@ -84,7 +84,7 @@ test('a user that does not exist keeps its salt from one login to the next', asy
   assert.notEqual(salts[0], salts[2]);
 });
 
-test('a user that does not exist is asked like one that a tool of Apache Kafka has made', () => {
+test("an unknown user's challenge resembles that of a credential created by Kafka's tools", () => {
   const examples = [{ salt: Buffer.from('1b2c3d4e5f6g7h8i9j0k1l2m3n'), iterations: 8192 }];
   const server = new ScramServer(nodeSecrets, SHA_256, (_mechanism, _user, _isToken, done) =>
     done(null, examples),
@@ -95,7 +95,7 @@ test('a user that does not exist is asked like one that a tool of Apache Kafka h
   assert.equal(iterations, '8192');
 });
 
-test('the last message must repeat the nonce of both sides and the header of the first', async () => {
+test('the client-final message must repeat the combined nonce and the GS2 header', async () => {
   const changes: readonly ((text: string) => string)[] = [
     (text) => text.replace(/r=[^,]+/, 'r=abc'),
     (text) => text.replace(/r=([^,]+)/, 'r=$1x'),
@@ -117,7 +117,7 @@ test('the last message must repeat the nonce of both sides and the header of the
   }
 });
 
-test('nobody acts for somebody else', async () => {
+test('rejects a different authorization ID and malformed client-first messages', async () => {
   const find = await accounts(SHA_256);
   const step = stepOf(new ScramServer(nodeSecrets, SHA_256, find), 'n,a=admin,n=anna,r=abc');
   assert.match((step as { readonly message: string }).message, /authorization id that is different/);
@@ -129,7 +129,7 @@ test('nobody acts for somebody else', async () => {
     assert.equal(stepOf(new ScramServer(nodeSecrets, SHA_256, find), text).kind, 'refused', text);
 });
 
-test('a client leaves a server that does not know the password or asks for too little work', async () => {
+test('the client rejects a bad nonce, too few iterations and an invalid server signature', async () => {
   const login = new ScramLogin(nodeSecrets, SHA_256, {
     user: 'anna',
     password: 'anna-secret',

@@ -30,7 +30,7 @@ function problemOf(work: () => unknown): string {
   return 'no problem';
 }
 
-test('a listener has its mechanisms, and the longest session of each', () => {
+test('a listener has the enabled mechanisms, each with its maximum session lifetime', () => {
   const sasl = saslOf({
     'sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-512',
     'connections.max.reauth.ms': '5000',
@@ -50,7 +50,7 @@ test('a listener has its mechanisms, and the longest session of each', () => {
   );
 });
 
-test('a listener that nobody could log in to stops the start with one clear line', () => {
+test('an unusable SASL listener configuration fails startup with a one-line error', () => {
   const cases: readonly (readonly [Readonly<Record<string, string>>, RegExp])[] = [
     [
       {},
@@ -80,7 +80,7 @@ test('a listener that nobody could log in to stops the start with one clear line
   }
 });
 
-test('a node logs in to others as the user of the listener', () => {
+test("a node authenticates to its peers with the listener's JAAS credentials", () => {
   const plain = { 'sasl.mechanism.inter.broker.protocol': 'PLAIN' };
   const user = `${PLAIN} username="node" password="geheim" user_anna="x";`;
   const login = peerLogin(nodeSecurityPorts, saslConfig({ ...plain, [USERS]: user }), 'SASL_PLAINTEXT')();
@@ -97,7 +97,7 @@ test('a node logs in to others as the user of the listener', () => {
     );
 });
 
-test("the properties of Kafka's clients name who logs in", () => {
+test('reads the mechanism and credentials from Kafka client properties', () => {
   const jaas = `${PLAIN} username="anna" password="geheim";`;
   const login = clientLogin(
     nodeSecurityPorts,

@@ -23,7 +23,7 @@ function storeAfter(path: string): string | null | undefined {
   return server.settings().keyStore?.path;
 }
 
-test('a client has a listener take another key store beside the configured one, and no other file', () => {
+test('a dynamic config can only switch to a keystore in the same directory as the configured one', () => {
   assert.equal(storeAfter('/etc/odradek/next.pem'), '/etc/odradek/next.pem');
   for (const path of [
     '/etc/shadow',

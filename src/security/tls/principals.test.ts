@@ -17,13 +17,13 @@ function principals(rules: string): (subject: string | undefined) => string | nu
   return principalOf(new BrokerConfig(settingsFrom(settings, 'test'), hostInfo), 'PLAINTEXT');
 }
 
-test('without rules a client is its distinguished name, and ANONYMOUS without a certificate', () => {
+test('the default rule uses the distinguished name, or ANONYMOUS without a certificate', () => {
   const principal = principals('DEFAULT');
   assert.equal(principal('CN=anna,O=x'), 'User:CN=anna,O=x');
   assert.equal(principal(undefined), 'User:ANONYMOUS');
 });
 
-test('the first rule that matches the whole name counts', () => {
+test('the first rule that matches the entire name applies', () => {
   const principal = principals(
     'RULE:^CN=(.*?),OU=Services.*$/$1/L, RULE:^CN=(.*?),OU=(.*?),O=.*$/$1@$2/U ,, DEFAULT',
   );
@@ -32,13 +32,13 @@ test('the first rule that matches the whole name counts', () => {
   assert.equal(principal('O=x'), 'User:O=x');
 });
 
-test('a client that no rule names is nobody', () => {
+test('a client that matches no rule has no principal', () => {
   const principal = principals('RULE:^CN=(.*?),O=x$/$1/');
   assert.equal(principal('CN=anna,O=x'), 'User:anna');
   assert.equal(principal('CN=anna,O=y'), null);
 });
 
-test('replacements are as in Java', () => {
+test("replacement strings follow Java's syntax", () => {
   assert.equal(principals('RULE:^CN=(.*)$/\\$1-$1-$12-$9/')('CN=a'), 'User:$1-a-a2-$9');
   assert.equal(principals('RULE:CN=(.*?)/$1/')('CN=a,O=x'), 'User:a,O=x');
   assert.equal(principals('RULE:^CN=((?!root).*)$/$1/,RULE:.+/other/')('CN=root'), 'User:other');
@@ -48,7 +48,7 @@ test('replacements are as in Java', () => {
   );
 });
 
-test('rules in another form are refused with their place', () => {
+test('rejects malformed rules with an error that names the setting', () => {
   for (const rules of ['default', 'DEFAULT/L', 'RULE:a/$1', 'RULE:a/$1/L/U', 'rule:a/b/', 'RULE:(/b/'])
     assert.throws(
       () => principals(rules),
@@ -57,7 +57,7 @@ test('rules in another form are refused with their place', () => {
     );
 });
 
-test('named groups and POSIX classes yield the principal that Java yields', () => {
+test('named groups and POSIX classes yield the same principal as in Java', () => {
   const of = (rules: string) => principals(`${rules},DEFAULT`)('CN=anna,OU=Lab 1,O=x');
   assert.equal(of('RULE:^CN=(?<user>[^,]+),OU=(?<unit>\\w+).*$/${user}@${unit}/'), 'User:anna@Lab');
   assert.equal(of('RULE:^CN=(\\p{Alpha}+),.*$/$1/'), 'User:anna');
@@ -65,7 +65,7 @@ test('named groups and POSIX classes yield the principal that Java yields', () =
   assert.equal(of('RULE:^CN=([a-z&&[^n]]+).*$/$1/'), 'User:a');
 });
 
-test('a rule that cannot be applied as in Java is rejected at startup', () => {
+test('rejects a rule at startup if it cannot behave as in Java', () => {
   assert.throws(() => principals('RULE:^CN=(?<user>.*)$/${name}/'), /has no group named name/);
   assert.throws(() => principals('RULE:^CN=(\\p{InGreek}+)$/$1/'), /\\p\{InGreek\} is not supported/);
 });

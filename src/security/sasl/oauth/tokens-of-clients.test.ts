@@ -72,7 +72,7 @@ async function firstOf(login: SaslLogin): Promise<string> {
   return said;
 }
 
-test('a client gets its token with its id and secret, once for all connections', async (t) => {
+test('a client fetches one token with its ID and secret and shares it across connections', async (t) => {
   const token = tokenOf(600_000);
   const { url, asked } = await serve(t, 200, JSON.stringify({ access_token: token }));
   const newer = loginOf({
@@ -93,7 +93,7 @@ test('a client gets its token with its id and secret, once for all connections',
   assert.deepEqual(asked, [expected, expected]);
 });
 
-test('a client that gets no token says why, without a secret', async (t) => {
+test('a failed token request is reported without leaking secrets', async (t) => {
   const cases: readonly (readonly [number, string, RegExp])[] = [
     [401, '{"error":"invalid_client"}', /answers with status 401 \(invalid_client\)/],
     [400, '{"error":"the secret geheim is wrong"}', /answers with status 400$/],
@@ -109,7 +109,7 @@ test('a client that gets no token says why, without a secret', async (t) => {
   }
 });
 
-test('a token in a file is read for each login', async (t) => {
+test('rereads a token file for each authentication', async (t) => {
   const directory = temporaryDirectory('token');
   t.after(directory.remove);
   const path = join(directory.path, 'token');
@@ -123,7 +123,7 @@ test('a token in a file is read for each login', async (t) => {
   assert.match(await firstOf(login()), /has no JSON Web Token/);
 });
 
-test('a client signs an assertion where that is asked for', async (t) => {
+test('a client sends a signed assertion when the jwt-bearer retriever is configured', async (t) => {
   const directory = temporaryDirectory('assertion');
   t.after(directory.remove);
   const { privateKey, publicKey } = await generateKeyPair('ES256', { extractable: true });
@@ -147,7 +147,7 @@ test('a client signs an assertion where that is asked for', async (t) => {
   assert.deepEqual(payload, { sub: 'anna', aud: 'provider', iat: now, exp: now + 300, nbf: now - 60 });
 });
 
-test('a login with a token endpoint and nothing to show there is refused in words', () => {
+test('rejects an invalid token endpoint configuration with a clear error', () => {
   const url = { [ENDPOINT]: 'http://127.0.0.1/token' };
   const cases: readonly (readonly [Readonly<Record<string, string>>, RegExp])[] = [
     [url, /^sasl\.oauthbearer\.client\.credentials\.client\.id must be set/],
@@ -172,7 +172,7 @@ test('a login with a token endpoint and nothing to show there is refused in word
     );
 });
 
-test('a token is renewed while it is good, and replaced when it is not', async () => {
+test('refreshes a valid token in the background and never returns an expired one', async () => {
   nowMs = NOW_MS;
   let count = 0;
   let isDown = false;
@@ -191,7 +191,7 @@ test('a token is renewed while it is good, and replaced when it is not', async (
   assert.equal(count, 1);
   nowMs += 150_000;
   isDown = true;
-  assert.equal(await token.current(), first, 'the renewal has begun, and nobody waits for it');
+  assert.equal(await token.current(), first, 'the refresh runs in the background');
   await Promise.resolve();
   assert.equal(count, 2);
   isDown = false;
@@ -205,11 +205,11 @@ test('a token is renewed while it is good, and replaced when it is not', async (
   await assert.rejects(token.current(), /down/);
 });
 
-test('the time of a renewal keeps to its buffers where there is room for them', () => {
+test('the refresh time respects the minimum period and the buffer when both fit', () => {
   const times = (lifetimeMs: number, ageMs = 0) =>
     renewalTime(ports.secrets, { nowMs: ageMs, beganMs: 0, expiresMs: lifetimeMs }, RULES);
   assert.equal(times(10_000_000), 8_000_000);
-  assert.equal(times(1_000_000), 700_000, 'five minutes before its end');
+  assert.equal(times(1_000_000), 700_000, 'five minutes before expiration');
   assert.equal(times(2_000_000, 1_600_000), 1_660_000, 'a minute from now');
-  assert.equal(times(100_000), 80_000, 'too short for both');
+  assert.equal(times(100_000), 80_000, 'the lifetime is too short for both limits');
 });

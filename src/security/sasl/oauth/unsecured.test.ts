@@ -23,7 +23,7 @@ function serverOf(options = ''): OAuthServer {
 function stepOf(server: OAuthServer, bytes: Buffer | string): ServerStep {
   let found: ServerStep | null = null;
   server.step(Buffer.from(bytes), (step) => (found = step));
-  assert.ok(found !== null, 'the server answers at once');
+  assert.ok(found !== null, 'the server must respond synchronously');
   return found;
 }
 
@@ -33,7 +33,7 @@ const tokenOf = (claims: object, header: object = { alg: 'none' }) =>
   `${encoded(header)}.${encoded(claims)}.`;
 const messageOf = (token: string, header = 'n,,') => `${header}\u0001auth=Bearer ${token}\u0001\u0001`;
 
-test('a client logs in with the token that it writes from the options of its login', () => {
+test('a client authenticates with a token built from its login module options', () => {
   const login = loginOf('unsecuredLoginStringClaim_sub="anna"')();
   const step = stepOf(serverOf(), login.first());
   assert.equal(step.kind, 'complete');
@@ -44,7 +44,7 @@ test('a client logs in with the token that it writes from the options of its log
   });
 });
 
-test('claims, lists and extensions get their values from the options, too', () => {
+test('takes claims, lists and extensions from the login module options', () => {
   const options = `unsecuredLoginPrincipalClaimName="user" unsecuredLoginStringClaim_user="anna"
     unsecuredLoginListClaim_scope="|read|write" unsecuredLoginNumberClaim_level="7"
     unsecuredLoginLifetimeSeconds="10" unsecuredLoginExtension_tenant="a b"`;
@@ -62,7 +62,7 @@ test('claims, lists and extensions get their values from the options, too', () =
   assert.equal(stepOf(serverOf(rules), first).kind, 'complete');
 });
 
-test('a refused token is told in JSON, and ends the login with the next answer, whatever that is', () => {
+test('reports a rejected token in a JSON challenge and fails on the next response, whatever it contains', () => {
   for (const answer of ['\u0001', messageOf(tokenOf(GOOD))]) {
     const server = serverOf();
     const json = '{"status":"invalid_token"}';
@@ -80,7 +80,7 @@ test('a refused token is told in JSON, and ends the login with the next answer, 
   }
 });
 
-test('tokens that are not good are refused with a reason for the log', () => {
+test('rejects invalid tokens with a reason for the log', () => {
   const cases: readonly (readonly [string, RegExp])[] = [
     ['abc', /not a JSON Web Token/],
     ['a.b.c', /not a JSON Web Token/],
@@ -112,7 +112,7 @@ test('tokens that are not good are refused with a reason for the log', () => {
   });
 });
 
-test('a message in another form is refused at once, and so is another authorization id', () => {
+test('immediately rejects a malformed message or a mismatched authorization ID', () => {
   const token = tokenOf(GOOD);
   const cases = [
     '',
@@ -135,7 +135,7 @@ test('a message in another form is refused at once, and so is another authorizat
   assert.match(('message' in other && other.message) || '', /authorization id \(ben\) that is different/);
 });
 
-test('a login without a name, or with an option that means nothing, is refused in words', () => {
+test('rejects a missing principal or an invalid option with a clear error', () => {
   const cases: Readonly<Record<string, RegExp>> = {
     '': /no unsecuredLoginStringClaim_sub="\.\.\."/,
     'unsecuredLoginStringClaim_sub="a" unsecuredLoginStringClaim_exp="1"': /its own times/,
