@@ -147,5 +147,5 @@ test('the client rejects a bad nonce, too few iterations and an invalid server s
   }
   assert.ok((await answerOf(login, Buffer.from(`r=${nonce}x,s=c2FsdA==,i=4096`))) instanceof Buffer);
   const end = await answerOf(login, Buffer.from(`v=${Buffer.alloc(32).toString('base64')}`));
-  assert.match(end instanceof Error ? end.message : '', /does not know the password/);
+  assert.match(end instanceof Error ? end.message : '', /invalid server signature/);
 });

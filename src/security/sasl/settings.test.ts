@@ -54,15 +54,15 @@ test('an unusable SASL listener configuration fails startup with a one-line erro
   const cases: readonly (readonly [Readonly<Record<string, string>>, RegExp])[] = [
     [
       {},
-      /^sasl\.enabled\.mechanisms .*no Kerberos; set some of these for the listener SASL_PLAINTEXT: PLAIN/,
+      /^sasl\.enabled\.mechanisms .*Kerberos is not supported; enable one or more of these for listener SASL_PLAINTEXT: PLAIN/,
     ],
-    [{ 'sasl.enabled.mechanisms': 'PLAIM' }, /no mechanism "PLAIM"; set some/],
+    [{ 'sasl.enabled.mechanisms': 'PLAIM' }, /unsupported mechanism "PLAIM"; enable one or more/],
     [
       {
         'sasl.enabled.mechanisms': 'PLAIN',
         'listener.name.sasl_plaintext.sasl.enabled.mechanisms': 'GSSAPI',
       },
-      /^listener\.name\.sasl_plaintext\.sasl\.enabled\.mechanisms = "GSSAPI" .*no Kerberos/,
+      /^listener\.name\.sasl_plaintext\.sasl\.enabled\.mechanisms = "GSSAPI" .*Kerberos is not supported/,
     ],
     [
       { 'sasl.enabled.mechanisms': 'PLAIN' },
@@ -86,9 +86,9 @@ test("a node authenticates to its peers with the listener's JAAS credentials", (
   const login = peerLogin(nodeSecurityPorts, saslConfig({ ...plain, [USERS]: user }), 'SASL_PLAINTEXT')();
   assert.equal(login.first().toString(), '\0node\0geheim');
   const cases: readonly (readonly [Readonly<Record<string, string>>, RegExp])[] = [
-    [{}, /^sasl\.mechanism\.inter\.broker\.protocol .*no Kerberos/],
+    [{}, /^sasl\.mechanism\.inter\.broker\.protocol .*Kerberos is not supported/],
     [plain, /jaas\.config must be set/],
-    [{ ...plain, [USERS]: `${PLAIN} username="node";` }, /has no password="\.\.\."/],
+    [{ ...plain, [USERS]: `${PLAIN} username="node";` }, /requires the option password="\.\.\."/],
   ];
   for (const [settings, message] of cases)
     assert.match(
@@ -106,11 +106,11 @@ test('reads the mechanism and credentials from Kafka client properties', () => {
   assert.equal(login().mechanism, 'PLAIN');
   assert.match(
     problemOf(() => clientLogin(nodeSecurityPorts, new Map())),
-    /^sasl\.mechanism is GSSAPI, its default/,
+    /^sasl\.mechanism is GSSAPI \(the default\)/,
   );
   assert.match(
     problemOf(() => clientLogin(nodeSecurityPorts, new Map([['sasl.mechanism', 'PLAIN']]))),
-    /^sasl\.jaas\.config is not set/,
+    /^sasl\.jaas\.config must be set for PLAIN/,
   );
   const broken = new Map(Object.entries({ 'sasl.mechanism': 'PLAIN', 'sasl.jaas.config': 'geheim' }));
   assert.match(

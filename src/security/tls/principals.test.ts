@@ -52,7 +52,7 @@ test('rejects malformed rules with an error that names the setting', () => {
   for (const rules of ['default', 'DEFAULT/L', 'RULE:a/$1', 'RULE:a/$1/L/U', 'rule:a/b/', 'RULE:(/b/'])
     assert.throws(
       () => principals(rules),
-      /ssl\.principal\.mapping\.rules.*(is no rule|is no regular)/,
+      /ssl\.principal\.mapping\.rules.*(is not a valid rule|is not a supported regular)/,
       rules,
     );
 });

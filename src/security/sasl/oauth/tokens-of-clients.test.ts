@@ -95,11 +95,11 @@ test('a client fetches one token with its ID and secret and shares it across con
 
 test('a failed token request is reported without leaking secrets', async (t) => {
   const cases: readonly (readonly [number, string, RegExp])[] = [
-    [401, '{"error":"invalid_client"}', /answers with status 401 \(invalid_client\)/],
-    [400, '{"error":"the secret geheim is wrong"}', /answers with status 400$/],
-    [302, '', /answers with status 302/],
+    [401, '{"error":"invalid_client"}', /responded with status 401 \(invalid_client\)/],
+    [400, '{"error":"the secret geheim is wrong"}', /responded with status 400$/],
+    [302, '', /responded with status 302/],
     [200, 'geheim', /has no access_token/],
-    [200, '{"access_token":"geheim"}', /no JSON Web Token/],
+    [200, '{"access_token":"geheim"}', /did not return a JSON Web Token/],
     [200, JSON.stringify({ access_token: tokenOf(-1) }), /has expired/],
   ];
   for (const [status, answer, reason] of cases) {
@@ -120,7 +120,7 @@ test('rereads a token file for each authentication', async (t) => {
     assert.ok((await firstOf(login())).includes(token));
   }
   writeFileSync(path, 'geheim');
-  assert.match(await firstOf(login()), /has no JSON Web Token/);
+  assert.match(await firstOf(login()), /does not contain a JSON Web Token/);
 });
 
 test('a client sends a signed assertion when the jwt-bearer retriever is configured', async (t) => {
@@ -151,8 +151,8 @@ test('rejects an invalid token endpoint configuration with a clear error', () =>
   const url = { [ENDPOINT]: 'http://127.0.0.1/token' };
   const cases: readonly (readonly [Readonly<Record<string, string>>, RegExp])[] = [
     [url, /^sasl\.oauthbearer\.client\.credentials\.client\.id must be set/],
-    [{ [ENDPOINT]: 'ftp://geheim' }, /^sasl\.oauthbearer\.token\.endpoint\.url is no URL/],
-    [{ 'sasl.login.callback.handler.class': 'com.example.Mine' }, /names a class that Odradek does not know/],
+    [{ [ENDPOINT]: 'ftp://geheim' }, /^sasl\.oauthbearer\.token\.endpoint\.url must be a file, HTTP/],
+    [{ 'sasl.login.callback.handler.class': 'com.example.Mine' }, /names an unsupported class/],
     [
       {
         'sasl.login.callback.handler.class':

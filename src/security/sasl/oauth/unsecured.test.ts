@@ -88,11 +88,11 @@ test('rejects invalid tokens with a reason for the log', () => {
     [tokenOf([GOOD]), /not a JSON Web Token/],
     [tokenOf(GOOD, { alg: 'RS256' }), /is signed/],
     [`${tokenOf(GOOD)}c2ln`, /is signed/],
-    [tokenOf({ ...GOOD, sub: ' ' }), /no claim sub/],
-    [tokenOf({ ...GOOD, sub: 7 }), /no claim sub/],
-    [tokenOf({ sub: 'anna' }), /no time of expiry/],
-    [tokenOf({ ...GOOD, exp: '1' }), /no time of expiry/],
-    [tokenOf({ ...GOOD, iat: 'x' }), /no valid time of issue/],
+    [tokenOf({ ...GOOD, sub: ' ' }), /sub claim is missing or empty/],
+    [tokenOf({ ...GOOD, sub: 7 }), /sub claim is missing or empty/],
+    [tokenOf({ sub: 'anna' }), /no expiration time/],
+    [tokenOf({ ...GOOD, exp: '1' }), /no expiration time/],
+    [tokenOf({ ...GOOD, iat: 'x' }), /invalid issue time/],
     [tokenOf({ ...GOOD, exp: NOW_S - 1 }), /has expired/],
     [tokenOf({ ...GOOD, iat: NOW_S + 1 }), /in the future/],
   ];
@@ -137,12 +137,15 @@ test('immediately rejects a malformed message or a mismatched authorization ID',
 
 test('rejects a missing principal or an invalid option with a clear error', () => {
   const cases: Readonly<Record<string, RegExp>> = {
-    '': /no unsecuredLoginStringClaim_sub="\.\.\."/,
-    'unsecuredLoginStringClaim_sub="a" unsecuredLoginStringClaim_exp="1"': /its own times/,
-    'unsecuredLoginStringClaim_sub="a" unsecuredLoginNumberClaim_n="x"': /_n is no number/,
+    '': /unsecuredLoginStringClaim_sub="\.\.\." is required/,
+    'unsecuredLoginStringClaim_sub="a" unsecuredLoginStringClaim_exp="1"': /set automatically/,
+    'unsecuredLoginStringClaim_sub="a" unsecuredLoginNumberClaim_n="x"': /_n must be a number/,
     'unsecuredLoginStringClaim_sub="a" unsecuredLoginLifetimeSeconds="0"': /LifetimeSeconds/,
-    'unsecuredLoginStringClaim_sub="a" unsecuredLoginExtension_auth="x"': /"auth" cannot be sent/,
+    'unsecuredLoginStringClaim_sub="a" unsecuredLoginExtension_auth="x"': /invalid extension "auth"/,
   };
   for (const [options, message] of Object.entries(cases)) assert.throws(() => loginOf(options), message);
-  assert.throws(() => serverOf('unsecuredValidatorAllowableClockSkewMs="-1"'), /no number of milliseconds/);
+  assert.throws(
+    () => serverOf('unsecuredValidatorAllowableClockSkewMs="-1"'),
+    /must be a number of milliseconds/,
+  );
 });
