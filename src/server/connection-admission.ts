@@ -4,28 +4,30 @@ import type { Handshake, Network, NetworkHandler } from '../io/network.ts';
 import type { ConnectionQuotas } from './connection-quotas.ts';
 import type { Connection } from './connection.ts';
 
-/** Refused connections that are kept open for their delay; more are closed at once. */
+/** Maximum throttled connections held open until their delay expires. Any more are closed immediately. */
 const MAX_DELAYED = 1000;
 
-/** What `ConnectionAdmission` is made of. */
 export interface ConnectionAdmissionOptions {
   readonly quotas: ConnectionQuotas;
   readonly wheel: TimerWheel;
   readonly monotonicMs: () => number;
-  /** Has a listener leave further connections to the system, or accept again. */
+  /**
+   * Pauses or resumes accepting on a listener. While paused, new connections wait in the kernel's backlog.
+   */
   readonly setAccepting: (listener: string, accepting: boolean) => void;
-  /** The connection may be served. */
+  /** Called when a connection may be served. */
   readonly admit: (connection: Connection) => void;
-  /** Closes a connection whose address has too many. */
+  /** Closes a connection that exceeds the per-IP limit. */
   readonly refuse: (connection: Connection) => void;
-  /** Ends connections that come too often from an address. */
+  /** Used to close connections that exceed the per-IP rate quota. */
   readonly network: Pick<Network, 'close'>;
-  /** For what peers do wrong. */
+  /** Rate-limited logger for errors caused by peers. */
   readonly peerLogger: Logger;
 }
 
 /**
- * A TLS connection before the end of its handshake. Quotas apply from accept, since handshakes are expensive.
+ * A TLS connection whose handshake has not completed. Quotas apply from accept, since handshakes are
+ * expensive.
  */
 interface PendingHandshake {
   readonly handshake: Handshake;
@@ -37,25 +39,22 @@ interface PendingHandshake {
 type Applicant = Connection | PendingHandshake;
 
 /**
- * The connections of one listener that have been accepted and may not be served yet; few, since it stops
- * accepting.
+ * A listener's accepted connections that are waiting for admission. The queue stays short because the
+ * listener stops accepting while it is non-empty.
  */
 interface Line {
   readonly waiting: Applicant[];
   readonly timer: CallbackTimer;
-  /**
-   * When the first may go on as far as the rate of new connections is concerned; null before that was
-   * asked.
-   */
+  /** When the connection rate quota lets the head of the queue proceed, or null if not yet computed. */
   readyMs: number | null;
   accepting: boolean;
 }
 
-/** Lets new connections in one after the other, as far as the quotas allow. */
+/** Admits new connections in order, subject to the connection quotas. */
 export class ConnectionAdmission {
   readonly #options: ConnectionAdmissionOptions;
   readonly #lines = new Map<string, Line>();
-  /** Connections that came too often, to be closed by their timer: so their clients wait. */
+  /** Connections over their IP's rate quota. Closing them only after a delay makes the client back off. */
   readonly #delayed = new Map<Applicant, CallbackTimer>();
   readonly #handshakes = new Map<Handshake, PendingHandshake>();
 
@@ -63,7 +62,7 @@ export class ConnectionAdmission {
     this.#options = options;
   }
 
-  /** The part of a listener's handler that admits TLS handshakes. */
+  /** Returns the listener callbacks that admit TLS handshakes. */
   handshakeHandler(listener: string): Pick<NetworkHandler, 'onHandshake' | 'onHandshakeClosed'> {
     return {
       onHandshake: (handshake) => {
@@ -80,8 +79,8 @@ export class ConnectionAdmission {
   }
 
   /**
-   * A connection is open: it is admitted or refused, at once or later.
-   * @param handshake the admitted handshake whose slot it takes over
+   * Called when a connection opens. It is admitted or rejected, immediately or after waiting in the queue.
+   * @param handshake the already admitted TLS handshake whose slot the connection takes over.
    */
   arrived(connection: Connection, handshake?: Handshake): void {
     if (handshake === undefined || !this.#handshakes.delete(handshake)) return this.#enqueue(connection);
@@ -95,7 +94,7 @@ export class ConnectionAdmission {
     if (line.waiting.length === 1) this.#proceed(connection.listener, line);
   }
 
-  /** A connection has ended, whether it had been admitted or not. */
+  /** Called when a connection closes, whether or not it was admitted. */
   left(connection: Applicant): void {
     const delayed = this.#delayed.get(connection);
     if (delayed !== undefined) this.#options.wheel.cancel(delayed);
@@ -111,12 +110,12 @@ export class ConnectionAdmission {
     this.retry();
   }
 
-  /** The bounds have changed, or there is a place again. */
+  /** Retries the waiting connections after the limits changed or a slot became free. */
   retry(): void {
     for (const [listener, line] of this.#lines) if (line.waiting.length > 0) this.#proceed(listener, line);
   }
 
-  /** Forgets those that wait. */
+  /** Drops the waiting connections and cancels their timers. */
   close(): void {
     for (const { timer, waiting } of this.#lines.values()) {
       this.#options.wheel.cancel(timer);
@@ -206,7 +205,10 @@ export class ConnectionAdmission {
   }
 }
 
-/** The connections that must close because the broker has too many: those that were idle for longest. */
+/**
+ * Selects the least recently active connections to close so that the broker gets back within
+ * `max.connections`.
+ */
 export function excessOf(quotas: ConnectionQuotas, connections: Iterable<Connection>): Connection[] {
   const counted = [...connections].filter((connection) => connection.counted);
   const open = counted.filter(({ closing, listener }) => !closing && !quotas.isProtected(listener));

@@ -9,18 +9,17 @@ import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { AddressRates } from './address-rates.ts';
 import type { ConnectionQuotaSettings, ListenerQuota } from './connection-quotas.ts';
 
-/** What `ConnectionConfigs` is made of. */
 export interface ConnectionConfigsOptions {
   readonly config: BrokerConfig;
   readonly network: Network;
-  /** Other bounds hold from now on. */
+  /** Called whenever the limits may have changed. */
   readonly changed: (settings: ConnectionQuotaSettings) => void;
 }
 
-/** Follows the configs that bound connections, which may change while the broker runs. */
+/** Tracks the dynamic configs that limit connections. */
 export class ConnectionConfigs implements MetadataPublisher {
   readonly #options: ConnectionConfigsOptions;
-  /** Addresses of the hosts that were looked up; null where there is none. */
+  /** Resolved addresses by host; null if unresolved. */
   readonly #addresses = new Map<string, string | null>();
   readonly #addressRates: AddressRates;
   readonly #configs: DynamicBrokerConfigs;
@@ -33,15 +32,14 @@ export class ConnectionConfigs implements MetadataPublisher {
     this.#live = options.config;
   }
 
-  /** See `MetadataPublisher`. */
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
     if (delta.configs !== null) this.follow(image.configs);
     this.#addressRates.follow(delta, image);
   }
 
   /**
-   * Reads what is in force with these dynamic configs. Hosts that are named count once their address is
-   * known.
+   * Recomputes the limits from the dynamic configs. An override for a host name takes effect once the name
+   * has been resolved.
    */
   follow(configs: ConfigurationsImage): void {
     this.#live = configInForce(this.#configs, configs);
@@ -56,7 +54,7 @@ export class ConnectionConfigs implements MetadataPublisher {
     this.#options.changed(this.settings);
   }
 
-  /** The bounds that hold now. */
+  /** The current limits. */
   get settings(): ConnectionQuotaSettings {
     const live = this.#live;
     const maxConnections = live.get('max.connections');

@@ -1,4 +1,4 @@
-/** What the log says of connections that end for a reason. */
+/** Log messages for connections that close abnormally. */
 import type { Logger } from '../base/logger.ts';
 import type { Connection } from './connection.ts';
 import type { RequestContext } from './request-context.ts';
@@ -6,7 +6,7 @@ import type { RequestContext } from './request-context.ts';
 const BEFORE_LOGIN =
   'sasl.server.max.receive.size limits requests before authentication; the client may not be configured for SASL';
 
-/** A peer sent something that is no request. */
+/** Logs a frame that is not a valid request. */
 export function logMalformed(logger: Logger, connection: Connection, reason: string): void {
   logger.warn('Closing connection after a malformed request', {
     event: 'connection.malformed_request',
@@ -15,7 +15,10 @@ export function logMalformed(logger: Logger, connection: Connection, reason: str
   });
 }
 
-/** The network closed a connection for what its peer did, or for a range that could not be sent whole. */
+/**
+ * Logs a connection that the network closed because of a peer error or a file range that could not be sent in
+ * full.
+ */
 export function logClosed(
   logger: Logger,
   connection: Connection,
@@ -30,7 +33,10 @@ export function logClosed(
   });
 }
 
-/** A handler threw. @param context the request, null if it had none yet */
+/**
+ * Logs an exception from a request handler.
+ * @param context null if no request had been parsed yet.
+ */
 export function logHandlerFailure(
   logger: Logger,
   connection: Connection,

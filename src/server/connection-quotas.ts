@@ -2,45 +2,40 @@ import { SampledRate } from '../base/sampled-rate.ts';
 import { RecentMap } from '../security/quota/recent-map.ts';
 import type { AddressRates } from './address-rates.ts';
 
-/** Addresses whose rate is measured at a time; those without a new connection for longest go before. */
+/**
+ * Maximum number of addresses whose connection rate is tracked. The least recently used are evicted first.
+ */
 const MAX_MEASURED_ADDRESSES = 100_000;
 
-/** Bounds of one listener. */
+/** The connection limits of one listener. */
 export interface ListenerQuota {
   /** `max.connections` */
   readonly maxConnections: number;
-  /** New connections a second (`max.connection.creation.rate`). */
+  /** New connections per second (`max.connection.creation.rate`). */
   readonly maxRate: number;
 }
 
-/** Bounds of connections, as configured now. */
+/** The current connection limits. */
 export interface ConnectionQuotaSettings extends ListenerQuota {
   readonly listeners: ReadonlyMap<string, ListenerQuota>;
   /** `max.connections.per.ip` */
   readonly maxPerAddress: number;
-  /** `max.connections.per.ip.overrides`, by address as the network tells it. */
+  /** `max.connections.per.ip.overrides`, keyed by resolved address. */
   readonly maxOfAddress: ReadonlyMap<string, number>;
-  /** `connection_creation_rate` of addresses; left out without any. */
+  /** Per-IP `connection_creation_rate` quotas, if any. */
   readonly addressRates?: AddressRates;
 }
 
-/** What `ConnectionQuotas` is made of. */
 export interface ConnectionQuotasOptions {
   readonly settings: ConnectionQuotaSettings;
-  /**
-   * The listener of the brokers among themselves. Where there are others beside it, the bounds of the whole
-   * broker do not hold it up.
-   */
+  /** Exempt from the broker-wide limits, unless it is the only listener. */
   readonly interBrokerListener: string | null;
-  /** `quota.window.num` and `quota.window.size.seconds` in ms. */
+  /** `quota.window.num`, and `quota.window.size.seconds` in milliseconds. */
   readonly sampleCount: number;
   readonly sampleMs: number;
 }
 
-/**
- * Counts the connections of a broker and says whether one more fits, by the rules of Kafka's
- * `ConnectionQuotas`.
- */
+/** Counts a broker's connections and enforces their limits, following Kafka's `ConnectionQuotas`. */
 export class ConnectionQuotas {
   readonly #options: ConnectionQuotasOptions;
   #settings: ConnectionQuotaSettings;
@@ -60,14 +55,16 @@ export class ConnectionQuotas {
   }
 
   /**
-   * Other bounds hold from now on. Connections over them that are there stay, except those that `excess`
-   * counts.
+   * Applies new limits. Existing connections over a limit stay open, except for those counted by `excess`.
    */
   configure(settings: ConnectionQuotaSettings): void {
     this.#settings = settings;
   }
 
-  /** A new connection has come. @returns ms that it must wait for the rate of new connections */
+  /**
+   * Records a new connection and returns how long it must wait to satisfy the broker and listener rate
+   * limits.
+   */
   delayMs(listener: string, nowMs: number): number {
     const broker = this.isProtected(listener) ? 0 : this.#recordMs(this.#rate, this.#settings.maxRate, nowMs);
     let rate = this.#rates.get(listener);
@@ -76,8 +73,9 @@ export class ConnectionQuotas {
   }
 
   /**
-   * Counts a new connection of an address, for which `delayMs` was asked, against the quota of the address.
-   * @returns 0 if it may stay; else it must be closed after so many ms, and was not counted anywhere
+   * Records a new connection against its address's rate quota. Must be called after `recordConnection`.
+   * @returns 0 if the connection is within the quota. Otherwise the delay after which to close it; the
+   * connection is then removed from all rate measurements.
    */
   refusedMs(listener: string, address: string, nowMs: number): number {
     const maxRate = this.#settings.addressRates?.of(address) ?? null;
@@ -92,13 +90,16 @@ export class ConnectionQuotas {
     return delayMs;
   }
 
-  /** Whether the listener, and the broker, have a place for one more connection. */
+  /** Whether both the listener and the broker can take another connection. */
   hasPlace(listener: string): boolean {
     if ((this.#ofListener.get(listener) ?? 0) >= this.#quotaOf(listener).maxConnections) return false;
     return this.isProtected(listener) || this.#total < this.#settings.maxConnections;
   }
 
-  /** Counts a connection, until `remove`. @returns false when its address has too many: it must be closed */
+  /**
+   * Counts a connection until `remove` is called. Returns false if its address is over the limit and it must
+   * be closed.
+   */
   add(listener: string, address: string): boolean {
     const count = this.#ofAddress.get(address) ?? 0;
     this.#ofAddress.set(address, count + 1);
@@ -107,7 +108,6 @@ export class ConnectionQuotas {
     return count < this.maxOf(address);
   }
 
-  /** A counted connection has ended. */
   remove(listener: string, address: string): void {
     const count = this.#ofAddress.get(address) ?? 0;
     if (count > 1) this.#ofAddress.set(address, count - 1);
@@ -116,20 +116,20 @@ export class ConnectionQuotas {
     this.#total--;
   }
 
-  /** Most connections of an address at a time. */
+  /** Maximum concurrent connections from an address. */
   maxOf(address: string): number {
     return this.#settings.maxOfAddress.get(address) ?? this.#settings.maxPerAddress;
   }
 
   /**
-   * Connections over the broker's bound: so many of the listeners that are not protected must be closed,
-   * those that were idle for longest first.
+   * Number of connections over the broker-wide limit. That many must be closed on unprotected listeners,
+   * least recently active first.
    */
   get excess(): number {
     return Math.max(0, this.#total - this.#settings.maxConnections);
   }
 
-  /** True for the inter-broker listener where there are others. */
+  /** Whether the listener is exempt from the broker-wide limits. */
   isProtected(listener: string): boolean {
     return listener === this.#options.interBrokerListener && this.#settings.listeners.size > 1;
   }

@@ -1,16 +1,16 @@
 import type { Connection } from './connection.ts';
 
-/** The two steps for each changed connection at the end of a turn. */
+/** The two steps that run for each dirty connection at the end of an iteration. */
 export interface TurnEndSteps {
-  /** Runs while the connection is still marked, so its own changes do not queue it again. */
+  /** Runs while the connection is still marked dirty, so that its own changes do not queue it again. */
   readonly advance: (connection: Connection) => void;
-  /** Runs once it is unmarked. */
+  /** Runs after the dirty flag is cleared. */
   readonly finish: (connection: Connection) => void;
 }
 
 /**
- * Batches the work on connections. A turn is everything that happens within one wake-up of the network:
- * changed connections are marked dirty and visited at its end, so their responses are sent together.
+ * Batches connection work per event loop iteration, that is, per wakeup of the network. Changed connections
+ * are marked dirty and processed at the end of the iteration, so that their responses are sent together.
  */
 export class ConnectionTurns {
   readonly #steps: TurnEndSteps;
@@ -26,12 +26,12 @@ export class ConnectionTurns {
     return this.#depth > 0;
   }
 
-  /** Calls `listener` at the end of every turn, before responses are sent. */
+  /** Calls `listener` at the end of every iteration, before responses are sent. */
   onEnd(listener: () => void): void {
     this.#endListeners.push(listener);
   }
 
-  /** Runs `work` as a turn, or as part of the active one. */
+  /** Runs `work` as an iteration, or as part of the active one. */
   run(work: () => void): void {
     this.#depth++;
     try {
@@ -42,7 +42,7 @@ export class ConnectionTurns {
     }
   }
 
-  /** With `end`, delimits a turn without allocating a closure. */
+  /** Together with `end`, delimits an iteration without allocating a closure. */
   begin(): void {
     this.#depth++;
   }
@@ -58,13 +58,13 @@ export class ConnectionTurns {
     this.#dirty.push(connection);
   }
 
-  /** Visits the connection at the end of the active turn, or immediately if there is none. */
+  /** Processes the connection at the end of the active iteration, or immediately if there is none. */
   resume(connection: Connection): void {
     this.markDirty(connection);
     if (this.#depth === 0) this.#visitDirty();
   }
 
-  /** Visits connections that were marked outside a turn. */
+  /** Processes connections that were marked dirty outside an iteration. */
   resumeDirty(): void {
     if (this.#depth === 0 && this.#dirty.length > 0) this.#visitDirty();
   }

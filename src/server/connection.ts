@@ -5,8 +5,8 @@ import type { Dispatcher } from './dispatcher.ts';
 import type { ConnectionInfo, RequestContext, SaslExchange } from './request-context.ts';
 
 /**
- * One accepted connection: the requests of it that were taken up, in order, and beside them what
- * `Connections` and `RequestPipeline` keep of it, whose state that is. Handlers see `ConnectionInfo`.
+ * An accepted connection and its ordered queue of in-flight requests. The mutable fields are owned by
+ * `Connections` and `RequestPipeline`; handlers see only `ConnectionInfo`.
  */
 export class Connection implements ConnectionInfo {
   readonly id: ConnectionId;
@@ -17,19 +17,22 @@ export class Connection implements ConnectionInfo {
   isTokenAuthenticated = false;
   sasl: SaslExchange | null = null;
   /**
-   * A login by SASL is to come, or its answer has not left: until then the network takes small frames only,
-   * one at a time.
+   * True until the final SASL response has been sent. Meanwhile the network accepts only small frames, one at
+   * a time.
    */
   awaitsLogin = false;
-  /** The client has said who it is. */
+  /** Whether a principal has been established. */
   isIdentified = false;
-  /** Takes its frames: until a login by SASL is complete, another one than that of all connections. */
+  /**
+   * Dispatches this connection's frames: the SASL session until authentication completes, then the shared
+   * table.
+   */
   dispatcher: Dispatcher;
   clientSoftwareName = '';
   clientSoftwareVersion = '';
 
   /**
-   * Requests taken up whose answers have not been given to the network, in order of arrival, linked by
+   * In-flight requests whose responses have not been passed to the network, in arrival order, linked by
    * `next`.
    */
   #head: RequestContext | null = null;
@@ -37,12 +40,12 @@ export class Connection implements ConnectionInfo {
   #pendingCount = 0;
   #serial = false;
   /**
-   * Frames that had been handed over but may not be taken up yet. Their bytes are owned. Null if there are
-   * none: most connections are idle, and there may be many.
+   * Received frames that cannot be processed yet; the connection owns their bytes. Null when empty, to keep
+   * idle connections small.
    */
   waiting: Buffer[] | null = null;
   credits = 0;
-  /** Answers of this turn; null if there are none. */
+  /** Responses produced in the current event loop iteration, or null if there are none. */
   outbox: SendPart[] | null = null;
   dirty = false;
   pumping = false;
@@ -50,12 +53,14 @@ export class Connection implements ConnectionInfo {
   muteTimer: CallbackTimer | null = null;
   onEnded: (() => void) | null = null;
   isReplica = false;
-  /** The network has been told so. */
+  /** Whether the network has been asked to prioritize this replica connection. */
   isFavoured = false;
   closing = false;
-  /** Its last request was a large one. */
+  /** Whether the last request was large. */
   sendsLarge = false;
-  /** Counted by the quotas: it has been admitted, or refused for its address. */
+  /**
+   * Whether the quotas count this connection, which happens on admission or on rejection by the per-IP limit.
+   */
   counted = false;
   /** See `MeteredRequest`. */
   quotaLimits: unknown = null;
@@ -80,23 +85,25 @@ export class Connection implements ConnectionInfo {
     return this.#principal;
   }
 
-  /** Set by whoever has found out who the client is. */
+  /** Set once the client has authenticated. */
   set principal(principal: string) {
     this.#principal = principal;
     this.isIdentified = true;
   }
 
-  /** Requests whose answers have not been given to the network. */
+  /** Number of requests whose responses have not been passed to the network. */
   get pendingCount(): number {
     return this.#pendingCount;
   }
 
-  /** True while a request that does not overlap is among them, or the last one is still being taken up. */
+  /**
+   * Whether new requests must wait because a non-overlapping request is in flight or the last request is
+   * blocking them.
+   */
   get serial(): boolean {
     return this.#serial || this.#tail?.holdsLater === true;
   }
 
-  /** Puts a request at the end of the queue. */
   pushRequest(context: RequestContext): void {
     if (this.#tail === null) this.#head = context;
     else this.#tail.next = context;
@@ -106,8 +113,8 @@ export class Connection implements ConnectionInfo {
   }
 
   /**
-   * Takes the first request off the queue if it has its outcome, else null: later ones wait for it, whatever
-   * theirs is.
+   * Dequeues the oldest request if it has completed, otherwise returns null. Later requests wait even if they
+   * have completed.
    */
   shiftSettled(): RequestContext | null {
     const context = this.#head;
@@ -121,8 +128,8 @@ export class Connection implements ConnectionInfo {
   }
 
   /**
-   * Nobody waits for the answers any more: those that are there are given up, and handlers that are still at
-   * it are told.
+   * Cancels all in-flight requests: releases completed responses and notifies handlers that are still
+   * running.
    */
   cancelRequests(): void {
     for (let context = this.#head; context !== null; context = context.next) {
@@ -141,13 +148,13 @@ export class Connection implements ConnectionInfo {
     this.#pendingCount = 0;
   }
 
-  /** True while something other than pending requests keeps frames from being taken up. */
+  /** Whether something other than in-flight requests is preventing new frames from being processed. */
   get held(): boolean {
     return this.backedUp || this.muteTimer !== null || this.closing;
   }
 }
 
-/** Gives up the leases in parts that nobody will send. */
+/** Releases the file ranges of a response that will not be sent. */
 export function releaseParts(parts: readonly SendPart[] | null): void {
   if (parts === null) return;
   for (const part of parts) if (!isBytes(part)) part.release();

@@ -9,19 +9,20 @@ import { RequestPipeline, type RequestPipelineOptions } from './request-pipeline
 
 export interface ConnectionsOptions extends Omit<RequestPipelineOptions, 'connections' | 'close'> {
   /**
-   * Connections on which nothing moves for this long are closed (`connections.max.idle.ms`); negative keeps
-   * them.
+   * Idle connections are closed after this long (`connections.max.idle.ms`). A negative value disables the
+   * timeout.
    */
   readonly maxIdleMs: number;
   readonly quotas: ConnectionQuotas;
-  /** Says who a new connection is, or how that is found out; false ends it. */
+  /** Starts authenticating a new connection. Returns false if it must be closed. */
   readonly identify?: (connection: Connection, peer: Peer) => boolean;
   /** See `ConnectionAdmissionOptions`. */
   readonly setAccepting: (listener: string, accepting: boolean) => void;
 }
 
 /**
- * The connections of a node's listeners, from accept to close. `RequestPipeline` processes their requests.
+ * Manages the connections on a node's listeners from accept to close. `RequestPipeline` processes their
+ * requests.
  */
 export class Connections {
   readonly #options: ConnectionsOptions;
@@ -53,17 +54,16 @@ export class Connections {
     });
   }
 
-  /** Connections open now. */
   get size(): number {
     return this.#byId.size;
   }
 
-  /** Bytes of frames that pending requests and waiting frames keep. */
+  /** Bytes retained by in-flight requests and queued frames. */
   get retainedBytes(): number {
     return this.#pipeline.retainedBytes;
   }
 
-  /** The handler to listen with. @param listener the listener's name. */
+  /** Returns the network callbacks for the named listener. */
   handlerFor(listener: string): NetworkHandler {
     return {
       ...this.#admission.handshakeHandler(listener),
@@ -79,14 +79,17 @@ export class Connections {
     };
   }
 
-  /** Begins to take up frames. Until then connections are accepted and wait. */
+  /** Starts processing frames. Until then, connections are accepted but not read. */
   serve(): void {
     this.#serving = true;
     for (const connection of this.#byId.values())
       if (connection.counted && !connection.closing) this.#pipeline.grantCredits(connection);
   }
 
-  /** Other bounds hold from now on: who waits may get in, and connections over the broker's are closed. */
+  /**
+   * Applies new limits: admits waiting connections where possible and closes those over the broker-wide
+   * limit.
+   */
   configureQuotas(settings: ConnectionQuotaSettings): void {
     this.#options.quotas.configure(settings);
     if (this.#pipeline.isDraining) return;
@@ -94,25 +97,23 @@ export class Connections {
     this.#closeExcess();
   }
 
-  /** Runs `work` as one turn: what it answers leaves together at its end. */
+  /** Runs `work` as one event loop iteration, so that its responses are sent together at the end. */
   inTurn(work: () => void): void {
     this.#pipeline.turns.run(work);
   }
 
-  /** Has `callback` called at the end of every turn, before answers leave. */
+  /** Calls `callback` at the end of every iteration, before responses are sent. */
   onTurnEnd(callback: () => void): void {
     this.#pipeline.turns.onEnd(callback);
   }
 
-  /** True within a turn. */
   get turning(): boolean {
     return this.#pipeline.turns.isActive;
   }
 
   /**
-   * Takes up no further frames, closes idle connections, and the others when their pending requests are
-   * answered; `done` when all are closed. Clients that do not read their answers are not
-   * waited for.
+   * Stops processing new frames and closes each connection once its in-flight requests have completed. Calls
+   * `done` when all are closed. Does not wait for clients that are not reading their responses.
    */
   drain(done: () => void): void {
     this.#pipeline.drain();
@@ -126,7 +127,7 @@ export class Connections {
     this.#reportDrained();
   }
 
-  /** Ends all connections at once. */
+  /** Closes all connections immediately. */
   closeAll(): void {
     for (const connection of this.#byId.values()) this.#close(connection, 'now');
   }
@@ -152,8 +153,8 @@ export class Connections {
   }
 
   /**
-   * The inter-broker listener gets its connections though the broker has no place: those of clients that
-   * were idle for longest go.
+   * The inter-broker listener may exceed the broker-wide limit; the least recently active client connections
+   * are closed to compensate.
    */
   #closeExcess(): void {
     const { quotas } = this.#options;
@@ -179,7 +180,7 @@ export class Connections {
     this.#options.network.close(connection.id, how);
   }
 
-  /** Drops everything that waits for or on behalf of a connection that is ending. */
+  /** Discards all pending work for a closing connection. */
   #abandon(connection: Connection): void {
     if (connection.closing) return;
     connection.closing = true;

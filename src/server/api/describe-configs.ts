@@ -1,8 +1,7 @@
 /**
- * DescribeConfigs, versions 1–4: topics (2), this node and what is set for all brokers (4), client metrics
- * (16), groups (32).
- *
- * Omitted: loggers (8), which Odradek does not have.
+ * DescribeConfigs, versions 1–4, for topics (resource type 2), this node and the cluster-wide broker defaults
+ * (4), client metrics (16) and groups (32).
+ * Not supported: broker loggers (8).
  */
 import { ErrorCode } from '../../base/errors.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
@@ -30,7 +29,7 @@ import { isValidTopicName } from '../../metadata/topic-names.ts';
 import type { RequestContext } from '../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
 
-/** Types of configs as answers have them; of what nothing is known the type is not either. */
+/** The wire type of a config that has no definition. */
 const UNKNOWN_TYPE = 0;
 const TYPE_CODES: Readonly<Record<ConfigType, number>> = {
   BOOLEAN: 1,
@@ -49,12 +48,11 @@ type Result = Response['results'][number];
 type Entry = Result['configs'][number];
 type Resource = DescribeConfigsRequest['resources'][number];
 
-/** What describing works with. */
 interface Services extends Pick<AdminServices, 'authorizer' | 'view'> {
   readonly nodeId: number;
 }
 
-/** The handler of DescribeConfigs. @param configs those of this node, broker or controller. */
+/** @param configs the dynamic configs of this broker or controller. */
 export function describeConfigsApi(services: Services, configs: DynamicBrokerConfigs): ApiHandler {
   return api({
     apiKey: ApiKey.DESCRIBE_CONFIGS,
@@ -74,11 +72,11 @@ export function describeConfigsApi(services: Services, configs: DynamicBrokerCon
   });
 }
 
-/** Describes resources the way one request wants it. */
+/** Describes the resources of one request. */
 class Description {
   readonly #services: Services;
   readonly #request: DescribeConfigsRequest;
-  /** The broker's configuration as it is in force. */
+  /** The effective broker config. */
   readonly #config: BrokerConfig;
   readonly #synonyms: BrokerSynonyms;
 
@@ -92,7 +90,6 @@ class Description {
     this.#synonyms = new BrokerSynonyms(dynamic.atStart, common, own);
   }
 
-  /** One resource's part of the answer. */
   of(resource: Resource): Result {
     switch (resource.resourceType) {
       case ConfigResourceType.TOPIC:
@@ -131,7 +128,7 @@ class Description {
     });
   }
 
-  /** This broker: every config it has, with what is in force. */
+  /** Describes all configs of this broker with their effective values. */
   #broker(resource: Resource): Result {
     const { nodeId } = this.#services;
     if (resource.resourceName !== String(nodeId)) {
@@ -150,7 +147,7 @@ class Description {
     });
   }
 
-  /** What is set for all brokers, without any defaults. */
+  /** Describes only the configs that are explicitly set cluster-wide. */
   #allBrokers(resource: Resource): Result {
     const common = this.#services.view.image.configs.of(ConfigResourceType.BROKER, '');
     return this.#result(resource, [...common.keys()].sort(), (name) => {
@@ -196,7 +193,7 @@ class Description {
     });
   }
 
-  /** The answer for a resource: those of its configs that are asked for, all where none are named. */
+  /** Builds a resource's result from the requested config keys, or from all configs if none are specified. */
   #result(
     resource: Resource,
     names: Iterable<string>,
@@ -212,7 +209,7 @@ class Description {
     return { errorCode: ErrorCode.NONE, errorMessage: null, ...identity(resource), configs };
   }
 
-  /** What nothing is known of may be a secret. */
+  /** A config without a definition is treated as sensitive. */
   #entry({ name, value, definition, synonyms, readOnly }: DescribedConfig): Entry {
     const isSensitive = definition === undefined || definition.type === 'PASSWORD';
     const { includeSynonyms, includeDocumentation } = this.#request;
@@ -229,23 +226,23 @@ class Description {
   }
 }
 
-/** A config before the request's wishes. */
+/** A config before the request's options are applied. */
 interface DescribedConfig {
   readonly name: string;
   readonly value: string | null;
   readonly definition: ConfigDefinition | undefined;
-  /** Where a value comes from, the one in force first. */
+  /** In order of precedence, starting with the effective value. */
   readonly synonyms: readonly ConfigSynonym[];
   readonly readOnly: boolean;
 }
 
-/** True for what cannot be set while the broker runs, as far as Kafka's tools are told. */
+/** Whether to report the config as read-only, meaning that it cannot be updated dynamically. */
 function isReadOnly(name: string): boolean {
   const mode = brokerConfigByName(name)?.updateMode ?? 'read-only';
   return mode === 'read-only' || mode === 'dynamic-only';
 }
 
-/** A text in Kafka's spelling, or the default. */
+/** Normalizes a value to Kafka's formatting, falling back to the default. */
 function valueOf(definition: ConfigDefinition, text: string | undefined): string | null {
   const typed = text === undefined ? null : readText(definition, text).typed;
   return (typed ?? defaultOf(definition))?.text ?? null;

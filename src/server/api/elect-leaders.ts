@@ -1,6 +1,6 @@
 /**
- * ElectLeaders, versions 0–2 (KIP-183, 460): the active controller makes preferred replicas leaders, or any
- * replica where there is no leader.
+ * ElectLeaders, versions 0–2 (KIP-183, KIP-460): asks the active controller for a preferred leader election,
+ * or for an unclean election on partitions without a leader.
  */
 import { ErrorCode } from '../../base/errors.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
@@ -10,10 +10,9 @@ import { type ApiHandler, api } from '../dispatch.ts';
 import type { AdminServices } from './admin-services.ts';
 import { passOnForCluster } from './forwarded.ts';
 
-/** Greatest number of an election type: 0 preferred, 1 unclean. */
+/** Election types are 0 (preferred) and 1 (unclean). */
 const MAX_ELECTION_TYPE = 1;
 
-/** The handler of ElectLeaders. */
 export function electLeadersApi(services: AdminServices): ApiHandler {
   return api({
     apiKey: ApiKey.ELECT_LEADERS,
@@ -25,7 +24,7 @@ export function electLeadersApi(services: AdminServices): ApiHandler {
       const { electionType, topicPartitions } = request;
       const refuse = (errorCode: ErrorCode, errorMessage: string | null = null) => ({
         throttleTimeMs: 0,
-        // Version 0 has an error of each partition alone.
+        // Version 0 has only per-partition errors.
         errorCode: context.apiVersion === 0 ? ErrorCode.NONE : errorCode,
         replicaElectionResults: (topicPartitions ?? []).map(({ topic, partitions }) => ({
           topic,

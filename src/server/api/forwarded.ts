@@ -1,4 +1,4 @@
-/** Forwarding of a client's request to the active controller, in this process or in another. */
+/** Helpers for admin handlers that forward a client's request to the active controller, local or remote. */
 import { ErrorCode } from '../../base/errors.ts';
 import type { ControllerApiKey, ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import { forward } from '../forward.ts';
@@ -7,7 +7,7 @@ import { limitTopicChanges } from '../../security/quota/limit-topic-changes.ts';
 import type { RequestContext } from '../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
 
-/** Forwards, and gives the answer when this broker has caught up with it. */
+/** Forwards a request and calls `done` once this broker has applied the resulting metadata. */
 export function passOn<K extends ControllerApiKey>(
   services: AdminServices,
   apiKey: K,
@@ -28,17 +28,17 @@ export function passOn<K extends ControllerApiKey>(
   });
 }
 
-/** How a request about the cluster is refused. */
+/** How to authorize and reject a cluster-level request. */
 export interface Refusals<Response> {
-  /** What the client must be allowed to do with the cluster. */
+  /** The operation that the client must be authorized for on the cluster. */
   readonly operation: number;
-  /** The answer when it is not allowed, or the controller cannot be asked. */
+  /** Builds the response if authorization fails or the controller cannot be reached. */
   readonly refuse: (errorCode: ErrorCode) => Response;
-  /** The answer to a request that is not valid, null to all others. */
+  /** The response to send if the request is invalid, or null if it is valid. */
   readonly invalid?: Response | null;
 }
 
-/** As `passOn` for clients that are allowed to; the controller's answer is the client's. */
+/** Authorizes a cluster-level request, forwards it, and relays the controller's response to the client. */
 export function passOnForCluster<K extends ControllerApiKey>(
   services: AdminServices,
   apiKey: K,

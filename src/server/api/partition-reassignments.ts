@@ -1,6 +1,6 @@
 /**
- * AlterPartitionReassignments, versions 0–1, and ListPartitionReassignments, version 0 (KIP-455): partitions
- * move to other brokers. The active controller answers.
+ * AlterPartitionReassignments, versions 0–1, and ListPartitionReassignments, version 0 (KIP-455). Both are
+ * forwarded to the active controller.
  */
 import { ApiKey } from '../../protocol/api-keys.ts';
 import {
@@ -16,7 +16,6 @@ import { type ApiHandler, api } from '../dispatch.ts';
 import type { AdminServices } from './admin-services.ts';
 import { passOnForCluster } from './forwarded.ts';
 
-/** The handlers of these APIs. */
 export function reassignmentApis(services: AdminServices): ApiHandler[] {
   return [alterApi(services), listApi(services)];
 }

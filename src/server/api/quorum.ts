@@ -1,7 +1,7 @@
 /**
- * What clients may ask the metadata quorum: DescribeQuorum 0–2 (KIP-595, 836, 853), AddRaftVoter 0–1 and
- * RemoveRaftVoter 0 (KIP-853). The broker authorizes; the answer is the Raft machine's. UpdateRaftVoter is of
- * controller listeners only.
+ * Client-facing metadata quorum APIs: DescribeQuorum, versions 0–2 (KIP-595, KIP-836, KIP-853), AddRaftVoter,
+ * versions 0–1, and RemoveRaftVoter, version 0 (KIP-853). The handlers authorize the request and pass it to
+ * the Raft state machine. UpdateRaftVoter is served only on controller listeners.
  */
 import { ErrorCode } from '../../base/errors.ts';
 import { CallbackTimer } from '../../base/timer-wheel.ts';
@@ -26,7 +26,6 @@ import type { AdminServices } from './admin-services.ts';
 
 type Needed = Pick<AdminServices, 'authorizer' | 'wheel'>;
 
-/** The handlers of the three APIs. */
 export function quorumApis(services: Needed, quorum: QuorumChannel): ApiHandler[] {
   return [
     api({
@@ -78,8 +77,8 @@ interface Call {
 }
 
 /**
- * Asks the quorum if the client may; `answer` is called once, with REQUEST_TIMED_OUT when the context's
- * deadline passes first.
+ * Authorizes the request and sends it to the quorum. `done` is called once, with REQUEST_TIMED_OUT if the
+ * context's deadline passes first.
  */
 function ask<K extends ClientQuorumApiKey>(
   { services, quorum, context }: Call,

@@ -1,7 +1,7 @@
 /**
- * SaslHandshake, versions 0–1, and SaslAuthenticate, versions 0–2. On a listener without SASL they come too
- * late, as after an authentication that has succeeded: a client that is set up for SASL ends by this answer
- * and says why. Both APIs are advertised on every listener, as in Kafka.
+ * SaslHandshake, versions 0–1, and SaslAuthenticate, versions 0–2. As in Kafka, both are advertised on every
+ * listener. A listener without SASL treats the connection as already authenticated and returns
+ * ILLEGAL_SASL_STATE, so a client configured for SASL fails with a clear error.
  */
 import { ErrorCode } from '../../base/errors.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
@@ -12,7 +12,6 @@ import {
 import { SaslHandshakeRequest, SaslHandshakeResponse } from '../../protocol/messages/sasl-handshake.ts';
 import { type ApiHandler, api } from '../dispatch.ts';
 
-/** The handlers of both APIs. */
 export function saslApis(): ApiHandler[] {
   return [
     api({

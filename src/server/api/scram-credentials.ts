@@ -1,6 +1,7 @@
 /**
- * DescribeUserScramCredentials and AlterUserScramCredentials, version 0 (KIP-554): passwords of users, as far
- * as anybody may know them. This node describes, the active controller changes.
+ * DescribeUserScramCredentials and AlterUserScramCredentials, version 0 (KIP-554). Describing is served from
+ * the local metadata and reveals only mechanisms and iteration counts; changes are forwarded to the active
+ * controller.
  */
 import { ErrorCode } from '../../base/errors.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
@@ -22,7 +23,6 @@ import { passOnForCluster } from './forwarded.ts';
 
 type Described = InputOf<typeof DescribeUserScramCredentialsResponse>['results'][number];
 
-/** The handlers of these APIs. */
 export function scramCredentialApis(services: AdminServices): ApiHandler[] {
   return [describeApi(services), alterApi(services)];
 }
@@ -51,7 +51,7 @@ function describeApi({ authorizer, view }: AdminServices): ApiHandler {
   });
 }
 
-/** What the users have, all users where none is named. */
+/** Describes the credentials of the named users, or of all users if `names` is empty. */
 function describe({ scram }: MetadataImage, names: readonly string[]): Described[] {
   const infos = new Map<string, Described['credentialInfos'][number][]>();
   for (const { value } of scram.toRecords()) {

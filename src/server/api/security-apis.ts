@@ -5,7 +5,10 @@ import { clientQuotaApis } from './client-quotas.ts';
 import { delegationTokenApis } from './delegation-tokens.ts';
 import { scramCredentialApis } from './scram-credentials.ts';
 
-/** APIs of access rights, credentials, tokens and quotas, which brokers and controllers serve alike. */
+/**
+ * Creates the ACL, SCRAM credential, delegation token and client quota handlers, which both brokers and
+ * controllers serve.
+ */
 export function securityApis(services: AdminServices): ApiHandler[] {
   return [
     ...aclApis(services),

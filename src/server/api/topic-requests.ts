@@ -1,6 +1,6 @@
 /**
- * The only path by which a request with one entry per topic reaches the controller. It consults the
- * authorizer for every entry, whether or not the controller would reject that entry anyway.
+ * The only path by which a request with per-topic entries reaches the controller. Every entry is authorized,
+ * even if the controller would reject it anyway.
  */
 import { ErrorCode } from '../../base/errors.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
@@ -13,24 +13,26 @@ import { passOn } from './forwarded.ts';
 /** An ACL operation on topics. */
 export interface TopicAccess {
   readonly operation: number;
-  /** True if the same operation on the cluster covers every topic. */
+  /** Whether the same operation on the cluster covers every topic. */
   readonly isImpliedByCluster: boolean;
 }
 
-/** A request whose entries are authorized one by one. */
+/** A request whose entries are authorized individually. */
 export interface TopicRequest<Entry, Request> extends TopicAccess {
   readonly entries: readonly Entry[];
-  /** The topic that an entry acts on. Undefined if that is unclear: only a cluster ACL then allows it. */
+  /**
+   * Returns the topic that an entry applies to. If it is undefined, only a cluster ACL can authorize the
+   * entry.
+   */
   readonly topicOf: (entry: Entry) => string | undefined;
-  /** The request to forward, which must name no other entries than these. */
+  /** Builds the request to forward, which must contain only the allowed entries. */
   readonly requestOf: (allowed: Entry[]) => Request;
 }
 
-/** The result of a `TopicRequest`. */
 export interface TopicOutcome<Entry, Response> {
   readonly allowed: readonly Entry[];
   readonly denied: readonly Entry[];
-  /** Null if no entry was allowed, or if the controller did not respond; `errorCode` then says why. */
+  /** Null if no entry was allowed, or if forwarding failed with `errorCode`. */
   readonly response: Response | null;
   readonly errorCode: ErrorCode;
 }
@@ -58,14 +60,14 @@ export function passOnForTopics<
   );
 }
 
-/** True if the client may perform the operation on the topic. */
+/** Whether the client may perform the operation on the topic. */
 export function authorizeTopic(
   authorizer: Authorizer,
   context: RequestContext<never>,
   { operation, isImpliedByCluster }: TopicAccess,
   topic: string | undefined,
 ): boolean {
-  // A missing cluster ACL is not a denial for the audit log.
+  // Check with `permits` first so that a missing cluster ACL is not audited as a denial.
   if (isImpliedByCluster && authorizer.permits(context, operation, ResourceType.CLUSTER, CLUSTER_RESOURCE))
     return authorizer.authorize(context, operation, ResourceType.CLUSTER, CLUSTER_RESOURCE);
   return topic !== undefined && authorizer.authorize(context, operation, ResourceType.TOPIC, topic);

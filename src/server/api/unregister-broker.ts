@@ -1,4 +1,4 @@
-/** UnregisterBroker, version 0 (KIP-631): the active controller forgets a broker. */
+/** UnregisterBroker, version 0 (KIP-631): asks the active controller to remove a broker's registration. */
 import { ApiKey } from '../../protocol/api-keys.ts';
 import {
   UnregisterBrokerRequest,
@@ -9,7 +9,6 @@ import { type ApiHandler, api } from '../dispatch.ts';
 import type { AdminServices } from './admin-services.ts';
 import { passOnForCluster } from './forwarded.ts';
 
-/** The handler of UnregisterBroker. */
 export function unregisterBrokerApi(services: AdminServices): ApiHandler {
   return api({
     apiKey: ApiKey.UNREGISTER_BROKER,

@@ -1,6 +1,6 @@
 /**
- * UpdateFeatures, versions 0–2 (KIP-584, 1022): the active controller raises and lowers the levels of
- * features; the answer is given when this broker runs at them.
+ * UpdateFeatures, versions 0–2 (KIP-584, KIP-1022): asks the active controller to upgrade or downgrade
+ * feature levels. The response is sent once this broker has applied the new levels.
  */
 import { ErrorCode } from '../../base/errors.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
@@ -10,7 +10,6 @@ import { forward } from '../forward.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../security/authorizer.ts';
 import type { AdminServices } from './admin-services.ts';
 
-/** The handler of UpdateFeatures. */
 export function updateFeaturesApi(
   services: Pick<AdminServices, 'authorizer' | 'channel' | 'wheel'>,
 ): ApiHandler {

@@ -8,27 +8,30 @@ import type { Connection } from '../connection.ts';
 import type { SaslServices } from './sasl-services.ts';
 import { SaslSession } from './sasl-session.ts';
 
-/** What `Authentication` is made of. */
 export interface AuthenticationOptions
   extends Omit<SaslServices, 'sasl' | 'maxTokenBytes' | 'failureDelayMs'> {
   readonly config: BrokerConfig;
   readonly securityPorts: SecurityPorts;
 }
 
-/** Begins with a new connection; false ends it. */
 type Identify = (connection: Connection, peer: Peer) => boolean;
 
-/** Says who is on a new connection: by its certificate, or by a login that is to come. */
+/**
+ * Establishes the principal of a new connection, from its client certificate or by starting a SASL session.
+ */
 export class Authentication {
   readonly #options: AuthenticationOptions;
-  /** Of the listeners where clients say who they are. */
+  /** Has entries only for listeners that authenticate clients. */
   readonly #byListener = new Map<string, Identify>();
 
   constructor(options: AuthenticationOptions) {
     this.#options = options;
   }
 
-  /** Reads what a listener asks of its clients; true if it has SASL. @throws BrokerError `CONFIG_INVALID` */
+  /**
+   * Configures authentication for a listener. Returns true if the listener uses SASL.
+   * @throws BrokerError `CONFIG_INVALID`
+   */
   add(endpoint: ListenerEndpoint): boolean {
     const { config, table, peerLogger, securityPorts } = this.#options;
     const { listenerName, securityProtocol } = endpoint;
@@ -70,7 +73,7 @@ export class Authentication {
     return sasl !== null;
   }
 
-  /** See `ConnectionsOptions`. */
+  /** Starts authenticating a new connection. Returns false if it must be closed. */
   identify(connection: Connection, peer: Peer): boolean {
     return this.#byListener.get(connection.listener)?.(connection, peer) ?? true;
   }

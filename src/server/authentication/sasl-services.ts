@@ -3,17 +3,17 @@ import type { TimerWheel } from '../../base/timer-wheel.ts';
 import type { ListenerSasl } from '../../security/sasl/listener-sasl.ts';
 import type { DispatchTable } from '../dispatch.ts';
 
-/** What logins on one listener work with. */
+/** Dependencies of the SASL sessions on one listener. */
 export interface SaslServices {
   readonly sasl: ListenerSasl;
   readonly table: DispatchTable;
   readonly wheel: TimerWheel;
   readonly monotonicMs: () => number;
-  /** Milliseconds since 1970. */
+  /** Wall-clock time in milliseconds since the Unix epoch. */
   readonly nowMs: () => number;
-  /** For what peers do wrong; limits repeated lines. */
+  /** Rate-limited logger for errors caused by peers. */
   readonly peerLogger: Logger;
-  /** Largest frame before the login (`sasl.server.max.receive.size`). */
+  /** Maximum frame size before authentication (`sasl.server.max.receive.size`). */
   readonly maxTokenBytes: number;
   /** `connection.failed.authentication.delay.ms` */
   readonly failureDelayMs: number;

@@ -1,19 +1,19 @@
 /**
- * The logins by SASL on one connection, as Kafka's SaslServerAuthenticator has them. Until the first is
- * complete, this object takes the connection's frames in place of the dispatch table.
+ * The SASL state machine of one connection, equivalent to Kafka's `SaslServerAuthenticator`. Until
+ * authentication completes, it dispatches the connection's frames instead of the dispatch table.
  *
- * | state        | takes                                        | then                                     |
- * | ------------ | -------------------------------------------- | ---------------------------------------- |
- * | handshake    | ApiVersions, until it has been answered once | handshake                                |
- * |              | SaslHandshake v0                             | bare tokens                              |
- * |              | SaslHandshake v1, with an enabled mechanism  | authenticate                             |
- * | bare tokens  | frames that are nothing but tokens           | the same, or complete                    |
- * | authenticate | SaslAuthenticate                             | the same, or complete                    |
- * | complete     | everything until the session expires         | the same                                 |
- * |              | SaslHandshake, where sessions expire         | authenticate, for the same principal     |
+ * | state        | accepts                                     | next state                          |
+ * | ------------ | ------------------------------------------- | ----------------------------------- |
+ * | handshake    | ApiVersions, until one has succeeded        | handshake                           |
+ * |              | SaslHandshake v0                            | raw-token                           |
+ * |              | SaslHandshake v1 with an enabled mechanism  | authenticate                        |
+ * | raw-token    | SASL tokens without a request header        | unchanged, or complete              |
+ * | authenticate | SaslAuthenticate                            | unchanged, or complete              |
+ * | complete     | any request until the session expires       | unchanged                           |
+ * |              | SaslHandshake, if the session has an expiry | authenticate, as the same principal |
  *
- * Everything else ends the connection. A refusal is answered late
- * (`connection.failed.authentication.delay.ms`).
+ * Anything else closes the connection. Failure responses are delayed by
+ * `connection.failed.authentication.delay.ms`.
  */
 import { assert } from '../../base/assert.ts';
 import { ErrorCode } from '../../base/errors.ts';
@@ -36,28 +36,27 @@ type Authenticate = RequestContext<InputOf<typeof SaslAuthenticateResponse>>;
 
 const SIZE_BYTES = 4;
 const NOTHING = Buffer.alloc(0);
-/** A session can be renewed this long after it began. */
+/** Minimum session age before re-authentication is allowed. */
 const MIN_SESSION_MS = 1000;
 
-/** A mechanism that was agreed on. */
+/** An authentication in progress with a negotiated mechanism. */
 interface Login {
   readonly name: string;
   readonly mechanism: EnabledMechanism;
   readonly server: ServerMechanism;
-  /** What is wrong with it, told when the client says who it is. */
+  /** An error found during the handshake, reported when the client sends its first token. */
   readonly problem: string | null;
 }
 
-/** See the head of the file. */
 export class SaslSession implements Dispatcher, SaslExchange {
   readonly #services: SaslServices;
   readonly #connection: Connection;
   #state: 'handshake' | 'bare tokens' | 'authenticate' | 'complete' = 'handshake';
   #versionsTold = false;
   #login: Login | null = null;
-  /** Why it has failed, while the client has not taken notice. */
+  /** A failure that was sent to the client as a challenge and has not been acknowledged yet. */
   #failure: string | null = null;
-  /** The mechanism of the session in force; null before the first. */
+  /** Mechanism of the current session, or null before the first authentication. */
   #sessionMechanism: string | null = null;
   #beganMs = 0;
   #expiresMs = Number.POSITIVE_INFINITY;
@@ -67,12 +66,11 @@ export class SaslSession implements Dispatcher, SaslExchange {
     this.#connection = connection;
   }
 
-  /** See `Dispatcher`: only logged in connections have several requests under way. */
+  /** Only authenticated connections may have several requests in flight. */
   overlaps(apiKey: number): boolean {
     return this.#state === 'complete' && this.#services.table.overlaps(apiKey);
   }
 
-  /** See `Dispatcher`. */
   parse(connection: Connection, frame: Frame, sink: AnswerSink): ParsedRequest | string {
     const { table, maxTokenBytes } = this.#services;
     if (this.#state === 'complete') return table.parse(connection, frame, sink);
@@ -86,7 +84,6 @@ export class SaslSession implements Dispatcher, SaslExchange {
     return table.parse(connection, frame, sink);
   }
 
-  /** See `Dispatcher`. */
   handle(request: ParsedRequest): void {
     const { table, monotonicMs } = this.#services;
     const { context, body } = request;
@@ -104,12 +101,10 @@ export class SaslSession implements Dispatcher, SaslExchange {
     return table.handle(request);
   }
 
-  /** See `Dispatcher`. */
   encode(context: RequestContext, body: object): ReturnType<Dispatcher['encode']> {
     return this.#services.table.encode(context, body);
   }
 
-  /** See `SaslExchange`. */
   versionsAsked(): boolean {
     if (this.#state === 'complete') return true;
     const isFirst = !this.#versionsTold;
@@ -117,7 +112,6 @@ export class SaslSession implements Dispatcher, SaslExchange {
     return isFirst;
   }
 
-  /** See `SaslExchange`. */
   handshake(context: Handshake, name: string): void {
     const { mechanisms } = this.#services.sasl;
     if (this.#state === 'complete' && !this.#mayRenew())
@@ -141,7 +135,6 @@ export class SaslSession implements Dispatcher, SaslExchange {
     return context.respond({ errorCode: ErrorCode.NONE, mechanisms: enabled });
   }
 
-  /** See `SaslExchange`. */
   authenticate(context: Authenticate, authBytes: Buffer): void {
     if (this.#state !== 'authenticate')
       return context.respond({
@@ -219,7 +212,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
     });
   }
 
-  /** Begins a session. @returns how long it lasts in ms, 0 for ever */
+  /** Starts an authenticated session. Returns its lifetime in milliseconds, or 0 if it does not expire. */
   #begin({ name, mechanism }: Login, identity: Identity): number {
     const { monotonicMs, nowMs, table } = this.#services;
     const connection = this.#connection;
@@ -245,7 +238,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
     );
   }
 
-  /** Why a client cannot become who it says now; null when it can. */
+  /** Returns an error if re-authentication would change the principal, otherwise null. */
   #changeOf({ principal }: Identity): string | null {
     const current = this.#connection.principal;
     return this.#sessionMechanism === null || current === principal
@@ -259,7 +252,8 @@ export class SaslSession implements Dispatcher, SaslExchange {
   }
 
   /**
-   * Answers after a while, which slows guessing down, and ends the connection. @param body null for no answer
+   * Responds and closes the connection after a delay that slows down brute-force attacks.
+   * @param body null to close without a response.
    */
   #refuse(context: RequestContext, body: object | null, reason: string): void {
     const { failureDelayMs, monotonicMs, peerLogger, wheel } = this.#services;
