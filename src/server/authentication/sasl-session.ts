@@ -76,11 +76,11 @@ export class SaslSession implements Dispatcher, SaslExchange {
     if (this.#state === 'complete') return table.parse(connection, frame, sink);
     const lengthBytes = frame.end - frame.start;
     if (lengthBytes > maxTokenBytes)
-      return `a frame of ${lengthBytes} bytes before the login by SASL, allowed are ${maxTokenBytes}`;
+      return `frame of ${lengthBytes} bytes exceeds the limit of ${maxTokenBytes} bytes before SASL authentication`;
     if (this.#state === 'bare tokens') return this.#parseToken(frame, sink);
     const apiKey = lengthBytes < 2 ? -1 : frame.buffer.readInt16BE(frame.start);
     if (this.#state === 'handshake' && apiKey !== ApiKey.SASL_HANDSHAKE && apiKey !== ApiKey.API_VERSIONS)
-      return `API ${apiKey} before the login by SASL: the client may be set up without SASL`;
+      return `unexpected API ${apiKey} before SASL authentication; the client may not be configured for SASL`;
     return table.parse(connection, frame, sink);
   }
 
@@ -96,7 +96,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
       return this.#refuse(
         context,
         errorAnswer(table.handler(apiKey), apiVersion, body ?? {}, ErrorCode.ILLEGAL_SASL_STATE),
-        this.#failure ?? `API ${apiKey} during the login`,
+        this.#failure ?? `unexpected API ${apiKey} during SASL authentication`,
       );
     return table.handle(request);
   }
@@ -195,7 +195,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
     },
   ): void {
     const login = this.#login;
-    assert(login !== null, 'a mechanism was agreed on');
+    assert(login !== null, 'a mechanism must have been negotiated');
     if (login.problem !== null) return answer.refuse(login.problem);
     const take = (step: ServerStep) => {
       this.#failure = step.kind === 'challenge' ? (step.failure ?? null) : null;
