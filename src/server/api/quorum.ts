@@ -35,7 +35,7 @@ export function quorumApis(services: Needed, quorum: QuorumChannel): ApiHandler[
       request: DescribeQuorumRequest,
       response: DescribeQuorumResponse,
       handle(context, request) {
-        const call = { services, quorum, context: context };
+        const call = { services, quorum, context };
         ask(call, AclOperation.DESCRIBE, { apiKey: ApiKey.DESCRIBE_QUORUM, request }, (errorCode, response) =>
           context.respond(response ?? { errorCode, topics: [] }),
         );
@@ -48,7 +48,7 @@ export function quorumApis(services: Needed, quorum: QuorumChannel): ApiHandler[
       request: AddRaftVoterRequest,
       response: AddRaftVoterResponse,
       handle(context, request) {
-        const call = { services, quorum, context: context };
+        const call = { services, quorum, context };
         ask(call, AclOperation.ALTER, { apiKey: ApiKey.ADD_RAFT_VOTER, request }, (errorCode, response) =>
           context.respond(response ?? { throttleTimeMs: 0, errorCode, errorMessage: null }),
         );
@@ -61,7 +61,7 @@ export function quorumApis(services: Needed, quorum: QuorumChannel): ApiHandler[
       request: RemoveRaftVoterRequest,
       response: RemoveRaftVoterResponse,
       handle(context, request) {
-        const call = { services, quorum, context: context };
+        const call = { services, quorum, context };
         ask(call, AclOperation.ALTER, { apiKey: ApiKey.REMOVE_RAFT_VOTER, request }, (errorCode, response) =>
           context.respond(response ?? { throttleTimeMs: 0, errorCode, errorMessage: null }),
         );

@@ -20,14 +20,13 @@ export function updateFeaturesApi(
     request: UpdateFeaturesRequest,
     response: UpdateFeaturesResponse,
     handle(context, request) {
-      const anonymous = context;
       const fail = (errorCode: ErrorCode) =>
         context.respond({ throttleTimeMs: 0, errorCode, errorMessage: null, results: [] });
       const { authorizer } = services;
-      if (!authorizer.authorize(anonymous, AclOperation.ALTER, ResourceType.CLUSTER, CLUSTER_RESOURCE)) {
+      if (!authorizer.authorize(context, AclOperation.ALTER, ResourceType.CLUSTER, CLUSTER_RESOURCE)) {
         return fail(ErrorCode.CLUSTER_AUTHORIZATION_FAILED);
       }
-      forward(services, ApiKey.UPDATE_FEATURES, anonymous, request, (errorCode, response) => {
+      forward(services, ApiKey.UPDATE_FEATURES, context, request, (errorCode, response) => {
         if (context.cancelled) return;
         if (response === null) fail(errorCode);
         else context.respond(response);

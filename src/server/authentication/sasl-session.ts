@@ -51,7 +51,7 @@ interface Login {
 export class SaslSession implements Dispatcher, SaslExchange {
   readonly #services: SaslServices;
   readonly #connection: Connection;
-  #state: 'handshake' | 'bare tokens' | 'authenticate' | 'complete' = 'handshake';
+  #state: 'handshake' | 'raw-token' | 'authenticate' | 'complete' = 'handshake';
   #versionsTold = false;
   #login: Login | null = null;
   /** A failure that was sent to the client as a challenge and has not been acknowledged yet. */
@@ -77,7 +77,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
     const lengthBytes = frame.end - frame.start;
     if (lengthBytes > maxTokenBytes)
       return `frame of ${lengthBytes} bytes exceeds the limit of ${maxTokenBytes} bytes before SASL authentication`;
-    if (this.#state === 'bare tokens') return this.#parseToken(frame, sink);
+    if (this.#state === 'raw-token') return this.#parseToken(frame, sink);
     const apiKey = lengthBytes < 2 ? -1 : frame.buffer.readInt16BE(frame.start);
     if (this.#state === 'handshake' && apiKey !== ApiKey.SASL_HANDSHAKE && apiKey !== ApiKey.API_VERSIONS)
       return `unexpected API ${apiKey} before SASL authentication; the client may not be configured for SASL`;
@@ -88,7 +88,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
     const { table, monotonicMs } = this.#services;
     const { context, body } = request;
     const { apiKey, apiVersion } = context;
-    if (this.#state === 'bare tokens')
+    if (this.#state === 'raw-token')
       return this.#takeToken(context, (body as { readonly authBytes: Buffer }).authBytes);
     if (this.#state === 'complete' && apiKey !== ApiKey.SASL_HANDSHAKE && monotonicMs() > this.#expiresMs)
       return context.closeConnection();
@@ -130,7 +130,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
         ? null
         : `SASL mechanism '${name}' requested by client is not supported for re-authentication of mechanism '${current}'`;
     this.#login = { name, mechanism, server: mechanism.start(), problem };
-    this.#state = context.apiVersion === 0 ? 'bare tokens' : 'authenticate';
+    this.#state = context.apiVersion === 0 ? 'raw-token' : 'authenticate';
     this.#connection.dispatcher = this;
     return context.respond({ errorCode: ErrorCode.NONE, mechanisms: enabled });
   }
