@@ -1,13 +1,13 @@
 import type { RaftApiKey, Destination } from './raft-api.ts';
 import type { RoleState } from './role-states.ts';
 
-/** A request that is under way, with what its answer is read against. */
+/** An in-flight request, with the state needed to interpret its response. */
 export interface SentRequest {
   readonly correlationId: number;
   readonly apiKey: RaftApiKey;
   readonly destination: Destination;
   readonly deadlineMs: number;
-  /** Epoch, role, and end and generation of the log when it was sent. */
+  /** This and the following fields capture the node's state at the time of sending. */
   readonly epoch: number;
   readonly role: RoleState;
   readonly logEndOffset: number;
@@ -15,13 +15,13 @@ export interface SentRequest {
 }
 
 /**
- * The machine's connections: to each destination one request at a time, and none for a while after a failure.
- * A request that is not answered in time is given up: its answer, should it come, is not known any more.
+ * Tracks outbound requests. Allows one in-flight request per destination and backs off after a failure. A
+ * timed-out request may be replaced by a new one, after which its response is ignored.
  */
 export class Requests {
   readonly #inFlight = new Map<string, SentRequest>();
   readonly #backoffUntilMs = new Map<string, number>();
-  /** Addresses whose last request timed out. Unlike the rest, this outlives a role. */
+  /** Addresses whose last request timed out. Unlike the other state, this survives role transitions. */
   readonly #silent = new Set<string>();
   readonly #retryBackoffMs: number;
 
@@ -29,7 +29,7 @@ export class Requests {
     this.#retryBackoffMs = retryBackoffMs;
   }
 
-  /** True if a request may be sent there now. */
+  /** Whether a request may be sent to the destination now. */
   isReady(destination: Destination, nowMs: number): boolean {
     return !this.isBackingOff(destination, nowMs) && !this.#isBusy(keyOf(destination), nowMs);
   }
@@ -38,31 +38,31 @@ export class Requests {
     return (this.#backoffUntilMs.get(keyOf(destination)) ?? -Infinity) > nowMs;
   }
 
-  /** True if a request to it was given up and nothing was sent since. */
+  /** Whether the latest request to the destination has passed its deadline without a response. */
   hasTimedOut(destination: Destination, nowMs: number): boolean {
     const request = this.#inFlight.get(keyOf(destination));
     return request !== undefined && request.deadlineMs <= nowMs;
   }
 
-  /** True if a response is expected from any destination that is not silent. */
+  /** Whether a response is expected from any responsive destination. */
   hasAnyInFlight(nowMs: number): boolean {
     return [...this.#inFlight].some(
       ([key, { destination }]) => this.#isBusy(key, nowMs) && !this.isSilent(destination),
     );
   }
 
-  /** True if the last request to this address timed out. It is still tried, but nothing waits for it. */
+  /**
+   * Whether the last request to this address timed out. It is still retried, but never blocks other requests.
+   */
   isSilent(destination: Destination): boolean {
     return this.#silent.has(addressOf(destination));
   }
 
-  /** Records whether a request ended with a timeout. */
   setSilent(destination: Destination, isSilent: boolean): void {
     if (isSilent) this.#silent.add(addressOf(destination));
     else this.#silent.delete(addressOf(destination));
   }
 
-  /** True if an answer to it is still wanted. */
   isUnderWay(correlationId: number): boolean {
     return [...this.#inFlight.values()].some((request) => request.correlationId === correlationId);
   }
@@ -72,7 +72,7 @@ export class Requests {
     this.#backoffUntilMs.delete(keyOf(request.destination));
   }
 
-  /** The request that is answered; null when it was given up or never sent. It is under way no more. */
+  /** Removes and returns the in-flight request, or returns null if it was abandoned or never sent. */
   take(correlationId: number): SentRequest | null {
     for (const [key, request] of this.#inFlight) {
       if (request.correlationId !== correlationId) continue;
@@ -82,7 +82,7 @@ export class Requests {
     return null;
   }
 
-  /** The destination failed: it is left alone for a while. */
+  /** Starts the retry backoff for a destination. */
   failed(destination: Destination, nowMs: number): void {
     this.#backoffUntilMs.set(keyOf(destination), nowMs + this.#retryBackoffMs);
   }
@@ -92,13 +92,13 @@ export class Requests {
     this.#backoffUntilMs.delete(keyOf(destination));
   }
 
-  /** Forgets all: the role has changed. Answers to what is under way are not wanted any more. */
+  /** Abandons all in-flight requests and backoffs. Called on every role transition. */
   reset(): void {
     this.#inFlight.clear();
     this.#backoffUntilMs.clear();
   }
 
-  /** When something next becomes ready; Infinity for never. */
+  /** Returns the next request timeout or backoff expiry, or Infinity if there is none. */
   nextDeadlineMs(nowMs: number): number {
     let deadlineMs = Infinity;
     for (const request of this.#inFlight.values()) {

@@ -3,30 +3,32 @@ import type { Endpoint, ReplicaKey, VoterSet } from './voter-set.ts';
 import type { VoteCount } from './vote-count.ts';
 
 /**
- * The roles and what each remembers. A node is in exactly one; what it does there is in `roles/`.
+ * The state of each role. A node is in exactly one role at a time, and each role's behavior is in `roles/`.
  *
  *     from          to            when
- *     any           unattached    a higher epoch is heard of whose leader is not known
- *     any           follower      the leader of the same epoch (where none is known yet) or of a higher one is heard of
- *     unattached    unattached    it votes in the standard election of another
- *     unattached    prospective   the election timeout passes (voters only)
- *     prospective   candidate     a majority grants its pre-vote, or a voter does not know pre-votes
- *     prospective   unattached    a majority rejects it or the election timeout passes; no leader is known
- *     prospective   follower      the same, and a leader is known
- *     prospective   prospective   it votes in the standard election of another
- *     candidate     leader        a majority votes for it, its own vote being durable
- *     candidate     prospective   the election timeout passes
- *     follower      prospective   the fetch timeout passes (voters only)
- *     leader        resigned      no majority fetches, it was removed from the voters, it cannot write, or it shuts down
- *     resigned      unattached    the election timeout passes, in the next epoch
- *     resigned      candidate     the same, for the only voter
+ *     any           unattached    it learns of a higher epoch whose leader is unknown
+ *     any           follower      it discovers the leader of the current epoch or of a higher one
+ *     unattached    unattached    it grants a standard vote to another node
+ *     unattached    prospective   the election timeout expires (voters only)
+ *     prospective   candidate     a majority grants its pre-vote, or a voter does not support pre-votes
+ *     prospective   unattached    a majority rejects it or the election timeout expires; no leader is known
+ *     prospective   follower      as above, but a leader is known
+ *     prospective   prospective   it grants a standard vote to another node
+ *     candidate     leader        a majority votes for it (its own vote counts only once durable)
+ *     candidate     prospective   the election timeout expires
+ *     follower      prospective   the fetch timeout expires (voters only)
+ *     leader        resigned      check-quorum fails, it is removed as a voter, a write fails, or it shuts
+ *     down
+ *     resigned      unattached    the election timeout expires; it moves to the next epoch
+ *     resigned      candidate     as above, if it is the only voter
  *
- * "Voters" are here those that may stand: also one whose removal is not known to be committed, and an
- * observer that other voters take for one (`Quorum.mayStand`).
+ * "Voters" here means nodes that may start an election (`Quorum.canStartElection`). This includes a voter
+ * whose removal is not known to be committed, and an observer that other voters still consider a voter. Any
+ * other node is always unattached or a follower.
  *
- * At start: resigned if it led the epoch; candidate if it voted for itself in an epoch without records;
- * follower if the leader's endpoints are known; else unattached. A node that is not a voter is unattached or
- * follower only. An epoch never falls, and a vote in it is given once.
+ * At startup a node is resigned if it led the epoch, a candidate if it voted for itself in an epoch without
+ * records, a follower if the leader's endpoints are known, and otherwise unattached. The epoch never
+ * decreases, and a node votes at most once per epoch.
  */
 export type RoleState =
   | ResignedState
@@ -36,58 +38,57 @@ export type RoleState =
   | LeaderState
   | FollowerState;
 
-/** Names of the roles. */
 export type RoleName = RoleState['name'];
 
-/** Led this epoch and tells the others that it does no longer; neither votes nor appends in it. */
+/** The former leader of this epoch, which is announcing its resignation. It neither votes nor appends. */
 export interface ResignedState {
   readonly name: 'resigned';
   readonly electionDeadlineMs: number;
   /** Voters that have not acknowledged EndQuorumEpoch. */
   readonly unacknowledged: Set<number>;
-  /** By how much of the log they hold, most first. */
+  /** Sorted by log end offset, highest first. */
   readonly preferredSuccessors: readonly ReplicaKey[];
 }
 
-/** Knows the epoch but not its leader; looks for it through the bootstrap servers. */
+/** Knows the epoch but not its leader, and tries to discover the leader through the bootstrap servers. */
 export interface UnattachedState {
   readonly name: 'unattached';
   /** Infinity for an observer. */
   readonly electionDeadlineMs: number;
 }
 
-/** Asks whether it would be elected, without a new epoch (KIP-996). */
+/** Collects pre-votes without incrementing the epoch (KIP-996). */
 export interface ProspectiveState {
   readonly name: 'prospective';
   electionDeadlineMs: number;
   readonly votes: VoteCount;
-  /** The leader of the epoch that it has not heard of lately; goes back to it when it would not win. */
+  /** Endpoints of the last known leader, which this node follows again if the pre-vote fails. */
   readonly leaderEndpoints: readonly Endpoint[];
 }
 
-/** Stands for election in an epoch of its own, having voted for itself. */
+/** Has incremented the epoch and voted for itself, and is collecting votes. */
 export interface CandidateState {
   readonly name: 'candidate';
   readonly electionDeadlineMs: number;
-  /** Of the persist that makes its own vote durable; the vote counts from then on. */
+  /** Ticket of the write that persists its own vote. The vote is counted once that write is durable. */
   readonly voteTicket: number;
   readonly votes: VoteCount;
 }
 
-/** How far a replica is, as its leader knows. Times are -1 where nothing is known. */
+/** The leader's view of a replica's progress. Times are -1 if unknown. */
 export interface ReplicaProgress {
   key: ReplicaKey;
-  /** All below is durable there (a voter) or held there (an observer); -1 when not known. */
+  /** The replica's log end offset, or -1 if unknown. For a voter, all earlier records are durable. */
   endOffset: number;
   lastFetchMs: number;
   lastCaughtUpMs: number;
-  /** The leader's log end at its last fetch. */
+  /** The leader's log end offset at the time of the replica's last fetch. */
   lastFetchLeaderEndOffset: number;
-  /** It has heard of this leader. */
+  /** Whether the replica has acknowledged this leader. */
   hasAcknowledged: boolean;
 }
 
-/** A change of the voters that somebody waits for. */
+/** An AddRaftVoter or RemoveRaftVoter request in progress. */
 export type PendingChange =
   | {
       readonly kind: 'add';
@@ -96,9 +97,9 @@ export type PendingChange =
       readonly endpoints: readonly Endpoint[];
       readonly ackWhenCommitted: boolean;
       readonly deadlineMs: number;
-      /** Correlation id of the ApiVersions request that asks what the new voter supports. */
+      /** Correlation ID of the ApiVersions request sent to the new voter. */
       readonly correlationId: number;
-      /** Offset of the record; -1 while ApiVersions is not answered. */
+      /** Offset of the KRAFT_VOTERS record, or -1 until the ApiVersions response arrives. */
       recordOffset: number;
       isAnswered: boolean;
     }
@@ -109,7 +110,7 @@ export type PendingChange =
       readonly recordOffset: number;
     };
 
-/** A Fetch that waits for records or for the high watermark. */
+/** A Fetch that is waiting for new records or a higher high watermark. */
 export interface WaitingFetch {
   readonly requestId: number;
   readonly deadlineMs: number;
@@ -120,36 +121,38 @@ export interface WaitingFetch {
   readonly maxBytes: number;
 }
 
-/** Takes appends and serves fetches. */
+/** Accepts appends and serves fetches. */
 export interface LeaderState {
   readonly name: 'leader';
   readonly epochStartOffset: number;
-  /** The high watermark has passed the start of the epoch. */
+  /** Whether the high watermark has passed the epoch start offset. */
   hasHighWatermark: boolean;
   readonly grantingVoterIds: readonly number[];
-  /** By node id. */
+  /** Keyed by node ID. */
   voters: Map<number, ReplicaProgress>;
-  /** By formatted key. */
+  /** Keyed by `formatKey`. */
   readonly observers: Map<string, ReplicaProgress>;
-  /** Voters that have fetched since the timer of check-quorum was last set. */
+  /** Voters that have fetched since the check-quorum timer was last reset. */
   readonly fetchedVoters: Set<number>;
   checkQuorumDeadlineMs: number;
   beginQuorumDeadlineMs: number;
   change: PendingChange | null;
-  /** kraft.version 0: the voters with what they have said of themselves, kept for the upgrade (KIP-853). */
+  /**
+   * With kraft.version 0, the voter details reported through UpdateRaftVoter, kept for the upgrade (KIP-853).
+   */
   volatileVoters: VoterSet | null;
   waiting: WaitingFetch[];
   resignRequested: boolean;
 }
 
-/** A snapshot on its way from the leader. */
+/** A snapshot being fetched from the leader. */
 export interface SnapshotDownload {
   readonly id: SnapshotId;
-  /** Bytes received. */
+  /** Bytes received so far. */
   position: number;
-  /** Waits for the driver to freeze it. */
+  /** Whether the download is complete and the driver is freezing it. */
   isFreezing: boolean;
-  /** When the leader is to hear of this node next while that lasts. */
+  /** When to send the next keep-alive request to the leader while freezing. */
   nextContactMs: number;
 }
 
@@ -160,14 +163,14 @@ export interface FollowerState {
   leaderEndpoints: readonly Endpoint[];
   fetchDeadlineMs: number;
   updateVoterDeadlineMs: number;
-  /** Has had a successful answer from this leader. */
+  /** Whether a fetch from this leader has succeeded. */
   hasFetched: boolean;
   /**
-   * True if it need not wait for a leader at whose address nobody listens any more. False once the others did
-   * not want another one all the same, until the leader answers again.
+   * Whether a connection failure may end the fetch timeout early. Cleared after a failed pre-vote, until the
+   * leader responds again.
    */
   mayLeaveEarly: boolean;
-  /** kraft.version 0: has told this leader about itself. */
+  /** With kraft.version 0, whether UpdateRaftVoter has been completed with this leader. */
   hasUpdatedLeader: boolean;
   download: SnapshotDownload | null;
 }

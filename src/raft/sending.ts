@@ -6,10 +6,7 @@ import type { Endpoint } from './voter-set.ts';
 
 type Body<K> = Extract<RequestToSend, { readonly apiKey: K }>['body'];
 
-/**
- * Sends a request if the destination is ready for one. @returns its correlation id; null when nothing was
- * sent
- */
+/** Sends a request if the destination is ready. Returns its correlation ID, or null if nothing was sent. */
 export function send<K extends RequestToSend['apiKey']>(
   quorum: Quorum,
   destination: Destination,
@@ -40,12 +37,12 @@ export function send<K extends RequestToSend['apiKey']>(
   return correlationId;
 }
 
-/** Where a voter is reached; null when its endpoint is not known. */
+/** Returns null if the voter's endpoint is unknown. */
 export function voterDestination(quorum: Quorum, voterId: number): Destination | null {
   return nodeDestination(quorum, voterId, quorum.voters.endpointsOf(voterId));
 }
 
-/** Where a node with these endpoints is reached. */
+/** Returns null if `endpoints` does not include the controller listener. */
 export function nodeDestination(
   quorum: Quorum,
   id: number,
@@ -56,10 +53,7 @@ export function nodeDestination(
   return { kind: 'node', id, host: endpoint.host, port: endpoint.port };
 }
 
-/**
- * The bootstrap servers: those configured, else the fixed voters; never this node, which has nothing to tell
- * itself.
- */
+/** Returns the configured bootstrap servers, or the static voters if there are none, excluding this node. */
 function bootstrapDestinations(quorum: Quorum): readonly Destination[] {
   const { bootstrapServers, configuredVoters, nodeId } = quorum.options;
   const own = pickEndpoint(quorum, quorum.options.endpoints);
@@ -75,8 +69,8 @@ function bootstrapDestinations(quorum: Quorum): readonly Destination[] {
 }
 
 /**
- * The bootstrap servers to fetch from now: a random responsive one unless another is being asked, and the
- * silent ones, whose timeouts must not delay the others.
+ * Returns the bootstrap servers to fetch from now: one random responsive server, unless such a request is
+ * already in flight, plus all unresponsive servers, so that their timeouts do not delay discovery.
  */
 export function readyBootstraps(quorum: Quorum): Destination[] {
   const { requests, nowMs, options } = quorum;

@@ -10,10 +10,10 @@ import { send } from './sending.ts';
 import { FETCH_MAX_WAIT_MS, MAX_FETCH_BYTES } from './timeouts.ts';
 
 /**
- * Asks for the next piece of a snapshot (KIP-630). While it is being frozen, its first byte again and again:
- * a leader that needs this voter for its majority would resign if it heard nothing, and the next one would
- * give the same snapshot from the beginning. Apache Kafka's follower is silent meanwhile, but for a flush
- * only.
+ * Requests the next chunk of a snapshot (KIP-630). While the snapshot is being frozen, it repeatedly requests
+ * the first byte as a keep-alive. Otherwise a leader that needs this voter for its majority would resign, and
+ * the next leader would restart the transfer. Apache Kafka's follower sends nothing during this phase, but it
+ * only has to flush the file.
  */
 export function sendFetchSnapshot(quorum: Quorum, download: SnapshotDownload, leader: Destination): void {
   const { options, nowMs } = quorum;
@@ -44,7 +44,7 @@ export function sendFetchSnapshot(quorum: Quorum, download: SnapshotDownload, le
   if (sent !== null) download.nextContactMs = nowMs + FETCH_MAX_WAIT_MS;
 }
 
-/** Takes a piece of a snapshot; after the last one the driver freezes it. */
+/** Handles a snapshot chunk. After the last chunk, asks the driver to freeze the snapshot. */
 export function readSnapshotAnswer(
   quorum: Quorum,
   sent: SentRequest,
@@ -69,7 +69,7 @@ export function readSnapshotAnswer(
     role.fetchDeadlineMs = nowMs + quorum.options.timeouts.fetchTimeoutMs;
   };
   if (download.isFreezing) {
-    // All of it is here; the leader may have deleted its own meanwhile.
+    // The download is complete, so it does not matter if the leader has since deleted its copy.
     if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.SNAPSHOT_NOT_FOUND) extend();
     return 'done';
   }
@@ -105,15 +105,15 @@ export function readSnapshotAnswer(
   return 'done';
 }
 
-/** The driver has frozen a fetched snapshot, or could not use it (null). */
+/** Called when the driver has frozen a fetched snapshot. `frozen` is null if the snapshot is unusable. */
 export function snapshotFrozen(quorum: Quorum, frozen: FrozenSnapshot | null): void {
   const { role } = quorum;
   if (role.name !== 'follower' || role.download === null || !role.download.isFreezing) {
-    // The role has changed meanwhile: it was told to discard it.
+    // The role changed in the meantime, and the driver has already been told to discard the snapshot.
     return;
   }
   const { download } = role;
-  // Whatever came of the leader meanwhile, it is asked for records now: its time begins anew.
+  // Normal fetching resumes now, so give the leader a full fetch timeout.
   role.fetchDeadlineMs = quorum.nowMs + quorum.options.timeouts.fetchTimeoutMs;
   if (frozen === null) return abandonDownload(quorum, role);
   if (compareSnapshots(frozen.fact.id, download.id) !== 0) return;

@@ -11,7 +11,7 @@ const NO_BYTES = Buffer.alloc(0);
 
 type SnapshotAnswer = RaftApis[typeof ApiKey.FETCH_SNAPSHOT]['responseInput'];
 
-/** Answers FetchSnapshot with a piece of a snapshot (KIP-630). */
+/** Serves a chunk of a snapshot (KIP-630). */
 export function handleFetchSnapshot(
   quorum: Quorum,
   request: RaftRequest<typeof ApiKey.FETCH_SNAPSHOT>,
@@ -42,7 +42,7 @@ export function handleFetchSnapshot(
   const errorCode = checkLeaderOnly(quorum, partition.currentLeaderEpoch);
   const state = quorum.leading;
   if (errorCode !== ErrorCode.NONE || state === null) return answer(errorAnswer(quorum, errorCode));
-  // It follows, also where the snapshot is gone: it may have all of it, and be freezing it.
+  // Record the contact even if the snapshot is gone, since the follower may be freezing a complete copy.
   recordContact(quorum, state, { id: body.replicaId, directoryId: partition.replicaDirectoryId });
   const id = { endOffset: partition.snapshotId.endOffset, epoch: partition.snapshotId.epoch };
   const sizeBytes = quorum.log.snapshotSize(id);

@@ -1,9 +1,6 @@
 import type { Random } from '../base/random.ts';
 
-/**
- * The quorum's time limits; milliseconds, all positive. Names and meaning as the configs
- * `controller.quorum.*`.
- */
+/** The `controller.quorum.*` timeouts. All values are positive. */
 export interface RaftTimeouts {
   readonly electionTimeoutMs: number;
   readonly electionBackoffMaxMs: number;
@@ -12,35 +9,35 @@ export interface RaftTimeouts {
   readonly retryBackoffMs: number;
 }
 
-/** Longest a fetch waits at the leader for something new. */
+/** Maximum time that the leader delays a fetch while waiting for new data. */
 export const FETCH_MAX_WAIT_MS = 500;
-/** Most bytes of records, or of a snapshot, in one answer. */
+/** Maximum bytes of records or snapshot data in one response. */
 export const MAX_FETCH_BYTES = 8 * 1024 * 1024;
-/** An observer that has not fetched for so long is no longer known to the leader. */
+/** The leader evicts an observer that has not fetched for this long. */
 export const OBSERVER_SESSION_MS = 300_000;
 
 /**
- * A fresh election timeout: between one and two times the configured one, so that voters do not all stand at
- * once.
+ * Returns one to two times the configured election timeout, so that voters do not start elections
+ * simultaneously.
  */
 export function randomElectionTimeoutMs(timeouts: RaftTimeouts, random: Random): number {
   return timeouts.electionTimeoutMs + random.below(timeouts.electionTimeoutMs);
 }
 
-/** Pause before records that could not be written are fetched again; well within the fetch timeout. */
+/** Backoff before refetching records that could not be written. Well below the fetch timeout. */
 export function refetchBackoffMs(timeouts: RaftTimeouts): number {
   return Math.ceil(timeouts.fetchTimeoutMs / 10);
 }
 
-/** A leader resigns that has not heard of a majority for so long. */
+/** A leader resigns if it has had no contact with a majority for this long. */
 export function checkQuorumTimeoutMs(timeouts: RaftTimeouts): number {
   return Math.ceil(timeouts.fetchTimeoutMs * 1.5);
 }
 
 /**
- * How long a voter waits after its leader resigned before it stands for election: the first of the preferred
- * successors not at all, each further one twice as long as the one before, and who is not among them the
- * longest.
+ * Returns how long a voter waits before starting an election after the leader resigns. The first preferred
+ * successor does not wait, the backoff doubles for each later one, and a voter that is not listed waits the
+ * maximum.
  */
 export function successionBackoffMs(position: number, total: number, timeouts: RaftTimeouts): number {
   const maxMs = timeouts.electionBackoffMaxMs;

@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.ts';
 import type { VoterSet } from './voter-set.ts';
 
-/** The votes of one election, or of one round of pre-votes; each voter counts once. */
+/** The votes in one election or pre-vote round. */
 export class VoteCount {
   readonly #voters: VoterSet;
   readonly #votes = new Map<number, boolean>();
@@ -10,13 +10,13 @@ export class VoteCount {
     this.#voters = voters;
   }
 
-  /** Records an answer; the first one of a voter stays. */
+  /** Records a vote. Later responses from the same voter are ignored. */
   record(voterId: number, granted: boolean): void {
     if (this.#voters.get(voterId) === null || this.#votes.has(voterId)) return;
     this.#votes.set(voterId, granted);
   }
 
-  /** Forgets that a voter said no: it has changed its mind. */
+  /** Clears a voter's rejection so that its vote is requested again. */
   askAgain(voterId: number): void {
     if (this.#votes.get(voterId) === false) this.#votes.delete(voterId);
   }
@@ -25,18 +25,18 @@ export class VoteCount {
     return this.granting.length >= this.#voters.majority;
   }
 
-  /** True if those who have not answered cannot turn it any more. */
+  /** Whether a majority is impossible even if all remaining voters grant their votes. */
   get isLost(): boolean {
     const rejecting = [...this.#votes.values()].filter((granted) => !granted).length;
     return this.#voters.size - rejecting < this.#voters.majority;
   }
 
-  /** Ids of those who said yes; ascending. */
+  /** In ascending order. */
   get granting(): readonly number[] {
     return this.#voters.ids.filter((id) => this.#votes.get(id) === true);
   }
 
-  /** Ids of those who have not answered; ascending. */
+  /** Voters that have not responded, in ascending order. */
   get silent(): readonly number[] {
     return this.#voters.ids.filter((id) => !this.#votes.has(id));
   }

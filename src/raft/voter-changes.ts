@@ -9,18 +9,17 @@ import { followVoters, recordContact } from './roles/leader.ts';
 import { nodeDestination, send } from './sending.ts';
 import { formatKey, type Voter, type VoterSet } from './voter-set.ts';
 
-/** A replica is added only if it caught up within this time. */
+/** A replica can be added only if it has caught up and has fetched within this time. */
 const CAUGHT_UP_WITHIN_MS = 3_600_000;
-/** Why a change is not made. */
 interface Refusal {
   readonly errorCode: ErrorCode;
   readonly errorMessage: string | null;
 }
 
 /**
- * Changes of the voters (KIP-853): one at a time, and none before a record of the leader's own epoch is
- * committed. Each is a KRAFT_VOTERS record that counts as soon as it is appended; whoever asked is answered
- * when it is committed, or when it has not been in time.
+ * Handles AddRaftVoter (KIP-853). Voter changes happen one at a time, and only after the leader has committed
+ * a record in its own epoch. Each change is a KRAFT_VOTERS record that takes effect as soon as it is
+ * appended. The response is sent when the record is committed or the request times out.
  */
 export function handleAddVoter(quorum: Quorum, request: RaftRequest<typeof ApiKey.ADD_RAFT_VOTER>): void {
   const { body, requestId } = request;
@@ -77,8 +76,8 @@ function refuseAdd(quorum: Quorum, body: RaftApis[typeof ApiKey.ADD_RAFT_VOTER][
 }
 
 /**
- * The new voter has said what it supports, or has not: the record is appended if it can work with the others
- * and has caught up.
+ * Handles the new voter's ApiVersions response, or a failure if `body` is null. Appends the new voter set if
+ * the voter supports the current kraft.version and has caught up.
  */
 export function readVersionsAnswer(
   quorum: Quorum,
@@ -131,8 +130,8 @@ export function readVersionsAnswer(
 }
 
 /**
- * Answers RemoveRaftVoter. A leader that removes itself leads until that is committed, without counting
- * itself.
+ * Handles RemoveRaftVoter. A leader that removes itself keeps leading until the change is committed, but no
+ * longer counts toward the majority.
  */
 export function handleRemoveVoter(
   quorum: Quorum,
@@ -172,7 +171,7 @@ function refuseRemove(
   return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: 'the last voter cannot be removed' };
 }
 
-/** Answers UpdateRaftVoter: a voter says where it listens and what it supports. */
+/** Handles UpdateRaftVoter, in which a voter reports its endpoints and supported versions. */
 export function handleUpdateVoter(
   quorum: Quorum,
   request: RaftRequest<typeof ApiKey.UPDATE_RAFT_VOTER>,
@@ -234,7 +233,7 @@ function updateVoter(quorum: Quorum, body: RaftApis[typeof ApiKey.UPDATE_RAFT_VO
   return ErrorCode.NONE;
 }
 
-/** Answers whoever waits for a change that is committed by now, or was not in time. */
+/** Completes the pending voter change if it has been committed or has timed out. */
 export function settleChange(quorum: Quorum, state: LeaderState): void {
   const { change } = state;
   if (change === null) return;
@@ -246,7 +245,7 @@ export function settleChange(quorum: Quorum, state: LeaderState): void {
   }
 }
 
-/** Tells whoever waits that this node leads no more. */
+/** Fails the pending voter change after this node loses leadership. */
 export function refuseChange(quorum: Quorum, state: LeaderState): void {
   finishChange(quorum, state, { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage: null });
 }
@@ -267,7 +266,7 @@ function hasAnswer(change: PendingChange): boolean {
   return change.kind === 'add' && change.isAnswered;
 }
 
-/** @returns offset of the record */
+/** Returns the offset of the appended record. */
 function appendVoters(quorum: Quorum, state: LeaderState, voters: VoterSet): number {
   const endOffset = quorum.appendControl([{ type: 'KRAFT_VOTERS', voters: voters.voters }]);
   followVoters(quorum, state);

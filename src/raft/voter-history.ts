@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.ts';
 import type { VoterSet } from './voter-set.ts';
 
-/** What a snapshot says about the quorum; `voters` is null where it says nothing (kraft.version 0). */
+/** The kraft.version and voter set recorded in a snapshot. `voters` is null for kraft.version 0. */
 export interface QuorumFacts {
   readonly kraftVersion: number;
   readonly voters: VoterSet | null;
@@ -13,16 +13,16 @@ interface Entry<T> {
 }
 
 /**
- * Which voters and which kraft.version hold at which offset: from the latest snapshot and the log's control
- * records, committed or not. The latest entry counts at once (KIP-853). Without an entry the voters are the
- * configured ones, and kraft.version is 0.
+ * The voter set and kraft.version by offset, from the latest snapshot and the log's control records. The
+ * latest entry takes effect immediately, even if uncommitted (KIP-853). With no entries, the configured
+ * voters and kraft.version 0 apply.
  */
 export class VoterHistory {
   readonly #configured: VoterSet;
   #voters: Entry<VoterSet>[] = [];
   #versions: Entry<number>[] = [];
 
-  /** @param configured the voters of `controller.quorum.voters`; empty with dynamic voters. */
+  /** @param configured the voters in `controller.quorum.voters`, or empty for a dynamic quorum */
   constructor(configured: VoterSet) {
     this.#configured = configured;
   }
@@ -35,15 +35,12 @@ export class VoterHistory {
     return this.#versions.at(-1)?.value ?? 0;
   }
 
-  /**
-   * Offset of the record that names the voters: -1 when it is in the snapshot a node was formatted with; null
-   * when there is none.
-   */
+  /** Offset of the latest voter set: -1 if it comes from the bootstrap snapshot, or null if there is none. */
   get votersOffset(): number | null {
     return this.#voters.at(-1)?.offset ?? null;
   }
 
-  /** The state at the end of the batch that holds `offset`; what a snapshot that ends after it must say. */
+  /** Returns the state in effect at `offset`, inclusive. */
   at(offset: number): QuorumFacts {
     return {
       kraftVersion: this.#versions.findLast((entry) => entry.offset <= offset)?.value ?? 0,
@@ -61,19 +58,19 @@ export class VoterHistory {
     this.#versions.push({ offset, value: kraftVersion });
   }
 
-  /** Forgets what was at or past an offset: it is no longer in the log. */
+  /** Removes the entries at or above `endOffset`. */
   truncate(endOffset: number): void {
     this.#voters = this.#voters.filter(({ offset }) => offset < endOffset);
     this.#versions = this.#versions.filter(({ offset }) => offset < endOffset);
   }
 
-  /** Forgets what a snapshot that ends at this offset has replaced; the newest of them stays. */
+  /** Removes the entries covered by a snapshot that ends at `endOffset`, except for the newest one. */
   prune(endOffset: number): void {
     this.#voters = withoutOld(this.#voters, endOffset);
     this.#versions = withoutOld(this.#versions, endOffset);
   }
 
-  /** Starts over from a snapshot that ends at this offset. */
+  /** Resets the history to the state of a snapshot that ends at `endOffset`. */
   load(endOffset: number, facts: QuorumFacts): void {
     this.#versions = [{ offset: endOffset - 1, value: facts.kraftVersion }];
     this.#voters = facts.voters === null ? [] : [{ offset: endOffset - 1, value: facts.voters }];

@@ -8,7 +8,9 @@ import type { FollowerState } from './role-states.ts';
 import { nodeDestination, send } from './sending.ts';
 import type { Voter } from './voter-set.ts';
 
-/** Tells the leader this voter's directory, endpoints and versions (KIP-853). True if it was sent. */
+/**
+ * Reports this voter's directory ID, endpoints and versions to the leader (KIP-853). Returns true if sent.
+ */
 export function sendUpdateVoter(quorum: Quorum, role: FollowerState): boolean {
   const { options } = quorum;
   const leader = nodeDestination(quorum, role.leaderId, role.leaderEndpoints);
@@ -27,7 +29,9 @@ export function sendUpdateVoter(quorum: Quorum, role: FollowerState): boolean {
   return send(quorum, leader, { apiKey: ApiKey.UPDATE_RAFT_VOTER, body }) !== null;
 }
 
-/** Asks to become a voter (KIP-853, `controller.quorum.auto.join.enable`). True if it was sent. */
+/**
+ * Asks the leader to add this node as a voter (`controller.quorum.auto.join.enable`). Returns true if sent.
+ */
 export function sendAddVoter(quorum: Quorum, role: FollowerState): boolean {
   const { options } = quorum;
   const leader = nodeDestination(quorum, role.leaderId, role.leaderEndpoints);
@@ -44,8 +48,8 @@ export function sendAddVoter(quorum: Quorum, role: FollowerState): boolean {
 }
 
 /**
- * Has the entry of this node with a directory it no longer has removed, so that it can join with the one it
- * has. True if it was sent.
+ * Asks the leader to remove this node's entry for an old directory, so that it can rejoin with its current
+ * one. Returns true if sent.
  */
 export function sendRemoveVoter(quorum: Quorum, role: FollowerState, former: Voter): boolean {
   const leader = nodeDestination(quorum, role.leaderId, role.leaderEndpoints);
@@ -58,7 +62,6 @@ export function sendRemoveVoter(quorum: Quorum, role: FollowerState, former: Vot
   return send(quorum, leader, { apiKey: ApiKey.REMOVE_RAFT_VOTER, body }) !== null;
 }
 
-/** Reads the leader's answer to `sendUpdateVoter`. */
 export function readUpdateAnswer(
   quorum: Quorum,
   body: RaftApis[typeof ApiKey.UPDATE_RAFT_VOTER]['response'],
@@ -90,10 +93,7 @@ function settle(quorum: Quorum): Reading {
   return 'done';
 }
 
-/**
- * Reads the leader's answer to `sendAddVoter` or `sendRemoveVoter`: what was refused is asked for again
- * later.
- */
+/** Handles the response to `sendAddVoter` or `sendRemoveVoter`. Rejected requests are retried later. */
 export function readJoinAnswer(errorCode: ErrorCode): Reading {
   const isSettled =
     errorCode === ErrorCode.NONE ||

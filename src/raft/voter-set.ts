@@ -1,6 +1,6 @@
 import { ZERO_UUID, type Uuid } from '../base/uuid.ts';
 
-/** Where a voter listens, by the name of the listener. */
+/** The address of a named listener. */
 export interface Endpoint {
   readonly name: string;
   readonly host: string;
@@ -8,40 +8,39 @@ export interface Endpoint {
 }
 
 /**
- * A replica of the metadata log. The directory id is `ZERO_UUID` where it is not known: such a key stands for
- * every directory of the node.
+ * Identifies a replica of the metadata log. `directoryId` is `ZERO_UUID` if unknown, which in a voter set
+ * entry matches any directory of the node.
  */
 export interface ReplicaKey {
   readonly id: number;
   readonly directoryId: Uuid;
 }
 
-/** A voter, as the control record KRAFT_VOTERS has it (formats §7). */
+/** A voter as encoded in the KRAFT_VOTERS control record. */
 export interface Voter {
   readonly voterId: number;
   readonly voterDirectoryId: Uuid;
   readonly endpoints: readonly Endpoint[];
-  /** Range of kraft.version that the voter can work with; both inclusive. */
+  /** Inclusive range of supported kraft.version values. */
   readonly minSupportedVersion: number;
   readonly maxSupportedVersion: number;
 }
 
-/** True if both name the same replica. A key without directory id names none but itself. */
+/** Compares keys exactly. `ZERO_UUID` is not treated as a wildcard. */
 export function sameReplica(a: ReplicaKey, b: ReplicaKey): boolean {
   return a.id === b.id && a.directoryId === b.directoryId;
 }
 
-/** The key as messages and transcripts show it. */
+/** Formats a key for messages and transcripts. */
 export function formatKey(key: ReplicaKey): string {
   return key.directoryId === ZERO_UUID ? `${key.id}` : `${key.id}:${key.directoryId}`;
 }
 
-/** The key of a voter. */
 export function keyOf(voter: Voter): ReplicaKey {
   return { id: voter.voterId, directoryId: voter.voterDirectoryId };
 }
 
-/** The voters of the quorum at one point of the log (KIP-853). Immutable; at most one entry per node id. */
+/** An immutable set of voters (KIP-853), with at most one entry per node ID. */
 export class VoterSet {
   readonly #voters: ReadonlyMap<number, Voter>;
 
@@ -54,17 +53,16 @@ export class VoterSet {
     return this.#voters.size;
   }
 
-  /** How many of them decide. */
   get majority(): number {
     return Math.floor(this.size / 2) + 1;
   }
 
-  /** Ascending. */
+  /** In ascending order. */
   get ids(): readonly number[] {
     return [...this.#voters.keys()];
   }
 
-  /** In ascending order of their ids. */
+  /** Sorted by ID. */
   get voters(): readonly Voter[] {
     return [...this.#voters.values()];
   }
@@ -73,12 +71,12 @@ export class VoterSet {
     return this.#voters.get(id) ?? null;
   }
 
-  /** The voter's endpoints; none if it is not a voter. */
+  /** Returns an empty list if the node is not a voter. */
   endpointsOf(id: number): readonly Endpoint[] {
     return this.#voters.get(id)?.endpoints ?? [];
   }
 
-  /** True if the replica is a voter. An entry without directory id stands for whichever the node has. */
+  /** An entry without a directory ID matches any directory of that node. */
   isVoter(key: ReplicaKey): boolean {
     const voter = this.#voters.get(key.id);
     if (voter === undefined) return false;
@@ -89,32 +87,30 @@ export class VoterSet {
     return this.size === 1 && this.isVoter(key);
   }
 
-  /** The set with one more; null when its id is taken. */
+  /** Returns a copy with the voter added, or null if its ID is already in the set. */
   with(voter: Voter): VoterSet | null {
     if (this.#voters.has(voter.voterId)) return null;
     return new VoterSet([...this.#voters.values(), voter]);
   }
 
-  /** The set without one; null when it is not in it, or is the last. */
+  /** Returns a copy with the voter removed, or null if it is absent or is the last voter. */
   without(key: ReplicaKey): VoterSet | null {
     if (!this.isVoter(key) || this.size === 1) return null;
     return new VoterSet(this.voters.filter(({ voterId }) => voterId !== key.id));
   }
 
-  /** The set with the voter's entry replaced; null when the same replica is not in it. */
+  /** Returns a copy with the voter's entry replaced, or null if the replica is not a voter. */
   updated(voter: Voter): VoterSet | null {
     return this.isVoter(keyOf(voter)) ? this.replaced(voter) : null;
   }
 
-  /**
-   * As `updated`, for a set in which directory ids are not kept yet (kraft.version 0): the node id decides.
-   */
+  /** Like `withUpdated`, but matches by node ID only. For kraft.version 0, which has no directory IDs. */
   replaced(voter: Voter): VoterSet | null {
     if (!this.#voters.has(voter.voterId)) return null;
     return new VoterSet(this.voters.map((one) => (one.voterId === voter.voterId ? voter : one)));
   }
 
-  /** True if the replica is a voter whose entry says something else about it. */
+  /** Whether the replica is a voter whose entry is out of date. */
   needsUpdate(voter: Voter): boolean {
     const entry = this.#voters.get(voter.voterId);
     return entry !== undefined && this.isVoter(keyOf(voter)) && !sameVoter(entry, voter);
@@ -128,16 +124,14 @@ export class VoterSet {
     });
   }
 
-  /**
-   * True if they differ in one voter at most: then every majority of one meets every majority of the other.
-   */
+  /** Whether the sets differ by at most one voter, which guarantees that their majorities intersect. */
   overlaps(other: VoterSet): boolean {
     const gone = this.voters.filter((voter) => !other.has(voter)).length;
     const come = other.voters.filter((voter) => !this.has(voter)).length;
     return gone + come <= 1;
   }
 
-  /** True if the node with that directory is in it; an unknown directory on either side matches. */
+  /** Whether the set contains the voter. An unknown directory ID on either side matches any directory. */
   has(voter: Voter): boolean {
     const entry = this.#voters.get(voter.voterId);
     if (entry === undefined) return false;

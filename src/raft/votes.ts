@@ -20,7 +20,7 @@ import { sameReplica, type ReplicaKey } from './voter-set.ts';
 
 type VoteAnswer = RaftApis[typeof ApiKey.VOTE]['responseInput'];
 
-/** Answers Vote (KIP-595, KIP-996). The answer leaves when the vote is durable. */
+/** Handles Vote (KIP-595, KIP-996). The response is held until the vote is durable. */
 export function handleVote(quorum: Quorum, request: RaftRequest<typeof ApiKey.VOTE>): void {
   const body = answerVote(quorum, request.body);
   quorum.emitMessage({
@@ -53,7 +53,7 @@ function answerVote(quorum: Quorum, body: RaftApis[typeof ApiKey.VOTE]['request'
     lastOffsetEpoch > quorum.log.lastEpoch ||
     (lastOffsetEpoch === quorum.log.lastEpoch && lastOffset >= quorum.log.endOffset);
   const { role } = quorum;
-  // Who asks has given up the leader as well: it may have refused this node's pre-vote a moment ago.
+  // The sender has also lost the leader, so it may now grant a pre-vote that it rejected earlier.
   if (preVote && !isUpToDate && role.name === 'prospective') role.votes.askAgain(replicaId);
   const isGranted = preVote
     ? isUpToDate && mayPreVote(quorum)
@@ -64,9 +64,9 @@ function answerVote(quorum: Quorum, body: RaftApis[typeof ApiKey.VOTE]['request'
 }
 
 /**
- * A pre-vote says only that this node, too, would have a new leader: not while it leads or hears of one. An
- * observer that has not heard of its leader in time still follows it, but may be a voter that does not know
- * it yet: the others may need it.
+ * A node grants pre-votes only if it is not the leader and has not recently fetched from one. This includes
+ * an observer whose fetch timeout has expired: it remains a follower, but it may be a voter without knowing
+ * it yet, and the other voters may need its vote.
  */
 function mayPreVote(quorum: Quorum): boolean {
   const { role } = quorum;
@@ -99,9 +99,8 @@ function voteAnswer(quorum: Quorum, errorCode: ErrorCode, voteGranted: boolean):
 }
 
 /**
- * Asks all voters that have not answered yet for their vote, or pre-vote. A candidate asks once its log is
- * durable as it says it is: it asks in the same epoch after a restart, and who voted for it then does so
- * again.
+ * Requests a vote or pre-vote from every voter that has not responded. A candidate first waits until its log
+ * is durable, because after a restart it campaigns in the same epoch and voters repeat their earlier votes.
  */
 export function sendVotes(quorum: Quorum): void {
   const { role, log, options } = quorum;
@@ -137,7 +136,6 @@ export function sendVotes(quorum: Quorum): void {
   }
 }
 
-/** Counts an answer to Vote. */
 export function readVoteAnswer(
   quorum: Quorum,
   sent: SentRequest,
@@ -151,7 +149,7 @@ export function readVoteAnswer(
   if (reading !== 'read') return reading;
   if (errorCode !== ErrorCode.NONE) return 'failed';
   const { role } = quorum;
-  // The answer counts for the election it was asked in, and for no other.
+  // A vote applies only to the election in which it was requested.
   if (role !== sent.role || (role.name !== 'candidate' && role.name !== 'prospective')) return 'done';
   role.votes.record(sent.destination.id, partition.voteGranted);
   return 'done';

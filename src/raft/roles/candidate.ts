@@ -3,8 +3,8 @@ import { sendVotes } from '../votes.ts';
 import { beginLeading } from './leader.ts';
 
 /**
- * Candidate: asks for votes; leads with a majority of them, and after the timeout asks for pre-votes again.
- * Lost early, it waits the timeout out.
+ * A candidate requests votes and becomes leader with a majority. If the election times out, it returns to
+ * prospective. It waits for the timeout even if the election is already lost.
  */
 export function pollCandidate(quorum: Quorum): void {
   const { role, nowMs } = quorum;

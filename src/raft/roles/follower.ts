@@ -5,8 +5,8 @@ import { nodeDestination } from '../sending.ts';
 import { sendAddVoter, sendRemoveVoter, sendUpdateVoter } from '../voter-requests.ts';
 
 /**
- * Follower: fetches from the leader, through a bootstrap server while the leader does not answer; a voter
- * asks for pre-votes when it has not answered in time.
+ * A follower fetches from the leader, falling back to the bootstrap servers while the leader is unresponsive.
+ * A voter becomes prospective when the fetch timeout expires.
  */
 export function pollFollower(quorum: Quorum): void {
   const { role, nowMs } = quorum;
@@ -17,17 +17,16 @@ export function pollFollower(quorum: Quorum): void {
 }
 
 /**
- * True when the leader has not answered in time, and this node may stand for election. While it freezes a
- * snapshot it does not: it lacks what is committed, so that nobody would elect it, and it would have to fetch
- * the snapshot again.
+ * Whether the fetch timeout has expired on a node that may start an election. Always false while freezing a
+ * snapshot, because the node lacks committed records and could not win, and would have to refetch the
+ * snapshot.
  */
 function isLeaderLost(quorum: Quorum, role: FollowerState): boolean {
   return quorum.mayStand && role.download?.isFreezing !== true && role.fetchDeadlineMs <= quorum.nowMs;
 }
 
 /**
- * Has the quorum know this node as it is. True if a request for that was sent, or must be before anything
- * else is.
+ * Updates this node's entry in the voter set, or auto-joins the quorum. Returns true if a request was sent.
  */
 function tellLeader(quorum: Quorum, role: FollowerState): boolean {
   const { history, options, voters } = quorum;

@@ -9,8 +9,8 @@ import { checkQuorumTimeoutMs, OBSERVER_SESSION_MS } from '../timeouts.ts';
 import { formatKey, keyOf, type ReplicaKey, type Voter } from '../voter-set.ts';
 
 /**
- * Takes the lead: begins the epoch with LEADER_CHANGE, and with the voters where the log does not say them as
- * they are.
+ * Becomes leader and starts the epoch with a LEADER_CHANGE record. Also appends the voter set if it is
+ * missing from the log or out of date.
  */
 export function beginLeading(quorum: Quorum): void {
   const { role, nowMs, log, history, options } = quorum;
@@ -55,7 +55,8 @@ export function beginLeading(quorum: Quorum): void {
 }
 
 /**
- * Leader: resigns when it must; keeps telling those voters that do not fetch; counts what is durable here.
+ * A leader resigns if required, advances the high watermark, and sends BeginQuorumEpoch to voters that are
+ * not fetching.
  */
 export function pollLeader(quorum: Quorum): void {
   const { nowMs, options } = quorum;
@@ -75,7 +76,7 @@ export function pollLeader(quorum: Quorum): void {
   state.beginQuorumDeadlineMs = nowMs + intervalMs;
 }
 
-/** Has the leader's view of the replicas follow the latest voter set. */
+/** Updates the tracked voters and observers to match the latest voter set. */
 export function followVoters(quorum: Quorum, state: LeaderState): void {
   const voters = new Map<number, ReplicaProgress>();
   for (const voter of quorum.voters.voters) {
@@ -102,7 +103,7 @@ export function followVoters(quorum: Quorum, state: LeaderState): void {
   }
 }
 
-/** How far a replica is; an observer is known from its first fetch on. */
+/** Returns the progress of a replica, registering an observer on its first fetch. */
 function progressOf(state: LeaderState, key: ReplicaKey): ReplicaProgress {
   const voter = state.voters.get(key.id);
   if (voter !== undefined && matches(voter.key, key)) return voter;
@@ -115,7 +116,7 @@ function progressOf(state: LeaderState, key: ReplicaKey): ReplicaProgress {
   return observer;
 }
 
-/** A replica fetched at an offset: all below it is there. */
+/** Records that a replica has all records below `fetchOffset`. */
 export function recordFetch(quorum: Quorum, state: LeaderState, key: ReplicaKey, fetchOffset: number): void {
   const { nowMs, log } = quorum;
   const progress = progressOf(state, key);
@@ -132,7 +133,7 @@ export function recordFetch(quorum: Quorum, state: LeaderState, key: ReplicaKey,
   advanceHighWatermark(quorum, state);
 }
 
-/** A voter has shown that it follows: with a majority of them the leader may go on. */
+/** Records contact with a voter, and resets the check-quorum timer once a majority has been in contact. */
 export function recordContact(quorum: Quorum, state: LeaderState, key: ReplicaKey): void {
   const voter = state.voters.get(key.id);
   if (voter === undefined || !matches(voter.key, key) || key.id === quorum.options.nodeId) return;
@@ -143,8 +144,9 @@ export function recordContact(quorum: Quorum, state: LeaderState, key: ReplicaKe
 }
 
 /**
- * Raises the high watermark to what a majority of the voters holds durably, once that is past the start of
- * the epoch: records of earlier epochs count only together with one of this (Raft, section 5.4.2).
+ * Advances the high watermark to the offset that is durable on a majority of voters, provided that it is past
+ * the epoch start. Records from earlier epochs are committed only together with one from the current epoch
+ * (Raft paper, section 5.4.2).
  */
 function advanceHighWatermark(quorum: Quorum, state: LeaderState): void {
   const ends = [...state.voters.values()].map(({ endOffset }) => endOffset).sort((a, b) => b - a);
@@ -155,19 +157,19 @@ function advanceHighWatermark(quorum: Quorum, state: LeaderState): void {
   if (!isRaised && state.hasHighWatermark) return;
   state.hasHighWatermark = true;
   if (!quorum.isVoter && (quorum.history.votersOffset ?? -1) < quorum.highWatermark) {
-    // Removed, and that is committed: the others elect one of their own.
+    // This node's removal from the voter set is now committed.
     state.resignRequested = true;
   }
 }
 
-/** Observers that have not fetched for long are forgotten. */
+/** Evicts observers whose session has expired. */
 export function forgetObservers(quorum: Quorum, state: LeaderState): void {
   for (const [name, { lastFetchMs }] of state.observers) {
     if (quorum.nowMs - lastFetchMs >= OBSERVER_SESSION_MS) state.observers.delete(name);
   }
 }
 
-/** How many voters besides the leader must be heard of. */
+/** The number of other voters that the leader needs for a majority. */
 function neededContacts(quorum: Quorum): number {
   return quorum.voters.majority - (quorum.isVoter ? 1 : 0);
 }
@@ -179,7 +181,7 @@ function preferredSuccessors(quorum: Quorum, state: LeaderState): ReplicaKey[] {
     .map(({ key }) => key);
 }
 
-/** An entry without directory id is whichever directory the node has. */
+/** An entry without a directory ID matches any directory of that node. */
 function matches(entry: ReplicaKey, key: ReplicaKey): boolean {
   return entry.id === key.id && (entry.directoryId === ZERO_UUID || entry.directoryId === key.directoryId);
 }
@@ -196,8 +198,8 @@ function newProgress(key: ReplicaKey): ReplicaProgress {
 }
 
 /**
- * Raises kraft.version to 1: the voters go into the log with all they have said of themselves.
- * @returns the error and its message; NONE when it is done, was done before, or is only asked for
+ * Upgrades kraft.version to 1 by appending the voter set, including the details that each voter has reported.
+ * @returns NONE if the upgrade was appended, was already done, or passed validation
  */
 export function upgradeKraftVersion(
   quorum: Quorum,

@@ -2,8 +2,8 @@ import type { Quorum } from '../quorum.ts';
 import { sendVotes } from '../votes.ts';
 
 /**
- * Prospective: asks for pre-votes; stands for election with a majority of them, else waits for a leader
- * again.
+ * A prospective node requests pre-votes and becomes a candidate with a majority. Otherwise it returns to
+ * follower or unattached.
  */
 export function pollProspective(quorum: Quorum): void {
   const { role, nowMs } = quorum;

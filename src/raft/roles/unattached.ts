@@ -2,8 +2,8 @@ import { fetchFromBootstrap } from '../fetching.ts';
 import type { Quorum } from '../quorum.ts';
 
 /**
- * Unattached: asks the bootstrap servers who leads; a voter stands for election when nobody has said so in
- * time.
+ * An unattached node queries the bootstrap servers for the leader. A voter becomes prospective when the
+ * election timeout expires.
  */
 export function pollUnattached(quorum: Quorum): void {
   const { role, nowMs } = quorum;
