@@ -6,7 +6,7 @@ import { optionsOf, voterOf } from '../../sim/raft/fixtures.ts';
 import { emptyDisk, startOf } from './raft-harness.test.ts';
 import { RaftMachine } from './raft-machine.ts';
 
-test('a node that led alone and may be no voter any more does not stand for election', () => {
+test('a former single-node leader does not start an election after losing the controller role', () => {
   const election = { ...FIRST_ELECTION_STATE, epoch: 3, leaderId: 1, kraftVersion: 1 };
   const start = startOf({ ...emptyDisk([voterOf(1)]), election });
   for (const canBecomeVoter of [true, false]) {

@@ -124,7 +124,9 @@ export function snapshotFrozen(quorum: Quorum, frozen: FrozenSnapshot | null): v
   }
   if (download.id.endOffset < quorum.highWatermark) {
     return quorum.fail(
-      `the leader ${quorum.leaderId} of epoch ${quorum.epoch} gave a snapshot that ends at ${download.id.endOffset}, below the high watermark ${quorum.highWatermark} of this node: committed records were lost`,
+      `leader ${quorum.leaderId} of epoch ${quorum.epoch} sent a snapshot that ends at offset ` +
+        `${download.id.endOffset}, below the local high watermark ${quorum.highWatermark}: committed ` +
+        'records were lost',
     );
   }
   quorum.log.install(frozen.fact);

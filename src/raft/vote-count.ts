@@ -42,6 +42,6 @@ export class VoteCount {
   }
 
   checkInvariants(): void {
-    assert(!(this.isWon && this.isLost), 'an election is not both won and lost');
+    assert(!(this.isWon && this.isLost), 'an election cannot be both won and lost');
   }
 }

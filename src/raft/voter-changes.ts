@@ -37,7 +37,7 @@ export function handleAddVoter(quorum: Quorum, request: RaftRequest<typeof ApiKe
       minVersion: 3,
     });
   if (correlationId === null) {
-    const errorMessage = `voter ${formatKey(voterKey)} cannot be asked now which versions it supports`;
+    const errorMessage = `cannot send an ApiVersions request to voter ${formatKey(voterKey)} at this time`;
     return answerChange(quorum, requestId, ApiKey.ADD_RAFT_VOTER, {
       errorCode: ErrorCode.REQUEST_TIMED_OUT,
       errorMessage,
@@ -60,16 +60,19 @@ function refuseAdd(quorum: Quorum, body: RaftApis[typeof ApiKey.ADD_RAFT_VOTER][
   const general = refuseAny(quorum, body);
   if (general !== null) return general;
   if (body.voterId < 0 || body.voterDirectoryId === ZERO_UUID) {
-    return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: 'a voter has an id and a directory id' };
+    return {
+      errorCode: ErrorCode.INVALID_REQUEST,
+      errorMessage: 'a valid voter ID and directory ID are required',
+    };
   }
   if (pickEndpoint(quorum, body.listeners) === null) {
-    const errorMessage = `the voter has no endpoint for the listener ${quorum.options.listenerName}`;
+    const errorMessage = `the voter has no endpoint for listener ${quorum.options.listenerName}`;
     return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage };
   }
   const busy = refuseBusy(quorum);
   if (busy !== null) return busy;
   if (quorum.voters.get(body.voterId) !== null) {
-    const errorMessage = `node ${body.voterId} is a voter already: ${quorum.voters.toString()}`;
+    const errorMessage = `node ${body.voterId} is already in the voter set ${quorum.voters.toString()}`;
     return { errorCode: ErrorCode.DUPLICATE_VOTER, errorMessage };
   }
   return null;
@@ -90,7 +93,7 @@ export function readVersionsAnswer(
   if (change.correlationId !== correlationId || change.recordOffset >= 0) return;
   const name = formatKey(change.voterKey);
   if (body === null || body.errorCode !== ErrorCode.NONE) {
-    const errorMessage = `voter ${name} does not say which versions it supports`;
+    const errorMessage = `the ApiVersions request to voter ${name} failed`;
     return finishChange(quorum, state, { errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage });
   }
   const range = body.supportedFeatures.find((feature) => feature.name === 'kraft.version');
@@ -158,13 +161,16 @@ function refuseRemove(
   const general = refuseAny(quorum, body);
   if (general !== null) return general;
   if (body.voterId < 0 || body.voterDirectoryId === ZERO_UUID) {
-    return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: 'a voter has an id and a directory id' };
+    return {
+      errorCode: ErrorCode.INVALID_REQUEST,
+      errorMessage: 'a valid voter ID and directory ID are required',
+    };
   }
   const busy = refuseBusy(quorum);
   if (busy !== null) return busy;
   const key = { id: body.voterId, directoryId: body.voterDirectoryId };
   if (!quorum.voters.isVoter(key)) {
-    const errorMessage = `${formatKey(key)} is none of the voters ${quorum.voters.toString()}`;
+    const errorMessage = `${formatKey(key)} is not in the voter set ${quorum.voters.toString()}`;
     return { errorCode: ErrorCode.VOTER_NOT_FOUND, errorMessage };
   }
   if (quorum.voters.size > 1) return null;
@@ -275,7 +281,7 @@ function appendVoters(quorum: Quorum, state: LeaderState, voters: VoterSet): num
 
 function refuseAny(quorum: Quorum, body: { readonly clusterId: string | null }): Refusal | null {
   if (!isOwnCluster(quorum, body.clusterId)) {
-    const errorMessage = `this is cluster ${quorum.options.clusterId}`;
+    const errorMessage = `the cluster ID does not match ${quorum.options.clusterId}`;
     return { errorCode: ErrorCode.INCONSISTENT_CLUSTER_ID, errorMessage };
   }
   const errorCode = checkLeaderOnly(quorum, quorum.epoch);
@@ -287,20 +293,20 @@ function refuseBusy(quorum: Quorum): Refusal | null {
   if (state?.change !== null) {
     return {
       errorCode: ErrorCode.REQUEST_TIMED_OUT,
-      errorMessage: 'another change of the voters is under way',
+      errorMessage: 'another voter change is in progress',
     };
   }
   if (!state.hasHighWatermark) {
-    const errorMessage = 'the leader does not know yet what is committed';
+    const errorMessage = 'the leader has not established its high watermark yet';
     return { errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage };
   }
   const { kraftVersion } = quorum.history;
   if (kraftVersion === 0) {
-    const errorMessage = 'with kraft.version 0 the voters are fixed';
+    const errorMessage = 'voter changes require kraft.version 1, but the cluster has kraft.version 0';
     return { errorCode: ErrorCode.UNSUPPORTED_VERSION, errorMessage };
   }
   if (hasCommittedVoters(quorum)) return null;
-  const errorMessage = 'the last change of the voters is not committed yet';
+  const errorMessage = 'the previous voter change is not committed yet';
   return { errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage };
 }
 

@@ -49,12 +49,12 @@ export class VoterHistory {
   }
 
   addVoters(offset: number, voters: VoterSet): void {
-    assert(offset > (this.#voters.at(-1)?.offset ?? -2), 'voter sets come in the order of the log');
+    assert(offset > (this.#voters.at(-1)?.offset ?? -2), 'voter sets must be added in offset order');
     this.#voters.push({ offset, value: voters });
   }
 
   addVersion(offset: number, kraftVersion: number): void {
-    assert(offset > (this.#versions.at(-1)?.offset ?? -2), 'kraft versions come in the order of the log');
+    assert(offset > (this.#versions.at(-1)?.offset ?? -2), 'kraft versions must be added in offset order');
     this.#versions.push({ offset, value: kraftVersion });
   }
 

@@ -14,7 +14,7 @@ import { formatKey, keyOf, type ReplicaKey, type Voter } from '../voter-set.ts';
  */
 export function beginLeading(quorum: Quorum): void {
   const { role, nowMs, log, history, options } = quorum;
-  assert(role.name === 'candidate', 'a candidate takes the lead');
+  assert(role.name === 'candidate', 'only a candidate can become leader');
   const { timeouts, nodeId } = options;
   const state: LeaderState = {
     name: 'leader',
@@ -45,7 +45,7 @@ export function beginLeading(quorum: Quorum): void {
     state.volatileVoters = quorum.voters.replaced(quorum.ownVoter);
   } else if (!isInLog || quorum.voters.needsUpdate(quorum.ownVoter)) {
     const voters = quorum.voters.updated(quorum.ownVoter);
-    assert(voters !== null, 'a leader is one of the voters that elected it');
+    assert(voters !== null, 'the leader must be in the voter set that elected it');
     records.push({ type: 'KRAFT_VERSION', kraftVersion: history.kraftVersion });
     records.push({ type: 'KRAFT_VOTERS', voters: voters.voters });
   }
@@ -212,16 +212,17 @@ export function upgradeKraftVersion(
   if (history.kraftVersion === kraftVersion) return { errorCode: ErrorCode.NONE, errorMessage: null };
   const refuse = (why: string) => ({
     errorCode: ErrorCode.INVALID_UPDATE_VERSION,
-    errorMessage: `kraft.version cannot go from ${history.kraftVersion} to ${kraftVersion}: ${why}`,
+    errorMessage: `Cannot update kraft.version from ${history.kraftVersion} to ${kraftVersion}: ${why}`,
   });
-  if (kraftVersion < history.kraftVersion) return refuse('it never goes back');
-  if (kraftVersion < MIN_KRAFT_VERSION || kraftVersion > MAX_KRAFT_VERSION) return refuse('it is not known');
+  if (kraftVersion < history.kraftVersion) return refuse('downgrades are not supported');
+  if (kraftVersion < MIN_KRAFT_VERSION || kraftVersion > MAX_KRAFT_VERSION)
+    return refuse('the version is not supported');
   const known: readonly Voter[] = state.volatileVoters?.voters ?? [];
   const silent = known.filter((voter) => voter.voterDirectoryId === ZERO_UUID);
   const old = known.filter((voter) => voter.maxSupportedVersion < kraftVersion);
   if (known.length === 0 || silent.length > 0 || old.length > 0) {
     const ids = [...silent, ...old].map(({ voterId }) => voterId).join(', ');
-    return refuse(`voters ${ids} have not said that they support it`);
+    return refuse(`voters ${ids} have not reported support for it`);
   }
   if (validateOnly) return { errorCode: ErrorCode.NONE, errorMessage: null };
   quorum.appendControl([
