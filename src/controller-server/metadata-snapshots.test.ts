@@ -214,7 +214,7 @@ test('shutdown writes a snapshot only if it clearly shortens the next replay, an
 });
 
 test('a power failure at any point of the shutdown snapshot loses no metadata', () => {
-  const found = new Set<number>();
+  const snapshotCounts = new Set<number>();
   for (let delayMs = 0; delayMs < 4; delayMs += 0.125) {
     const machine = new Machine({ seed: 7 });
     machine.start();
@@ -235,14 +235,14 @@ test('a power failure at any point of the shutdown snapshot loses no metadata', 
     machine.driver?.writeLastSnapshot(() => undefined);
     machine.clock.runFor(delayMs);
     machine.crash('power');
-    found.add(snapshots(machine).length);
+    snapshotCounts.add(snapshots(machine).length);
     machine.start();
     assert.deepEqual(contentWithoutPlace(machine.follower.image), before, `after ${delayMs} ms`);
     assert.ok(!machine.disk.list(machine.logPath).some(({ name }) => name.endsWith('.part')));
     machine.stop();
   }
   assert.deepEqual(
-    found,
+    snapshotCounts,
     new Set([0, 1]),
     'crashes must occur both before and after the snapshot is durable',
   );
@@ -279,7 +279,7 @@ test('a corrupt snapshot fails startup with its file name if the log no longer h
   }
   const problem = machine.tryStart();
   assert.equal(problem?.code, 'METADATA_CORRUPT');
-  assert.match(problem.message, /\.checkpoint is damaged/);
+  assert.match(problem.message, /\.checkpoint is corrupt/);
   for (const { name } of machine.disk.list(machine.logPath)) {
     if (parseSnapshotFileName(name) !== null) machine.disk.remove(`${machine.logPath}/${name}`);
   }
@@ -337,7 +337,7 @@ test('a fetched snapshot that has not been installed replaces the log only at st
     isWritten = true;
   });
   assert.ok(clock.runUntilTrue(() => isWritten));
-  const found = new MetadataSnapshots({
+  const manager = new MetadataSnapshots({
     environment,
     log: opened,
     limits: snapshotLimits(config),
@@ -346,7 +346,7 @@ test('a fetched snapshot that has not been installed replaces the log only at st
   const target = { take: () => undefined, reset: () => undefined };
   const load = (isStart: boolean): SnapshotId | null => {
     let loaded: LoadedSnapshot | null | undefined;
-    runSteps(clock, found.load(target, isStart), (_error, result) => {
+    runSteps(clock, manager.load(target, isStart), (_error, result) => {
       loaded = result;
     });
     assert.ok(clock.runUntilTrue(() => loaded !== undefined));
@@ -357,7 +357,7 @@ test('a fetched snapshot that has not been installed replaces the log only at st
   assert.equal(opened.logEndOffset, logEndOffset);
   assert.deepEqual(load(true), fetched);
   assert.equal(opened.logStartOffset, fetched.endOffset);
-  found.close();
+  manager.close();
 });
 
 test('a failed snapshot write is harmless and is retried', () => {
