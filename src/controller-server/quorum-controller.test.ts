@@ -22,7 +22,7 @@ import { expectErrors } from '../../test/harness/error-guard.ts';
 
 const topic = (name: string) => createTopics([{ name, numPartitions: 1, replicationFactor: 1 }]);
 
-/** Every batch of the metadata log, in one line each. */
+/** Describes each batch of the metadata log in one line. */
 function batches(machine: Machine): string[] {
   const bytes = machine.disk.readFile(`${machine.logPath}/00000000000000000000.log`);
   const lines: string[] = [];
@@ -153,7 +153,7 @@ test('a heartbeat that waits behind a large request still extends the session', 
   const { clock } = machine;
   const brokerEpoch = machine.joinBroker();
   const heartbeat = { brokerId: 1, brokerEpoch, currentMetadataOffset: brokerEpoch, offlineLogDirs: [] };
-  // In the queue: the large request, the check for expired sessions, the heartbeat.
+  // Queue order: the large request, the session expiry check, the heartbeat.
   const expiryMs = clock.monotonicMs() + 3000;
   const large = createTopics([{ name: 'large', numPartitions: 5000, replicationFactor: 1 }]);
   clock.schedule(expiryMs, () => machine.ask(ApiKey.CREATE_TOPICS, large, 7));
@@ -306,7 +306,7 @@ test('a request made while the driver closes is answered', () => {
   assert.equal(answer.errorCode, 41);
 });
 
-/** Ids of topics that a request may remove. */
+/** Returns the ids of the topics that a request may delete. */
 function doomedBy(request: AnyControllerRequest, image: MetadataImage): Uuid[] {
   if (request.apiKey !== ApiKey.DELETE_TOPICS) return [];
   return request.body.topics.map(({ name, topicId }) =>
@@ -314,7 +314,7 @@ function doomedBy(request: AnyControllerRequest, image: MetadataImage): Uuid[] {
   );
 }
 
-/** Ids of topics that an answer says were made. */
+/** Returns the ids of the topics that a response reports as created. */
 function madeBy({ request, answer }: Asked): Uuid[] {
   if (request.apiKey !== ApiKey.CREATE_TOPICS || request.body.validateOnly || answer.errorCode !== 0)
     return [];

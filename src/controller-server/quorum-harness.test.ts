@@ -20,25 +20,24 @@ import type { PeerAnswer, PeerRequest, RaftReply } from '../quorum/raft-transpor
 import { contentOf } from './controller-machine.test.ts';
 
 const compute = new PortableCompute();
-/** On whose behalf requests are made. */
+/** The client identity used for all requests. */
 export const ANYONE = { clientId: '', principal: 'User:ANONYMOUS', clientHost: '' };
 const UNREACHED: RaftReply = { body: null, errorCode: ErrorCode.NETWORK_EXCEPTION };
 
-/** One node of a quorum of drivers. */
 export interface Member {
   readonly disk: VirtualDisk;
   host: HostClock;
-  /** It was started and has not crashed since; the driver may still be opening. */
+  /** Whether the member is running. Its controller may still be opening. */
   isUp: boolean;
   driver: QuorumController | null;
   directory: LogDirectory | null;
   image: MetadataImage | null;
-  /** What it published first since it was started. */
+  /** The first image published since the member last started. */
   firstImage: MetadataImage | null;
   handle: ((request: PeerRequest, done: PeerAnswer) => void) | null;
 }
 
-/** The clock of a host whose loop has much to do: what is put off comes late, in its order. */
+/** Simulates a busy event loop: deferred callbacks run late, but in order. */
 class BusyClock extends HostClock {
   readonly #turnMs: () => number;
   #lastMs = 0;
@@ -54,12 +53,15 @@ class BusyClock extends HostClock {
   }
 }
 
-/** Several drivers with virtual disks, connected by the real encoding of their messages. */
+/**
+ * A quorum of `QuorumController`s on virtual disks. Messages between them pass through the real wire
+ * encoding.
+ */
 export class QuorumOfDrivers {
   readonly clock = new VirtualClock();
   readonly members = new Map<number, Member>();
   readonly cut = new Set<number>();
-  /** Members that are busy: each turn of their loop comes so many ms after it was asked for. */
+  /** Event loop delay by member id, in ms. */
   readonly busyMs = new Map<number, number>();
   readonly #random: Random;
   readonly #voters: number;
@@ -87,7 +89,7 @@ export class QuorumOfDrivers {
     }
   }
 
-  /** Starts a member, unless it is up. */
+  /** Starts a member unless it is already running. */
   start(id: number): void {
     const member = this.members.get(id) as Member;
     if (member.isUp) return;
@@ -142,7 +144,7 @@ export class QuorumOfDrivers {
     member.handle = null;
   }
 
-  /** Stops a member in good order; returns the ms that it took. */
+  /** Shuts a member down cleanly and returns the elapsed time in ms. */
   stop(id: number): number {
     const member = this.members.get(id) as Member;
     const startedMs = this.clock.monotonicMs();
@@ -170,7 +172,7 @@ export class QuorumOfDrivers {
     return [...this.members].find(([, { driver }]) => driver !== null && driver === this.leader)?.[0] ?? -1;
   }
 
-  /** Has broker 1 registered and unfenced, so that topics can be made. */
+  /** Registers and unfences broker 1, so that topics can be created. */
   join(): void {
     if (this.#brokerEpoch < 0) {
       this.#brokerEpoch =
@@ -191,7 +193,7 @@ export class QuorumOfDrivers {
     this.call(ApiKey.CREATE_TOPICS, 7, createTopics([{ name, numPartitions, replicationFactor: 1 }]));
   }
 
-  /** Asks whoever leads until the request is done. */
+  /** Sends a request to the current leader, retrying until it succeeds. */
   call<K extends ControllerApiKey>(
     apiKey: K,
     version: number,
@@ -214,7 +216,7 @@ export class QuorumOfDrivers {
     return response;
   }
 
-  /** Runs until all members have published the same. */
+  /** Runs until all members have published the same image. */
   converge(): void {
     const isEqual = (): boolean => {
       const { leader } = this;

@@ -8,19 +8,22 @@ import { createTopics } from '../controller/controller-harness.test.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
 import { ANYONE, type Member, QuorumOfDrivers } from './quorum-harness.test.ts';
 
-/** Seeds that run here; `ODRADEK_QUORUM_SEEDS=1000` runs more, `ODRADEK_QUORUM_SEED=7` begins elsewhere. */
+/**
+ * Set `ODRADEK_QUORUM_SEEDS` to change the number of seeds and `ODRADEK_QUORUM_SEED` to change the first
+ * seed.
+ */
 const SEEDS = Number(process.env['ODRADEK_QUORUM_SEEDS'] ?? rounds(5));
 const FIRST_SEED = Number(process.env['ODRADEK_QUORUM_SEED'] ?? 1);
-/** Things that happen before all is well again. */
+/** Number of steps before all faults are healed. */
 const ACTS = 250;
-/** Snapshots are written and fetched all the time. */
+/** Small limits, so that snapshots are written and fetched frequently. */
 const SMALL = {
   'metadata.log.max.record.bytes.between.snapshots': '2500',
   'internal.metadata.log.segment.bytes': '3000',
   'metadata.max.retention.bytes': '3000',
 };
 
-/** Asks whoever leads for a topic, and forgets it unless that is answered. */
+/** Asks the current leader to create a topic, and adds it to `acknowledged` if that succeeds. */
 function askForTopic(quorum: QuorumOfDrivers, name: string, made: Set<string>): void {
   const topics = createTopics([{ name, numPartitions: 2, replicationFactor: 1 }]);
   quorum.leader?.forward(ApiKey.CREATE_TOPICS, 7, topics, ANYONE, (code, answer) => {
@@ -41,7 +44,7 @@ function trouble(quorum: QuorumOfDrivers, random: Random): void {
   } else for (const one of quorum.members.keys()) quorum.start(one);
 }
 
-/** @returns how many topics were made */
+/** Returns the number of acknowledged topics. */
 function live(seed: number): number {
   const quorum = new QuorumOfDrivers(seed, 4, 3, SMALL);
   const random = new Random(seed, 5);

@@ -202,7 +202,7 @@ test('a node that cannot read its log for a moment goes on from what it has publ
     quorum.makeTopic('first');
     quorum.converge();
     quorum.cut.add(4);
-    // More than is read at a time.
+    // Write more than fits in a single read.
     for (let i = 0; i < 20; i++) quorum.makeTopic(`large-${i}`, 500);
     const { disk } = quorum.members.get(4) as Member;
     disk.faults.add({ operation: 'read', code: 'EMFILE', probability: 0.5, times: 3 });

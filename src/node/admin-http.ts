@@ -2,12 +2,12 @@ import type { Logger } from '../base/logger.ts';
 import type { HttpHandler, HttpResponse } from '../io/http.ts';
 import type { MetricsPage } from './metrics/metrics-page.ts';
 
-/** What the admin port tells. */
+/** Data sources of the admin HTTP server. */
 export interface AdminSources {
   readonly metrics: MetricsPage;
-  /** Null when the broker serves, else why not. */
+  /** Returns null if the node is serving, otherwise the reason. */
   readonly unhealthy: () => string | null;
-  /** Null when the node also has a quorum and a session with the controller, else why not. */
+  /** Returns null if the node also has a quorum and a session with the controller, otherwise the reason. */
   readonly notReady: () => string | null;
   readonly logger: Logger;
 }
@@ -15,8 +15,8 @@ export interface AdminSources {
 const TEXT = 'text/plain; charset=utf-8';
 
 /**
- * The admin port's pages: `/metrics` for Prometheus, `/healthz` and `/readyz` (200, or 503 with the reason).
- * They hold nothing that a client's records say, and change nothing.
+ * Serves `/metrics` for Prometheus, and the `/healthz` and `/readyz` probes (200, or 503 with the reason).
+ * All endpoints are read-only and expose no record data.
  */
 export function adminHandler(sources: AdminSources): HttpHandler {
   return ({ method, path }, respond) => {

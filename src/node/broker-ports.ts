@@ -7,7 +7,7 @@ import type { Network } from '../io/network.ts';
 import type { Resources } from '../io/resources.ts';
 import type { Secrets } from '../io/secrets.ts';
 
-/** The world as a broker sees it. Nothing else of the machine is touched. */
+/** A broker's only interfaces to its environment. */
 export interface BrokerPorts {
   readonly clock: Clock;
   readonly disk: Disk;

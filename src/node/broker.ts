@@ -19,32 +19,29 @@ import { openAdminServer } from './startup/admin-server.ts';
 import { BrokerStartup } from './startup/broker-startup.ts';
 import { StorageWatch } from './storage-watch.ts';
 
-/** How a broker is started. */
 export interface BrokerOptions {
   readonly config: BrokerConfig;
-  /** They stay the caller's: a broker closes what it opened on them, not the ports. */
+  /** Owned by the caller. The broker closes what it opens through them, but not the ports themselves. */
   readonly ports: BrokerPorts;
   readonly logger: Logger;
   /**
-   * Work on a group's target assignment in one turn; left out, `GROUP_LIMITS.assignmentWork`. The simulator's
-   * groups are small, and it wants many steps of theirs.
+   * Target assignment work per event loop iteration; defaults to `GROUP_LIMITS.assignmentWork`. The simulator
+   * lowers it so that its small groups also take several steps.
    */
   readonly groupAssignmentWork?: number | undefined;
   /**
-   * Called once if the node has lost its disks or can no longer apply metadata; the owner must end it, by
-   * `close` or with the process.
-   * Left out, it stays and refuses what it cannot do.
+   * Called once if the node loses its disks or can no longer apply metadata. The owner must then call `close`
+   * or exit the process. If omitted, the node keeps running and rejects the requests that it cannot serve.
    */
   readonly onStorageLost?: ((error: BrokerError) => void) | undefined;
-  /** Is told of the node's metadata from the first image on, before all that acts on it. */
+  /** Receives every metadata image, starting with the first, before any other subscriber. */
   readonly metadataObserver?: MetadataPublisher | undefined;
-  /** Gives up a start that waits for other controllers. */
+  /** Aborts a startup that is waiting for other controllers. */
   readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * One node: the composition root. Several may live in one process, each on ports of its own or on shared
- * ones.
+ * The composition root of a node. Several nodes can run in one process, with separate or shared ports.
  *
  * Startup locks and identifies the directories, replays the metadata log, and then starts the broker role
  * (`BrokerStartup`). `NodeShutdown` reverses that order and writes the clean shutdown marker.
@@ -54,7 +51,6 @@ export class Broker {
   readonly #parts = new NodeParts();
   readonly #shutdown: NodeShutdown;
 
-  /** Not to be called: see `Broker.start`. */
   private constructor({ config, ports, logger }: BrokerOptions) {
     this.#context = createNodeContext(config, ports, logger);
     this.#shutdown = new NodeShutdown(this.#parts, {
@@ -67,9 +63,9 @@ export class Broker {
   }
 
   /**
-   * Starts a broker; resolves when it serves clients.
-   * @throws BrokerError when a directory is locked or is another node's, a log cannot be recovered, or an
-   * address cannot be bound; nothing stays open then.
+   * Starts a node and resolves once it serves clients. On failure, nothing remains open.
+   * @throws BrokerError if a directory is locked or belongs to another node, a log cannot be recovered, or an
+   * address cannot be bound
    */
   static async start(options: BrokerOptions): Promise<Broker> {
     const broker = new Broker(options);
@@ -82,73 +78,72 @@ export class Broker {
     return broker;
   }
 
-  /** `node.id`. */
   get nodeId(): number {
     return this.#context.config.nodeId;
   }
 
-  /** Id of the cluster that its directories belong to. */
+  /** The cluster id stored in the node's directories. */
   get clusterId(): string {
     return this.#parts.clusterId;
   }
 
-  /** Where it listens: the ports that were really bound. */
+  /** The broker listeners, with the ports that were actually bound. */
   get addresses(): readonly BoundListener[] {
     return this.#parts.listeners;
   }
 
-  /** Where its controller listens; empty on a node that is its quorum alone and has no listener for it. */
+  /** The controller listeners. Empty on a single-node quorum without a controller listener. */
   get controllerAddresses(): readonly BoundListener[] {
     return this.#parts.member?.addresses ?? [];
   }
 
-  /** Where the admin port is, null when there is none. */
+  /** Null if the admin HTTP server is disabled. */
   get adminAddress(): { readonly host: string; readonly port: number } | null {
     return this.#parts.admin === null ? null : { host: this.#parts.admin.host, port: this.#parts.admin.port };
   }
 
-  /** What was counted so far. */
   get counters(): Counters {
     return this.#context.counters;
   }
 
   /**
-   * For a cluster that stops as a whole: called on every node before the first is closed. Moves leadership
-   * away and drains connections while there is a controller to tell; `close` then hands no lead over.
+   * First phase of stopping a whole cluster: call it on every node before closing any. Moves partition
+   * leadership away and drains connections while a controller is still available. `close` then skips the
+   * quorum handover.
    */
   leave(): Promise<void> {
     return this.#shutdown.leave();
   }
 
   /**
-   * Answers what is pending, flushes, and leaves the marker of a clean stop. Calls after the first get the
-   * same promise.
+   * Completes pending requests, flushes the logs and writes the clean shutdown marker. Repeated calls return
+   * the same promise.
    */
   close(): Promise<void> {
     return this.#shutdown.close();
   }
 
-  /** A replica of this broker, null if it has none: for the coordinators beside it and for tests. */
+  /** Returns the local replica, or null. For in-process callers and tests. */
   partition(topic: string, partition: number): Partition | null {
     return this.#parts.partitions?.find(topic, partition) ?? null;
   }
 
-  /** What is done now and then to the logs, on demand. */
+  /** Runs retention and compaction on demand. */
   get upkeep(): LogUpkeep {
     return new LogUpkeep(this.#parts.logs as LogManager, this.#context.ports.clock);
   }
 
-  /** Faults on demand in what clients are answered. */
+  /** Injects faults into client responses. */
   get faults(): Faults {
     return (this.#parts.server as RequestServer).faults;
   }
 
-  /** Id of a topic, undefined if there is none. */
+  /** Returns undefined if the topic does not exist. */
   topicId(topic: string): string | undefined {
     return this.#context.view.image.topics.byName(topic)?.id;
   }
 
-  /** Asserts what must hold between two events; for the simulator. */
+  /** Called by the simulator after every step. */
   checkInvariants(): void {
     for (const partition of this.#parts.partitions?.all() ?? []) {
       partition.checkInvariants();
@@ -173,7 +168,7 @@ export class Broker {
     if (onStorageLost !== undefined) this.#watchStorage(member, onStorageLost);
   }
 
-  /** Joins the metadata quorum; resolves when the first image is published. */
+  /** Resolves when the first metadata image is published. */
   async #joinQuorum({ metadataObserver, signal }: BrokerOptions): Promise<QuorumMember> {
     const { config, ports, environment, wheel, logger, counters, view } = this.#context;
     const member = new QuorumMember({

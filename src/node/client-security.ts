@@ -12,10 +12,11 @@ import { tlsSettings } from '../security/tls/tls-settings.ts';
 const PROTOCOL = 'security.protocol';
 
 /**
- * How a client with these properties connects: `security.protocol`, `ssl.*` and `sasl.*` as Apache Kafka's
- * clients read them. @param report told of a certificate that others may refuse
- * @param sources for `config.providers` and the JAAS file in `KAFKA_OPTS`; without them neither is used
- * @throws BrokerError that names the property and what is wrong
+ * Builds a client's security settings from `security.protocol`, `ssl.*` and `sasl.*`, interpreted as in
+ * Apache Kafka's clients.
+ * @param report receives warnings about a certificate that peers may reject
+ * @param sources resolves `config.providers` and the JAAS file in `KAFKA_OPTS`; if omitted, neither is used
+ * @throws BrokerError naming the invalid property
  */
 export function clientSecurity(
   ports: SecurityPorts,

@@ -8,7 +8,6 @@ import type { Clock } from '../io/clock.ts';
 
 const WARNINGS = { maxPerInterval: 10, intervalMs: 10_000 };
 
-/** What the connections are created with. */
 export interface ControllerConnectionsOptions {
   readonly config: BrokerConfig;
   readonly clock: Clock;
@@ -18,14 +17,14 @@ export interface ControllerConnectionsOptions {
 }
 
 /**
- * A node's connections to the active controller. The controller serves the requests of a connection one at a
- * time, so each kind of traffic has its own, with a timeout that fits it.
+ * A node's connections to the active controller. The controller handles the requests of a connection one at a
+ * time, so each kind of traffic has a separate connection with a suitable timeout.
  */
 export class ControllerConnections implements ControllerLanes {
   readonly heartbeats: LeaderRequests;
   readonly own: LeaderRequests;
   readonly forwarding: LeaderRequests;
-  /** For failed requests, which a client can cause at will: repeats are limited. */
+  /** Rate-limited, because clients can trigger request failures at will. */
   readonly logger: Logger;
 
   constructor({ config, clock, logger, leader, links }: ControllerConnectionsOptions) {

@@ -13,35 +13,37 @@ import type { MetadataImage } from '../metadata/metadata-image.ts';
 import { configuredAuthorizer } from '../security/acl/configured-authorizer.ts';
 import { type BoundListener, RequestServer, type RequestServerOptions } from '../server/request-server.ts';
 
-/** What serving needs besides the controller. */
 export interface ControllerServing {
   readonly clock: Clock;
   readonly clusterId: string;
-  /** New for each start. */
+  /** Unique per startup. */
   readonly incarnationId: Uuid;
   readonly view: { readonly image: MetadataImage };
-  /** The way to the active controller, at which this one registers. */
+  /** Channel to the active controller, used to register this controller. */
   readonly channel: ControllerChannel;
-  /** What other members of the quorum ask goes here; null when there are none. */
+  /** Receives the requests of other quorum members. Null on a single-node quorum. */
   readonly transport: RaftReceiver | null;
 }
 
 /**
- * The listeners in `controller.listener.names`: bound before the controller starts, which tells others where
- * they are.
+ * The listeners in `controller.listener.names`. They are bound before the controller starts, because it
+ * advertises their addresses.
  */
 export class ControllerListeners {
-  /** The ports that were really bound. */
+  /** The addresses that were actually bound. */
   readonly addresses: readonly BoundListener[];
-  /** What others are told of them. */
+  /** The advertised endpoints. */
   readonly endpoints: readonly NodeEndpoint[];
-  /** For the broker of this process. */
+  /** Handles requests forwarded by the broker in this process. */
   readonly forwarding: LocalForwarding;
   readonly #options: RequestServerOptions;
   readonly #server: RequestServer;
   #registrar: ControllerRegistrar | null = null;
 
-  /** Binds them; connections wait until `serve`. @throws BrokerError `LISTEN_FAILED` */
+  /**
+   * Binds the listeners. Connections are not served until `serve` is called.
+   * @throws BrokerError `LISTEN_FAILED`
+   */
   constructor(options: Omit<RequestServerOptions, 'cork' | 'uncork'>) {
     this.#options = { ...options, cork() {}, uncork() {} };
     this.#server = new RequestServer(this.#options);
@@ -57,7 +59,7 @@ export class ControllerListeners {
     }));
   }
 
-  /** Answers requests with what the controller says, and registers it. */
+  /** Starts serving requests and registers this controller. */
   serve(controller: QuorumController, serving: ControllerServing): void {
     const { clock, clusterId, incarnationId, view, channel, transport } = serving;
     const { config, logger, network, securityPorts, wheel } = this.#options;
@@ -94,13 +96,13 @@ export class ControllerListeners {
     controller.subscribe(this.#registrar);
   }
 
-  /** Answers what is pending and ends all connections; `done` when they are gone. */
+  /** Completes pending requests, closes all connections and then calls `done`. */
   drain(done: () => void): void {
     this.#registrar?.close();
     this.#server.drain(() => undefined, done);
   }
 
-  /** Ends everything at once. */
+  /** Closes all connections immediately. */
   abort(): void {
     this.#registrar?.close();
     this.#server.abort();

@@ -1,15 +1,16 @@
 import { BrokerError } from '../base/broker-error.ts';
 import type { Clock, TimerHandle } from '../io/clock.ts';
 
-/** Code of the error of a start that was given up. */
+/** Error code of an aborted startup. */
 export const START_ABANDONED = 'START_ABANDONED';
 
-/** How long a start that is to be given up may still come to its end. */
+/** How long an aborted startup may still take to complete. */
 const PATIENCE_MS = 3_000;
 
 /**
- * Waits for the part of a start that needs a controller. Once the start is given up, it waits a little only:
- * the controllers may be gone as well. @throws BrokerError `START_ABANDONED`
+ * Awaits a startup phase that needs a controller. Once `signal` aborts, waits only for a grace period,
+ * because the controllers may have stopped too.
+ * @throws BrokerError `START_ABANDONED`
  */
 export async function unlessGivenUp(
   work: Promise<void>,

@@ -1,6 +1,6 @@
 /**
- * The directories of a cluster for development: `node1`, `node2` and so on inside one directory, beside a
- * file that says how many there are.
+ * The on-disk layout of a development cluster: one directory that contains `node1`, `node2` and so on, plus a
+ * file with the cluster id and node count.
  */
 import { BrokerError } from '../base/broker-error.ts';
 import { runSteps, type Steps } from '../base/steps.ts';
@@ -14,24 +14,25 @@ import { META_PROPERTIES_FILE } from '../log/file-names.ts';
 import type { BrokerPorts } from './broker-ports.ts';
 import { formatNode } from './format/format-node.ts';
 
-/** Its presence tells the directory of a cluster from that of a node. */
+/** Distinguishes a cluster's directory from a single node's. */
 const CLUSTER_FILE = 'cluster.properties';
 
-/** Which cluster is to be in a directory. */
 export interface LocalClusterPlace {
   readonly ports: Pick<BrokerPorts, 'clock' | 'disk' | 'compute' | 'random'>;
   /** Absolute path. */
   readonly directory: string;
-  /** The configurations of all nodes. */
   readonly nodes: readonly BrokerConfig[];
-  /** For a new cluster; null takes a random one. An existing cluster must have it if it is required. */
+  /**
+   * `id` is used for a new cluster; null generates a random id. If `isRequired` is set, an existing cluster
+   * must have this id.
+   */
   readonly clusterId: { readonly id: string | null; readonly isRequired: boolean };
 }
 
 /**
  * Formats the directories of all nodes that are not formatted yet.
- * @returns the lock of `directory`, to be held as long as nodes run.
- * @throws BrokerError when another program uses the directory, or something else is in it.
+ * @returns the lock on `directory`, which the caller must hold while nodes are running
+ * @throws BrokerError if another process is using the directory or it contains other data
  */
 export async function prepareLocalCluster(place: LocalClusterPlace): Promise<DiskLock> {
   const { ports, directory, nodes } = place;
@@ -46,7 +47,7 @@ export async function prepareLocalCluster(place: LocalClusterPlace): Promise<Dis
   return lock;
 }
 
-/** @throws BrokerError if a single node is about to start in the directory of a cluster */
+/** @throws BrokerError if a log directory of this single node belongs to a local cluster */
 export function refuseLocalCluster(disk: Disk, { logDirs }: BrokerConfig): void {
   for (const path of logDirs) {
     if (!disk.exists(`${path}/${CLUSTER_FILE}`)) continue;
@@ -71,7 +72,7 @@ function* lockSteps(disk: Disk, directory: string): Steps<DiskLock> {
   return lockDirectory(disk, directory);
 }
 
-/** Finds the cluster that is in the directory, or begins one. @returns its id */
+/** Returns the id of the cluster in the directory, creating the cluster file if there is none. */
 function* identify({ ports, directory, nodes, clusterId }: LocalClusterPlace): Steps<string> {
   const { disk, random } = ports;
   if (disk.exists(`${directory}/${META_PROPERTIES_FILE}`))

@@ -3,7 +3,7 @@ import { runSteps, type Steps } from '../base/steps.ts';
 import type { Clock } from '../io/clock.ts';
 import type { LogManager } from '../log/log-manager.ts';
 
-/** Retention and compaction at the moment somebody asks for them, for tests that cannot wait. */
+/** Runs retention and compaction on demand, for tests that cannot wait for the schedule. */
 export class LogUpkeep {
   readonly #logs: LogManager;
   readonly #clock: Clock;
@@ -13,13 +13,16 @@ export class LogUpkeep {
     this.#clock = clock;
   }
 
-  /** Applies retention to all logs as if `aheadMs` had passed. @throws DiskError */
+  /**
+   * Applies retention to all logs as if `aheadMs` had passed.
+   * @throws DiskError
+   */
   retain(aheadMs: number): Promise<void> {
     const logs = [...this.#logs.all()];
     const nowMs = this.#clock.wallMs() + aheadMs;
     const steps = (function* (): Steps<void> {
       for (const log of logs) {
-        // What is in flight would keep the active segment.
+        // An append in flight would prevent the active segment from being deleted.
         yield (resume) => log.whenIdle(resume);
         yield* log.retain(nowMs);
       }
@@ -29,7 +32,10 @@ export class LogUpkeep {
     });
   }
 
-  /** Cleans the logs of a topic, or of all that are compacted. @throws BrokerError when that is impossible */
+  /**
+   * Compacts the logs of one topic, or of all compacted topics.
+   * @throws BrokerError if the topic is unknown or not compacted, or the cleaner is disabled
+   */
   compact(topic?: string): Promise<void> {
     const { cleaner } = this.#logs;
     const logs = [...this.#logs.all()].filter((log) => topic === undefined || log.topic === topic);

@@ -1,10 +1,9 @@
 /**
- * The files of a formatted log directory (formats §13, §16), those of Apache Kafka's StorageTool:
- *
- *     bootstrap.checkpoint    the first records of the cluster
- *     __cluster_metadata-0/00000000000000000000-0000000000.checkpoint
- *                             the first voters, where the log has them; beside the metadata log only
- *     meta.properties         whose directory it is; a directory without it is not formatted
+ * The files of a formatted log directory, as written by Apache Kafka's StorageTool:
+ * - `bootstrap.checkpoint`: the cluster's initial records
+ * - `__cluster_metadata-0/00000000000000000000-0000000000.checkpoint`: the initial voters of a dynamic
+ *   quorum, in the metadata log directory only
+ * - `meta.properties`: the directory's identity; its presence marks the directory as formatted
  */
 import type { Compute } from '../../io/compute.ts';
 import { formatBootstrap } from '../../controller-server/metadata-bootstrap.ts';
@@ -17,31 +16,30 @@ import { KRAFT_VERSION_FEATURE } from '../../metadata/supported-features.ts';
 import { snapshotBatches } from '../../quorum/snapshot-format.ts';
 import type { VoterEntry } from '../../records/control-records.ts';
 
-/** What a cluster begins with. */
+/** The initial metadata of a cluster. */
 export interface ClusterContent {
   readonly levels: FeatureLevels;
-  /** Metadata records besides the levels. */
+  /** Records in addition to the feature levels. */
   readonly records: readonly MetadataRecord[];
-  /** The first voters; null where the log does not have them. */
+  /** Null unless the metadata log stores the initial voters. */
   readonly voters: readonly VoterEntry[] | null;
 }
 
-/** The identity of a log directory that is formatted. */
+/** The identity of a log directory to be formatted. */
 export interface NewDirectory {
   readonly clusterId: string;
   readonly nodeId: number;
   readonly directoryId: string;
-  /** True for the directory of the metadata log. */
   readonly hasMetadataLog: boolean;
 }
 
-/** A file to be written; its name may begin with a directory. */
+/** A file to write. `name` is relative to the log directory and may include a subdirectory. */
 export interface NewFile {
   readonly name: string;
   readonly content: Buffer;
 }
 
-/** The files of a log directory in the order in which they are to be written. */
+/** Returns the files of a log directory in the order in which they must be written. */
 export function filesOf(
   directory: NewDirectory,
   { levels, records, voters }: ClusterContent,

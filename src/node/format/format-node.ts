@@ -23,17 +23,16 @@ import type { MetadataRecord } from '../../metadata/metadata-record.ts';
 import { filesOf, type NewFile } from './format-files.ts';
 import { type InitialVoter, voterEntries } from './initial-voters.ts';
 
-/** The part of a `BrokerConfig` that a format needs. */
+/** The subset of `BrokerConfig` that formatting needs. */
 export interface FormatConfig {
   readonly nodeId: number;
   readonly logDirs: readonly string[];
   readonly metadataLogDir: string;
-  /** `controller.quorum.voters`; empty where the voters are in the metadata log. */
+  /** `controller.quorum.voters`; empty for a dynamic quorum. */
   readonly quorumVoters: readonly unknown[];
   readonly controllerListenerNames: readonly string[];
 }
 
-/** How a node is formatted. */
 export interface FormatOptions {
   readonly ports: {
     readonly clock: Clock;
@@ -42,46 +41,46 @@ export interface FormatOptions {
     readonly random: Random;
   };
   readonly config: FormatConfig;
-  /** The same for all nodes of a cluster; not empty. */
+  /** Must be non-empty and identical on all nodes of a cluster. */
   readonly clusterId: string;
   /**
-   * The first voters, the same for all nodes that are given any. Left out where `controller.quorum.voters`
-   * names them, and for a node that joins a quorum.
+   * The initial voters, identical on all nodes that specify them. Omit for a static quorum and for a node
+   * that joins an existing quorum.
    */
   readonly voters?: readonly InitialVoter[];
-  /** From `initialFeatureLevels`; left out, the newest of all. */
+  /** See `initialFeatureLevels`. Defaults to the latest level of each feature. */
   readonly levels?: FeatureLevels;
-  /** Records that the cluster begins with besides the levels of its features, such as SCRAM credentials. */
+  /** Additional bootstrap records, such as SCRAM credentials. */
   readonly records?: readonly MetadataRecord[];
-  /** Leaves directories as they are that are formatted for this node and cluster; else they are refused. */
+  /** Skips directories that are already formatted for this node and cluster instead of failing. */
   readonly ignoreFormatted?: boolean;
 }
 
-/** A log directory after a format. */
 export interface FormattedDirectory {
   readonly path: string;
-  /** Null for a directory of an old version, which gets an id when a node starts on it. */
+  /** Null for a directory formatted by an old version. It gets an id at the next startup. */
   readonly directoryId: Uuid | null;
-  /** True if it is the directory of the metadata log. */
   readonly hasMetadataLog: boolean;
-  /** False for one that was formatted before. */
+  /** False if the directory was already formatted. */
   readonly isNew: boolean;
 }
 
-/** What a format did. */
 export interface FormatResult {
-  /** In the order of the configuration. */
+  /** In configuration order. */
   readonly directories: readonly FormattedDirectory[];
-  /** Why directories whose disks fail were left out; that of the metadata log never is. */
+  /**
+   * Errors of directories that were skipped because of disk failures. The metadata log directory is never
+   * skipped.
+   */
   readonly failures: readonly BrokerError[];
 }
 
 /**
- * Formats the directories of a node as Apache Kafka's StorageTool does, so that either can start on them.
- * Everything is checked before anything is written. Where a write fails, each directory is either formatted
- * or blank, and another format with `ignoreFormatted` does the rest.
- * @throws BrokerError `DIRECTORY_FORMATTED`, `DIRECTORY_NOT_EMPTY`, `DIRECTORY_MISMATCH`, `DIRECTORY_LOCKED`,
- * `DIRECTORY_UNREADABLE`
+ * Formats a node's directories like Apache Kafka's StorageTool, so that either broker can start on them. All
+ * checks run before the first write. If a write fails, each directory is either formatted or blank, and
+ * running again with `ignoreFormatted` completes the job.
+ * @throws BrokerError `DIRECTORY_FORMATTED`, `DIRECTORY_NOT_EMPTY`, `DIRECTORY_MISMATCH`, `DIRECTORY_LOCKED`
+ * or `DIRECTORY_UNREADABLE`
  */
 export function formatNode(options: FormatOptions): Promise<FormatResult> {
   return new Promise((resolve, reject) => {
@@ -92,7 +91,7 @@ export function formatNode(options: FormatOptions): Promise<FormatResult> {
   });
 }
 
-/** What each directory says of itself, null for a blank one. */
+/** The `meta.properties` of each directory by path; null for a blank directory. */
 type Metas = ReadonlyMap<string, MetaProperties | null>;
 
 function* formatSteps(options: FormatOptions): Steps<FormatResult> {
@@ -114,7 +113,11 @@ function* formatSteps(options: FormatOptions): Steps<FormatResult> {
   return { directories, failures };
 }
 
-/** Looks at all directories. @throws BrokerError; DiskError for the directory of the metadata log */
+/**
+ * Reads the `meta.properties` of all directories.
+ * @throws BrokerError if a directory is invalid
+ * @throws DiskError if the metadata log directory cannot be read
+ */
 function survey(
   disk: Disk,
   { logDirs, metadataLogDir }: FormatConfig,
@@ -135,8 +138,8 @@ function survey(
 }
 
 /**
- * A sole voter without its metadata log would begin a cluster that knows none of the topics in the other
- * directories.
+ * Rejects formatting a sole voter whose other directories contain logs, because the new cluster would know
+ * none of their topics.
  */
 function checkNewQuorum({ config, ports, voters }: FormatOptions, metas: Metas): void {
   if (metas.get(config.metadataLogDir) !== null || voters?.length !== 1) return;
@@ -149,7 +152,7 @@ function checkNewQuorum({ config, ports, voters }: FormatOptions, metas: Metas):
   }
 }
 
-/** Ids for the blank directories. */
+/** Assigns ids to the blank directories. */
 function newDirectoryIds({ config, ports, voters }: FormatOptions, metas: Metas): ReadonlyMap<string, Uuid> {
   const own = voters?.find(({ nodeId }) => nodeId === config.nodeId);
   const ids = new Map<string, Uuid>();
@@ -161,7 +164,10 @@ function newDirectoryIds({ config, ports, voters }: FormatOptions, metas: Metas)
   return ids;
 }
 
-/** The files to write, by directory. The metadata log comes last: with it the cluster can begin. */
+/**
+ * Returns the files to write, by directory. The metadata log directory comes last, because the cluster can
+ * start once it exists.
+ */
 function planOf(
   options: FormatOptions,
   directoryIds: ReadonlyMap<string, Uuid>,
@@ -188,7 +194,10 @@ function planOf(
   return plan;
 }
 
-/** Writes all files, holding the locks of their directories. @throws BrokerError, DiskError */
+/**
+ * Writes all files while holding the directory locks.
+ * @throws BrokerError, DiskError
+ */
 function* write(disk: Disk, plan: ReadonlyMap<string, readonly NewFile[]>): Steps<void> {
   const releases: (() => void)[] = [];
   try {
@@ -211,8 +220,8 @@ function* write(disk: Disk, plan: ReadonlyMap<string, readonly NewFile[]>): Step
 }
 
 /**
- * Locks a directory; returns what releases it and takes a new lock file away again: one that root has made
- * would keep out the user that the node runs as.
+ * Locks a directory and returns a release function. Releasing deletes a newly created lock file, because a
+ * file owned by root would lock out the user that the node runs as.
  */
 function takeLock(disk: Disk, path: string): () => void {
   const file = `${path}/${LOCK_FILE}`;

@@ -1,23 +1,23 @@
 import { isReservedDirectoryId, isValidUuid, type Uuid } from '../../base/uuid.ts';
 import type { VoterEntry } from '../../records/control-records.ts';
 
-/** A controller that votes from the beginning of a cluster whose voters are in its metadata log (KIP-853). */
+/** An initial voter of a dynamic quorum (KIP-853). */
 export interface InitialVoter {
   readonly nodeId: number;
-  /** Where the other voters reach it; an IPv6 address without its brackets. */
+  /** The address advertised to the other voters. An IPv6 address has no brackets. */
   readonly host: string;
   readonly port: number;
-  /** Id of its metadata log directory. */
+  /** Id of the voter's metadata log directory. */
   readonly directoryId: Uuid;
 }
 
-/** How a voter is written on the command line. */
+/** Command-line syntax of a voter. */
 export const VOTER_FORM = 'id@host:port:directory-id';
 
 const VOTER = /^(\d{1,10})@(?:\[([^\]]+)\]|([^:[\]]+)):(\d{1,5}):([^:]*)$/;
 const MAX_NODE_ID = 0x7fffffff;
 
-/** Voters with commas between them, or what is wrong with the text. */
+/** Parses a comma-separated list of voters. Returns an error message if the list is invalid. */
 export function parseInitialVoters(text: string): InitialVoter[] | string {
   const voters: InitialVoter[] = [];
   const texts = text.split(',').map((part) => part.trim());
@@ -36,15 +36,15 @@ export function parseInitialVoters(text: string): InitialVoter[] | string {
   return voters.length === 0 ? `no voter is named; write ${VOTER_FORM}` : voters;
 }
 
-/** A voter as `parseInitialVoters` reads it. */
+/** Formats a voter in the syntax that `parseInitialVoters` accepts. */
 export function voterText({ nodeId, host, port, directoryId }: InitialVoter): string {
   return `${nodeId}@${host.includes(':') ? `[${host}]` : host}:${port}:${directoryId}`;
 }
 
 /**
- * The voters as the metadata log has them. Each is taken to support kraft.version 0 and 1, until it says so
- * itself.
- * @param listenerName name of the listener that their addresses are of.
+ * Converts voters to their metadata log representation. Each is assumed to support kraft.version 0 and 1
+ * until it reports its own range.
+ * @param listenerName the listener that the addresses belong to
  */
 export function voterEntries(voters: readonly InitialVoter[], listenerName: string): VoterEntry[] {
   return voters.map(({ nodeId, host, port, directoryId }) => ({
