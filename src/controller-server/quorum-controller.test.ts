@@ -38,7 +38,7 @@ function batches(machine: Machine): string[] {
   return lines;
 }
 
-test('a first start writes Kafka’s own files: leader change, bootstrap records, quorum-state, bootstrap.checkpoint', () => {
+test('the first startup writes the same files as Kafka: leader change, bootstrap records, quorum-state and bootstrap.checkpoint', () => {
   const machine = new Machine();
   const driver = machine.start();
   assert.equal(driver.state, 'leading');
@@ -56,7 +56,7 @@ test('a first start writes Kafka’s own files: leader change, bootstrap records
   assert.ok(machine.disk.exists(`${machine.config.metadataLogDir}/bootstrap.checkpoint`));
 });
 
-test('every start begins a new epoch and gives late subscribers all there is', () => {
+test('every startup begins a new epoch, and a late subscriber receives the full image', () => {
   const machine = new Machine();
   machine.start();
   machine.joinBroker();
@@ -82,12 +82,12 @@ test('every start begins a new epoch and gives late subscribers all there is', (
   machine.stop();
 });
 
-test('an answer comes after its records are flushed and published', () => {
+test('a response is sent only after its records are flushed and published', () => {
   const machine = new Machine();
   const driver = machine.start();
   machine.joinBroker();
   const answer = machine.ask(ApiKey.CREATE_TOPICS, topic('a'), 7);
-  assert.equal(driver.image.topics.size, 1, 'the next request sees it');
+  assert.equal(driver.image.topics.size, 1, 'the next request must see the uncommitted topic');
   while (answer.errorCode === null) {
     assert.equal(machine.follower.image.topics.size, driver.committedEndOffset > 12 ? 1 : 0);
     assert.ok(machine.clock.step());
@@ -96,7 +96,7 @@ test('an answer comes after its records are flushed and published', () => {
   assert.equal(machine.follower.image.topics.size, 1);
 });
 
-test('requests of one turn, and all that come while a flush runs, share a flush', () => {
+test('requests that arrive in the same iteration or during a flush share a flush', () => {
   const machine = new Machine();
   const driver = machine.start();
   machine.joinBroker();
@@ -117,7 +117,7 @@ test('requests of one turn, and all that come while a flush runs, share a flush'
   assert.equal(machine.follower.image.topics.size, 20);
 });
 
-test('a request that changes nothing waits for what it has seen', () => {
+test('a request that changes nothing waits until the state it read is committed', () => {
   const machine = new Machine();
   const driver = machine.start();
   machine.joinBroker();
@@ -134,7 +134,7 @@ test('a request that changes nothing waits for what it has seen', () => {
   assert.equal(driver.committedEndOffset, driver.image.provenance.offset + 1);
 });
 
-test('brokers are fenced when their session ends though nobody asks anything', () => {
+test('an idle controller fences a broker whose session expires', () => {
   const machine = new Machine();
   machine.start();
   machine.joinBroker();
@@ -147,7 +147,7 @@ test('brokers are fenced when their session ends though nobody asks anything', (
   assert.equal(machine.follower.image.topics.byName('a')?.partition(0)?.leader, -1);
 });
 
-test('a heartbeat that waits behind a large request still extends the session', () => {
+test('a heartbeat queued after a large request still extends the session', () => {
   const machine = new Machine();
   const driver = machine.start();
   const { clock } = machine;
@@ -165,7 +165,7 @@ test('a heartbeat that waits behind a large request still extends the session', 
   assert.equal(driver.timedOutHeartbeats, 0);
 });
 
-test('a broker of this very process need not wait for the end of its former session', () => {
+test('a colocated broker can re-register without waiting for its previous session to expire', () => {
   const machine = new Machine();
   machine.start();
   machine.joinBroker(1);
@@ -175,7 +175,7 @@ test('a broker of this very process need not wait for the end of its former sess
   assert.equal(machine.follower.image.cluster.isUnfenced(1), true);
 });
 
-test('a full disk makes the controller resign: state as committed, NOT_CONTROLLER, and a new epoch once there is room', () => {
+test('on a full disk the controller rolls back, returns NOT_CONTROLLER, and leads a new epoch once space is available', () => {
   expectErrors('log.append_failed');
   const machine = new Machine();
   const driver = machine.start();
@@ -203,7 +203,7 @@ test('a full disk makes the controller resign: state as committed, NOT_CONTROLLE
   assert.deepEqual(contentOf(machine.follower.image), contentOf(driver.image));
 });
 
-test('a failed flush takes the controller offline for good', () => {
+test('a failed flush takes the controller offline permanently', () => {
   expectErrors('controller.offline');
   const machine = new Machine();
   const driver = machine.start();
@@ -219,7 +219,7 @@ test('a failed flush takes the controller offline for good', () => {
   machine.stop();
 });
 
-test('a start on a disk that takes nothing fails by name and can be tried again', () => {
+test('startup on a full disk fails with DISK_FAILED and can be retried', () => {
   expectErrors('metadata.log_close_failed');
   const machine = new Machine();
   machine.start();
@@ -230,7 +230,7 @@ test('a start on a disk that takes nothing fails by name and can be tried again'
   assert.equal(machine.tryStart(), null);
 });
 
-test('a quorum that this version cannot be a part of is refused', () => {
+test('startup rejects a quorum-state that is corrupt or lists other voters', () => {
   expectErrors('controller.activation_failed', 'controller.offline');
   const machine = new Machine();
   machine.start();
@@ -252,10 +252,10 @@ test('a quorum that this version cannot be a part of is refused', () => {
   write(
     '{"clusterId":"","leaderId":-1,"leaderEpoch":5,"votedId":2,"appliedOffset":0,"currentVoters":[{"voterId":1}],"data_version":0}',
   );
-  assert.equal(machine.start().epoch, 6, 'an epoch above the one that was seen');
+  assert.equal(machine.start().epoch, 6, 'the new epoch must exceed the persisted epoch');
 });
 
-test('a node that was formatted as the one dynamic voter leads, and its files say so; another directory of it does not', () => {
+test('a node formatted as the sole dynamic voter becomes the leader only if its directory id matches', () => {
   expectErrors('controller.activation_failed', 'controller.offline');
   const machine = new Machine();
   machine.start();
@@ -297,7 +297,7 @@ test('a node that was formatted as the one dynamic voter leads, and its files sa
   assert.equal(machine.follower.image.topics.size, 1);
 });
 
-test('a request made while the driver closes is answered', () => {
+test('a request that is pending when the controller closes gets NOT_CONTROLLER', () => {
   const machine = new Machine();
   machine.start();
   machine.joinBroker();
@@ -327,7 +327,7 @@ interface Asked {
   readonly answer: { readonly errorCode: number | null; readonly response: unknown };
 }
 
-test('what was answered survives every crash, and a restart finds a state that the log went through', () => {
+test('acknowledged changes survive every crash, and a restart recovers a state that the log contained', () => {
   let restarts = 0;
   for (let seed = 1; seed <= rounds(25); seed++) {
     const random = new Random(seed);
@@ -357,13 +357,16 @@ test('what was answered survives every crash, and a restart finds a state that t
       const { first, image } = machine.follower;
       assert.ok(
         first !== null && first.provenance.offset >= committedOffset,
-        `seed ${seed}: nothing committed is lost`,
+        `seed ${seed}: committed records were lost`,
       );
       const expected = states.get(first.provenance.offset);
-      assert.ok(expected !== undefined, `seed ${seed}: a batch is whole or not there`);
+      assert.ok(expected !== undefined, `seed ${seed}: a batch was partially replayed`);
       assert.deepEqual([...first.toRecords()], expected, `seed ${seed}: offset ${first.provenance.offset}`);
       for (const id of asked.flatMap(madeBy)) {
-        assert.ok(image.topics.byId(id) !== undefined || doomed.has(id), `seed ${seed}: topic ${id} is lost`);
+        assert.ok(
+          image.topics.byId(id) !== undefined || doomed.has(id),
+          `seed ${seed}: topic ${id} was lost`,
+        );
       }
       const scratch = MetadataDelta.fromNothing(image).apply(image.provenance);
       assert.deepEqual(contentOf(scratch), contentOf(image), `seed ${seed}: image from scratch`);
@@ -375,7 +378,7 @@ test('what was answered survives every crash, and a restart finds a state that t
   assert.equal(restarts, 4 * rounds(25));
 });
 
-test('through failing writes what was answered stays, and state, publications and log agree in the end', () => {
+test('acknowledged changes survive write failures, and the state, the published image and the log converge', () => {
   expectErrors('log.append_failed');
   let resigned = 0;
   for (let seed = 1; seed <= rounds(20); seed++) {
@@ -404,7 +407,7 @@ test('through failing writes what was answered stays, and state, publications an
     for (const id of asked.flatMap(madeBy)) {
       assert.ok(
         driver.image.topics.byId(id) !== undefined || doomed.has(id),
-        `seed ${seed}: topic ${id} is lost`,
+        `seed ${seed}: topic ${id} was lost`,
       );
     }
     const before = [...driver.image.toRecords()];
@@ -412,10 +415,10 @@ test('through failing writes what was answered stays, and state, publications an
     machine.start();
     assert.deepEqual([...(machine.follower.first?.toRecords() ?? [])], before, `seed ${seed}`);
   }
-  assert.ok(resigned > rounds(20), 'writes did fail');
+  assert.ok(resigned > rounds(20), 'too few writes failed');
 });
 
-test('replaying the bytes of the log gives the state that replaying at the append gave', () => {
+test('replaying the log from disk yields the same state as replaying at append time', () => {
   for (let seed = 1; seed <= rounds(15); seed++) {
     const machine = new Machine({ seed, disk: { latency: 'inline' } });
     const requests = new RandomRequests(new Random(seed));
@@ -432,19 +435,23 @@ test('replaying the bytes of the log gives the state that replaying at the appen
   }
 });
 
-test('thousands of partitions are made in steps: requests that come meanwhile find them made, and a lost lead refuses all', () => {
+test('a large topic is created in steps: queued requests see the result, and all fail if leadership is lost', () => {
   const machine = new Machine();
   machine.start();
   machine.joinBroker();
   const many = (name: string) => createTopics([{ name, numPartitions: 5_000, replicationFactor: 1 }]);
   const made = machine.ask(ApiKey.CREATE_TOPICS, many('many'), 7);
   const again = machine.ask(ApiKey.CREATE_TOPICS, topic('many'), 7);
-  assert.equal(machine.driver?.image.topics.size, 0, 'it takes more than the call');
+  assert.equal(machine.driver?.image.topics.size, 0, 'the creation must not complete synchronously');
   assert.ok(machine.clock.runUntilTrue(() => again.errorCode !== null));
   assert.equal(made.response?.topics[0]?.errorCode, ErrorCode.NONE);
   assert.equal(again.response?.topics[0]?.errorCode, ErrorCode.TOPIC_ALREADY_EXISTS);
   assert.equal(machine.follower.image.topics.byName('many')?.partitionCount, 5_000);
-  assert.match(batches(machine).at(-1) as string, /^\d+\+5001 e1$/, 'one batch, all or nothing');
+  assert.match(
+    batches(machine).at(-1) as string,
+    /^\d+\+5001 e1$/,
+    'the topic must be created in a single atomic batch',
+  );
   const lost = machine.ask(ApiKey.CREATE_TOPICS, many('lost'), 7);
   const waiting = machine.ask(ApiKey.CREATE_TOPICS, topic('waiting'), 7);
   machine.stop();

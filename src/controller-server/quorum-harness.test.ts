@@ -120,10 +120,10 @@ export class QuorumOfDrivers {
     };
     const identity = { nodeId: id, clusterId: 'odradek-harness-cluster', formatBlank: true };
     openLogDirectories(environment, { paths: [config.metadataLogDir], ...identity }, (error, [directory]) => {
-      if (directory === undefined) throw error ?? new Error('no directory');
+      if (directory === undefined) throw error ?? new Error('failed to open the log directory');
       member.directory = directory;
       QuorumController.open({ environment, config, directory, quorum }, (problem, driver) => {
-        if (driver === null) throw problem ?? new Error('no driver');
+        if (driver === null) throw problem ?? new Error('failed to open the controller');
         member.driver = driver;
         driver.subscribe({
           onMetadata: (_delta, image) => {
@@ -212,7 +212,7 @@ export class QuorumOfDrivers {
       if (errorCode === ErrorCode.NOT_CONTROLLER && this.leader !== null) ask();
       return errorCode === ErrorCode.NONE;
     }, 60_000);
-    assert.ok(isDone, `the answer is ${String(errorCode)}`);
+    assert.ok(isDone, `the request ended with error code ${String(errorCode)}`);
     return response;
   }
 
@@ -227,7 +227,7 @@ export class QuorumOfDrivers {
         drivers.every(({ committedEndOffset }) => committedEndOffset === leader.image.provenance.offset + 1)
       );
     };
-    assert.ok(this.clock.runUntilTrue(isEqual, 60_000), 'the members do not come to the same');
+    assert.ok(this.clock.runUntilTrue(isEqual, 60_000), 'the members did not converge');
     const [first, ...others] = [...this.members.values()].map(({ image }) =>
       contentOf(image as MetadataImage),
     );

@@ -66,12 +66,12 @@ function live(seed: number): number {
   assert.deepEqual(
     [...made].filter((name) => !names.has(name)),
     [],
-    'what was answered is there',
+    'acknowledged topics were lost',
   );
   return made.size;
 }
 
-test('controllers that crash, are cut off and fetch snapshots keep every topic they answered for, and show the same', () => {
+test('controllers converge and keep every acknowledged topic through crashes, network partitions and snapshot fetches', () => {
   let made = 0;
   for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
     try {
@@ -80,5 +80,5 @@ test('controllers that crash, are cut off and fetch snapshots keep every topic t
       throw new Error(`seed ${seed}`, { cause });
     }
   }
-  assert.ok(made > 30 * SEEDS, `${made} topics were made`);
+  assert.ok(made > 30 * SEEDS, `only ${made} topics were created`);
 });

@@ -9,14 +9,14 @@ import { ApiKey } from '../protocol/api-keys.ts';
 import type { QuorumController } from './quorum-controller.ts';
 import { ANYONE, type Member, QuorumOfDrivers } from './quorum-harness.test.ts';
 
-test('three controllers elect one, and what it answers is in the images of all, also of a broker that only follows', () => {
+test('three controllers elect a leader, and its changes reach every member, including an observer', () => {
   const quorum = new QuorumOfDrivers(1, 4, 3);
   for (let i = 0; i < 5; i++) quorum.makeTopic(`t${i}`);
   quorum.converge();
   assert.equal(quorum.members.get(4)?.image?.topics.size, 5);
 });
 
-test('the quorum outlives its leader, and the former leader drops what was not committed', () => {
+test('the quorum survives the loss of its leader, and the old leader discards its uncommitted records', () => {
   for (let seed = 1; seed <= rounds(6); seed++) {
     const quorum = new QuorumOfDrivers(seed, 3);
     quorum.makeTopic('kept');
@@ -32,7 +32,7 @@ test('the quorum outlives its leader, and the former leader drops what was not c
     assert.equal(errorCode, ErrorCode.NOT_CONTROLLER);
     assert.ok(
       quorum.clock.runUntilTrue(() => quorum.leader !== null && quorum.leader.epoch > epoch, 60_000),
-      'the others elect a leader',
+      'the remaining voters must elect a leader',
     );
     quorum.makeTopic('new');
     quorum.cut.clear();
@@ -42,7 +42,7 @@ test('the quorum outlives its leader, and the former leader drops what was not c
   }
 });
 
-test('a member that lost its power comes back to what the others have, from a snapshot too', () => {
+test('a member catches up from a snapshot after a power failure', () => {
   const quorum = new QuorumOfDrivers(3, 3, 3, {
     'metadata.log.max.record.bytes.between.snapshots': '3000',
     'internal.metadata.log.segment.bytes': '4000',
@@ -58,13 +58,10 @@ test('a member that lost its power comes back to what the others have, from a sn
   assert.equal(quorum.members.get(gone)?.image?.topics.size, 60);
   const { disk, directory } = quorum.members.get(gone) as Member;
   const files = [...disk.list(`${directory?.path}/__cluster_metadata-0`)].map(({ name }) => name);
-  assert.ok(
-    !files.includes('00000000000000000000.log'),
-    'the log goes on after the snapshot that was fetched',
-  );
+  assert.ok(!files.includes('00000000000000000000.log'), 'the log must restart after the fetched snapshot');
 });
 
-test('the leader tells how far each member is, observers too, and forgets those that are gone', () => {
+test('DescribeQuorum reports the progress of voters and observers, and drops inactive observers', () => {
   const quorum = new QuorumOfDrivers(5, 4, 3);
   for (let i = 0; i < 3; i++) quorum.makeTopic(`t${i}`);
   quorum.converge();
@@ -89,7 +86,7 @@ test('the leader tells how far each member is, observers too, and forgets those 
     observer?.logEndOffset,
     caughtUp.currentVoters.find(({ replicaId }) => replicaId === caughtUp.leaderId)?.logEndOffset,
   );
-  assert.notEqual(observer?.replicaDirectoryId, ZERO_UUID, 'an observer says which directory it has');
+  assert.notEqual(observer?.replicaDirectoryId, ZERO_UUID, 'an observer must report its directory id');
   const seenMs = observer?.lastCaughtUpTimestamp ?? 0;
   assert.ok(seenMs > 0 && Math.abs(seenMs - quorum.clock.wallMs()) < 4_000);
 
@@ -98,8 +95,11 @@ test('the leader tells how far each member is, observers too, and forgets those 
   quorum.makeTopic('later');
   const behind = describe();
   const [late] = behind.observers;
-  assert.ok((late?.logEndOffset ?? 0) < behind.highWatermark, 'what it lags behind');
-  assert.ok((late?.lastCaughtUpTimestamp ?? 0) < quorum.clock.wallMs() - 4_000, 'and since when');
+  assert.ok((late?.logEndOffset ?? 0) < behind.highWatermark, 'the isolated observer must lag');
+  assert.ok(
+    (late?.lastCaughtUpTimestamp ?? 0) < quorum.clock.wallMs() - 4_000,
+    'its last caught-up time must be stale',
+  );
   quorum.clock.runFor(400_000);
   assert.deepEqual(describe().observers, []);
   quorum.cut.clear();
@@ -111,7 +111,7 @@ test('the leader tells how far each member is, observers too, and forgets those 
   );
 });
 
-test('a leader that others follow writes a record now and then when nothing happens; one that is alone does not', () => {
+test('an idle leader appends periodic no-op records only if it has followers', () => {
   const quorum = new QuorumOfDrivers(2, 3);
   quorum.makeTopic('quiet');
   quorum.converge();
@@ -131,7 +131,7 @@ test('a leader that others follow writes a record now and then when nothing happ
   assert.equal(alone.leader?.committedEndOffset, committedEndOffset);
 });
 
-test('a member that is given a snapshot while it still replays its own log goes on from the snapshot', () => {
+test('a member that fetches a snapshot while replaying its own log continues from the snapshot', () => {
   const quorum = new QuorumOfDrivers(8, 3, 3, {
     'metadata.log.max.record.bytes.between.snapshots': '120000',
     'internal.metadata.log.segment.bytes': '20000',
@@ -154,7 +154,7 @@ test('a member that is given a snapshot while it still replays its own log goes 
   assert.equal(quorum.members.get(late)?.image?.topics.size, 12);
 });
 
-test('a leader that stops hands over: another one leads well before an election timeout', () => {
+test('a leader that shuts down hands over leadership well within the election timeout', () => {
   for (let seed = 1; seed <= rounds(5); seed++) {
     const quorum = new QuorumOfDrivers(seed, 3);
     quorum.makeTopic('kept');
@@ -162,17 +162,17 @@ test('a leader that stops hands over: another one leads well before an election 
     const former = quorum.leaderId();
     const { epoch } = quorum.leader as QuorumController;
     const startedMs = quorum.clock.monotonicMs();
-    assert.ok(quorum.stop(former) < 500, 'the stop waits for the others to hear of it, not longer');
+    assert.ok(quorum.stop(former) < 500, 'shutdown must wait only until the other voters are notified');
     assert.ok(quorum.clock.runUntilTrue(() => (quorum.leader?.epoch ?? 0) > epoch, 60_000));
     const tookMs = quorum.clock.monotonicMs() - startedMs;
-    assert.ok(tookMs < 1_000, `a new leader after ${tookMs} ms`);
+    assert.ok(tookMs < 1_000, `electing a new leader took ${tookMs} ms`);
     quorum.start(former);
     quorum.makeTopic('new');
     quorum.converge();
   }
 });
 
-test('a leader whose voters are gone stops all the same', () => {
+test('a leader shuts down even if the other voters are unreachable', () => {
   const quorum = new QuorumOfDrivers(3, 3);
   quorum.makeTopic('kept');
   const leader = quorum.leaderId();
@@ -180,7 +180,7 @@ test('a leader whose voters are gone stops all the same', () => {
   assert.ok(quorum.stop(leader) <= 2_100);
 });
 
-test('a member that comes back publishes nothing older than what the quorum had committed by then', () => {
+test("a restarted member's first image includes everything that the quorum had committed", () => {
   for (const configs of [{}, { 'metadata.log.max.record.bytes.between.snapshots': '3000' }]) {
     const quorum = new QuorumOfDrivers(4, 4, 3, configs);
     for (let i = 0; i < 20; i++) quorum.makeTopic(`early-${i}`);
@@ -196,7 +196,7 @@ test('a member that comes back publishes nothing older than what the quorum had 
   }
 });
 
-test('a node that cannot read its log for a moment goes on from what it has published', () => {
+test('after a transient read error, a node resumes from its last published image', () => {
   for (let seed = 1; seed <= rounds(4); seed++) {
     const quorum = new QuorumOfDrivers(seed, 4, 3);
     quorum.makeTopic('first');

@@ -20,11 +20,12 @@ const TEXT = 'text/plain; charset=utf-8';
  */
 export function adminHandler(sources: AdminSources): HttpHandler {
   return ({ method, path }, respond) => {
-    if (method !== 'GET' && method !== 'HEAD') return respond(text(405, 'only GET and HEAD are answered\n'));
+    if (method !== 'GET' && method !== 'HEAD')
+      return respond(text(405, 'method not allowed; use GET or HEAD\n'));
     if (path === '/healthz') return respond(probe(sources.unhealthy()));
     if (path === '/readyz') return respond(probe(sources.notReady()));
     if (path === '/metrics') return metrics(sources, respond);
-    return respond(text(404, 'there are /metrics, /healthz and /readyz\n'));
+    return respond(text(404, 'not found; use /metrics, /healthz or /readyz\n'));
   };
 }
 
@@ -37,7 +38,7 @@ function metrics({ metrics: page, logger }: AdminSources, respond: (response: Ht
     ({ contentType, body }) => respond({ status: 200, contentType, body }),
     (error: unknown) => {
       logger.error('Failed to render metrics', { event: 'metrics.render_failed', error });
-      respond(text(500, 'the metrics could not be read\n'));
+      respond(text(500, 'failed to collect metrics\n'));
     },
   );
 }

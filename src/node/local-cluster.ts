@@ -53,7 +53,8 @@ export function refuseLocalCluster(disk: Disk, { logDirs }: BrokerConfig): void 
     if (!disk.exists(`${path}/${CLUSTER_FILE}`)) continue;
     throw new BrokerError(
       'DIRECTORY_MISMATCH',
-      `${path} holds a cluster of several nodes: start as many nodes as it has, or choose another data directory`,
+      `${path} contains a multi-node cluster: start it with its number of nodes, or choose another ` +
+        'data directory',
     );
   }
 }
@@ -78,7 +79,8 @@ function* identify({ ports, directory, nodes, clusterId }: LocalClusterPlace): S
   if (disk.exists(`${directory}/${META_PROPERTIES_FILE}`))
     throw new BrokerError(
       'DIRECTORY_MISMATCH',
-      `${directory} holds the data of a single node: start it as one, or choose another data directory`,
+      `${directory} contains the data of a single node: start it as a single node, or choose another ` +
+        'data directory',
     );
   const file = `${directory}/${CLUSTER_FILE}`;
   if (disk.exists(file)) {
@@ -86,7 +88,8 @@ function* identify({ ports, directory, nodes, clusterId }: LocalClusterPlace): S
     if (found.nodeCount !== nodes.length)
       throw new BrokerError(
         'DIRECTORY_MISMATCH',
-        `${directory} holds a cluster of ${found.nodeCount} nodes, not ${nodes.length}: start ${found.nodeCount} nodes, or choose another data directory`,
+        `${directory} contains a cluster of ${found.nodeCount} nodes, not ${nodes.length}: start ` +
+          `${found.nodeCount} nodes, or choose another data directory`,
       );
     return clusterId.isRequired && clusterId.id !== null ? clusterId.id : found.clusterId;
   }
@@ -109,7 +112,8 @@ function readCluster(disk: Disk, file: string): { readonly clusterId: string; re
   if (clusterId === '' || !Number.isInteger(nodeCount) || nodeCount < 1)
     throw new BrokerError(
       'DIRECTORY_UNREADABLE',
-      `${file} is damaged: it must have cluster.id, as in node1/${META_PROPERTIES_FILE}, and the number of nodes as nodes`,
+      `${file} is corrupt: it must set cluster.id (as in node1/${META_PROPERTIES_FILE}) and nodes (the ` +
+        'node count)',
     );
   return { clusterId, nodeCount };
 }

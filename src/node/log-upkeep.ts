@@ -41,7 +41,7 @@ export class LogUpkeep {
     const logs = [...this.#logs.all()].filter((log) => topic === undefined || log.topic === topic);
     const compacted = logs.filter(({ config }) => config.cleanupPolicy.includes('compact'));
     if (topic !== undefined && logs.length === 0)
-      throw new BrokerError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${topic}`);
+      throw new BrokerError('UNKNOWN_TOPIC_OR_PARTITION', `topic ${topic} does not exist`);
     if (cleaner === null) throw new BrokerError('NOT_COMPACTED', 'log.cleaner.enable is false');
     if (topic !== undefined && compacted.length === 0)
       throw new BrokerError('NOT_COMPACTED', `cleanup.policy of topic ${topic} is not compact`);

@@ -147,7 +147,8 @@ function checkNewQuorum({ config, ports, voters }: FormatOptions, metas: Metas):
     if (meta === null || !holdsLogs(ports.disk, path)) continue;
     throw new BrokerError(
       'DIRECTORY_NOT_EMPTY',
-      `${path} holds logs, but ${config.metadataLogDir} has no metadata log that knows them: restore that directory (is its disk mounted?), or remove both to begin a new cluster`,
+      `${path} contains logs, but ${config.metadataLogDir} has no metadata log for them: restore that ` +
+        'directory (is its disk mounted?), or remove both to create a new cluster',
     );
   }
 }
@@ -175,7 +176,10 @@ function planOf(
   const { config, clusterId, ports, voters } = options;
   const { nodeId, metadataLogDir } = config;
   const hasDynamicQuorum = config.quorumVoters.length === 0;
-  assert(hasDynamicQuorum || voters === undefined, 'voters are named by the configuration or by the log');
+  assert(
+    hasDynamicQuorum || voters === undefined,
+    'initial voters cannot be combined with controller.quorum.voters',
+  );
   const content = {
     levels: options.levels ?? initialFeatureLevels({ hasDynamicQuorum }),
     records: options.records ?? [],
@@ -240,6 +244,6 @@ function takeLock(disk: Disk, path: string): () => void {
 function isFormatted(path: string): BrokerError {
   return new BrokerError(
     'DIRECTORY_FORMATTED',
-    `${path} is formatted already: start the node on it, or point log.dirs elsewhere`,
+    `${path} is already formatted: start the node on it, or point log.dirs elsewhere`,
   );
 }

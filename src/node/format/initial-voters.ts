@@ -25,15 +25,15 @@ export function parseInitialVoters(text: string): InitialVoter[] | string {
     const [, id, bracketed, plain, port, directoryId = ''] = VOTER.exec(part) ?? [];
     const nodeId = Number(id);
     if (id === undefined || nodeId > MAX_NODE_ID || Number(port) > 65_535)
-      return `"${part}" is not ${VOTER_FORM}`;
+      return `"${part}" does not match ${VOTER_FORM}`;
     if (!isValidUuid(directoryId) || isReservedDirectoryId(directoryId))
-      return `the directory id "${directoryId}" of node ${nodeId} is not one that odradek random-uuid prints`;
-    if (voters.some((voter) => voter.nodeId === nodeId)) return `node ${nodeId} is there twice`;
+      return `invalid directory id "${directoryId}" for node ${nodeId}; generate one with odradek random-uuid`;
+    if (voters.some((voter) => voter.nodeId === nodeId)) return `duplicate node id ${nodeId}`;
     if (voters.some((voter) => voter.directoryId === directoryId))
-      return `the directory id ${directoryId} is there twice; each node has its own`;
+      return `duplicate directory id ${directoryId}; each node needs a unique id`;
     voters.push({ nodeId, host: bracketed ?? plain ?? '', port: Number(port), directoryId });
   }
-  return voters.length === 0 ? `no voter is named; write ${VOTER_FORM}` : voters;
+  return voters.length === 0 ? `no voters specified; expected ${VOTER_FORM}` : voters;
 }
 
 /** Formats a voter in the syntax that `parseInitialVoters` accepts. */
