@@ -12,7 +12,7 @@ import type { TlsClient } from '../tls.ts';
 import { monotonicMs } from './monotonic.ts';
 import { TlsConnector } from './tls/connector.ts';
 
-/** Trusts the authorities that Node trusts. */
+/** Trusts Node's default CAs. */
 const PUBLIC_TLS: TlsClient = {
   side: 'client',
   settings: () => PUBLIC_SETTINGS,
@@ -28,7 +28,7 @@ const PUBLIC_SETTINGS = {
 
 const connector = new TlsConnector();
 
-/** Small texts by Node's file system and HTTP client. */
+/** `Resources` implementation on Node's file system API and HTTP client. */
 export const nodeResources: Resources = {
   read(request, done) {
     const url = new URL(request.url);
@@ -50,14 +50,14 @@ export const nodeResources: Resources = {
   },
 };
 
-/** Without what may be secret in it. */
+/** Formats a URL without its credentials and query string, which may contain secrets. */
 function nameOf({ protocol, host, pathname }: URL): string {
   return `${protocol}//${host}${pathname}`;
 }
 
 async function readFile(url: URL): Promise<Resource> {
   const path = fileURLToPath(url);
-  // Loaded here, not above: no other part of a start needs it.
+  // Loaded lazily, because nothing else at startup needs it.
   const { open, stat } = process.getBuiltinModule('node:fs/promises');
   if (!(await stat(path)).isFile()) throw new Error('is no file');
   const file = await open(path);
@@ -77,7 +77,7 @@ async function readFile(url: URL): Promise<Resource> {
 
 const TOO_LONG = `has more than ${MAX_RESOURCE_BYTES} bytes`;
 
-/** Statuses of a server that may answer better in a moment. */
+/** HTTP statuses that indicate a transient failure. */
 const PASSING: ReadonlySet<number> = new Set([408, 429, 500, 502, 503, 504]);
 
 async function askAgain(url: URL, request: ResourceRequest): Promise<Resource> {
@@ -99,7 +99,7 @@ function ask(url: URL, { form, authorization, tls, ...timeouts }: ResourceReques
   const host = url.hostname.replace(/^\[|\]$/g, '');
   const address = { host, port: Number(url.port) || (isSecure ? 443 : 80) };
   const headers = {
-    // `node:http` does not know that the connection is TLS and would append its own default port.
+    // `node:http` does not know that the connection uses TLS and would append the wrong default port.
     host: url.host,
     accept: 'application/json',
     'cache-control': 'no-cache',
@@ -141,7 +141,7 @@ function ask(url: URL, { form, authorization, tls, ...timeouts }: ResourceReques
   });
 }
 
-/** `node:http` refuses other protocols, and the connection is made by this file. */
+/** `node:http` rejects other protocols. TLS is still used, because `createConnection` supplies the socket. */
 function httpUrl(url: URL): URL {
   const plain = new URL(url);
   plain.protocol = 'http:';

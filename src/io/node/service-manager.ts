@@ -1,10 +1,10 @@
-/** Tells systemd, or what speaks its protocol, how this service is doing. */
+/** Reports the service's status to systemd or a compatible service manager. */
 import childProcess from 'node:child_process';
 import process from 'node:process';
 
 /**
- * Says that the service is ready; nothing where nobody has asked for it. Node has no datagram sockets of the
- * local domain, so systemd's own program does it, for which the unit needs `NotifyAccess=all`.
+ * Sends the readiness notification if `NOTIFY_SOCKET` is set. Node has no Unix datagram sockets, so this runs
+ * `systemd-notify`, which requires `NotifyAccess=all` in the unit.
  */
 export function tellReady(onFailure: (error: Error) => void): void {
   if ((process.env['NOTIFY_SOCKET'] ?? '') === '') return;

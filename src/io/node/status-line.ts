@@ -1,23 +1,25 @@
 /**
- * One line at the end of standard error that is rewritten while work goes on. Whatever else is written to
- * the terminal removes it first.
+ * A progress line at the bottom of stderr that is updated in place. It is erased before any other output is
+ * written.
  */
 import { fstatSync } from 'node:fs';
 
-/** Removes the line and moves to its begin. */
+/** Moves the cursor to the start of the line and erases it. */
 const ERASE = '\r\x1b[K';
 const STDOUT = 1;
 
 let shown = false;
 
-/** Replaces the line, cut to the width of the terminal. Must not be called unless `canShowStatus()`. */
+/**
+ * Replaces the status line, truncated to the terminal width. Only call this if `canShowStatus` returns true.
+ */
 export function showStatus(line: string): void {
   const columns = process.stderr.columns || 80;
   shown = true;
   process.stderr.write(ERASE + line.slice(0, columns - 1));
 }
 
-/** Removes the line if there is one. */
+/** Erases the status line, if any. */
 export function clearStatus(): void {
   if (!shown) return;
   shown = false;
@@ -25,9 +27,9 @@ export function clearStatus(): void {
 }
 
 /**
- * True if a status line disturbs no reader: standard error is a terminal that can rewrite a line, and
- * standard output does not feed another program, which may write to the same terminal.
- * @param printing the command writes to standard output meanwhile, which must then not be a terminal either.
+ * Whether a status line can be shown without garbling other output: stderr is a capable terminal, and stdout
+ * is not piped to another program that might write to the same terminal.
+ * @param writesToStdout whether the command also writes to stdout, which then must not be a terminal
  */
 export function canShowStatus(printing: boolean): boolean {
   const { stdout, stderr, env } = process;

@@ -1,4 +1,7 @@
-/** The system's name of what went wrong (`ENOSPC`); an error that has none is a bug and thrown on. */
+/**
+ * Returns the errno name of a system error, such as `ENOSPC`. Any other error indicates a bug and is
+ * rethrown.
+ */
 export function systemCode(error: unknown): string {
   const code = error instanceof Error ? (error as NodeJS.ErrnoException).code : undefined;
   if (typeof code !== 'string' || !/^E[A-Z0-9]+$/.test(code)) throw error;

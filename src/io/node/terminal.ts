@@ -1,12 +1,12 @@
-/** Standard input and output of the commands: questions, lines in, what happens when a reader goes away. */
+/** Interactive prompts for CLI commands. */
 import { createInterface } from 'node:readline/promises';
 
-/** True if a person can be asked: both the question and the answer go over a terminal. */
+/** Whether the user can be prompted, which requires both stdin and stderr to be terminals. */
 export function canAsk(): boolean {
   return process.stdin.isTTY === true && process.stderr.isTTY === true;
 }
 
-/** Asks on standard error and gives the line that is typed; null when the input ends instead. */
+/** Prints the question to stderr and returns the line that the user enters, or null at end of input. */
 export async function ask(question: string): Promise<string | null> {
   const lines = createInterface({ input: process.stdin, output: process.stderr });
   const ended = new Promise<null>((resolve) => {

@@ -6,33 +6,33 @@ import { subjectOf } from './distinguished-name.ts';
 import { LiveContext, type Loaded } from './live-context.ts';
 import { handshakeProblem } from './problems.ts';
 
-/** Bounds of unfinished handshakes. */
+/** Limits on pending handshakes. */
 export interface HandshakeLimits {
-  /** A peer has so long to complete one. */
+  /** Time that a peer has to complete the handshake. */
   readonly timeoutMs: number;
-  /** At a time; each takes some 60 KB. */
+  /** Maximum concurrent handshakes; each uses about 60 KB. */
   readonly maxCount: number;
 }
 
 const LIMITS: HandshakeLimits = { timeoutMs: 10_000, maxCount: 1000 };
 
-/** Takes the subject of the peer's certificate; undefined when it has shown none. */
+/** `subject` is that of the peer's certificate, or undefined if it presented none. */
 type OnSecure = (socket: TLSSocket, subject: string | undefined) => void;
 
-/** Performs the handshakes of a listener's connections, with the keys and settings that hold at the time. */
+/** Performs the server side of TLS handshakes for a listener, using the current keys and settings. */
 export class TlsAcceptor {
   readonly #tls: TlsServer;
   readonly #context: LiveContext<TlsServerSettings>;
   readonly #onSecure: OnSecure;
   readonly #limits: HandshakeLimits;
-  /** Sockets with an unfinished handshake by the peer's address, the oldest first. */
+  /** Sockets with a pending handshake by peer address and port, oldest first. */
   readonly #pending = new Map<string, net.Socket>();
-  /** The peer of the socket that has closed last: what Node tells of it next has no address any more. */
+  /** Peer of the most recently closed socket. Node's subsequent error event no longer has the address. */
   #ended = '';
-  /** Listens nowhere: connections are given to it. */
+  /** This server never listens; `accept` passes connections to it. */
   #server: { readonly from: Loaded<TlsServerSettings>; readonly server: Server } | null = null;
 
-  /** @throws BrokerError `TLS_INVALID` when keys and certificates cannot be used */
+  /** @throws BrokerError `TLS_INVALID` if the keys or certificates are unusable */
   constructor(tls: TlsServer, onSecure: OnSecure, limits = LIMITS) {
     this.#tls = tls;
     this.#limits = limits;
@@ -45,7 +45,7 @@ export class TlsAcceptor {
     }
   }
 
-  /** Begins a handshake; a connection that fails is closed and reported. */
+  /** Starts a handshake. If it fails, the connection is closed and the failure is logged. */
   accept(socket: net.Socket): void {
     const peer = peerOf(socket);
     const { maxCount } = this.#limits;
@@ -63,7 +63,7 @@ export class TlsAcceptor {
     this.#current().emit('connection', socket);
   }
 
-  /** Ends all that have not completed their handshake. */
+  /** Closes all connections with a pending handshake. */
   close(): void {
     for (const socket of this.#pending.values()) socket.destroy();
     this.#pending.clear();
@@ -85,16 +85,16 @@ export class TlsAcceptor {
       handshakeTimeout: this.#limits.timeoutMs,
       requestCert: asks,
       rejectUnauthorized: clientAuth === 'required' && trust?.needsRecheck !== true,
-      // A resumed session would not look at the client's certificate again.
+      // Disable session tickets, because a resumed session would skip client certificate verification.
       secureOptions: constants.SSL_OP_NO_RENEGOTIATION | (asks ? constants.SSL_OP_NO_TICKET : 0),
     });
     server.on('secureConnection', (socket) => this.#secured(socket, loaded));
     server.on('tlsClientError', (error, socket) => {
       const peer = socket.remoteAddress === undefined ? this.#ended : peerOf(socket);
       this.#pending.delete(peer);
-      // A code, whatever its type says; Node leaves it null where the certificate was not the reason.
+      // Despite its declared type, this is an error code, or null if the certificate was not the cause.
       const refused = socket.authorizationError as unknown as string | null;
-      // A look whether the port is open is no handshake.
+      // Do not report port probes that close without sending anything.
       if (refused || socket.bytesRead > 0 || !isEnd(error))
         this.#report(peer, handshakeProblem(refused ? { code: refused } : error, 'client'));
       socket.destroy();
@@ -126,7 +126,7 @@ export class TlsAcceptor {
   }
 }
 
-/** Address and port: no other connection of the listener has them. */
+/** Returns the peer's address and port, which identify a connection within a listener. */
 export function peerOf({ remoteAddress = '', remotePort = 0 }: net.Socket): string {
   return `${remoteAddress} ${remotePort}`;
 }

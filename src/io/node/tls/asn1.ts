@@ -1,4 +1,6 @@
-/** ASN.1 through node-forge, with Buffers instead of its binary strings and checks for missing fields. */
+/**
+ * ASN.1 helpers on top of node-forge that use Buffers instead of binary strings and check for missing fields.
+ */
 import forge from 'node-forge';
 
 declare module 'node-forge' {
@@ -45,7 +47,10 @@ export function childrenOf({ value }: Asn1): readonly Asn1[] {
   return value;
 }
 
-/** The descendant at a path of child indexes. @throws Error if it does not exist */
+/**
+ * Returns the descendant at a path of child indexes.
+ * @throws Error if it does not exist
+ */
 export function childAt(parent: Asn1, ...path: readonly number[]): Asn1 {
   return path.reduce((value, index) => {
     const child = childrenOf(value)[index];
@@ -54,7 +59,7 @@ export function childAt(parent: Asn1, ...path: readonly number[]): Asn1 {
   }, parent);
 }
 
-/** The content octets. The chunks of a constructed string are concatenated. */
+/** Returns the content octets, concatenating the chunks of a constructed string. */
 export function contentOf(node: Asn1): Buffer {
   const { value } = node;
   if (typeof value !== 'string') return Buffer.concat(value.map(contentOf));
@@ -64,7 +69,10 @@ export function contentOf(node: Asn1): Buffer {
     : Buffer.from(value, 'latin1');
 }
 
-/** An OID in dotted form. node-forge's `derToOid` rejects arcs above 53 bits, such as UUIDs under 2.25. */
+/**
+ * Returns an OID in dotted form. node-forge's `derToOid` rejects arcs above 53 bits, such as UUIDs under
+ * 2.25.
+ */
 export function objectId(value: Asn1): string {
   const arcs: bigint[] = [];
   let arc = 0n;

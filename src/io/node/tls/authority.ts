@@ -1,27 +1,26 @@
-/** Certificates for development: an authority, and what it signs. */
+/** Generates a CA and certificates for development use. */
 import forge from 'node-forge';
 
 const KEY_BITS = 2048;
 const DAY_MS = 86_400_000;
-/** Certificates begin this much earlier, for machines whose clocks are behind. */
+/** Certificates are backdated to tolerate clock skew. */
 const EARLIER_MS = 3_600_000;
 
-/** A private key and its certificate, both in PEM. */
+/** A private key and its certificate, both PEM-encoded. */
 export interface KeyPair {
   readonly key: string;
   readonly certificate: string;
 }
 
-/** What a certificate is for. */
 export interface CertificateRequest {
   /** Common name of the subject. */
   readonly name: string;
   readonly days: number;
-  /** Names and addresses of the machine. */
+  /** Host names and IP addresses for the subject alternative name. */
   readonly hosts: readonly string[];
 }
 
-/** A new authority, which signs itself. */
+/** Creates a self-signed CA. */
 export function makeAuthority(name: string, days: number): KeyPair {
   return make({ name, days }, null, [
     { name: 'basicConstraints', cA: true, critical: true },
@@ -29,7 +28,10 @@ export function makeAuthority(name: string, days: number): KeyPair {
   ]);
 }
 
-/** A new certificate for nodes and clients alike. @throws Error for an authority that cannot be read */
+/**
+ * Issues a certificate that is valid for both server and client authentication.
+ * @throws Error if the CA's key or certificate cannot be parsed
+ */
 export function makeCertificate(request: CertificateRequest, authority: KeyPair): KeyPair {
   const { isIP } = process.getBuiltinModule('node:net');
   const altNames = request.hosts.map((host) =>
@@ -55,7 +57,7 @@ function make(
   const subject = [{ name: 'commonName', value: name }];
   const nowMs = Date.now();
   certificate.publicKey = pki.publicKeyFromPem(publicKey.export({ type: 'spki', format: 'pem' }).toString());
-  // A positive number: its first byte is below 0x80, and not 0.
+  // The serial number must be positive and minimally encoded, so its first byte is nonzero and below 0x80.
   certificate.serialNumber = `4${randomBytes(16).toString('hex').slice(1)}`;
   certificate.validity.notBefore = new Date(nowMs - EARLIER_MS);
   certificate.validity.notAfter = new Date(nowMs + days * DAY_MS);

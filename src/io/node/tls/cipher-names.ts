@@ -1,16 +1,16 @@
 import { BrokerError } from '../../../base/broker-error.ts';
 import type { TlsReport } from '../../tls.ts';
 
-/** Suites of TLS 1.3 have one name everywhere. */
+/** TLS 1.3 suites have the same names in Java and OpenSSL. */
 const NEW_SUITE = /^TLS_(AES|CHACHA20)_/;
 
 /** Java lists these among its suites, but they only signal a capability. */
 const SIGNALING_SUITE = /_SCSV$/;
 
 /**
- * Node's list for cipher suites by their names in Java (those of IANA) or OpenSSL; undefined for none. Suites
- * that OpenSSL does not have are reported and skipped.
- * @throws BrokerError `TLS_INVALID` if no suite remains
+ * Converts Java (IANA) or OpenSSL cipher suite names to Node's `ciphers` option, or returns undefined for an
+ * empty list. Suites that OpenSSL does not support are logged and skipped.
+ * @throws BrokerError `TLS_INVALID` if no suite is supported
  */
 export function cipherList(suites: readonly string[], report: TlsReport): string | undefined {
   if (suites.length === 0) return undefined;
@@ -31,7 +31,7 @@ export function cipherList(suites: readonly string[], report: TlsReport): string
   return usable.map(openSslName).join(':');
 }
 
-/** `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256` is `ECDHE-RSA-AES128-GCM-SHA256`. */
+/** For example, maps `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256` to `ECDHE-RSA-AES128-GCM-SHA256`. */
 function openSslName(suite: string): string {
   if (!/^(TLS|SSL)_/.test(suite) || NEW_SUITE.test(suite)) return suite;
   return suite

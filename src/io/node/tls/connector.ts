@@ -5,13 +5,13 @@ import { LiveContext } from './live-context.ts';
 import { handshakeProblem } from './problems.ts';
 import type { TrustAnchors } from './trust-anchors.ts';
 
-/** Opens connections to others with the keys and settings that hold at the time. */
+/** Opens outgoing TLS connections using the current keys and settings. */
 export class TlsConnector {
   readonly #contexts = new WeakMap<TlsClient, LiveContext<TlsClientSettings>>();
 
   /**
-   * Begins to connect; the socket is secure at `secureConnect`. What goes wrong, also with keys and
-   * certificates of this side, is an `error` of the socket.
+   * Starts connecting; the socket emits `secureConnect` when the handshake succeeds. All failures, including
+   * invalid local keys or certificates, are emitted as socket errors.
    */
   connect(tls: TlsClient, address: { readonly host: string; readonly port: number }): net.Socket {
     let context = this.#contexts.get(tls);
@@ -43,7 +43,10 @@ export class TlsConnector {
   }
 }
 
-/** Why the server is rejected, if it is. @param host null skips host name verification */
+/**
+ * Returns the reason to reject the server, if any.
+ * @param host null skips host name verification
+ */
 function recheckServer(socket: TLSSocket, trust: TrustAnchors, host: string | null): Error | undefined {
   if (socket.authorized) return undefined;
   const certificate = socket.getPeerX509Certificate();

@@ -1,25 +1,25 @@
 import type net from 'node:net';
 
-/** What is used of a socket's handle. */
+/** The subset of a socket's internal handle that is used here. */
 interface Handle {
   useUserBuffer?(buffer: Buffer): void;
 }
 
-/** What a socket's `onread` option sets: its names in Node, as far as this version has them. */
+/** The internal symbols under which Node stores a socket's `onread` option. */
 interface ReadSymbols {
   readonly buffer: symbol;
   readonly callback: symbol;
 }
 
-/** Null once they were looked for in vain. */
+/** Undefined until looked up; null if this Node version does not have them. */
 let symbols: ReadSymbols | null | undefined;
 
 /**
- * Has a secured socket decrypt each record into `buffer` and call `take` with its length, instead of making a
- * new buffer and an event for each: these cost several times what decrypting does. Node offers that for
- * outgoing connections alone (`onread`); accepted ones have the same means, though not documented. False
- * where this version of Node has none, and for plain sockets: then `data` events come as usual.
- * @param buffer shared by all sockets, since each record is taken before the next is decrypted
+ * Makes a TLS socket decrypt each record into `buffer` and call `onRead` with its length. This avoids
+ * allocating a buffer and emitting an event per record, which costs several times more than the decryption.
+ * Node only exposes this (`onread`) for outgoing connections, so internal APIs are used.
+ * @param buffer may be shared by all sockets, because each record is consumed before the next is decrypted
+ * @returns false for plaintext sockets and unsupported Node versions, which emit `data` events as usual
  */
 export function readDirectly(
   socket: net.Socket,

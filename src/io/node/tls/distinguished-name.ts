@@ -10,7 +10,7 @@ import {
   tagOf,
 } from './asn1.ts';
 
-/** Attributes that have a name in RFC 2253; others are written as their object identifier. */
+/** Attribute keywords from RFC 2253. Other attributes are written as OIDs. */
 const NAMES: ReadonlyMap<string, string> = new Map([
   ['2.5.4.3', 'CN'],
   ['2.5.4.6', 'C'],
@@ -24,8 +24,9 @@ const NAMES: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * The subject of a certificate in DER as Java writes it (`X500Principal.getName()`), so that access rights
- * for `User:CN=…` mean the same clients as in Apache Kafka. @throws Error for what is no certificate
+ * Formats the subject of a DER certificate like Java's `X500Principal.getName()`, so that ACLs for
+ * `User:CN=…` match the same clients as in Apache Kafka.
+ * @throws Error if the input is not a certificate
  */
 export function subjectOf(certificate: Buffer): string {
   const body = childAt(parseDer(certificate), 0);
@@ -63,7 +64,7 @@ function stringOf(value: Asn1): string | null {
   }
 }
 
-/** Space at either end and characters with a meaning get a backslash. */
+/** Escapes special characters and leading or trailing spaces. */
 function escaped(text: string): string {
   return text
     .replace(/[,=+<>#;"\\]/g, '\\$&')

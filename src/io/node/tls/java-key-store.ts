@@ -1,17 +1,16 @@
-/** Key stores of the type JKS, as Java's keytool wrote them by default up to Java 8. */
+/** Reads JKS keystores, keytool's default format up to Java 8. */
 import { childAt, contentOf, parseDer } from './asn1.ts';
 import type { StoreEntries } from './store-entries.ts';
 
-/** The first bytes of such a file. */
 export const JKS_MAGIC = 0xfeedfeed;
 
 const PRIVATE_KEY = 1;
 const TRUSTED_CERTIFICATE = 2;
 const SHA1_BYTES = 20;
-/** Goes into the digest over the whole file, behind the password. */
+/** Hashed after the password in the file's integrity digest. */
 const WHITENER = 'Mighty Aphrodite';
 
-/** Reads the values of the file one after the other. */
+/** Sequential reader for the file's fields. */
 class Reader {
   readonly #bytes: Buffer;
   #at = 0;
@@ -40,11 +39,11 @@ class Reader {
 }
 
 /**
- * The entries of a key store.
- * @param password of the file; null takes it without a check, as Java does with trusted certificates
- * @param keyPassword of the private keys
- * @returns null when a password is wrong
- * @throws Error for what is no whole key store
+ * Parses a JKS keystore.
+ * @param password store password; null skips the integrity check, as Java does for truststores
+ * @param keyPassword password of the private keys; null skips them
+ * @returns null if a password is wrong
+ * @throws Error if the keystore is malformed
  */
 export function readJavaKeyStore(
   bytes: Buffer,
@@ -86,8 +85,8 @@ function certificate(reader: Reader, version: number): Buffer {
 }
 
 /**
- * Opens a key that Java's own algorithm has sealed: a salt, the key under a stream of digests, and a digest
- * over password and key. Null when the password is wrong.
+ * Decrypts a key protected with Java's proprietary algorithm. The data consists of a salt, the key XORed with
+ * a SHA-1 keystream, and a digest of the password and key. Returns null if the password is wrong.
  */
 function openKey(sealed: Buffer, password: string): Buffer | null {
   const bytes = contentOf(childAt(parseDer(sealed), 1));

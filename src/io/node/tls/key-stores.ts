@@ -1,4 +1,4 @@
-/** Keys and certificates from the stores that Apache Kafka's settings name: PEM, PKCS12 and JKS. */
+/** Loads keys and certificates from the store types that Apache Kafka supports: PEM, PKCS12 and JKS. */
 import type { KeyObject, PrivateKeyInput, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { BrokerError } from '../../../base/broker-error.ts';
@@ -9,7 +9,7 @@ import { readPkcs12 } from './pkcs12.ts';
 import type { StoreEntries } from './store-entries.ts';
 import { isSignedBy } from './trust-anchors.ts';
 
-/** A private key with its certificate, and those that lead from there to an authority. */
+/** A private key and its certificate chain, leaf first. */
 export interface Identity {
   readonly key: KeyObject;
   readonly chain: readonly X509Certificate[];
@@ -21,7 +21,10 @@ const CERTIFICATE =
 const REVOCATION_LIST = /-----BEGIN X509 CRL-----[^-]*-----END X509 CRL-----/g;
 const PRIVATE_KEY = /-----BEGIN ([A-Z ]*)PRIVATE KEY-----[^-]*-----END [A-Z ]*PRIVATE KEY-----/;
 
-/** The key and the certificates that this side shows. @throws BrokerError `TLS_INVALID` */
+/**
+ * Loads the key and certificate chain that this endpoint presents.
+ * @throws BrokerError `TLS_INVALID`
+ */
 export function readIdentity(store: TlsKeyStore): Identity {
   const { path } = store;
   const origin = path ?? 'ssl.keystore.key';
@@ -45,7 +48,10 @@ function keyOf(input: PrivateKeyInput, origin: string): KeyObject {
   }
 }
 
-/** The certificates of those whom this side trusts. @throws BrokerError `TLS_INVALID` */
+/**
+ * Loads the certificates that this endpoint trusts.
+ * @throws BrokerError `TLS_INVALID`
+ */
 export function readTrusted(store: TlsStore): X509Certificate[] {
   const { path } = store;
   const bytes = path === null ? null : read('ssl.truststore.location', path);
@@ -59,7 +65,7 @@ export function readTrusted(store: TlsStore): X509Certificate[] {
 }
 
 /**
- * Lists of revoked certificates in PEM, which may stand beside the trusted ones; empty without any.
+ * Returns any PEM certificate revocation lists that are stored alongside the trusted certificates.
  * @throws BrokerError `TLS_INVALID`
  */
 export function readRevocationLists({ path, certificates }: TlsStore): string[] {
@@ -82,7 +88,7 @@ function isPem(bytes: Buffer): boolean {
   return bytes[0] !== DER_SEQUENCE && bytes.includes('-----BEGIN ');
 }
 
-/** The entries of a file that has a password. */
+/** Reads a password-protected JKS or PKCS12 store. */
 function open(
   bytes: Buffer,
   store: TlsStore & { readonly keyPassword: string | null },
@@ -129,7 +135,10 @@ function pemCertificates(text: string): string[] {
   return text.match(CERTIFICATE)?.map(normalizePem) ?? [];
 }
 
-/** OpenSSL needs line breaks, which continued lines in a properties file turn into spaces or nothing. */
+/**
+ * Restores the line breaks that OpenSSL requires. Line continuations in a properties file remove them or turn
+ * them into spaces.
+ */
 function normalizePem(block: string): string {
   const [, label = '', body = ''] = /^-----BEGIN ([^-]*)-----([^-]*)/.exec(block) ?? [];
   const lines = body.replace(/\s/g, '').replace(/.{1,64}/g, '$&\n');
@@ -145,7 +154,7 @@ function certificateOf(bytes: Buffer | string, origin: string): X509Certificate 
   }
 }
 
-/** Puts the certificates of a key in the order in which each is signed by the next. */
+/** Builds the key's certificate chain, in which each certificate is signed by the next. */
 function withChain(key: KeyObject, certificates: readonly (Buffer | string)[], origin: string): Identity {
   const left = certificates.map((each) => certificateOf(each, origin));
   if (left.length === 0) throw invalid(`${origin} has no certificate for its private key`);
@@ -163,7 +172,7 @@ function withChain(key: KeyObject, certificates: readonly (Buffer | string)[], o
   return { key, chain };
 }
 
-/** The subject of a certificate in one line. */
+/** Formats a certificate's subject on one line. */
 export function subjectLine(certificate: X509Certificate | undefined): string {
   return (certificate?.subject ?? '').replaceAll('\n', ', ');
 }

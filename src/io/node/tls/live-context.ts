@@ -7,38 +7,38 @@ import { cipherList } from './cipher-names.ts';
 import { type Identity, readIdentity, readRevocationLists, readTrusted, subjectLine } from './key-stores.ts';
 import { TrustAnchors } from './trust-anchors.ts';
 
-/** Files are looked at this often at most, and only when somebody connects. */
+/** Minimum interval between checks for changed files. Checks only happen on new connections. */
 const LOOK_MS = 1000;
 
-/** From the oldest; a range of these is what OpenSSL takes. */
+/** Oldest first. OpenSSL only accepts a contiguous range of versions. */
 const PROTOCOLS: readonly SecureVersion[] = ['TLSv1', 'TLSv1.1', 'TLSv1.2', 'TLSv1.3'];
 
-/** Names that only Java has, and the versions that they enable here. */
+/** Java-specific protocol names and the versions that they enable. */
 const JAVA_PROTOCOLS: ReadonlyMap<string, readonly SecureVersion[]> = new Map([
   ['TLS', ['TLSv1.2', 'TLSv1.3']],
   ['SSLv2Hello', []],
   ['SSLv3', []],
 ]);
 
-/** What is made of settings and of the files that they name. */
+/** TLS settings together with the keys and certificates loaded from them. */
 export interface Loaded<Settings extends TlsSettings> {
   readonly settings: Settings;
   readonly options: SecureContextOptions;
-  /** Made of the options. */
+  /** Created from `options`. */
   readonly context: SecureContext;
   readonly identity: Identity | null;
-  /** Null where Node's CAs are trusted. */
+  /** Null if Node's default CAs are trusted. */
   readonly trust: TrustAnchors | null;
 }
 
 /**
- * Keys and certificates as they are now: files that were renewed and settings that were changed hold for the
- * next connection. What cannot be used is reported, and the former ones stay.
+ * Keeps a TLS context up to date. Changed files and settings take effect for the next connection. If they are
+ * unusable, a warning is logged and the previous context stays in use.
  */
 export class LiveContext<Settings extends TlsSettings> {
   readonly #side: TlsSide<Settings>;
   #loaded: Loaded<Settings>;
-  /** What was last looked at, whether it could be used or not. */
+  /** The settings of the last load attempt, whether or not it succeeded. */
   #seen: Settings;
   #stamp: string;
   #lookedMs: number;
@@ -54,7 +54,7 @@ export class LiveContext<Settings extends TlsSettings> {
     this.#checkDates();
   }
 
-  /** The same object as long as nothing changes. */
+  /** Returns the same object until the settings or files change. */
   get current(): Loaded<Settings> {
     const settings = this.#side.settings();
     const nowMs = Date.now();
@@ -156,7 +156,7 @@ function load<Settings extends TlsSettings>(settings: Settings, report: TlsRepor
   const identity = keyStore === null ? null : readIdentity(keyStore);
   const options: SecureContextOptions = {
     ...versions(settings.protocols),
-    // As in Java, whoever is in the store is trusted, also without the authority above.
+    // As in Java, trust every certificate in the truststore, even if its issuer is missing.
     allowPartialTrustChain: true,
   };
   const ciphers = cipherList(cipherSuites, report);
@@ -191,7 +191,9 @@ function versions(listed: readonly string[]): Pick<SecureContextOptions, 'minVer
   return { minVersion, maxVersion };
 }
 
-/** A listener keeps its identity for its clients unless the settings allow another. */
+/**
+ * Rejects a new listener certificate that changes the subject or drops a SAN, unless the settings allow it.
+ */
 function checkSuccessor(before: Loaded<TlsSettings>, after: Loaded<TlsSettings>): void {
   const [old] = before.identity?.chain ?? [];
   const [next] = after.identity?.chain ?? [];
@@ -210,7 +212,7 @@ function checkSuccessor(before: Loaded<TlsSettings>, after: Loaded<TlsSettings>)
   }
 }
 
-/** The other nodes still have the old stores, so those and the new ones must accept each other. */
+/** Other nodes still use the old stores, so the old and new ones must trust each other. */
 function checkMutualTrust(before: Loaded<TlsSettings>, after: Loaded<TlsSettings>): void {
   const accepts = ({ trust }: Loaded<TlsSettings>, { identity }: Loaded<TlsSettings>): boolean =>
     trust === null || identity === null || trust.anchors(identity.chain);
@@ -231,7 +233,7 @@ function namesOf({ subjectAltName }: X509Certificate): Set<string> {
   return new Set((subjectAltName ?? '').split(', ').filter((name) => name !== ''));
 }
 
-/** Changes when a file is written or replaced. */
+/** Returns a fingerprint that changes when a store file is modified or replaced. */
 function stampOf({ keyStore, trustStore }: TlsSettings): string {
   return [keyStore?.path, trustStore?.path].map((path) => (path ? fileStamp(path) : '')).join(' ');
 }
@@ -241,7 +243,7 @@ function fileStamp(path: string): string {
     const { ino, size, mtimeMs } = statSync(path);
     return `${ino}-${size}-${mtimeMs}`;
   } catch (error) {
-    // Why it cannot be read is told when that is tried.
+    // The error is reported when the file is loaded.
     return String((error as NodeJS.ErrnoException).code);
   }
 }

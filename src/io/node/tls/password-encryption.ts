@@ -1,24 +1,23 @@
-/** Encryption under a password as PKCS12 stores have it (RFC 7292 appendix B, RFC 8018). */
+/** Password-based encryption as used in PKCS12 stores (RFC 7292 appendix B, RFC 8018). */
 import forge from 'node-forge';
 import { type Asn1, childAt, childrenOf, contentOf, objectId, parseDer, Tag, tagOf } from './asn1.ts';
 
-/** A cipher with the lengths of its key and its first block in bytes. */
 interface Cipher {
   readonly name: string;
   readonly keyBytes: number;
   readonly ivBytes: number;
 }
 
-/** What a key is made for, by its number in RFC 7292 appendix B.3. */
+/** Key derivation purpose IDs from RFC 7292 appendix B.3. */
 const Purpose = { KEY: 1, IV: 2, MAC: 3 } as const;
 
-/** Tools take from 1 to some 100,000. */
+/** Common tools use between 1 and about 100,000 iterations. */
 const MAX_ITERATIONS = 5_000_000;
 
 const PBES2 = '1.2.840.113549.1.5.13';
 const PBKDF2 = '1.2.840.113549.1.5.12';
 
-/** Hashes by object identifier, as themselves and as part of PBKDF2. */
+/** Hash names by OID, for both plain digests and PBKDF2's HMACs. */
 const HASHES: ReadonlyMap<string, string> = new Map([
   ['1.3.14.3.2.26', 'sha1'],
   ['2.16.840.1.101.3.4.2.1', 'sha256'],
@@ -30,7 +29,7 @@ const HASHES: ReadonlyMap<string, string> = new Map([
   ['1.2.840.113549.2.11', 'sha512'],
 ]);
 
-/** Ciphers of PBES2. */
+/** PBES2 ciphers by OID. */
 const CIPHERS: ReadonlyMap<string, Cipher> = new Map([
   ['1.2.840.113549.3.7', { name: 'des-ede3-cbc', keyBytes: 24, ivBytes: 8 }],
   ['2.16.840.1.101.3.4.1.2', { name: 'aes-128-cbc', keyBytes: 16, ivBytes: 16 }],
@@ -38,7 +37,7 @@ const CIPHERS: ReadonlyMap<string, Cipher> = new Map([
   ['2.16.840.1.101.3.4.1.42', { name: 'aes-256-cbc', keyBytes: 32, ivBytes: 16 }],
 ]);
 
-/** Ciphers that older tools use, with a key by SHA-1. */
+/** Legacy PKCS12 ciphers, whose keys are derived with SHA-1. */
 const OLD_CIPHERS: ReadonlyMap<string, Cipher> = new Map([
   ['1.2.840.113549.1.12.1.3', { name: 'des-ede3-cbc', keyBytes: 24, ivBytes: 8 }],
   ['1.2.840.113549.1.12.1.5', { name: 'rc2', keyBytes: 16, ivBytes: 8 }],
@@ -60,8 +59,8 @@ export function decrypt(algorithm: Asn1, encrypted: Buffer, password: string): B
 }
 
 /**
- * Looks how often the password of an encrypted private key (`ENCRYPTED PRIVATE KEY` in PEM) is hashed.
- * @throws Error for a number that would take minutes
+ * Validates the iteration count of an encrypted private key (`ENCRYPTED PRIVATE KEY` in PEM).
+ * @throws Error if key derivation would take too long
  */
 export function checkKeyIterations(bytes: Buffer): void {
   const algorithm = childAt(parseDer(bytes), 0);
@@ -72,7 +71,7 @@ export function checkKeyIterations(bytes: Buffer): void {
   iterationsOf(isPbes2 ? childAt(parameters, 0, 1, 1) : childAt(parameters, 1));
 }
 
-/** The digest that shows whether a store and its password are right. */
+/** Computes the MAC that verifies a store's integrity and password. */
 export function storeMac(
   hashId: string,
   password: string,
@@ -87,7 +86,10 @@ export function storeMac(
   return createHmac(hash, key).update(content).digest();
 }
 
-/** How often a password is hashed. @throws Error for a number that would take minutes */
+/**
+ * Parses an iteration count.
+ * @throws Error if it is out of range
+ */
 export function iterationsOf(value: Asn1): number {
   const content = contentOf(value);
   const iterations = content.length < 1 || content.length > 4 ? 0 : content.readUIntBE(0, content.length);
@@ -156,13 +158,13 @@ function deriveKey(
   return Buffer.concat(key).subarray(0, keyBytes);
 }
 
-/** The bytes again and again, up to a multiple of the block. */
+/** Repeats the bytes up to the next multiple of the block size. */
 function filled(bytes: Buffer, blockBytes: number): Buffer {
   if (bytes.length === 0) return bytes;
   return Buffer.alloc(Math.ceil(bytes.length / blockBytes) * blockBytes, bytes);
 }
 
-/** `target + addend + 1` as numbers with the highest byte first, without what flows over. */
+/** Sets `target` to `target + addend + 1`, as big-endian integers, discarding overflow. */
 function addTo(target: Buffer, addend: Buffer): void {
   let carry = 1;
   for (let at = target.length - 1; at >= 0; at--) {
@@ -181,7 +183,7 @@ function decryptWith(name: string, key: Buffer, iv: Buffer, encrypted: Buffer): 
   }
 }
 
-/** OpenSSL has given RC2 up; certificates in stores of old tools are still under it. */
+/** OpenSSL no longer enables RC2, but older tools still use it to encrypt certificates. */
 function decryptRc2(key: Buffer, iv: Buffer, encrypted: Buffer): Buffer | null {
   const binary = (bytes: Buffer) => forge.util.createBuffer(bytes.toString('binary'));
   const cipher = forge.rc2.createDecryptionCipher(key.toString('binary'), key.length * 8);

@@ -1,4 +1,4 @@
-/** Key stores of the type PKCS12 (RFC 7292), as OpenSSL and Java's keytool write them. */
+/** Reads PKCS12 keystores (RFC 7292), as written by OpenSSL and Java's keytool. */
 import {
   type Asn1,
   childAt,
@@ -21,7 +21,7 @@ const LOCAL_KEY_ID = '1.2.840.113549.1.9.21';
 /** The attribute with which keytool marks a trusted certificate entry. */
 const TRUSTED_KEY_USAGE = '2.16.840.1.113894.746875.1.1';
 
-/** An entry: what it is, and what ties a key to its certificate. */
+/** A store entry. `keyId` links a key to its certificate. */
 interface Bag {
   readonly kind: string;
   readonly value: Buffer;
@@ -30,11 +30,11 @@ interface Bag {
 }
 
 /**
- * The entries of a key store. One without private keys is for trust, with all it has; else its trusted
- * certificate entries and the certificates of the keys are trusted, but not the chains of the keys.
- * @param keyPasswords those to try for private keys; null leaves the keys encrypted, as for a truststore
- * @returns null when the password is wrong
- * @throws Error for what is no key store
+ * Parses a PKCS12 store. If it has no private keys, all of its certificates are trusted. Otherwise only
+ * trusted certificate entries and the keys' leaf certificates are, not the rest of their chains.
+ * @param keyPasswords passwords to try for private keys; null leaves the keys encrypted, as for a truststore
+ * @returns null if the password is wrong
+ * @throws Error if the store is malformed
  */
 export function readPkcs12(
   bytes: Buffer,
@@ -66,7 +66,7 @@ export function readPkcs12(
   return { keys: values(keys), certificates: values(certificates), trusted: values(trusted) };
 }
 
-/** What a `ContentInfo` has behind its type. */
+/** Returns the `content` field of a `ContentInfo`. */
 function dataOf(info: Asn1): Asn1 {
   return childAt(info, 1, 0);
 }
@@ -80,7 +80,7 @@ function isRight(mac: Asn1, content: Buffer, password: string): boolean {
   return expected.equals(contentOf(childAt(digestInfo, 1)));
 }
 
-/** The entries of one part of the store; null when the password is wrong. */
+/** Returns the encoded bags of one part of the store, or null if the password is wrong. */
 function openPart(part: Asn1, password: string | null): Buffer | null {
   const data = dataOf(part);
   if (objectId(childAt(part, 0)) !== ENCRYPTED_DATA) return contentOf(data);
@@ -110,7 +110,7 @@ function readBag(bag: Asn1, passwords: readonly (string | null)[] | null): Bag |
   return null;
 }
 
-/** The value of a bag attribute in hexadecimal; null if the bag does not have it. */
+/** Returns the value of a bag attribute in hex, or null if it is absent. */
 function attributeOf(attributes: Asn1 | undefined, id: string): string | null {
   for (const attribute of attributes === undefined ? [] : childrenOf(attributes)) {
     const [type] = childrenOf(attribute);

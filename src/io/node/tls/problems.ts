@@ -1,4 +1,4 @@
-/** Codes of Node and OpenSSL of which the usual cause is known. */
+/** Explanations for common Node and OpenSSL error codes. */
 const CAUSES: ReadonlyMap<string, string> = new Map([
   ['CERT_HAS_EXPIRED', 'its certificate has expired'],
   ['CERT_NOT_YET_VALID', 'its certificate is not valid yet'],
@@ -37,7 +37,7 @@ const NO_TLS = new Set([
   'ERR_SSL_BAD_RECORD_TYPE',
 ]);
 
-/** Why a handshake failed, as the end of a line about the other side. */
+/** Explains why a handshake failed, as a clause for use in a log or error message. */
 export function handshakeProblem(
   error: { readonly code?: string | undefined; readonly message?: string },
   other: 'client' | 'server',

@@ -1,9 +1,9 @@
-/** What a store has, in DER. */
+/** The contents of a keystore or truststore, DER-encoded. */
 export interface StoreEntries {
   /** Private keys (PKCS #8). */
   readonly keys: readonly Buffer[];
-  /** All certificates that belong to the keys, in no order. */
+  /** All certificates that belong to the keys, in unspecified order. */
   readonly certificates: readonly Buffer[];
-  /** Certificates of those who are trusted when the store is used for that. */
+  /** The certificates to trust when the store is used as a truststore. */
   readonly trusted: readonly Buffer[];
 }

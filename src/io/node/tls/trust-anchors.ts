@@ -1,7 +1,8 @@
 /**
- * Java trusts every certificate in a truststore. OpenSSL, as Node's TLS server configures it, differs in
- * three ways: a chain must end in a self-signed CA, a peer's own certificate is no anchor, and of several CAs
- * with one name only the first is tried unless key identifiers tell them apart.
+ * Java trusts every certificate in a truststore. OpenSSL, as configured by Node's TLS server, differs in
+ * three ways: a chain must end in a self-signed CA, a peer's own certificate cannot be a trust anchor, and if
+ * several CAs share a name, only the first is tried unless key identifiers distinguish them. This module
+ * closes those gaps.
  */
 import type { X509Certificate } from 'node:crypto';
 import { childAt, childrenOf, contentOf, objectId, parseDer, Tag, tagOf } from './asn1.ts';
@@ -30,12 +31,12 @@ const DIGITAL_SIGNATURE_BIT = 0x80;
 /** The certificates of a truststore. */
 export class TrustAnchors {
   readonly #certificates: readonly X509Certificate[];
-  /** Trusted certificates of peers. */
+  /** Trusted end-entity certificates. */
   readonly #pinned: readonly X509Certificate[];
-  /** CAs that share their name with another one. */
+  /** CAs that share their subject name with another CA. */
   readonly #ambiguous: readonly X509Certificate[];
 
-  /** @param hasRevocationLists only OpenSSL checks those, so its verdict is final then */
+  /** @param hasRevocationLists if true, OpenSSL's verdict is final, because only OpenSSL checks revocation */
   constructor(certificates: readonly X509Certificate[], hasRevocationLists: boolean) {
     this.#certificates = certificates;
     const candidates = hasRevocationLists ? [] : certificates;
@@ -46,12 +47,15 @@ export class TrustAnchors {
     );
   }
 
-  /** True if OpenSSL may reject a valid peer, so that its rejections have to go through `recheck`. */
+  /** Whether OpenSSL may reject a valid peer, in which case its rejections must go through `recheck`. */
   get needsRecheck(): boolean {
     return this.#pinned.length > 0 || this.#ambiguous.length > 0;
   }
 
-  /** The `ca` option of a context. An intermediate CA without its issuer is marked as the end of a chain. */
+  /**
+   * Returns the `ca` option for a TLS context. An intermediate CA whose issuer is missing is marked as a
+   * trust anchor.
+   */
   toPem(): string[] {
     return this.#certificates.map((certificate) => {
       if (!certificate.ca || this.#certificates.some((issuer) => isSignedBy(certificate, issuer)))
@@ -62,7 +66,10 @@ export class TrustAnchors {
     });
   }
 
-  /** True if a certificate of one of this node's own chains is trusted or is signed by a trusted one. */
+  /**
+   * Whether any certificate in the chain is trusted or signed by a trusted certificate. Only for this node's
+   * own chains.
+   */
   anchors(chain: readonly X509Certificate[]): boolean {
     return chain.some((each) =>
       this.#certificates.some((trusted) => trusted.raw.equals(each.raw) || isSignedBy(each, trusted)),
@@ -70,8 +77,9 @@ export class TrustAnchors {
   }
 
   /**
-   * True if a certificate that OpenSSL rejected is valid after all: it is in the truststore itself, or is
-   * directly signed by one of the CAs that share a name. Whatever needs full path validation stays rejected.
+   * Whether a certificate that OpenSSL rejected should be accepted, because it is in the truststore or is
+   * directly signed by one of the CAs that share a name. Certificates that need full path validation stay
+   * rejected.
    */
   recheck(peer: X509Certificate, role: keyof typeof PURPOSES): boolean {
     const isPinned = this.#pinned.some(({ raw }) => raw.equals(peer.raw));
@@ -80,12 +88,15 @@ export class TrustAnchors {
   }
 }
 
-/** True if the names match, the issuer may sign certificates, and the signature is its own. */
+/** Whether the names match, the issuer may sign certificates, and the signature verifies with its key. */
 export function isSignedBy(certificate: X509Certificate, issuer: X509Certificate): boolean {
   return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
 }
 
-/** Checks the validity period, the extended key usage and the key size, and that no constraint is skipped. */
+/**
+ * Checks the validity period, extended key usage and key size, and rejects constraints that are not enforced
+ * here.
+ */
 function isUsable(certificate: X509Certificate, role: keyof typeof PURPOSES): boolean {
   const nowMs = Date.now();
   if (!(Date.parse(certificate.validFrom) <= nowMs && nowMs <= Date.parse(certificate.validTo))) return false;
@@ -98,7 +109,7 @@ function isUsable(certificate: X509Certificate, role: keyof typeof PURPOSES): bo
   );
 }
 
-/** False for a short modulus or a small curve. A curve's name contains its size. */
+/** Rejects short RSA moduli and small curves. The curve size is taken from its name. */
 export function hasStrongKey({ publicKey }: Pick<X509Certificate, 'publicKey'>): boolean {
   const { modulusLength = MIN_RSA_BITS, namedCurve = '' } = publicKey.asymmetricKeyDetails ?? {};
   if (publicKey.asymmetricKeyType === 'ec') return Number(/\d{3}/.exec(namedCurve)?.[0]) >= MIN_CURVE_BITS;
