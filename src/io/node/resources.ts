@@ -43,7 +43,7 @@ export const nodeResources: Resources = {
     try {
       const path = fileURLToPath(url);
       accessSync(path, constants.R_OK);
-      return statSync(path).isFile() ? null : `${path} is no file`;
+      return statSync(path).isFile() ? null : `${path} is not a regular file`;
     } catch (error) {
       return (error as Error).message;
     }
@@ -59,7 +59,7 @@ async function readFile(url: URL): Promise<Resource> {
   const path = fileURLToPath(url);
   // Loaded lazily, because nothing else at startup needs it.
   const { open, stat } = process.getBuiltinModule('node:fs/promises');
-  if (!(await stat(path)).isFile()) throw new Error('is no file');
+  if (!(await stat(path)).isFile()) throw new Error('is not a regular file');
   const file = await open(path);
   try {
     const buffer = Buffer.alloc(MAX_RESOURCE_BYTES + 1);
@@ -75,7 +75,7 @@ async function readFile(url: URL): Promise<Resource> {
   }
 }
 
-const TOO_LONG = `has more than ${MAX_RESOURCE_BYTES} bytes`;
+const TOO_LONG = `is larger than ${MAX_RESOURCE_BYTES} bytes`;
 
 /** HTTP statuses that indicate a transient failure. */
 const PASSING: ReadonlySet<number> = new Set([408, 429, 500, 502, 503, 504]);
@@ -118,7 +118,7 @@ function ask(url: URL, { form, authorization, tls, ...timeouts }: ResourceReques
         : process.getBuiltinModule('node:net').connect(address);
       socket.on('error', fail);
       socket.once(isSecure ? 'secureConnect' : 'connect', () =>
-        limit(timeouts.answerTimeoutMs, 'does not answer in time'),
+        limit(timeouts.answerTimeoutMs, 'did not respond in time'),
       );
       return socket;
     };
@@ -130,7 +130,7 @@ function ask(url: URL, { form, authorization, tls, ...timeouts }: ResourceReques
         request.destroy(new Error(text));
       }, ms);
     };
-    limit(timeouts.connectTimeoutMs, 'does not accept a connection in time');
+    limit(timeouts.connectTimeoutMs, 'did not accept the connection in time');
     const method = form === null ? 'GET' : 'POST';
     const { request: begin } = process.getBuiltinModule('node:http');
     const request = begin(httpUrl(url), { method, headers, createConnection });

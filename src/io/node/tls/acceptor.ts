@@ -40,7 +40,7 @@ export class TlsAcceptor {
     this.#context = new LiveContext(tls);
     if (this.#context.current.identity === null) {
       const text =
-        'ssl.keystore.location is not set; name the file with the key and certificate of this node';
+        "ssl.keystore.location is not set; set it to the file that contains this node's key and certificate";
       throw new BrokerError('TLS_INVALID', text);
     }
   }
@@ -53,7 +53,7 @@ export class TlsAcceptor {
       const [[oldest, waiting] = ['', null]] = this.#pending;
       this.#pending.delete(oldest);
       waiting?.destroy();
-      this.#report(oldest, `more than ${maxCount} handshakes are unfinished, and this was the oldest`);
+      this.#report(oldest, `more than ${maxCount} handshakes were pending, so the oldest was dropped`);
     }
     this.#pending.set(peer, socket);
     socket.on('close', () => {

@@ -20,7 +20,7 @@ export function cipherList(suites: readonly string[], report: TlsReport): string
   if (usable.length === 0)
     throw new BrokerError(
       'TLS_INVALID',
-      `ssl.cipher.suites has ${suites.join()}, which this Node does not know`,
+      `None of the suites in ssl.cipher.suites is supported by this Node version: ${suites.join()}`,
     );
   const skipped = suites.filter((suite) => !isKnown(suite) && !SIGNALING_SUITE.test(suite));
   if (skipped.length > 0)

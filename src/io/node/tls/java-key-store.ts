@@ -26,7 +26,7 @@ class Reader {
 
   take(lengthBytes: number): Buffer {
     const end = this.#at + lengthBytes;
-    if (lengthBytes < 0 || end > this.#bytes.length) throw new Error('the key store is cut off');
+    if (lengthBytes < 0 || end > this.#bytes.length) throw new Error('the keystore is truncated');
     const taken = this.#bytes.subarray(this.#at, end);
     this.#at = end;
     return taken;
@@ -74,7 +74,7 @@ export function readJavaKeyStore(
       if (key === null) return null;
       keys.push(key);
     } else if (tag === TRUSTED_CERTIFICATE) trusted.push(certificate(reader, version));
-    else throw new Error(`the key store has an entry of the unknown kind ${tag}`);
+    else throw new Error(`the keystore has an entry of unknown type ${tag}`);
   }
   return { keys, certificates, trusted };
 }

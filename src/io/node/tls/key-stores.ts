@@ -36,7 +36,7 @@ export function readIdentity(store: TlsKeyStore): Identity {
   }
   const entries = open(bytes, store, 'ssl.keystore');
   const [key] = entries.keys;
-  if (key === undefined) throw invalid(`${origin} (ssl.keystore.location) has no private key`);
+  if (key === undefined) throw invalid(`${origin} (ssl.keystore.location) contains no private key`);
   return withChain(keyOf({ key, format: 'der', type: 'pkcs8' }, origin), entries.certificates, origin);
 }
 
@@ -44,7 +44,7 @@ function keyOf(input: PrivateKeyInput, origin: string): KeyObject {
   try {
     return process.getBuiltinModule('node:crypto').createPrivateKey(input);
   } catch (cause) {
-    throw new BrokerError('TLS_INVALID', `The private key in ${origin} cannot be read`, { cause });
+    throw new BrokerError('TLS_INVALID', `Cannot read the private key in ${origin}`, { cause });
   }
 }
 
@@ -60,7 +60,7 @@ export function readTrusted(store: TlsStore): X509Certificate[] {
       ? pemCertificates(bytes?.toString('latin1') ?? store.certificates ?? '')
       : open(bytes, { ...store, keyPassword: null }, 'ssl.truststore').trusted;
   const origin = path === null ? 'ssl.truststore.certificates' : `${path} (ssl.truststore.location)`;
-  if (found.length === 0) throw invalid(`${origin} has no certificate, so nobody would be trusted`);
+  if (found.length === 0) throw invalid(`${origin} contains no certificates, so no peer would be trusted`);
   return found.map((each) => certificateOf(each, origin));
 }
 
@@ -78,9 +78,8 @@ function read(name: string, path: string): Buffer {
     return readFileSync(path);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    const why =
-      code === 'ENOENT' ? 'there is no such file' : code === 'EACCES' ? 'no right to read it' : code;
-    throw invalid(`${name} = ${path} cannot be read: ${why}`);
+    const why = code === 'ENOENT' ? 'no such file' : code === 'EACCES' ? 'permission denied' : code;
+    throw invalid(`Cannot read ${path} (${name}): ${why}`);
   }
 }
 
@@ -102,23 +101,23 @@ function open(
       ? readJavaKeyStore(bytes, password, prefix === 'ssl.keystore' ? (keyPassword ?? password) : null)
       : readPkcs12(bytes, password, prefix === 'ssl.keystore' ? [keyPassword, password] : null);
   } catch (cause) {
-    const text = `${path} (${prefix}.location) is no ${type} store that can be read; allowed: PEM, PKCS12, JKS`;
+    const text = `${path} (${prefix}.location) is not a valid ${type} store; supported types are PEM, PKCS12 and JKS`;
     throw new BrokerError('TLS_INVALID', `${text} (${(cause as Error).message})`, { cause });
   }
   if (entries !== null) return entries;
   if (password === null)
-    throw invalid(`${prefix}.password is not set; ${path} (${prefix}.location) takes one`);
+    throw invalid(`${prefix}.password is not set, but ${path} (${prefix}.location) requires a password`);
   const names = keyPassword === null ? `${prefix}.password` : `${prefix}.password or ssl.key.password`;
-  throw invalid(`${names} does not open ${path} (${prefix}.location)`);
+  throw invalid(`${names} is incorrect for ${path} (${prefix}.location)`);
 }
 
 function pemKey(text: string, origin: string, passphrase: string | null): KeyObject {
   const [block, kind = ''] = PRIVATE_KEY.exec(text) ?? [];
-  if (block === undefined) throw invalid(`${origin} has no private key in PEM`);
+  if (block === undefined) throw invalid(`${origin} contains no PEM private key`);
   const pem = normalizePem(block);
   const isSealed = kind.includes('ENCRYPTED') || pem.includes('ENCRYPTED');
   if (isSealed && passphrase === null)
-    throw invalid(`ssl.key.password is not set; the private key in ${origin} takes one`);
+    throw invalid(`ssl.key.password is not set, but the private key in ${origin} is encrypted`);
   if (!isSealed) return keyOf({ key: pem }, origin);
   try {
     const { createPrivateKey } = process.getBuiltinModule('node:crypto');
@@ -126,7 +125,7 @@ function pemKey(text: string, origin: string, passphrase: string | null): KeyObj
       checkKeyIterations(Buffer.from(pem.replace(/-----[^-]*-----/g, ''), 'base64'));
     return createPrivateKey({ key: pem, passphrase: passphrase ?? '' });
   } catch (cause) {
-    const text = `ssl.key.password does not open the private key in ${origin}`;
+    const text = `ssl.key.password is incorrect for the private key in ${origin}`;
     throw new BrokerError('TLS_INVALID', text, { cause });
   }
 }
@@ -150,18 +149,18 @@ function certificateOf(bytes: Buffer | string, origin: string): X509Certificate 
   try {
     return new Certificate(bytes);
   } catch (cause) {
-    throw new BrokerError('TLS_INVALID', `A certificate in ${origin} cannot be read`, { cause });
+    throw new BrokerError('TLS_INVALID', `Cannot read a certificate in ${origin}`, { cause });
   }
 }
 
 /** Builds the key's certificate chain, in which each certificate is signed by the next. */
 function withChain(key: KeyObject, certificates: readonly (Buffer | string)[], origin: string): Identity {
   const left = certificates.map((each) => certificateOf(each, origin));
-  if (left.length === 0) throw invalid(`${origin} has no certificate for its private key`);
+  if (left.length === 0) throw invalid(`${origin} contains no certificate for its private key`);
   const chain: X509Certificate[] = [];
   let next = left.findIndex((each) => each.checkPrivateKey(key));
   if (next < 0)
-    throw invalid(`The private key in ${origin} does not fit its certificate (${subjectLine(left[0])})`);
+    throw invalid(`The private key in ${origin} does not match its certificate (${subjectLine(left[0])})`);
   while (next >= 0) {
     const [certificate] = left.splice(next, 1) as [X509Certificate];
     chain.push(certificate);

@@ -173,7 +173,7 @@ function load<Settings extends TlsSettings>(settings: Settings, report: TlsRepor
     const context = process.getBuiltinModule('node:tls').createSecureContext(options);
     return { settings, options, context, identity, trust };
   } catch (cause) {
-    const text = `Keys and certificates cannot be used: ${(cause as Error).message}`;
+    const text = `Cannot use the TLS keys and certificates: ${(cause as Error).message}`;
     throw new BrokerError('TLS_INVALID', text, { cause });
   }
 }
@@ -185,7 +185,9 @@ function versions(listed: readonly string[]): Pick<SecureContextOptions, 'minVer
   const maxVersion = allowed.at(-1);
   const unknown = names.find((name) => !PROTOCOLS.some((protocol) => protocol === name));
   if (unknown !== undefined || minVersion === undefined || maxVersion === undefined) {
-    const text = `ssl.enabled.protocols has ${unknown ?? 'nothing'}; allowed: ${PROTOCOLS.join(', ')}`;
+    const text =
+      `ssl.enabled.protocols contains ${unknown ?? 'no usable protocol'}; supported protocols are ` +
+      `${PROTOCOLS.join(', ')}`;
     throw new BrokerError('TLS_INVALID', text);
   }
   return { minVersion, maxVersion };
@@ -199,16 +201,16 @@ function checkSuccessor(before: Loaded<TlsSettings>, after: Loaded<TlsSettings>)
   const [next] = after.identity?.chain ?? [];
   const { mayChange } = after.settings as Partial<TlsServerSettings>;
   if (old === undefined || mayChange === undefined) return;
-  if (next === undefined) throw new BrokerError('TLS_INVALID', 'A TLS listener needs a keystore');
+  if (next === undefined) throw new BrokerError('TLS_INVALID', 'A TLS listener requires a keystore');
   if (!mayChange.subject && old.subject !== next.subject) {
-    const text = `The new certificate is for ${subjectLine(next)}, the former one for ${subjectLine(old)}`;
-    throw new BrokerError('TLS_INVALID', `${text}; ssl.allow.dn.changes=true allows that`);
+    const text = `The certificate subject changed from ${subjectLine(old)} to ${subjectLine(next)}`;
+    throw new BrokerError('TLS_INVALID', `${text}; set ssl.allow.dn.changes=true to allow this`);
   }
   const names = namesOf(next);
   const lost = [...namesOf(old)].filter((name) => !names.has(name));
   if (!mayChange.names && lost.length > 0) {
-    const text = `The new certificate lacks ${lost.join(', ')}`;
-    throw new BrokerError('TLS_INVALID', `${text}; ssl.allow.san.changes=true allows that`);
+    const text = `The new certificate is missing ${lost.join(', ')}`;
+    throw new BrokerError('TLS_INVALID', `${text}; set ssl.allow.san.changes=true to allow this`);
   }
 }
 

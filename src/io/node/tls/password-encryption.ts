@@ -94,12 +94,12 @@ export function iterationsOf(value: Asn1): number {
   const content = contentOf(value);
   const iterations = content.length < 1 || content.length > 4 ? 0 : content.readUIntBE(0, content.length);
   if (iterations >= 1 && iterations <= MAX_ITERATIONS) return iterations;
-  throw new Error(`the password is not hashed between 1 and ${MAX_ITERATIONS} times`);
+  throw new Error(`the iteration count must be between 1 and ${MAX_ITERATIONS}`);
 }
 
 function hashOf(id: string): string {
   const hash = HASHES.get(id);
-  if (hash === undefined) throw new Error(`the hash function ${id} is not known`);
+  if (hash === undefined) throw new Error(`unsupported hash algorithm ${id}`);
   return hash;
 }
 
@@ -113,7 +113,7 @@ function newKey(parameters: Asn1, password: string): [Cipher, Buffer, Buffer] {
   const encryption = childAt(parameters, 1);
   const name = objectId(childAt(encryption, 0));
   const cipher = CIPHERS.get(name);
-  if (cipher === undefined) throw new Error(`the cipher ${name} is not known`);
+  if (cipher === undefined) throw new Error(`unsupported cipher ${name}`);
   const { pbkdf2Sync } = process.getBuiltinModule('node:crypto');
   const iterations = iterationsOf(childAt(derivation, 1));
   const key = pbkdf2Sync(password, contentOf(childAt(derivation, 0)), iterations, cipher.keyBytes, hash);
@@ -122,7 +122,7 @@ function newKey(parameters: Asn1, password: string): [Cipher, Buffer, Buffer] {
 
 function oldKey(name: string, parameters: Asn1, password: string): [Cipher, Buffer, Buffer] {
   const cipher = OLD_CIPHERS.get(name);
-  if (cipher === undefined) throw new Error(`the encryption ${name} is not known`);
+  if (cipher === undefined) throw new Error(`unsupported encryption algorithm ${name}`);
   const from = { salt: contentOf(childAt(parameters, 0)), iterations: iterationsOf(childAt(parameters, 1)) };
   const { keyBytes, ivBytes } = cipher;
   return [

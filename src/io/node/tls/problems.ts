@@ -1,25 +1,28 @@
 /** Explanations for common Node and OpenSSL error codes. */
 const CAUSES: ReadonlyMap<string, string> = new Map([
-  ['CERT_HAS_EXPIRED', 'its certificate has expired'],
-  ['CERT_NOT_YET_VALID', 'its certificate is not valid yet'],
-  ['CERT_REVOKED', 'its certificate was revoked'],
-  ['UNABLE_TO_GET_CRL', 'ssl.truststore.location has revocation lists, but none of its authority'],
-  ['CRL_HAS_EXPIRED', 'the revocation list of its authority in ssl.truststore.location has expired'],
-  ['INVALID_PURPOSE', 'its certificate is not for this use (extended key usage)'],
-  ['ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE', 'it has shown no certificate, and ssl.client.auth=required'],
-  ['ERR_SSL_NO_SHARED_CIPHER', 'both sides have no cipher suite in common'],
-  ['ERR_SSL_UNSUPPORTED_PROTOCOL', 'both sides have no TLS version in common'],
-  ['ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION', 'both sides have no TLS version in common'],
-  ['ERR_SSL_TLSV1_ALERT_UNKNOWN_CA', 'it does not trust the certificate of this side'],
-  ['ERR_SSL_SSL/TLS_ALERT_CERTIFICATE_UNKNOWN', 'it does not trust the certificate of this side'],
-  ['ERR_SSL_SSLV3_ALERT_CERTIFICATE_UNKNOWN', 'it does not trust the certificate of this side'],
-  ['ERR_SSL_SSL/TLS_ALERT_BAD_CERTIFICATE', 'it refuses the certificate of this side'],
-  ['ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE', 'it refuses the certificate of this side'],
+  ['CERT_HAS_EXPIRED', "the peer's certificate has expired"],
+  ['CERT_NOT_YET_VALID', "the peer's certificate is not yet valid"],
+  ['CERT_REVOKED', "the peer's certificate has been revoked"],
+  ['UNABLE_TO_GET_CRL', "ssl.truststore.location contains revocation lists, but none for the peer's CA"],
+  ['CRL_HAS_EXPIRED', "the revocation list for the peer's CA in ssl.truststore.location has expired"],
+  ['INVALID_PURPOSE', "the peer's certificate is not valid for this purpose (extended key usage)"],
+  [
+    'ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE',
+    'the client presented no certificate, but ssl.client.auth=required',
+  ],
+  ['ERR_SSL_NO_SHARED_CIPHER', 'no cipher suite in common with the peer'],
+  ['ERR_SSL_UNSUPPORTED_PROTOCOL', 'no TLS version in common with the peer'],
+  ['ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION', 'no TLS version in common with the peer'],
+  ['ERR_SSL_TLSV1_ALERT_UNKNOWN_CA', 'the peer does not trust the local certificate'],
+  ['ERR_SSL_SSL/TLS_ALERT_CERTIFICATE_UNKNOWN', 'the peer does not trust the local certificate'],
+  ['ERR_SSL_SSLV3_ALERT_CERTIFICATE_UNKNOWN', 'the peer does not trust the local certificate'],
+  ['ERR_SSL_SSL/TLS_ALERT_BAD_CERTIFICATE', 'the peer rejected the local certificate'],
+  ['ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE', 'the peer rejected the local certificate'],
   [
     'ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED',
-    'it wants a certificate of this side (ssl.keystore.location)',
+    'the server requires a client certificate (ssl.keystore.location)',
   ],
-  ['ERR_TLS_HANDSHAKE_TIMEOUT', 'it did not complete it in time'],
+  ['ERR_TLS_HANDSHAKE_TIMEOUT', 'the handshake timed out'],
 ]);
 
 const UNTRUSTED = new Set([
@@ -45,13 +48,14 @@ export function handshakeProblem(
   const { code = '', message = '' } = error;
   if (NO_TLS.has(code))
     return other === 'client'
-      ? 'it speaks no TLS; the client needs security.protocol=SSL or SASL_SSL'
-      : 'it speaks no TLS; is this a PLAINTEXT listener?';
+      ? 'the client is not using TLS; it needs security.protocol=SSL or SASL_SSL'
+      : 'the server is not using TLS; is this a PLAINTEXT listener?';
   if (code === 'ECONNRESET')
     return other === 'client'
-      ? 'it closed the connection meanwhile'
-      : 'it closed the connection in the TLS handshake; is this a PLAINTEXT listener?';
-  if (UNTRUSTED.has(code)) return `its certificate is signed by nobody in ssl.truststore.location (${code})`;
+      ? 'the client closed the connection during the handshake'
+      : 'the server closed the connection during the TLS handshake; is this a PLAINTEXT listener?';
+  if (UNTRUSTED.has(code))
+    return `the peer's certificate is not signed by any CA in ssl.truststore.location (${code})`;
   const cause = CAUSES.get(code);
   return cause ?? (message === '' ? code : message);
 }
