@@ -6,7 +6,8 @@ import { openLogDirectories } from '../log/open-directories.ts';
 import { refuseLocalCluster } from './local-cluster.ts';
 
 /**
- * Opens and locks all directories of a node, those of its logs and that of the metadata. @throws BrokerError
+ * Opens and locks a node's log directories and its metadata directory.
+ * @throws BrokerError
  */
 export async function openNodeDirectories(
   environment: LogEnvironment,

@@ -1,6 +1,6 @@
 import type { NodeParts } from './node-parts.ts';
 
-/** The reason for which `/healthz` fails; null while the node serves clients. */
+/** Returns why `/healthz` fails, or null while the node serves clients. */
 export function whyUnhealthy({ state, lifecycle, directories }: NodeParts): string | null {
   if (state !== 'serving') return state;
   if (lifecycle !== null && lifecycle.state !== 'active') return 'fenced by the controller';
@@ -8,7 +8,7 @@ export function whyUnhealthy({ state, lifecycle, directories }: NodeParts): stri
   return failed === undefined ? null : `the log directory ${failed.path} failed`;
 }
 
-/** The reason for which `/readyz` fails; null while the node is healthy and a working cluster member. */
+/** Returns why `/readyz` fails, or null while the node is healthy and connected to the cluster. */
 export function whyNotReady(parts: NodeParts): string | null {
   const quorumProblem = parts.member?.quorumProblem ?? null;
   if (quorumProblem !== null) return `the metadata quorum is unavailable: ${quorumProblem}`;

@@ -10,12 +10,11 @@ import type { QuorumMember } from './quorum-member.ts';
 import type { RequestHandling } from './startup/request-handling.ts';
 import type { StorageWatch } from './storage-watch.ts';
 
-/** The phase of a node's life. */
 export type NodeState = 'starting' | 'serving' | 'stopping' | 'stopped';
 
 /**
  * The components of a node, shared by its startup, shutdown and health checks. A component is null until
- * startup has opened it; a dedicated controller never opens those of a broker.
+ * startup has opened it. A dedicated controller never opens the broker components.
  */
 export class NodeParts {
   state: NodeState = 'starting';

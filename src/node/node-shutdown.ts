@@ -6,10 +6,11 @@ import type { NodeParts } from './node-parts.ts';
 
 /** How long shutdown waits for pending requests before it closes their connections. */
 const DRAIN_TIMEOUT_MS = 10_000;
-/** The same if this broker may still lead partitions: their writes wait for followers that it has dropped. */
+/**
+ * Used if this broker may still lead partitions, whose pending writes would wait for disconnected followers.
+ */
 const LEADING_DRAIN_TIMEOUT_MS = 1000;
 
-/** What shutdown needs besides the components it closes. */
 export interface NodeShutdownOptions {
   readonly clock: Clock;
   readonly wheel: TimerWheel;
@@ -31,7 +32,7 @@ export class NodeShutdown {
     this.#options = options;
   }
 
-  /** See `Broker.leave`. */
+  /** See `Broker.prepareShutdown`. */
   leave(): Promise<void> {
     this.#leaving ??= this.#leave();
     return this.#leaving;
@@ -83,7 +84,7 @@ export class NodeShutdown {
     this.#abortServer();
   }
 
-  /** Undoes a failed startup. */
+  /** Cleans up after a failed startup. */
   async abandon(): Promise<void> {
     this.#parts.storageWatch?.close();
     this.halt();
@@ -114,7 +115,7 @@ export class NodeShutdown {
     await new Promise<void>((resolve) => member.writeLastSnapshot(resolve));
   }
 
-  /** Has `drain` answer what is pending; connections that take longer than `timeoutMs` are closed. */
+  /** Runs `drain`, and calls `abort` if it takes longer than `timeoutMs`. */
   async #within(drain: (done: () => void) => void, abort: () => void, timeoutMs: number): Promise<void> {
     const timer = new CallbackTimer(() => {
       this.#options.logger.warn('Timed out waiting for in-flight requests; closing their connections', {
@@ -140,7 +141,7 @@ export class NodeShutdown {
       this.#parts.partitions ? this.#parts.partitions.stopAll(resolve) : resolve(),
     );
     this.#parts.replication?.assignments.close();
-    // The metadata log first: the marker of a clean stop, which the others leave last, says that it is whole,
+    // Close the metadata log first: the clean shutdown marker, which the log manager writes last, covers it
     // too.
     const member = this.#parts.member;
     if (member !== null) await new Promise<void>((resolve) => member.close(resolve));

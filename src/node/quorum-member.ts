@@ -30,7 +30,6 @@ import { ClusterCounts } from './metrics/cluster-counts.ts';
 import type { QuorumGauges } from './metrics/metric.ts';
 import { QuorumWatch } from './quorum-watch.ts';
 
-/** What a node's part in the quorum is made with. */
 export interface QuorumMemberOptions {
   readonly config: BrokerConfig;
   readonly ports: BrokerPorts;
@@ -38,18 +37,18 @@ export interface QuorumMemberOptions {
   readonly wheel: TimerWheel;
   readonly logger: Logger;
   readonly counters: Counters;
-  /** The directory of the metadata log; null if it was not opened. */
+  /** The metadata log directory; null if it was not opened. */
   readonly directory: LogDirectory | null;
   readonly view: MetadataCache;
   /** See `BrokerOptions.metadataObserver`. */
   readonly observer: MetadataPublisher | undefined;
-  /** Gives a start up that waits for the other controllers. */
+  /** Aborts a startup that is waiting for the other controllers. */
   readonly signal: AbortSignal | undefined;
 }
 
 /**
- * A node's part in the quorum of controllers: it votes and may lead, or follows the metadata as a broker
- * does. A node that is its quorum alone and has no controller listener needs no network for it.
+ * A node's membership in the metadata quorum, as a controller or as an observing broker. A single-node quorum
+ * without a controller listener uses no network.
  */
 export class QuorumMember {
   readonly #options: QuorumMemberOptions;
@@ -59,13 +58,16 @@ export class QuorumMember {
   readonly #peers: PeerWatch;
   readonly #transport: NetworkTransport | null;
   readonly #counts = new ClusterCounts();
-  /** The copy of the metadata log in this process: on a node with the role, the controller's. */
+  /** The local replica of the metadata log. On a node with the controller role, this is the controller. */
   #replica: QuorumController | MetadataObserver | null = null;
   #channel: ControllerChannel | null = null;
   #watch: QuorumWatch | null = null;
   readonly #failure = Promise.withResolvers<BrokerError>();
 
-  /** Binds the controller listeners. @throws BrokerError `LISTEN_FAILED` */
+  /**
+   * Binds the controller listeners.
+   * @throws BrokerError `LISTEN_FAILED`
+   */
   constructor(options: QuorumMemberOptions) {
     const { config, ports } = options;
     const { clock, network } = ports;
@@ -103,23 +105,22 @@ export class QuorumMember {
     return this.#failure.promise;
   }
 
-  /** Waits for a step of startup that needs metadata. @throws the error of `failed` if that comes first */
+  /** Awaits a startup step that needs metadata. Rejects with the error of `failed` if that resolves first. */
   async unlessFailed(step: Promise<void>): Promise<void> {
     const error = await Promise.race([step, this.failed]);
     if (error !== undefined) throw error;
   }
 
-  /** Where the metadata of this node comes from. */
   get source(): MetadataSource {
     return this.#replica as MetadataSource;
   }
 
-  /** The way to the active controller. */
+  /** Channel to the active controller. */
   get channel(): ControllerChannel {
     return this.#channel as ControllerChannel;
   }
 
-  /** The quorum as clients ask it. */
+  /** Channel for the quorum requests of admin clients. */
   get quorum(): QuorumChannel {
     const { quorum } = this.#replica as QuorumController | MetadataObserver;
     return this.#transport === null ? quorum : new QuorumLink(this.#connections.forwarding, quorum);
@@ -130,12 +131,12 @@ export class QuorumMember {
     return this.#watch?.problem ?? null;
   }
 
-  /** False while this node receives no metadata. */
+  /** False while this node is not receiving metadata. */
   get hasLeaderContact(): boolean {
     return this.#replica?.quorum.hasLeaderContact === true;
   }
 
-  /** True if so many voters refuse connections that the others are no majority. */
+  /** Whether so many voters are refusing connections that the rest cannot form a majority. */
   get isQuorumDown(): boolean {
     const voters = this.#replica?.quorum.voters ?? [];
     const down = voters.filter(({ endpoints }) =>
@@ -144,17 +145,17 @@ export class QuorumMember {
     return down.length > 0 && 2 * down.length >= voters.length;
   }
 
-  /** Where its controller listens; empty without a controller listener. */
+  /** Empty if the node has no controller listener. */
   get addresses(): readonly BoundListener[] {
     return this.#listeners?.addresses ?? [];
   }
 
-  /** Asserts the invariants of Raft and of the controller; for the simulator. */
+  /** Called by the simulator after every step. */
   checkInvariants(): void {
     this.#replica?.checkInvariants();
   }
 
-  /** For the metrics; null before it takes part. */
+  /** Returns null until the node has joined the quorum. */
   gauges(): QuorumGauges | null {
     const replica = this.#replica;
     const raft = replica?.quorum.state ?? null;
@@ -181,10 +182,13 @@ export class QuorumMember {
     };
   }
 
-  /** Takes part in the quorum; resolves when the first image is published. @throws BrokerError */
+  /**
+   * Joins the quorum and resolves when the first image is published.
+   * @throws BrokerError
+   */
   async open(): Promise<void> {
     const { config, environment, directory } = this.#options;
-    // Without other controllers there is nothing to wait for.
+    // A single-node quorum never waits for other controllers, so it ignores the signal.
     const signal = this.#transport === null ? undefined : this.#options.signal;
     if (directory === null)
       throw new BrokerError('DIRECTORY_MISSING', 'the metadata directory was not opened');
@@ -199,7 +203,7 @@ export class QuorumMember {
       ...(membership === null ? {} : { quorum: membership }),
     };
     await new Promise<void>((resolve, reject) => {
-      // Not before the log is open: `close` has to find it.
+      // Abort only once the log is open, so that `close` can close it.
       const abandon = (): void => {
         if (this.#replica !== null)
           reject(new BrokerError(START_ABANDONED, 'stopped while waiting for the other controllers'));
@@ -220,14 +224,14 @@ export class QuorumMember {
     });
   }
 
-  /** To be called before `drain` where all voters stop: there is nobody to lead after this node. */
+  /** Call before `drain` when all voters are shutting down, since there is no successor to hand over to. */
   forgoHandOver(): void {
     if (this.#replica instanceof QuorumController) this.#replica.forgoHandOver();
   }
 
   /**
-   * Hands the lead over, answers what is pending at the controller listeners and ends their connections;
-   * `done` when they are gone.
+   * Hands over leadership, completes the pending requests on the controller listeners, closes their
+   * connections and then calls `done`.
    */
   drain(done: () => void): void {
     this.#connections.close();
@@ -236,13 +240,13 @@ export class QuorumMember {
     else drain();
   }
 
-  /** Ends everything but the log at once. */
+  /** Immediately closes the controller connections and listeners. The log stays open. */
   abort(): void {
     this.#connections.close();
     this.#listeners?.abort();
   }
 
-  /** For a stop in good order, before `close`: spares the next start most of the log. */
+  /** Call before `close` during a clean shutdown, so that the next startup replays less of the log. */
   writeLastSnapshot(done: () => void): void {
     if (this.#replica === null) done();
     else this.#replica.writeLastSnapshot(done);

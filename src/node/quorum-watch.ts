@@ -5,23 +5,22 @@ const CHECK_INTERVAL_MS = 1000;
 /** An outage that lasts this long needs an operator; the error is repeated at this interval. */
 const ERROR_AFTER_MS = 60_000;
 
-/** What is watched, and where it is reported. */
 export interface QuorumWatchOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Shorter outages are elections. */
+  /** Shorter outages are treated as ordinary elections. */
   readonly toleranceMs: number;
-  /** True while this node leads the quorum or fetches from its leader. */
+  /** Whether this node is the quorum leader or is fetching from it. */
   readonly hasLeader: () => boolean;
-  /** The likely reason for which it does not. */
+  /** Returns the likely reason why there is no leader. */
   readonly diagnose: () => string;
 }
 
-/** Reports a node that has had no contact with a leader of the metadata quorum for too long. */
+/** Logs when this node has had no contact with the metadata quorum leader for too long. */
 export class QuorumWatch {
   readonly #options: QuorumWatchOptions;
   #timer: TimerHandle;
-  /** The first check without a leader; null while there is one. */
+  /** Time of the first check that found no leader; null while there is a leader. */
   #lostSinceMs: number | null = null;
   #nextErrorMs = Infinity;
   #problem: string | null = null;
@@ -31,7 +30,7 @@ export class QuorumWatch {
     this.#timer = this.#checkLater();
   }
 
-  /** Why the quorum is unavailable; null unless it has been for longer than the tolerance. */
+  /** Why the quorum is unavailable; null until an outage exceeds `toleranceMs`. */
   get problem(): string | null {
     return this.#problem;
   }

@@ -1,4 +1,4 @@
-/** Builds the parts of a node that read settings or files at startup, without starting any of them. */
+/** Dry run of startup: builds the components that read settings or files, without starting any of them. */
 import { BrokerError } from '../base/broker-error.ts';
 import { authorizerConfig } from '../config/authorizers.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
@@ -13,21 +13,23 @@ import { listenerSasl } from '../security/sasl/listener-sasl.ts';
 import { listenerTls } from '../security/tls/listener-tls.ts';
 import { principalOf } from '../security/tls/principals.ts';
 
-/** What a prediction needs from the machine. */
 export interface PredictionPorts extends SecurityPorts {
   readonly disk: Disk;
-  /** Loads the stores of one side. @throws BrokerError */
+  /**
+   * Loads the keystore and truststore of a TLS client or server.
+   * @throws BrokerError
+   */
   readonly loadTls: (side: TlsSide<TlsSettings>, isServer: boolean) => void;
 }
 
-/** Lines for the operator. */
+/** Messages for the operator. */
 export interface StartupPrediction {
-  /** The node would not start, or would not enforce what its settings ask for. */
+  /** Problems that would prevent startup or leave a setting unenforced. */
   readonly problems: readonly string[];
   readonly warnings: readonly string[];
 }
 
-/** Reports every problem, where startup stops at the first. */
+/** Reports all problems, whereas a real startup stops at the first. */
 export function predictStartup(config: BrokerConfig, ports: PredictionPorts): StartupPrediction {
   const { disk, loadTls } = ports;
   const problems = new Set(config.pluginProblems);
@@ -59,8 +61,10 @@ export function predictStartup(config: BrokerConfig, ports: PredictionPorts): St
 }
 
 /**
- * An unformatted directory is a warning, because a configuration is usually checked before the format.
- * @throws BrokerError for another node's directory; DiskError for an unreadable metadata directory
+ * Returns warnings. An unformatted directory is only a warning, because configurations are usually checked
+ * before formatting.
+ * @throws BrokerError if a directory belongs to another node
+ * @throws DiskError if the metadata directory is unreadable
  */
 function checkDirectories(config: BrokerConfig, disk: Disk): string[] {
   const { clusterId, logDirs, metadataLogDir, nodeId } = config;

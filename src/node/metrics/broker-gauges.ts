@@ -10,13 +10,12 @@ import type { RequestHandling } from '../startup/request-handling.ts';
 import type { Gauges, QuorumGauges } from './metric.ts';
 import { replicaGauges } from './replica-gauges.ts';
 
-/** What a coordinator may take for an abort before the transaction counts as late. */
+/** Time beyond the maximum transaction timeout after which an open transaction is considered late. */
 const LATENESS_MS = 5 * 60_000;
 
-/** The parts of a node that are measured; null while they are not there. */
+/** The components that the gauges sample. A component is null until it has started. */
 export interface MeasuredParts {
   readonly nodeId: number;
-  /** The time now. */
   readonly wallMs: number;
   /** `transaction.max.timeout.ms`. */
   readonly maxTransactionMs: number;
@@ -31,7 +30,7 @@ export interface MeasuredParts {
   readonly quorum: QuorumGauges | null;
 }
 
-/** Measures a node; looks at every replica. */
+/** Samples all gauges. Costs O(replicas). */
 export function brokerGauges(parts: MeasuredParts): Gauges {
   const { apis, directories, logs, partitions, quorum, replication, server, settings, view } = parts;
   const counts = partitions?.counts() ?? { partitions: 0, leaders: 0 };

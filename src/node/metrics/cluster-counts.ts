@@ -4,36 +4,37 @@ import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { type PartitionRegistration, RECOVERING } from '../../metadata/partition-registration.ts';
 import type { TopicImage } from '../../metadata/topics-image.ts';
 
-/** Counts topics, partitions and brokers of the cluster; a change costs what changed. */
+/**
+ * Cluster-wide topic, partition and broker counts. Partition counts are updated incrementally from deltas.
+ */
 export class ClusterCounts implements MetadataPublisher {
   #image: MetadataImage = MetadataImage.EMPTY;
   partitions = 0;
   /** Partitions without a leader. */
   offlinePartitions = 0;
-  /** Partitions that another broker leads than the first of their replicas, or none. */
+  /** Partitions that are not led by their preferred replica, including those without a leader. */
   preferredReplicaImbalance = 0;
-  /** Partitions that got another leader, or one again, since this node has followed the metadata. */
+  /** Leader elections observed since this node started. */
   leaderElections = 0;
-  /** Those among them whose leader may lack acknowledged records. */
+  /** Elections whose new leader may lack acknowledged records. */
   uncleanLeaderElections = 0;
 
   get topics(): number {
     return this.#image.topics.size;
   }
 
-  /** Registered brokers that are fenced, or are not. */
+  /** Returns the number of fenced or of unfenced brokers. */
   brokers(fenced: boolean): number {
     let count = 0;
     for (const broker of this.#image.cluster.brokers.values()) if (broker.fenced === fenced) count++;
     return count;
   }
 
-  /** Wall clock of the last record in force, ms. */
+  /** Wall-clock timestamp of the last applied metadata record. */
   get lastRecordMs(): number {
     return this.#image.provenance.timestampMs;
   }
 
-  /** See `MetadataPublisher`. */
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
     const before = this.#image;
     this.#image = image;

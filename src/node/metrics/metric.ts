@@ -3,7 +3,7 @@ import type { TransactionCounts } from '../../broker/coordinators/transaction-co
 import type { Counters } from '../../server/counters.ts';
 import type { ReplicaGauges } from './replica-gauges.ts';
 
-/** State of the controllers and of the cluster as this node knows it. */
+/** This node's view of the quorum and the cluster. */
 export interface QuorumGauges {
   readonly isActiveController: boolean;
   readonly activeBrokers: number;
@@ -17,7 +17,7 @@ export interface QuorumGauges {
   readonly metadataErrors: number;
   readonly timedOutHeartbeats: number;
   readonly lastRecordLagMs: number;
-  /** Such as `leader`, `follower` or `observer`. */
+  /** For example `leader`, `follower` or `observer`. */
   readonly role: string;
   readonly leaderId: number;
   readonly epoch: number;
@@ -27,7 +27,7 @@ export interface QuorumGauges {
   readonly commitLatencyMaxMs: number;
 }
 
-/** State that is measured when the page is asked for. */
+/** Values that are sampled on each scrape. */
 export interface Gauges {
   readonly connections: number;
   readonly retainedBytes: number;
@@ -41,19 +41,17 @@ export interface Gauges {
   readonly metadataOffset: number;
   readonly cleaner: CleanerGauges;
   readonly replicas: ReplicaGauges;
-  /** Null before the node takes part in its quorum. */
+  /** Null until the node has joined the quorum. */
   readonly quorum: QuorumGauges | null;
   readonly transactions: TransactionCounts;
   readonly coordinators: { readonly groups: number; readonly offsets: number; readonly shards: number };
 }
 
-/** `counter` only grows; `gauge` goes both ways. */
 type Kind = 'counter' | 'gauge';
 
-/** Value by label value; the label's name stands in the metric. A plain number has no label. */
+/** A number for an unlabeled metric, or one number per value of `Metric.label`. */
 export type Value = number | ReadonlyMap<string, number>;
 
-/** One metric of the page. */
 export interface Metric {
   readonly kind: Kind;
   readonly name: string;

@@ -5,7 +5,7 @@ import type { Gauges, Metric, Value } from './metric.ts';
 import { QUORUM_METRICS } from './quorum-metrics.ts';
 import { REPLICA_METRICS } from './replica-metrics.ts';
 
-/** What the page has, in its order; there the names begin with `odradek_`. */
+/** All metrics, in output order. Names are exposed with the prefix `odradek_`. */
 export const METRICS: readonly Metric[] = [
   {
     kind: 'counter',
@@ -279,12 +279,12 @@ export const METRICS: readonly Metric[] = [
   ...QUORUM_METRICS,
 ];
 
-/** The page that Prometheus scrapes. The library is loaded when the first one is asked for. */
+/** Renders the metrics for Prometheus. `prom-client` is loaded on the first scrape. */
 export class MetricsPage {
   readonly #counters: Counters;
   readonly #gauges: () => Gauges;
   #registry: Registry | null = null;
-  /** Measured once a page: that looks at every partition. */
+  /** Sampled once per scrape, because sampling visits every partition. */
   #measured: Gauges | null = null;
 
   constructor(counters: Counters, gauges: () => Gauges) {
@@ -292,7 +292,6 @@ export class MetricsPage {
     this.#gauges = gauges;
   }
 
-  /** The page and its content type. */
   async render(): Promise<{ readonly contentType: string; readonly body: string }> {
     this.#registry ??= await this.#makeRegistry();
     this.#measured = this.#gauges();
@@ -300,7 +299,7 @@ export class MetricsPage {
   }
 
   async #makeRegistry(): Promise<Registry> {
-    // Its exports are those of a CommonJS module: bundled, only `default` has them.
+    // `prom-client` is CommonJS, so in a bundle its exports are available only on `default`.
     const { Counter, Gauge, Registry } = (await import('prom-client')).default;
     const registry = new Registry();
     for (const metric of METRICS) {

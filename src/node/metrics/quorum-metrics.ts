@@ -1,6 +1,6 @@
 import type { Metric, QuorumGauges } from './metric.ts';
 
-/** What Apache Kafka has as KafkaController and raft metrics, by its names. */
+/** Named after Apache Kafka's KafkaController and Raft metrics. */
 export const QUORUM_METRICS: readonly Metric[] = [
   gauge('active_controller_count', '1 on the active controller, else 0.', (q) =>
     Number(q.isActiveController),

@@ -3,28 +3,28 @@ import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { PartitionRegistration } from '../../metadata/partition-registration.ts';
 import type { Partition } from '../../replication/partition.ts';
 
-/** How the replicas of a broker are doing. Partitions count where they are led. */
+/** Replica health of one broker. Partition counts include only the partitions that it leads. */
 export interface ReplicaGauges {
-  /** Partitions with replicas that are not in sync. */
+  /** Partitions with at least one out-of-sync replica. */
   readonly underReplicated: number;
-  /** Partitions with fewer replicas in sync than `min.insync.replicas`. */
+  /** Partitions whose ISR is smaller than `min.insync.replicas`. */
   readonly underMinIsr: number;
-  /** Partitions with just as many: the next loss stops producers with acks=all. */
+  /** Partitions whose ISR size equals `min.insync.replicas`. One more failure blocks acks=all producers. */
   readonly atMinIsr: number;
-  /** Replicas of this broker whose log is offline or cannot be created. */
+  /** Local replicas whose log is offline or cannot be created. */
   readonly offlineReplicas: number;
-  /** Partitions with an open transaction that should have been aborted long ago. */
+  /** Partitions with a transaction that is still open well past the maximum transaction timeout. */
   readonly lateTransactions: number;
-  /** Replicas of this broker with damaged logs. */
+  /** Local replicas with a corrupt log. */
   readonly damagedReplicas: number;
-  /** Those of them that no other replica can repair now. */
+  /** Corrupt replicas that no other replica can currently repair. */
   readonly unrepairableReplicas: number;
   /** See `Replication.fetcherLags`. */
   readonly fetcherLags: ReadonlyMap<string, number>;
   readonly byteRates: ReplicationByteRates;
 }
 
-/** Bytes a second lately. */
+/** Recent rates in bytes per second. */
 export interface ReplicationByteRates {
   /** Sent to throttled replicas. */
   readonly leader: number;
@@ -34,23 +34,21 @@ export interface ReplicationByteRates {
   readonly directories: number;
 }
 
-/** What the replicas are held against. */
 export interface ReplicaSources {
   readonly brokerId: number;
-  /** Those of this broker. */
+  /** The local replicas. */
   readonly partitions: Iterable<Partition>;
   readonly image: MetadataImage;
-  /** `min.insync.replicas` of a topic. */
   readonly minInsyncReplicasOf: (topic: string) => number;
   readonly fetcherLags: ReadonlyMap<string, number>;
   readonly byteRates: ReplicationByteRates;
-  /** See `DamagedReplicas`. */
+  /** See `CorruptReplicas`. */
   readonly damage: { readonly damaged: number; readonly unrepairable: number };
-  /** Open transactions whose producers have not written since then, ms, are late. */
+  /** An open transaction is late if its producer last wrote before this wall-clock time. */
   readonly lateBeforeMs: number;
 }
 
-/** Looks at every replica of a broker. */
+/** Samples the replica gauges. Costs O(replicas). */
 export function replicaGauges(sources: ReplicaSources): ReplicaGauges {
   const { brokerId, partitions, image, minInsyncReplicasOf, fetcherLags, byteRates, lateBeforeMs } = sources;
   const counts = { underReplicated: 0, underMinIsr: 0, atMinIsr: 0, offlineReplicas: 0, lateTransactions: 0 };
@@ -70,7 +68,7 @@ export function replicaGauges(sources: ReplicaSources): ReplicaGauges {
   return { ...counts, damagedReplicas, unrepairableReplicas, fetcherLags, byteRates };
 }
 
-/** Replicas that are on their way to new brokers are not missed yet. */
+/** Excludes the replicas being added by a reassignment, which are not expected to be in sync yet. */
 function intendedCount({ replicas, addingReplicas }: PartitionRegistration): number {
   return replicas.length - addingReplicas.length;
 }

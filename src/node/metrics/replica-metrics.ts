@@ -2,7 +2,7 @@ import type { Counters } from '../../server/counters.ts';
 import type { Metric } from './metric.ts';
 import type { ReplicaGauges } from './replica-gauges.ts';
 
-/** What Apache Kafka has as metrics of its ReplicaManager and of its replica fetchers, by their names. */
+/** Named after Apache Kafka's ReplicaManager and replica fetcher metrics. */
 export const REPLICA_METRICS: readonly Metric[] = [
   gauge(
     'under_replicated_partitions',

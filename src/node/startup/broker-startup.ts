@@ -13,7 +13,7 @@ import { createReplicas, type Replicas } from './replicas.ts';
 import { RequestHandling } from './request-handling.ts';
 
 export interface BrokerStartupOptions {
-  /** Has published its first metadata image. */
+  /** Must already have published its first metadata image. */
   readonly member: QuorumMember;
   /** See `BrokerOptions`. */
   readonly groupAssignmentWork: number | undefined;
@@ -21,8 +21,8 @@ export interface BrokerStartupOptions {
 }
 
 /**
- * Starts the broker role of a node: recover the data logs, bind the listeners, register and wait to be
- * unfenced, serve requests, then take leadership, first of the partitions that clients request.
+ * Starts the broker role of a node: recovers the data logs, binds the listeners, registers and waits to be
+ * unfenced, serves requests, and then takes leadership, starting with the partitions that clients request.
  *
  * Components are recorded in `NodeParts` as they are opened, so that a failed startup can close them.
  */
@@ -48,7 +48,8 @@ export class BrokerStartup {
     const replicas = this.#startReplicas(logs);
     const { partitions, replication, moves } = replicas;
     const isClean = logs.directories.every(({ wasClean }) => wasClean);
-    // After a crash the tail of each log must be flushed before it counts again, so that starts immediately.
+    // After a crash, the tail of each log must be flushed before it is considered durable, so start loading
+    // early.
     if (!isClean) {
       await member.unlessFailed(this.#waitForMetadata(() => partitions.hasFollowed));
       partitions.begin();

@@ -13,7 +13,7 @@ import type { NodeContext } from '../node-context.ts';
 export interface CoordinatorsOptions {
   readonly random: Random;
   readonly brokerEpoch: () => number;
-  /** False while this broker's heartbeats fail or it receives no metadata. */
+  /** Returns false while this broker's heartbeats are failing or it is not receiving metadata. */
   readonly isInTouch: () => boolean;
   /** See `BrokerOptions`. */
   readonly groupAssignmentWork: number | undefined;
@@ -25,7 +25,7 @@ export class Coordinators {
   readonly transactions: TransactionCoordinator;
   readonly producerIds: ProducerIds;
   readonly verification: ProduceVerification;
-  /** Separate connections: a marker waits for replication, and must not delay the start of transactions. */
+  /** Markers use separate connections because they wait for replication and must not delay verification. */
   readonly #markerLinks: PeerLinks;
   readonly #verificationLinks: PeerLinks;
 
