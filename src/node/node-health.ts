@@ -15,5 +15,5 @@ export function whyNotReady(parts: NodeParts): string | null {
   const unhealthy = whyUnhealthy(parts);
   if (unhealthy !== null) return unhealthy;
   const heartbeatProblem = parts.lifecycle?.heartbeatProblem ?? null;
-  return heartbeatProblem === null ? null : `heartbeats to the controller fail: ${heartbeatProblem}`;
+  return heartbeatProblem === null ? null : `heartbeats to the controller are failing: ${heartbeatProblem}`;
 }

@@ -312,7 +312,10 @@ export class QuorumMember {
     const { failures } = this.#peers;
     if (failures.length > 0) return failures.join('; ');
     if (this.#replica?.quorum.voters.length === 0)
-      return 'no voter is known: one controller must be formatted with --standalone, or all with --initial-controllers';
+      return (
+        'no voters are known: one controller must be formatted with --standalone, or all with ' +
+        '--initial-controllers'
+      );
     return 'no leader is elected: a majority of the voters must be running and connected';
   }
 

@@ -6,17 +6,17 @@ import type { ReplicaGauges } from './replica-gauges.ts';
 export const REPLICA_METRICS: readonly Metric[] = [
   gauge(
     'under_replicated_partitions',
-    'Partitions led here of which replicas are not in sync.',
+    'Partitions led by this broker with at least one out-of-sync replica.',
     (r) => r.underReplicated,
   ),
   gauge(
     'under_min_isr_partition_count',
-    'Those with fewer replicas in sync than min.insync.replicas, which refuse acks=all.',
+    'Partitions led by this broker whose ISR is smaller than min.insync.replicas. They reject acks=all.',
     (r) => r.underMinIsr,
   ),
   gauge(
     'at_min_isr_partition_count',
-    'Those with just as many replicas in sync as min.insync.replicas.',
+    'Partitions led by this broker whose ISR size equals min.insync.replicas.',
     (r) => r.atMinIsr,
   ),
   gauge(
@@ -26,49 +26,45 @@ export const REPLICA_METRICS: readonly Metric[] = [
   ),
   gauge(
     'damaged_replicas',
-    'Replicas on this broker with a damaged log that is being repaired, or cannot be.',
+    'Replicas on this broker with a corrupt log, whether repairable or not.',
     (r) => r.damagedReplicas,
   ),
   gauge(
     'unrepairable_replicas',
-    'Those of them that no other replica can repair: what is intact is served.',
+    'Corrupt replicas that no other replica can repair. Their intact records are still served.',
     (r) => r.unrepairableReplicas,
   ),
   counter(
     'damaged_replicas_total',
-    'How often damage was found in the log of a replica here.',
+    'Times that a replica on this broker was found to be corrupt.',
     (c) => c.damagedReplicas,
   ),
   gauge(
     'partitions_with_late_transactions_count',
-    'Partitions with a transaction that should have been aborted long ago.',
+    'Partitions with a transaction that is still open well past transaction.max.timeout.ms.',
     (r) => r.lateTransactions,
   ),
-  counter('isr_expands_total', 'Replicas that came in sync.', (c) => c.isrExpands),
-  counter('isr_shrinks_total', 'Replicas that fell behind their leader here.', (c) => c.isrShrinks),
-  counter(
-    'failed_isr_updates_total',
-    'Changes of in-sync replicas that the controller refused.',
-    (c) => c.failedIsrUpdates,
-  ),
-  gauge('replica_fetcher_max_lag', 'Records that the replica here lacks which is most behind.', (r) =>
+  counter('isr_expands_total', 'ISR expansions of partitions led by this broker.', (c) => c.isrExpands),
+  counter('isr_shrinks_total', 'ISR shrinks of partitions led by this broker.', (c) => c.isrShrinks),
+  counter('failed_isr_updates_total', 'ISR changes rejected by the controller.', (c) => c.failedIsrUpdates),
+  gauge('replica_fetcher_max_lag', 'Maximum lag of any follower on this broker, in records.', (r) =>
     Math.max(0, ...r.fetcherLags.values()),
   ),
   {
     kind: 'gauge',
     name: 'replica_fetcher_lag',
-    help: 'The same for each fetcher, named by its number and its leader.',
+    help: 'Maximum follower lag of each fetcher, in records. The label contains the fetcher index and leader id.',
     label: 'fetcher',
     value: (_, { replicas }) => replicas.fetcherLags,
   },
   counter(
     'failed_replica_fetches_total',
-    'Fetches from leaders without an answer, and partitions refused in answers.',
+    'Failed replica fetch requests, plus partition errors in replica fetches.',
     (c) => c.failedReplicaFetches,
   ),
   counter(
     'replication_bytes_in_total',
-    'Bytes of record batches copied from leaders.',
+    'Bytes of record batches fetched from leaders.',
     (c) => c.replicationBytesIn,
   ),
   counter(
@@ -78,17 +74,18 @@ export const REPLICA_METRICS: readonly Metric[] = [
   ),
   gauge(
     'leader_replication_byte_rate',
-    'Bytes a second sent to throttled replicas, held against leader.replication.throttled.rate.',
+    'Bytes per second sent to throttled replicas; limited by leader.replication.throttled.rate.',
     (r) => r.byteRates.leader,
   ),
   gauge(
     'follower_replication_byte_rate',
-    'Bytes a second fetched for throttled replicas, held against follower.replication.throttled.rate.',
+    'Bytes per second fetched for throttled replicas; limited by follower.replication.throttled.rate.',
     (r) => r.byteRates.follower,
   ),
   gauge(
     'alter_log_dirs_replication_byte_rate',
-    'Bytes a second copied between log directories, held against replica.alter.log.dirs.io.max.bytes.per.second.',
+    'Bytes per second copied between log directories; limited by ' +
+      'replica.alter.log.dirs.io.max.bytes.per.second.',
     (r) => r.byteRates.directories,
   ),
 ];
