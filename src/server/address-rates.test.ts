@@ -20,7 +20,7 @@ const HOSTS = new Map([
   ['0:0:0:0:0:0:0:1', '::1'],
 ]);
 
-/** Rates whose hosts are looked up when `answer` is called. */
+/** Creates rates whose host lookups complete when `resolveHosts` is called. */
 function someRates() {
   let image = MetadataImage.EMPTY;
   const asked: (() => void)[] = [];

@@ -3,23 +3,22 @@ import type { CloseReason } from '../io/network.ts';
 const API_SLOTS = 128;
 
 /**
- * What was counted for one API. Durations run from the frame's arrival to the answer given to the network.
+ * Per-API counters. Durations run from the arrival of the frame until the response is passed to the network.
  */
 export class ApiCounters {
   requests = 0;
   answers = 0;
-  /** Error codes (not 0) at the top level or in any part of an answer, as far as its handler reports them. */
+  /** Nonzero error codes at any level of a response, as reported by the handler. */
   errors = 0;
   durationMsSum = 0;
 
-  /** Counts one answer that took `durationMs`. */
   answered(durationMs: number): void {
     this.answers++;
     this.durationMsSum += durationMs;
   }
 }
 
-/** Every counter of a broker, as plain numbers: the metrics page reads them when it is asked for. */
+/** All counters of a broker. They are plain numbers that the metrics endpoint reads on each scrape. */
 export class Counters {
   readonly #apis: (ApiCounters | undefined)[] = Array.from({ length: API_SLOTS }, () => undefined);
   readonly closed = new Map<CloseReason, number>();
@@ -28,16 +27,15 @@ export class Counters {
   framesReceived = 0;
   bytesReceived = 0;
   bytesSent = 0;
-  /** Frames whose header, version or body did not parse: their connections were closed. */
+  /** Frames with an invalid header, version or body. Each closes its connection. */
   malformedFrames = 0;
-  /** Bodies with bytes after their last field, which are ignored. */
+  /** Requests with ignored bytes after their last field. */
   trailingBytesFrames = 0;
   trailingBytes = 0;
-  /** Handlers that threw: bugs. Their connections were closed. */
+  /** Exceptions thrown by handlers. Each indicates a bug and closes its connection. */
   handlerFailures = 0;
   /**
-   * Longest time one wake-up's frames kept the loop, and how often that took more than the 5 ms of the
-   * design.
+   * The longest time spent on the frames of one network wakeup, and how often that exceeded the 5 ms budget.
    */
   longestTurnMs = 0;
   longTurns = 0;
@@ -46,29 +44,29 @@ export class Counters {
   failedAppends = 0;
   recordBytesFetched = 0;
   fetchesDelayed = 0;
-  /** Lookups of fetches that had to ask the device. */
+  /** Fetch offset lookups that needed a disk read. */
   coldLookups = 0;
   acknowledgementsDelayed = 0;
   sessionsCreated = 0;
   sessionsEvicted = 0;
   topicsAutoCreated = 0;
-  /** Partitions that a producer was about to write to in a transaction, and that are not in one. */
+  /** Transactional writes rejected because the partition is not part of the transaction. */
   failedTransactionVerifications = 0;
-  /** Bytes of record batches that followers of this broker got from their leaders. */
+  /** Bytes of record batches that this broker's follower replicas fetched from their leaders. */
   replicationBytesIn = 0;
   /** Bytes of record batches sent to followers. */
   replicationBytesOut = 0;
-  /** Fetches of followers that got no answer, and partitions that leaders refused in theirs. */
+  /** Follower fetches that got no response, plus partition errors in the responses received. */
   failedReplicaFetches = 0;
-  /** Replicas of this broker in whose logs a damaged batch was met. */
+  /** Local replicas in which a corrupt batch was found. */
   damagedReplicas = 0;
-  /** Changes of the ISR that the controller made as this broker's leaders asked. */
+  /** ISR changes requested by this broker and committed by the controller. */
   isrExpands = 0;
   isrShrinks = 0;
-  /** Changes of the ISR that the controller refused. */
+  /** ISR changes rejected by the controller. */
   failedIsrUpdates = 0;
 
-  /** Counters of one API, made at its first use. */
+  /** Returns the counters of an API, creating them on first use. */
   api(apiKey: number): ApiCounters {
     let counters = this.#apis[apiKey];
     if (counters === undefined) {
@@ -85,13 +83,11 @@ export class Counters {
     return keys;
   }
 
-  /** Counts the end of a connection. */
   connectionClosed(reason: CloseReason): void {
     this.connectionsOpen--;
     this.closed.set(reason, (this.closed.get(reason) ?? 0) + 1);
   }
 
-  /** Notes how long one turn took. */
   turn(durationMs: number): void {
     if (durationMs > this.longestTurnMs) this.longestTurnMs = durationMs;
     if (durationMs > 5) this.longTurns++;

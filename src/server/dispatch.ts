@@ -1,6 +1,6 @@
 /**
- * From a frame to a handler: header, version, body. The table of handlers is also what ApiVersions
- * advertises: an API that is not in it does not exist.
+ * Decodes request frames and routes them to handlers. ApiVersions advertises exactly the APIs in the dispatch
+ * table.
  */
 import { assert } from '../base/assert.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
@@ -17,39 +17,39 @@ import type { Counters } from './counters.ts';
 import type { Frame } from './frame.ts';
 import { type AnswerSink, type ConnectionInfo, RequestContext } from './request-context.ts';
 
-/** Bytes of the shortest request header: API key, version, correlation id, length of the client id. */
+/** Size of the shortest request header: API key, version, correlation id and client id length. */
 const MIN_HEADER_BYTES = 10;
 
-/** One API as the broker serves it; see `api` for the typed form. */
+/** The handler of one API. Use `api` to create one from a typed definition. */
 export interface ApiHandler {
   readonly apiKey: number;
-  /** Versions that are served, both inclusive. */
+  /** Supported version range, inclusive. */
   readonly minVersion: number;
   readonly maxVersion: number;
-  /** Lowest version that ApiVersions tells, where that differs (Produce). */
+  /** The minimum version that ApiVersions advertises. Differs from `minVersion` only for Produce. */
   readonly advertisedMinVersion: number;
   readonly request: MessageSpec;
   readonly response: MessageSpec;
-  /** Later requests of such APIs may be taken up while this one waits for its answer. */
+  /** Whether later requests of overlapping APIs may start while this one is waiting for its response. */
   readonly overlaps: boolean;
   /**
-   * The request's `records` fields are views that the handler uses after its call: the frame's bytes are made
-   * to last until it is settled.
+   * Whether the handler uses the request's `records` views after returning. If so, the frame is retained
+   * until the request completes.
    */
   readonly keepsFrame: boolean;
   handle(context: RequestContext, request: object): void;
   /**
-   * Answers a version that is not served (only ApiVersions does); the context is of version 0, the body was
-   * not read.
+   * Responds to an unsupported version; only ApiVersions implements this. The context has version 0 and the
+   * body is not decoded.
    */
   readonly handleUnsupported: ((context: RequestContext) => void) | null;
-  /** The newest published metadata, of the API that tells of it to clients that have not logged in. */
+  /** The latest published metadata. Provided by the ApiVersions handler for use before authentication. */
   readonly metadata?: () => MetadataImage;
-  /** Called with the node's settings when the API is added to a table. */
+  /** Called with the node's config when the handler is added to a table. */
   readonly configure?: (config: BrokerConfig) => void;
 }
 
-/** What `api` needs to know. */
+/** The typed form of `ApiHandler`. */
 export interface ApiDefinition<Q extends MessageSpec, R extends MessageSpec> {
   readonly apiKey: number;
   readonly minVersion: number;
@@ -65,7 +65,7 @@ export interface ApiDefinition<Q extends MessageSpec, R extends MessageSpec> {
   readonly configure?: (config: BrokerConfig) => void;
 }
 
-/** Makes a table entry of a typed definition. */
+/** Creates a dispatch table entry from a typed definition. */
 export function api<Q extends MessageSpec, R extends MessageSpec>(
   definition: ApiDefinition<Q, R>,
 ): ApiHandler {
@@ -78,9 +78,9 @@ export function api<Q extends MessageSpec, R extends MessageSpec>(
   };
 }
 
-/** The dispatch table of a broker. */
+/** Maps API keys to their handlers. */
 export class DispatchTable implements Dispatcher {
-  /** Of the clients that ask. */
+  /** Client quotas. */
   quotas: Quotas = unlimited;
   readonly #entries: (ApiHandler | undefined)[] = [];
   readonly #codecs: (Codec<MessageSpec> | undefined)[][] = [];
@@ -89,15 +89,12 @@ export class DispatchTable implements Dispatcher {
   readonly #deadlineMs: number;
   readonly #config: BrokerConfig | undefined;
 
-  /**
-   * @param deadlineMs how long a request may take before its answer is of no use (`request.timeout.ms` of
-   * clients).
-   */
+  /** @param deadlineMs how long a client is assumed to wait for a response (`request.timeout.ms`). */
   constructor(options: {
     counters: Counters;
     monotonicMs: () => number;
     deadlineMs: number;
-    /** For the handlers that ask for it. */
+    /** Passed to each handler's `configure`. */
     config?: BrokerConfig;
   }) {
     this.#config = options.config;
@@ -106,7 +103,7 @@ export class DispatchTable implements Dispatcher {
     this.#deadlineMs = options.deadlineMs;
   }
 
-  /** Adds an API; a second one of the same key is a bug. */
+  /** Registers a handler. Throws if its API key already has one. */
   add(handler: ApiHandler): void {
     if (this.#entries[handler.apiKey] !== undefined)
       throw new Error(`API ${handler.apiKey} has two handlers`);
@@ -115,35 +112,33 @@ export class DispatchTable implements Dispatcher {
     if (this.#config !== undefined) handler.configure?.(this.#config);
   }
 
-  /** The newest published metadata, for logins; empty before ApiVersions is served. */
+  /** The latest published metadata, for authentication. Empty until the ApiVersions handler is registered. */
   get metadata(): MetadataImage {
     return this.#entries[ApiKey.API_VERSIONS]?.metadata?.() ?? MetadataImage.EMPTY;
   }
 
-  /** The handler of an API that is served. */
+  /** Returns the handler of an API, which must be registered. */
   handler(apiKey: number): ApiHandler {
     const handler = this.#entries[apiKey];
     assert(handler !== undefined, 'the API is served');
     return handler;
   }
 
-  /** Puts a handler in the place of the API's own, which it must resemble in all but what it does. */
+  /** Replaces a registered handler. The replacement must have the same versions and schemas. */
   replace(handler: ApiHandler): void {
     assert(this.#entries[handler.apiKey] !== undefined, 'the API is served');
     this.#entries[handler.apiKey] = handler;
   }
 
-  /** All APIs served, by ascending key. */
+  /** Returns all handlers in ascending order of API key. */
   handlers(): ApiHandler[] {
     return this.#entries.filter((entry) => entry !== undefined);
   }
 
-  /** See `Dispatcher`. */
   overlaps(apiKey: number): boolean {
     return this.#entries[apiKey]?.overlaps ?? false;
   }
 
-  /** See `Dispatcher`. */
   parse(connection: ConnectionInfo, frame: Frame, sink: AnswerSink): ParsedRequest | string {
     const lengthBytes = frame.end - frame.start;
     if (lengthBytes < MIN_HEADER_BYTES) return `a request of ${lengthBytes} bytes has no header`;
@@ -192,7 +187,7 @@ export class DispatchTable implements Dispatcher {
     return { context, body, keepsFrame };
   }
 
-  /** See `Dispatcher`. A ProtocolError out of a handler is its bug, not the client's. */
+  /** A ProtocolError thrown by a handler is a broker bug, not a malformed request. */
   handle({ context, body }: ParsedRequest): void {
     const handler = this.#entries[context.apiKey] as ApiHandler;
     if (body === null) return handler.handleUnsupported?.(context);
@@ -218,7 +213,6 @@ export class DispatchTable implements Dispatcher {
     return codec;
   }
 
-  /** See `Dispatcher`. */
   encode(context: RequestContext, body: object): SendPart[] {
     const handler = this.#entries[context.apiKey] as ApiHandler;
     const { throttleMs, apiVersion, correlationId } = context;

@@ -2,25 +2,25 @@ import type { SendPart } from '../io/network.ts';
 import type { Frame } from './frame.ts';
 import type { AnswerSink, ConnectionInfo, RequestContext } from './request-context.ts';
 
-/** A request as it was read from its frame. */
+/** A request decoded from its frame. */
 export interface ParsedRequest {
   readonly context: RequestContext;
-  /** The decoded message; null if its version is not served but has an answer. */
+  /** The decoded message, or null for an unsupported version that still gets a response. */
   readonly body: object | null;
-  /** The body has views into the frame, which must last until the request is settled. */
+  /** Whether the body has views into the frame, which must then be retained until the request completes. */
   readonly keepsFrame: boolean;
 }
 
-/** Reads frames and hands them to handlers. */
+/** Parses frames and passes the requests to their handlers. */
 export interface Dispatcher {
-  /** True if a request of this API may be taken up while others, that overlap too, are pending. */
+  /** Whether a request of this API may start while other overlapping requests are in flight. */
   overlaps(apiKey: number): boolean;
   /**
-   * Reads a frame; a string says why it is malformed, and the connection must be closed. `sink` gets the
-   * outcome.
+   * Parses a frame. If it is malformed, returns the reason and the connection must be closed. `sink` receives
+   * the request's outcome.
    */
   parse(connection: ConnectionInfo, frame: Frame, sink: AnswerSink): ParsedRequest | string;
-  /** Has the API's handler take up the request, once it is in its connection's queue. */
+  /** Invokes the API's handler. The request must already be in its connection's queue. */
   handle(request: ParsedRequest): void;
   encode(context: RequestContext, body: object): SendPart[];
 }

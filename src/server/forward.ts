@@ -11,16 +11,15 @@ import type { RequestContext } from './request-context.ts';
 /** A shorter `timeoutMs` would fail requests that a healthy controller is about to complete. */
 const MIN_TIMEOUT_MS = 1000;
 
-/** What forwarding needs. */
 export interface ForwardServices {
   readonly channel: ControllerChannel;
   readonly wheel: TimerWheel;
 }
 
 /**
- * Passes a request on to the active controller on behalf of a client. `done` is called once: with the
- * controller's answer, or with REQUEST_TIMED_OUT when the request's own timeout or the context's deadline
- * passes first (the controller may still do it).
+ * Forwards a client's request to the active controller. `done` is called once, with the controller's response
+ * or with REQUEST_TIMED_OUT if the request's timeout or the context's deadline passes first. After a timeout
+ * the controller may still execute the request.
  */
 export function forward<K extends ControllerApiKey>(
   services: ForwardServices,
@@ -47,7 +46,7 @@ export function forward<K extends ControllerApiKey>(
   services.channel.forward(apiKey, apiVersion, request, clientOf(context, deadlineMs), answer);
 }
 
-/** The client of a request, as it is forwarded to the controller. */
+/** Returns the client's identity for forwarding to the controller. */
 export function clientOf({ connection }: RequestContext, deadlineMs: number): ForwardContext {
   const { principal, peerHost: clientHost, isTokenAuthenticated = false } = connection;
   return { principal, clientHost, isTokenAuthenticated, deadlineMs };

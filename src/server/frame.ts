@@ -2,16 +2,16 @@ import type { FrameTable } from '../io/network.ts';
 
 const NOTHING = Buffer.alloc(0);
 
-/** One frame on its way to a handler; reused for the next one. `own` makes its bytes last. */
+/** A request frame. Instances are reused for the next frame; call `own` to keep the bytes. */
 export interface Frame {
   readonly buffer: Buffer;
   readonly start: number;
   readonly end: number;
-  /** Takes the bytes over, so that views into them stay valid; buffer, start and end change. */
+  /** Takes ownership of the bytes so that views into them stay valid. Changes `buffer`, `start` and `end`. */
   own(): void;
 }
 
-/** A frame in a network's table: valid during `onFrames` unless owned. */
+/** A frame in the network's frame table. Valid only during `onFrames` unless owned. */
 export class TableFrame implements Frame {
   #table: FrameTable | null = null;
   #index = 0;
@@ -19,7 +19,7 @@ export class TableFrame implements Frame {
   start = 0;
   end = 0;
 
-  /** Stands for frame `index` of the table from now on. */
+  /** Points this object at frame `index` of the table. */
   set(table: FrameTable, index: number): this {
     this.#table = table;
     this.#index = index;
@@ -29,7 +29,7 @@ export class TableFrame implements Frame {
     return this;
   }
 
-  /** Lets go of the table and of the frame's bytes. */
+  /** Drops the references to the table and the bytes. */
   clear(): void {
     this.#table = null;
     this.buffer = NOTHING;
@@ -44,13 +44,13 @@ export class TableFrame implements Frame {
   }
 }
 
-/** A frame whose bytes are owned already. */
+/** A frame whose bytes are already owned. */
 export class OwnedFrame implements Frame {
   buffer: Buffer = NOTHING;
   start = 0;
   end = 0;
 
-  /** Stands for the whole of `buffer` from now on. */
+  /** Points this object at all of `buffer`. */
   set(buffer: Buffer): this {
     this.buffer = buffer;
     this.start = 0;
@@ -58,7 +58,6 @@ export class OwnedFrame implements Frame {
     return this;
   }
 
-  /** Lets go of the bytes. */
   clear(): void {
     this.buffer = NOTHING;
   }

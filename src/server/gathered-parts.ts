@@ -1,20 +1,20 @@
-/** Pieces are put together to buffers of about this size. */
+/** Approximate size of each output buffer. */
 const PART_BYTES = 64 * 1024;
 
-/** Puts small pieces together: a connection sends few large buffers better than many small ones. */
+/** Coalesces small chunks, since a few large buffers are cheaper to send than many small ones. */
 export class GatheredParts {
   readonly #parts: Buffer[] = [];
   #pieces: Buffer[] = [];
   #bytes = 0;
 
-  /** Takes a piece over. */
+  /** Takes ownership of the chunk. */
   add(piece: Buffer): void {
     this.#pieces.push(piece);
     this.#bytes += piece.length;
     if (this.#bytes >= PART_BYTES) this.#close();
   }
 
-  /** All of them, in order. */
+  /** Returns the coalesced buffers in order. */
   finish(): Buffer[] {
     if (this.#bytes > 0) this.#close();
     return this.#parts;

@@ -2,24 +2,23 @@ import { CallbackTimer, type TimerWheel } from '../base/timer-wheel.ts';
 import type { Network } from '../io/network.ts';
 import type { Connection } from './connection.ts';
 
-/** When all connections are to end, one that takes nothing of its answers for this long is cut. */
+/** While draining, a connection whose client reads nothing for this long is closed forcibly. */
 const DRAIN_IDLE_MS = 500;
-/** Idle connections are looked for at most so often. */
+/** Minimum interval between sweeps for idle connections. */
 const IDLE_SWEEP_MS = 1000;
 
-/** What `IdleConnections` is made of. */
 export interface IdleConnectionsOptions {
   readonly network: Network;
   readonly wheel: TimerWheel;
   readonly monotonicMs: () => number;
-  /** See `ConnectionsOptions`. */
+  /** `connections.max.idle.ms`; negative disables the timeout. */
   readonly maxIdleMs: number;
-  /** All that are open, some of them closing. */
+  /** All open connections, including those that are closing. */
   readonly connections: ReadonlyMap<number, Connection>;
   readonly close: (connection: Connection) => void;
 }
 
-/** Ends connections on which nothing moves. */
+/** Closes idle connections. */
 export class IdleConnections {
   readonly #options: IdleConnectionsOptions;
   readonly #idleTimer = new CallbackTimer(() => this.#closeIdle());
@@ -29,25 +28,24 @@ export class IdleConnections {
     this.#options = options;
   }
 
-  /** A connection was opened. */
   opened(connection: Connection): void {
     if (!this.#idleTimer.scheduled) this.#scheduleSweep(connection.lastActiveMs);
   }
 
   /**
-   * All connections are to end: from now on those are cut that only wait for a client which takes nothing.
+   * Called when draining starts. From then on, closing connections are aborted if their client stops reading.
    */
   drain(): void {
     this.#options.wheel.cancel(this.#idleTimer);
     this.#cutUnread();
   }
 
-  /** All have ended. */
+  /** Called when all connections have closed. */
   drained(): void {
     this.#options.wheel.cancel(this.#drainTimer);
   }
 
-  /** @param oldestMs when the connection that has been idle for longest was last active */
+  /** @param oldestMs last activity of the longest-idle connection. */
   #scheduleSweep(oldestMs: number): void {
     const { maxIdleMs, wheel, monotonicMs } = this.#options;
     if (maxIdleMs < 0) return;
@@ -56,8 +54,8 @@ export class IdleConnections {
   }
 
   /**
-   * Closes connections on which nothing has moved for too long. Bytes of an unfinished request, and answers
-   * that leave, count as they do in Kafka.
+   * Closes connections that have been idle too long. As in Kafka, partial requests and outgoing responses
+   * count as activity.
    */
   #closeIdle(): void {
     const { connections, maxIdleMs, monotonicMs, network } = this.#options;

@@ -1,4 +1,4 @@
-/** Answers that may be too large for one turn of the loop. */
+/** Incremental encoding of responses that may be too large for one event loop iteration. */
 import type { StepRunner } from '../base/step-runner.ts';
 import { type Steps, stepsWhile } from '../base/steps.ts';
 import { responseHead } from '../protocol/headers.ts';
@@ -7,20 +7,18 @@ import { elementSpec, SplitEncoding, type SplitSpec } from '../protocol/split-en
 import type { RequestContext } from './request-context.ts';
 import { GatheredParts } from './gathered-parts.ts';
 
-/** Elements of the innermost array that are encoded at once: some hundred microseconds. */
+/** Elements of the innermost array to encode before yielding; a few hundred microseconds of work. */
 const ELEMENTS_AT_ONCE = 256;
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/**
- * Encodes a response message in steps, split at an array, at an array within each of its elements, and so on.
- */
+/** Encodes a response in steps by splitting it along a path of nested arrays. */
 export class SteppedEncoding {
   readonly #response: MessageSpec;
   readonly #path: readonly string[];
   readonly #levels: readonly SplitEncoding[];
 
-  /** @param path names of the arrays, from the outermost on; see `SplitEncoding` for which may be split */
+  /** @param path array field names, outermost first. See `SplitEncoding` for which arrays can be split. */
   constructor(response: MessageSpec, path: readonly string[]) {
     this.#response = response;
     this.#path = path;
@@ -31,7 +29,10 @@ export class SteppedEncoding {
     });
   }
 
-  /** The whole frame. @throws ProtocolError when this version cannot carry the body. */
+  /**
+   * Encodes the complete frame.
+   * @throws ProtocolError if the body cannot be represented in this version.
+   */
   *frame(version: number, correlationId: number, body: object): Steps<Buffer[]> {
     const parts = new GatheredParts();
     yield* this.#encode(0, { version, value: body as Fields, parts });
@@ -60,7 +61,7 @@ export class SteppedEncoding {
   }
 }
 
-/** Encodes an answer in steps. */
+/** Encodes a response in steps and sends it. */
 export function respondLarge<R extends object>(
   runner: StepRunner,
   context: RequestContext<R>,
@@ -69,7 +70,7 @@ export function respondLarge<R extends object>(
   send(runner, context, encoding.frame(context.apiVersion, context.correlationId, body));
 }
 
-/** Makes an answer and encodes it, both in steps; small ones are there before the call returns. */
+/** Builds and encodes a response in steps. A small response completes synchronously. */
 export function respondInSteps<R extends object>(
   runner: StepRunner,
   context: RequestContext<R>,

@@ -3,106 +3,101 @@ import type { SaslAuthenticateResponse } from '../protocol/messages/sasl-authent
 import type { SaslHandshakeResponse } from '../protocol/messages/sasl-handshake.ts';
 import type { InputOf } from '../protocol/schema.ts';
 
-/** What a handler may know of the connection a request came on. */
+/** The view of a connection that handlers get. */
 export interface ConnectionInfo {
   readonly id: number;
   /** Name of the listener, e.g. `PLAINTEXT`. */
   readonly listener: string;
   readonly peerHost: string;
-  /** Such as `User:anna`; `User:ANONYMOUS` for a client that has not said who it is. */
+  /** For example `User:anna`, or `User:ANONYMOUS` for an unauthenticated client. */
   readonly principal: string;
-  /** True if the client logged in with a delegation token. */
+  /** Whether the client authenticated with a delegation token. */
   readonly isTokenAuthenticated?: boolean;
   /** True inside an Envelope: `principal` and `peerHost` are the client's, `listener` is the broker's. */
   readonly isForwarded?: boolean;
-  /** True if this process's broker forwarded the request, which is therefore already in the metrics. */
+  /**
+   * True if the broker in this process forwarded the request, in which case the metrics already include it.
+   */
   readonly isLocal?: boolean;
-  /** The logins of a connection whose listener has SASL. */
+  /** The SASL session, if the listener uses SASL. */
   readonly sasl?: SaslExchange | null;
-  /** Set by ApiVersions v3+; empty before. */
+  /** Empty until the client sends ApiVersions v3 or later. */
   clientSoftwareName: string;
   clientSoftwareVersion: string;
-  /** Set for a follower, for which acknowledgements wait: what it is sent is not held back for others. */
+  /** True for a follower. Its responses are prioritized because acks=all producers wait on replication. */
   isReplica: boolean;
-  /** Called when it ends; one handler's at most. */
+  /** Called when the connection closes. At most one handler may set it. */
   onEnded: (() => void) | null;
 }
 
-/**
- * Logins by SASL on one connection, as the handlers of its APIs pass them on. Each call answers its request.
- */
+/** The SASL session as seen by the API handlers. `handshake` and `authenticate` respond to their request. */
 export interface SaslExchange {
-  /** ApiVersions is about to be answered without an error; false if it comes at the wrong time. */
+  /**
+   * Called before a successful ApiVersions response. Returns false if the request is not allowed in the
+   * current state.
+   */
   versionsAsked(): boolean;
   handshake(context: RequestContext<InputOf<typeof SaslHandshakeResponse>>, mechanism: string): void;
   authenticate(context: RequestContext<InputOf<typeof SaslAuthenticateResponse>>, authBytes: Buffer): void;
 }
 
-/** Where answers go: the connections. */
+/** Receives the outcomes of requests on behalf of their connections. */
 export interface AnswerSink {
-  /** The context has its outcome; it leaves when all earlier requests of the connection have left. */
+  /**
+   * Called when a request completes. Its response is sent after those of all earlier requests on the
+   * connection.
+   */
   settled(context: RequestContext): void;
-  /** Encodes an answer of the context's API and version as one whole frame. */
+  /** Encodes a complete response frame for the context's API and version. */
   encode(context: RequestContext, body: object): SendPart[];
-  /** The frame of a pending request is no longer kept. */
+  /** Called when a pending request no longer needs its frame. */
   frameReleased(context: RequestContext): void;
-  /** A context no longer holds later requests of its connection. */
+  /** Called when a request stops blocking later requests on its connection. */
   laterMayPass(context: RequestContext): void;
-  /** A handler failed: the connection is closed, the error logged and counted. */
+  /** Called when a handler throws. The error is logged and counted, and the connection is closed. */
   failed(context: RequestContext, error: unknown): void;
 }
 
-/**
- * `pending`: not yet answered. `silent`: nothing is sent. `close`: the connection ends after the answer, if
- * any.
- */
+/** With `silent`, no response is sent. With `close`, the connection is closed after the response, if any. */
 export type Outcome = 'pending' | 'answered' | 'silent' | 'close';
 
 /**
- * One request on its way through the broker. A handler settles it exactly once (`respond`, `settleSilently`
- * or `closeConnection`), within its call or later; settling one whose connection is gone does nothing but
- * release what the answer holds.
+ * An in-flight request. The handler must complete it exactly once, synchronously or later, with `respond`,
+ * `completeWithoutResponse` or `closeConnection`. If the connection has already closed, completing only
+ * releases the response's resources.
  */
 export class RequestContext<Response extends object = object> {
   readonly connection: ConnectionInfo;
   readonly apiKey: number;
   readonly apiVersion: number;
   readonly correlationId: number;
-  /** Empty when the client sent null. */
+  /** Empty if the client sent null. */
   readonly clientId: string;
   /** Size of the frame, without its size prefix. */
   readonly requestBytes: number;
-  /** When the frame was taken up, `monotonicMs`. */
+  /** Monotonic time at which processing of the frame started. */
   readonly receivedMs: number;
   /**
-   * Until when an answer is of use to the client, `monotonicMs`; handlers that wait for others bound
-   * themselves by it.
+   * Monotonic time after which the client no longer waits for a response. Handlers must not wait beyond it.
    */
   readonly deadlineMs: number;
   readonly #sink: AnswerSink;
 
-  /**
-   * Milliseconds for which the connection is muted after the answer; set by the quota hook before `respond`.
-   */
+  /** How long the connection is muted after the response. Set by quota enforcement before `respond`. */
   throttleMs = 0;
-  /**
-   * Called when the connection has ended while the request was pending: whoever waits on its behalf stops.
-   */
+  /** Called if the connection closes while the request is pending, so that the handler can stop waiting. */
   onCancelled: (() => void) | null = null;
-  /**
-   * The connections' own: the outcome, the encoded answer, whether later requests may pass, and the next
-   * request of the connection.
-   */
+  /** `outcome`, `parts`, `overlaps` and `next` are managed by the connection layer, not by handlers. */
   outcome: Outcome = 'pending';
   parts: SendPart[] | null = null;
   overlaps = false;
   /**
-   * True while the request is taken up over several turns: later ones of the connection wait, even if they
-   * overlap.
+   * While true, later requests on the connection must wait, even if they overlap. Set when starting the
+   * request takes several event loop iterations.
    */
   holdsLater = false;
   cancelled = false;
-  /** The frame, if it is kept while the request is pending. */
+  /** The request frame, if it is retained while the request is pending. */
   frame: Buffer | null = null;
   next: RequestContext | null = null;
 
@@ -119,14 +114,14 @@ export class RequestContext<Response extends object = object> {
   }
 
   /**
-   * Answers with `body`, the response message of the request's API and version. File ranges in it are handed
-   * over, also when nobody is there to get them.
+   * Sends `body` as the response. Takes ownership of any file ranges in it, even if the connection has
+   * closed.
    */
   respond(body: Response): void {
     this.#respond(body, 'answered');
   }
 
-  /** As `respond`, and ends the connection when the answer has left. */
+  /** Like `respond`, but closes the connection once the response has been sent. */
   respondAndClose(body: Response): void {
     this.#respond(body, 'close');
   }
@@ -142,41 +137,38 @@ export class RequestContext<Response extends object = object> {
     this.#settle(outcome);
   }
 
-  /** Answers with a whole frame that was encoded already, of the request's API and version. */
+  /** Sends a complete frame that is already encoded for the request's API and version. */
   respondEncoded(parts: SendPart[]): void {
     if (this.outcome !== 'pending') throw new Error(`request of API ${this.apiKey} answered twice`);
     this.parts = parts;
     this.#settle('answered');
   }
 
-  /** Ends the request without an answer (Produce with acks=0). */
+  /** Used for Produce with acks=0. */
   settleSilently(): void {
     this.#settle('silent');
   }
 
-  /** Ends the connection in place of an answer, after earlier answers have left. */
+  /** Closes the connection instead of responding, once earlier responses have been sent. */
   closeConnection(): void {
     this.#settle('close');
   }
 
   /**
-   * Says that nothing refers to the frame's bytes any more, though the request is still pending: they stop
-   * counting.
+   * Releases the frame while the request is still pending, so that it no longer counts against the memory
+   * limit. Nothing may refer to its bytes afterward.
    */
   releaseFrame(): void {
     this.#sink.frameReleased(this);
   }
 
-  /** Ends `holdsLater`: the order in which later requests are to find things is settled. */
+  /** Clears `blocksLaterRequests` once later requests can no longer overtake this one. */
   letLaterPass(): void {
     this.holdsLater = false;
     this.#sink.laterMayPass(this);
   }
 
-  /**
-   * Runs what goes on with the request after the handler's call has returned: what it throws costs this
-   * connection and nothing else.
-   */
+  /** Runs an asynchronous continuation of the request. An exception closes only this connection. */
   guard(work: () => void): void {
     try {
       work();
@@ -185,7 +177,7 @@ export class RequestContext<Response extends object = object> {
     }
   }
 
-  /** Reports a failure of the handler itself (a bug) that happened after its call had returned. */
+  /** Reports a handler bug that surfaced after the handler returned. */
   fail(error: unknown): void {
     this.#sink.failed(this, error);
   }
@@ -198,7 +190,7 @@ export class RequestContext<Response extends object = object> {
   }
 }
 
-/** What is known of a request when its header has been read. */
+/** The request properties that are known once the header has been decoded. */
 export interface RequestInit {
   readonly connection: ConnectionInfo;
   readonly apiKey: number;

@@ -2,18 +2,21 @@ import type { ReceiveBudget } from '../io/network.ts';
 import type { Connection } from './connection.ts';
 
 export interface RequestMemoryOptions {
-  /** Limit for the frames of pending requests, over all connections; above it no large request starts. */
+  /**
+   * Limit on the frames retained by pending requests across all connections. Above it, no large request
+   * starts.
+   */
   readonly maxRetainedBytes: number;
   /** The network's budget for frames that are being received. */
   readonly budget: ReceiveBudget;
-  /** A starved connection may continue. */
+  /** Called when a starved connection may continue. */
   readonly onAvailable: (connection: Connection) => void;
 }
 
 /**
- * Accounts for the frames that pending requests and waiting queues retain, and tracks the connections that
- * are starved by the limit. Only pending bytes block a request from starting: waiting frames are freed by
- * starting them, so counting those would deadlock.
+ * Accounts for the frames retained by pending requests and connection queues, and tracks the connections
+ * starved by the limit. Only pending bytes can block a request from starting: queued frames are freed by
+ * starting them, so counting them would deadlock.
  */
 export class RequestMemory {
   readonly #options: RequestMemoryOptions;
@@ -54,7 +57,7 @@ export class RequestMemory {
     this.#wakeStarved();
   }
 
-  /** Waiting frames also count against the receive budget, which stops large frames but not small ones. */
+  /** Queued frames also count against the receive budget, which blocks large frames but not small ones. */
   retainWaiting(sizeBytes: number): void {
     this.#countWaiting(sizeBytes);
   }
@@ -64,7 +67,7 @@ export class RequestMemory {
     this.#wakeStarved();
   }
 
-  /** Releases the waiting frames of a closing connection. */
+  /** Releases the queued frames of a closing connection. */
   remove(connection: Connection): void {
     this.#starved.delete(connection);
     for (const buffer of connection.waiting ?? []) this.#countWaiting(-buffer.length);
@@ -76,8 +79,8 @@ export class RequestMemory {
   }
 
   /**
-   * Wakes starved connections once pending bytes are down to half the limit. Those without a waiting frame
-   * would receive more, so they also need the waiting bytes to be that low.
+   * Wakes starved connections once pending bytes drop to half the limit. A connection without a queued frame
+   * would receive more data, so it also needs queued bytes to be that low.
    */
   #wakeStarved(): void {
     const lowWaterBytes = this.#options.maxRetainedBytes / 2;

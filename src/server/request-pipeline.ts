@@ -1,14 +1,14 @@
 /**
- * Takes a connection's frames through its handlers: decides when a request may start, and how many more
- * frames the network may deliver (credits).
+ * Passes a connection's frames to their handlers. Decides when a request may start and how many more frames
+ * the network may deliver (credits).
  *
- * As in Kafka, a connection processes one request at a time, except that requests of an API whose handler
- * allows it (Produce) may overlap their waiting phase. Invariants, per connection:
- *  - requests start in order of arrival, and responses are sent in that order (`Connection` has the queue);
- *  - frames stay in `waiting` while a non-overlapping request is pending, or while any request is pending
- *    and the next frame does not overlap;
- *  - a connection that cannot start a request has no credits after the turn, so `waiting` holds at most
- *    `CREDITS` frames.
+ * As in Kafka, a connection processes one request at a time, except that Produce requests may overlap in
+ * their waiting phase. Invariants for each connection:
+ * - Requests start in arrival order, and responses are sent in that order (`Connection` holds the queue).
+ * - A frame stays in `queuedFrames` while a non-overlapping request is pending, or while any request is
+ *   pending and the frame does not overlap.
+ * - A connection that cannot start a request has no credits at the end of the iteration, so `queuedFrames`
+ *   holds at most `CREDITS` frames.
  */
 import type { Logger } from '../base/logger.ts';
 import { type ConnectionId, type FrameTable, type SendPart, SMALL_FRAME_BYTES } from '../io/network.ts';
@@ -24,7 +24,7 @@ import { ResponseSender, type ResponseSenderOptions } from './response-sender.ts
 
 /** Frames that the network may deliver before the connection's credits are renewed. */
 const CREDITS = 8;
-/** Maximum pending requests of one connection, for APIs that overlap. */
+/** Maximum pending requests per connection for APIs that overlap. */
 const MAX_OVERLAPPING = 32;
 
 export interface RequestPipelineOptions
@@ -32,9 +32,9 @@ export interface RequestPipelineOptions
     Omit<ResponseSenderOptions, 'onUnblocked'> {
   readonly dispatcher: Dispatcher;
   readonly logger: Logger;
-  /** Rate-limited, for misbehaving peers. */
+  /** Rate-limited logger for errors caused by peers. */
   readonly peerLogger: Logger;
-  /** Called before and after the frames of one wake-up are processed, so that appends are batched. */
+  /** Called before and after the frames of one network wakeup are processed, so that appends are batched. */
   readonly cork: () => void;
   readonly uncork: () => void;
   readonly connections: ReadonlyMap<ConnectionId, Connection>;
@@ -67,7 +67,7 @@ export class RequestPipeline implements AnswerSink {
     this.#sender = new ResponseSender({ ...options, onUnblocked: (connection) => turns.resume(connection) });
   }
 
-  /** Bytes of frames that pending requests and waiting queues retain. */
+  /** Bytes retained by pending requests and queued frames. */
   get retainedBytes(): number {
     return this.#memory.retainedBytes;
   }
@@ -76,7 +76,7 @@ export class RequestPipeline implements AnswerSink {
     return this.#isDraining;
   }
 
-  /** Starts no more requests, and closes each connection when its last pending request completes. */
+  /** Stops starting requests, and closes each connection when its last pending request completes. */
   drain(): void {
     this.#isDraining = true;
   }
@@ -90,7 +90,7 @@ export class RequestPipeline implements AnswerSink {
     this.#setCredits(connection, 0);
   }
 
-  /** Processes the frames of one network wake-up as a turn. */
+  /** Processes the frames of one network wakeup as a single iteration. */
   onFrames(frames: FrameTable): void {
     const startedMs = this.#options.monotonicMs();
     this.turns.begin();
@@ -118,7 +118,7 @@ export class RequestPipeline implements AnswerSink {
     }
   }
 
-  /** The network has sent all queued bytes of a connection. */
+  /** Called when the network has sent all queued bytes of a connection. */
   onSent(id: ConnectionId): void {
     const connection = this.#options.connections.get(id);
     if (connection !== undefined) this.#sender.onSent(connection);
@@ -193,7 +193,7 @@ export class RequestPipeline implements AnswerSink {
     }
   }
 
-  /** Sends the completed responses, then starts as many waiting frames as possible. */
+  /** Sends the completed responses, then starts as many queued frames as possible. */
   #advance(connection: Connection): void {
     this.#sender.flush(connection);
     if (connection.pumping) return;

@@ -17,16 +17,18 @@ import { DispatchTable } from './dispatch.ts';
 import { Faults } from './faults/faults.ts';
 
 /**
- * Bytes of frames that are on their way in, and of those that pending requests keep, over all connections;
- * each.
+ * Default limit across all connections, applied separately to frames being received and to frames retained by
+ * pending requests.
  */
 const MAX_FRAME_BYTES_IN_FLIGHT = 256 << 20;
-/** The same of clients that have not logged in, who must not take the memory of those that have. */
+/**
+ * Separate receive budget for unauthenticated clients, so that they cannot exhaust the memory of
+ * authenticated ones.
+ */
 const MAX_LOGIN_BYTES_IN_FLIGHT = 16 << 20;
-/** Equal lines about misbehaving peers that are written in one interval. */
+/** Rate limit for identical log messages about misbehaving peers. */
 const PEER_LINES = { maxPerInterval: 10, intervalMs: 10_000 };
 
-/** What a server is made of. */
 export interface RequestServerOptions {
   readonly config: BrokerConfig;
   readonly network: Network;
@@ -35,21 +37,18 @@ export interface RequestServerOptions {
   readonly monotonicMs: () => number;
   readonly logger: Logger;
   readonly counters: Counters;
-  /**
-   * Called before and after the frames of one wake-up are activated, so that appends can be written together.
-   */
+  /** Called before and after the frames of one network wakeup are processed, so that appends are batched. */
   readonly cork: () => void;
   readonly uncork: () => void;
 }
 
-/** A listener that is bound. */
 export interface BoundListener {
   readonly listenerName: string;
   readonly host: string;
   readonly port: number;
 }
 
-/** Serves requests on the listeners of a node: connections, and the table of the APIs that have a handler. */
+/** Serves requests on a node's listeners. Owns the connections and the dispatch table. */
 export class RequestServer {
   readonly table: DispatchTable;
   readonly connections: Connections;
@@ -60,17 +59,17 @@ export class RequestServer {
   readonly #budget: ReceiveBudget;
   readonly #loginBudget: ReceiveBudget;
   readonly #listeners = new Map<string, Listener>();
-  /** Follows the configs that bound connections; to be subscribed to the metadata. */
+  /** Tracks the connection limit configs. The owner must subscribe it to metadata updates. */
   readonly connectionConfigs: ConnectionConfigs;
 
   constructor(options: RequestServerOptions) {
     this.#options = options;
     const { config, counters, logger, monotonicMs } = options;
-    // What is being received and what is being worked on have a half each; a single request may always take
-    // more.
+    // Frames being received and frames being processed each get half. A single request may always exceed the
+    // limit.
     const queuedBytes = config.get('queued.max.request.bytes');
     const maxBytes = queuedBytes > 0 ? queuedBytes / 2 : MAX_FRAME_BYTES_IN_FLIGHT;
-    // Kafka's default of 500 would split large wake-ups for nothing; only what was set counts.
+    // Applied only if set explicitly: Kafka's default of 500 would needlessly split large wakeups.
     const isBounded = config.isSet('queued.max.requests');
     const maxFrames = isBounded ? config.get('queued.max.requests') : Number.POSITIVE_INFINITY;
     this.#budget = { maxBytes, maxFrames, usedBytes: 0 };
@@ -112,13 +111,13 @@ export class RequestServer {
   }
 
   /**
-   * Binds the listeners; connections are accepted but wait until `connections.serve()`. @throws BrokerError
-   * `LISTEN_FAILED`, `CONFIG_INVALID`
+   * Binds the listeners. Connections are accepted but not served until `connections.serve()` is called.
+   * @throws BrokerError `LISTEN_FAILED`, `CONFIG_INVALID`
    */
   listen(endpoints: readonly ListenerEndpoint[]): BoundListener[] {
     const bound: BoundListener[] = [];
     const { config } = this.#options;
-    // Kafka's default of 50 would refuse clients that all come at once; only what was set counts.
+    // Applied only if set explicitly: Kafka's default of 50 would reject bursts of new connections.
     const isSet = config.isSet('socket.listen.backlog.size');
     const queue = isSet ? { backlog: config.get('socket.listen.backlog.size') } : {};
     const withSasl = endpoints.filter((endpoint) => this.#authentication.add(endpoint));
@@ -157,7 +156,9 @@ export class RequestServer {
     return { ...limits, maxFrameBytes, budget: this.#loginBudget };
   }
 
-  /** Kafka's default of 100 KiB would switch the system's own tuning off; only what was set counts. */
+  /**
+   * Applied only if set explicitly: Kafka's default of 100 KiB would disable the kernel's buffer autotuning.
+   */
   #socketBuffer(
     listenerName: string,
     name: 'socket.send.buffer.bytes' | 'socket.receive.buffer.bytes',
@@ -169,8 +170,8 @@ export class RequestServer {
   }
 
   /**
-   * Accepts no more, has `stopWaiting` answer what is pending, and ends all connections; `done` when they are
-   * gone.
+   * Stops accepting, calls `stopWaiting` to complete delayed requests, and closes all connections gracefully.
+   * Calls `done` when they have closed.
    */
   drain(stopWaiting: () => void, done: () => void): void {
     this.#closeListeners();
@@ -181,7 +182,7 @@ export class RequestServer {
     this.connections.drain(done);
   }
 
-  /** Ends everything at once. */
+  /** Closes all listeners and connections immediately. */
   abort(): void {
     this.#closeListeners();
     this.connections.closeAll();

@@ -4,7 +4,7 @@ import { isBytes } from '../io/send-queue.ts';
 import { type Connection, releaseParts } from './connection.ts';
 import type { Counters } from './counters.ts';
 
-/** Above this many unsent bytes, a connection starts no request until all of them are sent. */
+/** Above this many unsent bytes, a connection starts no new request until all of them have been sent. */
 const MAX_UNSENT_BYTES = 1 << 20;
 
 export interface ResponseSenderOptions {
@@ -12,13 +12,13 @@ export interface ResponseSenderOptions {
   readonly wheel: TimerWheel;
   readonly monotonicMs: () => number;
   readonly counters: Counters;
-  /** The limits of a listener's connections after SASL authentication. */
+  /** Returns the limits that apply to a listener's connections after SASL authentication. */
   readonly limitsAfterLogin?: (listener: string) => ConnectionLimits;
-  /** The connection's throttle time has passed, or its backlog is sent. */
+  /** Called when the connection's throttle time has elapsed or its backlog has been sent. */
   readonly onUnblocked: (connection: Connection) => void;
 }
 
-/** Sends responses in request order, and blocks a connection while it is throttled or backed up. */
+/** Sends responses in request order, and pauses a connection while it is throttled or under backpressure. */
 export class ResponseSender {
   readonly #options: ResponseSenderOptions;
   readonly #network: Network;
@@ -31,8 +31,8 @@ export class ResponseSender {
   }
 
   /**
-   * Moves responses to the outbox, up to the first request that is still pending.
-   * @returns false if the last of them requires the connection to be closed
+   * Moves responses to the outbox, stopping at the first request that is still pending.
+   * @returns false if a completed request requires the connection to be closed.
    */
   collect(connection: Connection): boolean {
     const nowMs = this.#options.monotonicMs();
@@ -50,7 +50,7 @@ export class ResponseSender {
     }
   }
 
-  /** Hands the outbox to the network. */
+  /** Passes the outbox to the network. */
   flush(connection: Connection): void {
     const parts = connection.outbox;
     if (parts === null) return;
@@ -70,7 +70,7 @@ export class ResponseSender {
     if (unsentBytes > MAX_UNSENT_BYTES) connection.backedUp = true;
   }
 
-  /** The network has sent all queued bytes of the connection. */
+  /** Called when the network has sent all queued bytes of the connection. */
   onSent(connection: Connection): void {
     if (!connection.backedUp) return;
     connection.backedUp = false;

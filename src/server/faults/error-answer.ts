@@ -1,19 +1,19 @@
 /**
- * Answers that say that a request failed, made for any API from its two schemas: every topic, partition or
- * group that the request names has an entry with the error code, as clients expect it.
+ * Builds an error response for any API from its request and response schemas. As clients expect, every topic,
+ * partition or group in the request gets an entry with the error code.
  */
 import { ErrorCode, invalidatesMetadata } from '../../base/errors.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
 import { type FieldLayout, layoutOf, type StructLayout } from '../../protocol/layout.ts';
 import type { MessageSpec, PrimitiveName, UntypedMessage } from '../../protocol/schema.ts';
 
-/** A request, or an element of one of its arrays, with its layout. */
+/** A request or one of its array elements, together with its layout. */
 interface Asked {
   readonly element: PrimitiveName | StructLayout;
   readonly value: unknown;
 }
 
-/** Errors of single topics or partitions, beside those that also make a client refresh its metadata. */
+/** Topic-level and partition-level errors, in addition to those that invalidate client metadata. */
 const OF_PARTS: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.OFFSET_OUT_OF_RANGE,
   ErrorCode.CORRUPT_MESSAGE,
@@ -27,7 +27,7 @@ const OF_PARTS: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.UNSTABLE_OFFSET_COMMIT,
 ]);
 
-/** An answer to `request` in which everything failed with `code`. */
+/** Builds a response in which every part of `request` fails with `code`. */
 export function errorAnswer(
   api: { readonly request: MessageSpec; readonly response: MessageSpec },
   version: number,
@@ -41,8 +41,8 @@ export function errorAnswer(
 }
 
 /**
- * Writes the code into an answer. Errors of topics and partitions do not go into the field of the answer as a
- * whole, where clients do not look for them, unless there is no other.
+ * Sets the error code throughout a response. Clients do not look for topic and partition errors at the top
+ * level, so those go there only if the response has no nested error field.
  */
 export function putError(
   response: MessageSpec,
@@ -57,7 +57,7 @@ export function putError(
   if (own !== undefined && !(isOfParts && count > 0)) answer[own.name] = code;
 }
 
-/** @returns how many fields were written */
+/** Returns the number of fields set. */
 function putIntoParts(struct: StructLayout, answer: UntypedMessage, code: ErrorCode): number {
   let count = 0;
   for (const { field, element } of partsWithErrors(struct)) {
@@ -72,7 +72,7 @@ function putIntoParts(struct: StructLayout, answer: UntypedMessage, code: ErrorC
   return count;
 }
 
-/** Arrays of structs that have error codes, or hold others that do. */
+/** Returns the struct arrays that contain an error code at any depth. */
 function partsWithErrors(
   struct: StructLayout,
 ): { readonly field: FieldLayout; readonly element: StructLayout }[] {
@@ -90,8 +90,8 @@ function isErrorCode(field: FieldLayout): boolean {
 }
 
 /**
- * A struct of the answer, with what the request says of the same thing, and defaults for the rest.
- * @param key the field that names the thing; undefined for the answer as a whole
+ * Builds a response struct, copying matching fields from the request and using defaults for the rest.
+ * @param key the field that identifies the entry; undefined for the top-level struct.
  */
 function structOf(struct: StructLayout, asked: Asked, key: FieldLayout | undefined): UntypedMessage {
   const parts = new Map(partsWithErrors(struct).map(({ field, element }) => [field, element]));
@@ -110,12 +110,15 @@ function structOf(struct: StructLayout, asked: Asked, key: FieldLayout | undefin
   );
 }
 
-/** The first field that can name a thing; that of an error's text can be null. */
+/** Whether the field can identify an entry. Nullable fields are excluded because they hold error messages. */
 function isKey(field: FieldLayout): boolean {
   return field.present && !field.nullable && ['string', 'int32', 'uuid'].includes(field.type);
 }
 
-/** What the request says in a field of this name; of a key also what it calls the thing by another name. */
+/**
+ * Returns the request's value for the field with the same name and type. A key field falls back to the first
+ * field of the same type.
+ */
 function askedValue(field: FieldLayout, { element, value }: Asked, isTheKey: boolean): unknown {
   if (typeof element === 'string') return isTheKey && element === field.type ? value : undefined;
   // Offsets and timestamps of a request do not identify anything, and may be sentinels.
@@ -128,8 +131,8 @@ function askedValue(field: FieldLayout, { element, value }: Asked, isTheKey: boo
 }
 
 /**
- * The parts of the request that the elements of an array of the answer stand for: those that name topics if
- * these do, else the elements of its first array.
+ * Returns the request elements that correspond to the elements of a response array: the topics if the
+ * response elements have a topic name, otherwise the elements of the request's first array.
  */
 function namedParts(answered: StructLayout, asked: Asked): Asked[] {
   const arrays = arraysOf(asked);
@@ -159,7 +162,7 @@ function namesTopic(field: FieldLayout): boolean {
   return field.present && field.entityType === 'topicName';
 }
 
-/** True if the request names a topic for which `isTopic` holds, by its name or id. */
+/** Whether the request contains a topic name or id that satisfies `isTopic`. */
 export function mentionsTopic(
   schema: MessageSpec,
   version: number,
@@ -200,7 +203,7 @@ function isMessage(value: unknown): value is UntypedMessage {
   return typeof value === 'object' && value !== null;
 }
 
-/** The elements of an array; a single value counts as one, null as none. */
+/** Treats a single value as a one-element list and null as an empty list. */
 function listOf(value: unknown): readonly unknown[] {
   if (Array.isArray(value)) return value;
   return value === null || value === undefined ? [] : [value];

@@ -1,7 +1,6 @@
 /**
- * Faults that a test asks for: requests of an API that are late, fail, or lose their connection. The API's
- * handler gives way to one that strikes, and comes back after the last fault, so that faults cost nothing
- * where there are none.
+ * Fault injection for tests: delays, fails or disconnects requests of a given API. The API's handler is
+ * wrapped only while faults are pending, so there is no overhead otherwise.
  */
 import { ErrorCode } from '../../base/errors.ts';
 import { CallbackTimer, type TimerWheel } from '../../base/timer-wheel.ts';
@@ -14,45 +13,44 @@ import type { ApiHandler, DispatchTable } from '../dispatch.ts';
 import { type AnswerSink, RequestContext } from '../request-context.ts';
 import { errorAnswer, putError } from './error-answer.ts';
 
-/** What happens to a request. */
+/** A fault to inject into matching requests. */
 export interface Fault {
   /** NONE lets the request succeed. */
   readonly errorCode: ErrorCode;
-  /** The connection is closed in place of an answer: before the request is carried out, or after that. */
+  /** Closes the connection instead of responding, either before or after the request is executed. */
   readonly disconnect: 'before' | 'after' | null;
-  /** How long the request waits before anything is done. */
+  /** Delay before the request is processed. */
   readonly delayMs: number;
-  /** How many requests it strikes; at least 1. */
+  /** Number of requests to affect; at least 1. */
   readonly times: number;
-  /** Whether it strikes this request. */
+  /** Whether the fault applies to this request. */
   readonly isFor: (context: RequestContext, request: object) => boolean;
 }
 
-/** A fault that was asked for. */
+/** A registered fault. */
 export interface PendingFault {
   readonly fault: Fault;
-  /** Requests that it has struck. */
+  /** Number of requests affected so far. */
   struck: number;
 }
 
-/** A request that waits for its fault. */
+/** A request that is being delayed by a fault. */
 interface Delayed {
   readonly timer: CallbackTimer;
   readonly strike: () => void;
 }
 
 /**
- * APIs that change nothing. They are carried out, and the code is put into their answer: that of Metadata
- * lists the brokers, without which clients take no notice of it.
+ * Read-only APIs are executed normally and the error code is then set in the real response. Clients ignore a
+ * Metadata response that lists no brokers.
  */
 const READS = /^(Metadata|Describe|List)/;
 
-/** See the head of the file. */
 export class Faults {
   readonly #table: DispatchTable;
   readonly #wheel: TimerWheel;
   readonly #monotonicMs: () => number;
-  /** By API, in the order they were asked for. */
+  /** Keyed by the original handler, in registration order. */
   readonly #pending = new Map<ApiHandler, PendingFault[]>();
   readonly #delayed = new Set<Delayed>();
 
@@ -66,12 +64,14 @@ export class Faults {
     this.#monotonicMs = options.monotonicMs;
   }
 
-  /** True for an API that has a handler. */
+  /** Whether the API has a handler. */
   isServed(apiKey: number): boolean {
     return this.#table.handlers().some((handler) => handler.apiKey === apiKey);
   }
 
-  /** Has a fault strike the next requests of an API that is served; after those asked for before. */
+  /**
+   * Injects a fault into the next matching requests of a supported API, after any faults registered earlier.
+   */
   add(apiKey: number, fault: Fault): PendingFault {
     const pending = { fault, struck: 0 };
     const known = [...this.#pending].find(([handler]) => handler.apiKey === apiKey);
@@ -83,18 +83,18 @@ export class Faults {
     this.#pending.set(handler, [pending]);
     const handle = (context: RequestContext, request: object): void =>
       this.#handle(handler, context, request);
-    // A request that waits needs its bytes.
+    // A delayed request must retain its frame.
     this.#table.replace({ ...handler, keepsFrame: true, handle });
     return pending;
   }
 
-  /** Takes a fault back, all when left out. Requests that are late stay so. */
+  /** Removes a fault, or all faults if none is given. Requests that are already delayed stay delayed. */
   clear(fault?: PendingFault): void {
     for (const [handler, faults] of this.#pending)
       this.#keep(handler, fault === undefined ? [] : faults.filter((one) => one !== fault));
   }
 
-  /** The server stops: nothing is late any more. */
+  /** Removes all faults and resumes the delayed requests. Called on shutdown. */
   stop(): void {
     this.clear();
     for (const delayed of this.#delayed) {
@@ -159,7 +159,7 @@ function strike(
       context.closeConnection();
     });
   if (errorCode === ErrorCode.NONE) return handler.handle(context, request);
-  // As Kafka tells producers that wait for no answer.
+  // Like Kafka, report an error to an acks=0 producer by closing the connection.
   if ('acks' in request && request.acks === 0) return context.closeConnection();
   const { apiVersion } = context;
   if (!READS.test(handler.request.name))
@@ -173,10 +173,9 @@ function strike(
   });
 }
 
-/** Bytes before a frame that say how long it is. */
 const SIZE_BYTES = 4;
 
-/** Has the API's own handler answer, and gives the answer to `answered`; null if there is none. */
+/** Runs the original handler and passes its encoded response, or null if there is none, to `onResponse`. */
 function carryOut(
   table: DispatchTable,
   handler: ApiHandler,
