@@ -41,7 +41,7 @@ function someRates() {
   };
 }
 
-test('an address has the rate that was set for it, however it was written, else that of all others', () => {
+test('an address uses the quota of any host that resolves to it, or else the default quota', () => {
   const { rates, set, answer } = someRates();
   assert.equal(rates.of('127.0.0.1'), null);
   set(null, 50);
@@ -49,7 +49,7 @@ test('an address has the rate that was set for it, however it was written, else 
   set('127.0.0.1', 7);
   set('0:0:0:0:0:0:0:1', 9);
   set('unknown.example', 1);
-  assert.equal(rates.of('127.0.0.1'), 50, 'nothing is known of it yet');
+  assert.equal(rates.of('127.0.0.1'), 50, 'the host is not resolved yet');
   answer();
   assert.deepEqual([rates.of('127.0.0.1'), rates.of('::1'), rates.of('10.0.0.1')], [5, 9, 50]);
   set('localhost', null);
@@ -62,10 +62,10 @@ test('an address has the rate that was set for it, however it was written, else 
   set('localhost', 5);
   set('localhost', null);
   answer();
-  assert.equal(rates.of('127.0.0.1'), null, 'it was removed before its address was known');
+  assert.equal(rates.of('127.0.0.1'), null, 'the quota was removed before the host was resolved');
 });
 
-test('connections over the rate of their address are closed after the delay, and others are admitted', () => {
+test("connections over their IP's rate quota are closed after a delay while other IPs are admitted", () => {
   const clock = new ManualClock();
   const { rates, set, answer } = someRates();
   set('127.0.0.1', 1);
@@ -92,9 +92,9 @@ test('connections over the rate of their address are closed after the delay, and
     quotas,
     wheel: new TimerWheel(clock),
     monotonicMs,
-    setAccepting: () => assert.fail('the listener goes on'),
+    setAccepting: () => assert.fail('the listener must keep accepting'),
     admit: ({ id }) => admitted.push(id),
-    refuse: () => assert.fail('no address has too many'),
+    refuse: () => assert.fail('no address exceeds its connection limit'),
     network: { close: (id) => closed.push(id) },
     peerLogger: nullLogger,
   });
@@ -104,13 +104,13 @@ test('connections over the rate of their address are closed after the delay, and
     return connection;
   };
   for (let id = 0; id < 10; id++) arrive(id, '127.0.0.1');
-  assert.equal(admitted.length, 10, 'ten seconds worth');
+  assert.equal(admitted.length, 10, "ten seconds' worth of quota");
   const refused = [10, 11].map((id) => arrive(id, '127.0.0.1'));
   arrive(12, '::1');
   assert.deepEqual([admitted.length, closed], [11, []]);
   admission.left(refused[0] as Connection);
   clock.advance(1001);
-  assert.deepEqual(closed, [11], 'the other one had gone');
+  assert.deepEqual(closed, [11], 'connection 10 had already closed');
   clock.advance(11_000);
   arrive(13, '127.0.0.1');
   assert.equal(admitted.at(-1), 13);

@@ -106,7 +106,7 @@ export class DispatchTable implements Dispatcher {
   /** Registers a handler. Throws if its API key already has one. */
   add(handler: ApiHandler): void {
     if (this.#entries[handler.apiKey] !== undefined)
-      throw new Error(`API ${handler.apiKey} has two handlers`);
+      throw new Error(`API ${handler.apiKey} already has a handler`);
     this.#entries[handler.apiKey] = handler;
     this.#codecs[handler.apiKey] = [];
     if (this.#config !== undefined) handler.configure?.(this.#config);
@@ -120,13 +120,13 @@ export class DispatchTable implements Dispatcher {
   /** Returns the handler of an API, which must be registered. */
   handler(apiKey: number): ApiHandler {
     const handler = this.#entries[apiKey];
-    assert(handler !== undefined, 'the API is served');
+    assert(handler !== undefined, 'the API must have a handler');
     return handler;
   }
 
   /** Replaces a registered handler. The replacement must have the same versions and schemas. */
   replace(handler: ApiHandler): void {
-    assert(this.#entries[handler.apiKey] !== undefined, 'the API is served');
+    assert(this.#entries[handler.apiKey] !== undefined, 'the API must have a handler');
     this.#entries[handler.apiKey] = handler;
   }
 
@@ -141,14 +141,14 @@ export class DispatchTable implements Dispatcher {
 
   parse(connection: ConnectionInfo, frame: Frame, sink: AnswerSink): ParsedRequest | string {
     const lengthBytes = frame.end - frame.start;
-    if (lengthBytes < MIN_HEADER_BYTES) return `a request of ${lengthBytes} bytes has no header`;
+    if (lengthBytes < MIN_HEADER_BYTES) return `request of ${lengthBytes} bytes is too short for a header`;
     const apiKey = frame.buffer.readInt16BE(frame.start);
     const apiVersion = frame.buffer.readInt16BE(frame.start + 2);
     const handler = apiKey < 0 ? undefined : this.#entries[apiKey];
-    if (handler === undefined) return `API ${apiKey} is not served`;
+    if (handler === undefined) return `API ${apiKey} is not supported`;
     const isSupported = apiVersion >= handler.minVersion && apiVersion <= handler.maxVersion;
     if (!isSupported && handler.handleUnsupported === null) {
-      return `version ${apiVersion} of API ${apiKey} is not served`;
+      return `version ${apiVersion} of API ${apiKey} is not supported`;
     }
     try {
       return this.#read({ connection, frame, sink, handler, isSupported });

@@ -127,7 +127,7 @@ export class RequestContext<Response extends object = object> {
   }
 
   #respond(body: Response, outcome: Outcome): void {
-    if (this.outcome !== 'pending') throw new Error(`request of API ${this.apiKey} answered twice`);
+    if (this.outcome !== 'pending') throw new Error(`duplicate response to a request of API ${this.apiKey}`);
     try {
       this.parts = this.#sink.encode(this, body);
     } catch (error) {
@@ -139,7 +139,7 @@ export class RequestContext<Response extends object = object> {
 
   /** Sends a complete frame that is already encoded for the request's API and version. */
   respondEncoded(parts: SendPart[]): void {
-    if (this.outcome !== 'pending') throw new Error(`request of API ${this.apiKey} answered twice`);
+    if (this.outcome !== 'pending') throw new Error(`duplicate response to a request of API ${this.apiKey}`);
     this.parts = parts;
     this.#settle('answered');
   }
@@ -183,7 +183,7 @@ export class RequestContext<Response extends object = object> {
   }
 
   #settle(outcome: Outcome): void {
-    if (this.outcome !== 'pending') throw new Error(`request of API ${this.apiKey} settled twice`);
+    if (this.outcome !== 'pending') throw new Error(`request of API ${this.apiKey} completed twice`);
     this.outcome = outcome;
     this.onCancelled = null;
     this.#sink.settled(this);
