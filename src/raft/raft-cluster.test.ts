@@ -16,9 +16,9 @@ import {
 } from '../../sim/raft/fixtures.ts';
 import { emptyDisk, HarnessNode, type HarnessBatch, type HarnessDisk } from './raft-harness.test.ts';
 
-/** Bytes of a snapshot in one answer. */
+/** Snapshot bytes per FetchSnapshot response. */
 const PIECE_BYTES = 16;
-/** Histories of each kind of cluster; the simulator runs many more. */
+/** Seeds per cluster configuration. The simulator runs many more. */
 const SEEDS = rounds(40);
 
 interface Due {
@@ -27,10 +27,7 @@ interface Due {
   readonly run: () => void;
 }
 
-/**
- * Several machines with disks and a network, all of them bad; checks after every event what must never be
- * otherwise.
- */
+/** A cluster of Raft machines with faulty disks and a faulty network. Checks safety after every event. */
 class Cluster {
   readonly #random: Random;
   readonly #isDynamic: boolean;
@@ -83,7 +80,7 @@ class Cluster {
     this.#down.set(id, node.afterPowerLoss(this.#random));
   }
 
-  /** One thing happens: mostly time or a message, sometimes a mishap. */
+  /** Performs one random action: usually a tick or a message delivery, occasionally a fault. */
   step(): void {
     const random = this.#random;
     const ids = [...this.#nodes.keys(), ...this.#down.keys()];
@@ -101,7 +98,8 @@ class Cluster {
   }
 
   /**
-   * A node loses its power: mostly one that has something to write, now or after the others have heard of it.
+   * Cuts power to a node. Prefers one with pending writes, and stalls its disk first so that its messages get
+   * out.
    */
   #mishap(ids: readonly number[]): void {
     const random = this.#random;
@@ -114,7 +112,7 @@ class Cluster {
     });
   }
 
-  /** Everything works from here on, and is given time. */
+  /** Removes all faults and restarts crashed nodes. */
   heal(): void {
     this.#cut.clear();
     this.dropChance = 0;
@@ -302,7 +300,7 @@ class Cluster {
     node.nowMs = this.nowMs;
     node.carryOut();
     node.machine.checkInvariants();
-    // What is still to be cut may lie in the log a little longer.
+    // The log may still contain records that are waiting to be truncated.
     if (node.hasDiskWork) return;
     for (const batch of node.disk.batches) {
       if (batch.endOffset > node.machine.highWatermark) break;

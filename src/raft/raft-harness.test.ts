@@ -7,7 +7,7 @@ import { RaftMachine } from './raft-machine.ts';
 import type { QuorumFacts } from './voter-history.ts';
 import { VoterSet, type Voter } from './voter-set.ts';
 
-/** A batch as it lies in a log; `value` tells it from every other one. */
+/** A batch in a simulated log. `value` identifies it uniquely. */
 export interface HarnessBatch extends FetchedBatch {
   readonly value: string;
 }
@@ -18,7 +18,6 @@ interface HarnessSnapshot {
   readonly facts: QuorumFacts;
 }
 
-/** What is on a disk. */
 export interface HarnessDisk {
   election: ElectionState | null;
   startOffset: number;
@@ -32,25 +31,25 @@ type DiskOp = {
   readonly isSync: boolean;
 };
 
-/** A node of the harness: a machine with a disk whose work is queued until the test lets it be done. */
+/** A Raft machine with a simulated disk. Disk operations are queued until the test runs them. */
 export class HarnessNode {
   readonly nodeId: number;
   readonly options: RaftOptions;
   machine: RaftMachine;
-  /** As the queue leaves it, step by step. */
+  /** The disk state after the operations executed so far. */
   disk: HarnessDisk;
-  /** What survives a loss of power. */
+  /** The disk state that survives a power loss. */
   durable: HarnessDisk;
   #queue: DiskOp[] = [];
   #unsynced: DiskOp[] = [];
   readonly #sent: (node: HarnessNode, effect: RaftEffect) => void;
-  /** Batches of answers by correlation id, until the effects of their event are carried out. */
+  /** Fetched batches by correlation ID, kept until the response's effects have been executed. */
   readonly incoming = new Map<number, readonly HarnessBatch[]>();
   incomingSnapshot: HarnessSnapshot | null = null;
   isLeading = false;
-  /** The disk does nothing before. */
+  /** The disk is stalled until this time. */
   stalledUntilMs = 0;
-  /** The test's clock. */
+  /** The current time, set by the test. */
   nowMs: number;
 
   constructor(
@@ -76,12 +75,12 @@ export class HarnessNode {
     return this.disk.batches.at(-1)?.endOffset ?? this.disk.startOffset;
   }
 
-  /** Carries out the effects of the last event; disk work only joins the queue. */
+  /** Executes the effects of the last event. Disk operations are only queued. */
   carryOut(): void {
     for (const effect of this.machine.takeEffects()) this.#carryOut(effect);
   }
 
-  /** Appends records of the controller. */
+  /** Appends records as the controller would. */
   append(count: number, value: string): void {
     const { epoch } = this.machine;
     const baseOffset = this.machine.append(count, this.nowMs);
@@ -89,7 +88,7 @@ export class HarnessNode {
     this.#write((disk) => (disk.batches = [...disk.batches, batch]));
   }
 
-  /** Does the next piece of disk work. */
+  /** Executes the next queued disk operation. */
   work(): void {
     const op = this.#queue.shift();
     if (op === undefined) return;
@@ -101,7 +100,7 @@ export class HarnessNode {
     op.done();
   }
 
-  /** What is left after the power went: what was synced, and perhaps some of what was written after. */
+  /** Returns the disk after a power loss: the synced state plus a random prefix of the unsynced writes. */
   afterPowerLoss(random: Random): HarnessDisk {
     const disk = { ...this.durable };
     for (const op of this.#unsynced.slice(0, random.below(this.#unsynced.length + 1))) op.apply(disk);
@@ -114,7 +113,7 @@ export class HarnessNode {
       .slice(0, maxBatches);
   }
 
-  /** Writes a snapshot at the end of a committed batch, and drops the log before it. */
+  /** Writes a snapshot at the last committed batch, and deletes the log prefix if that batch is durable. */
   snapshot(): boolean {
     const { machine, nowMs } = this;
     const batch = this.disk.batches.findLast((one) => one.endOffset <= machine.highWatermark);
@@ -224,14 +223,14 @@ export class HarnessNode {
   }
 }
 
-/** An empty disk; with dynamic voters, one that was formatted with these. */
+/** Returns an empty disk. If `voters` is not null, it is formatted for a dynamic quorum with those voters. */
 export function emptyDisk(voters: readonly Voter[] | null): HarnessDisk {
   const facts: QuorumFacts = { kraftVersion: 1, voters: voters === null ? null : new VoterSet(voters) };
   const snapshots = voters === null ? [] : [{ id: { endOffset: 0, epoch: 0 }, sizeBytes: 10, facts }];
   return { election: null, startOffset: 0, batches: [], snapshots };
 }
 
-/** What a machine is told of a disk. */
+/** Returns the initial state that a machine would recover from the disk. */
 export function startOf(disk: HarnessDisk): RaftStart {
   const epochs: { epoch: number; startOffset: number }[] = [];
   for (const { epoch, baseOffset } of disk.batches) {

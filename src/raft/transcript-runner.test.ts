@@ -25,18 +25,22 @@ import {
 import { RaftMachine } from './raft-machine.ts';
 import { VoterSet } from './voter-set.ts';
 
-/** Values of a command line: `at=5@2` and flags such as `pre`. */
+/** The arguments of a command, such as `at=5@2` or the flag `pre`. */
 type Words = ReadonlyMap<string, string>;
 
 /**
- * Runs a transcript: lines that begin with `> ` are events, `#` comments and empty lines stay, all others are
- * what the machine answered and are replaced. Returns the text as it should be.
+ * Runs a transcript and returns it with regenerated output. Lines starting with `> ` are events, and indented
+ * lines are the machine's output. Comments and blank lines are preserved. Example events:
  *
  *     > start voters=1,2,3 node=1 kraft=1 epoch=2 leader=3 voted=3 log=0@1,4@2..9 snapshot=4@1
- *     > tick 2000 | persisted | flushed | append 2 | resign | shutdown | failed #3 UNSUPPORTED_VERSION | frozen 10@2 voters=1,2,3
- *     > vote from=2 epoch=3 last=9@2 pre | begin from=2 epoch=3 | end from=2 epoch=3 successors=1,3 | fetch from=2 epoch=3 at=9@2 hw=4 wait=500
- *     > add 4 | remove 2 | update 2 | snapshot from=2 epoch=3 id=4@1 position=0 | describe
- *     > granted #1 epoch=3 | rejected #1 epoch=3 leader=2 | done #1 … | fetched #1 epoch=3 leader=2 records=9@3..11 hw=9 diverging=4@1 snapshot=9@2 error=…
+ *     > tick 2000 | persisted | flushed | append 2 | resign | shutdown
+ *     > failed #3 UNSUPPORTED_VERSION | frozen 10@2 voters=1,2,3
+ *     > vote from=2 epoch=3 last=9@2 pre | begin from=2 epoch=3 | end from=2 epoch=3 successors=1,3
+ *     > fetch from=2 epoch=3 at=9@2 hw=4 wait=500 | snapshot from=2 epoch=3 id=4@1 position=0
+ *     > add 4 | remove 2 | update 2 | describe
+ *     > granted #1 epoch=3 | rejected #1 epoch=3 leader=2 | done #1 …
+ *     > fetched #1 epoch=3 leader=2 records=9@3..11 hw=9 diverging=4@1 snapshot=9@2 error=…
+ *     > chunk #1 epoch=3 leader=2 id=9@2 size=20 position=0 bytes=12
  */
 export function runTranscript(text: string): string {
   const out: string[] = [];
@@ -174,7 +178,7 @@ class Run {
     }
   }
 
-  /** The ticket of the newest effect of a type, or of the one said to be that many before it. */
+  /** Returns the ticket of the latest effect of this type, or of the one `back` effects earlier. */
   #ticket(type: string, back: string): number {
     const found = this.#tickets.filter((one) => one.type === type).at(-1 - Number(back || 0));
     assert(found !== undefined, `there was no ${type}`);
@@ -520,7 +524,7 @@ function responseOf(command: string, words: Words): [ServedApiKey, object, Batch
   }
 }
 
-/** `9@3..11,11@4..12`: batches with their base offset, epoch and end. */
+/** Parses batches written as `baseOffset@epoch..endOffset`, such as `9@3..11,11@4..12`. */
 function parseBatches(text: string | undefined): Batches {
   return (text?.split(',') ?? []).map((batch) => {
     const [pair, end] = batch.split('..');
@@ -529,7 +533,7 @@ function parseBatches(text: string | undefined): Batches {
   });
 }
 
-/** `0@1,4@2..9`: where epochs begin, and the end. */
+/** Parses the start offset of each epoch followed by the log end offset, such as `0@1,4@2..9`. */
 function parseLog(text: string | undefined): {
   epochs: { epoch: number; startOffset: number }[];
   endOffset: number;

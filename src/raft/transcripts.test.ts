@@ -5,10 +5,7 @@ import { runTranscript } from './transcript-runner.test.ts';
 
 const FOLDER = new URL('../../testdata/raft/', import.meta.url);
 
-/**
- * The table of `role-states.ts`, but for what begins and ends within one event; any role gives way to a later
- * epoch.
- */
+/** The transitions in `role-states.ts` that are visible between events. Any role yields to a higher epoch. */
 const TRANSITIONS = [
   ...['unattached', 'prospective', 'candidate', 'leader', 'resigned', 'follower'].flatMap((from) => [
     `${from} to unattached`,
