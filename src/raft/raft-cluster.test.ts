@@ -309,7 +309,7 @@ class Cluster {
       assert.equal(
         text,
         known ?? text,
-        `node ${node.nodeId} has something else committed at ${batch.baseOffset}`,
+        `node ${node.nodeId} committed a different batch at offset ${batch.baseOffset}`,
       );
       this.#committed.set(batch.baseOffset, text);
     }
@@ -325,7 +325,10 @@ function run(seed: number, nodes: number, observers: number, isDynamic: boolean)
   for (let i = 0; i < 1500; i++) cluster.step();
   cluster.heal();
   const hasLeader = (): boolean => cluster.leader !== null;
-  assert.ok(cluster.runUntil(hasLeader, 20_000), `seed ${seed}: no leader after all was healed`);
+  assert.ok(
+    cluster.runUntil(hasLeader, 20_000),
+    `seed ${seed}: no leader was elected after the faults were removed`,
+  );
   let wanted = Infinity;
   const isCommitted = (): boolean => {
     const { leader } = cluster;
@@ -337,16 +340,16 @@ function run(seed: number, nodes: number, observers: number, isDynamic: boolean)
     }
     return cluster.nodes.every(({ machine }) => machine.highWatermark >= wanted);
   };
-  assert.ok(cluster.runUntil(isCommitted, 40_000), `seed ${seed}: not every node catches up`);
+  assert.ok(cluster.runUntil(isCommitted, 40_000), `seed ${seed}: not all nodes caught up`);
 }
 
 for (const [name, nodes, observers, isDynamic] of [
   ['three voters and an observer', 3, 1, false],
   ['five voters', 5, 0, false],
   ['one voter and an observer', 1, 1, false],
-  ['three voters and two more nodes that come and go', 3, 2, true],
+  ['three voters and two nodes that join and leave', 3, 2, true],
 ] as const) {
-  test(`a bad network, crashes and lost writes never make ${name} disagree, and healed they all catch up`, () => {
+  test(`a cluster of ${name} stays consistent under network faults, crashes and lost writes, and converges afterward`, () => {
     for (let seed = 1; seed <= SEEDS; seed++) {
       try {
         run(seed, nodes, observers, isDynamic);

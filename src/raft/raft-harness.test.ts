@@ -154,7 +154,7 @@ export class HarnessNode {
 
   #install(): void {
     const snapshot = this.incomingSnapshot;
-    assert(snapshot !== null, 'what is installed was fetched');
+    assert(snapshot !== null, 'a snapshot must be fetched before it is installed');
     this.#write(
       (disk) => {
         disk.snapshots = [snapshot];

@@ -181,7 +181,7 @@ class Run {
   /** Returns the ticket of the latest effect of this type, or of the one `back` effects earlier. */
   #ticket(type: string, back: string): number {
     const found = this.#tickets.filter((one) => one.type === type).at(-1 - Number(back || 0));
-    assert(found !== undefined, `there was no ${type}`);
+    assert(found !== undefined, `no ${type} effect has been emitted`);
     return found.ticket;
   }
 
@@ -220,7 +220,7 @@ class Run {
         return `append-control at ${effect.baseOffset} epoch=${effect.epoch} ${records.join(' ')}`;
       }
       case 'append-fetched':
-        return `append-fetched ${effect.baseOffset}..${effect.endOffset} of #${effect.correlationId}`;
+        return `append-fetched ${effect.baseOffset}..${effect.endOffset} from #${effect.correlationId}`;
       case 'flush':
         return `flush to ${effect.endOffset}`;
       case 'truncate':
@@ -288,7 +288,7 @@ function showSend(effect: RequestToSend): string {
 }
 
 function showAnswer(effect: AnswerToSend): string {
-  const words = [`answer request ${effect.requestId}:`];
+  const words = [`respond to request ${effect.requestId}:`];
   const { body } = effect;
   if (
     effect.apiKey < ApiKey.ADD_RAFT_VOTER &&
@@ -460,7 +460,7 @@ function voterRequestOf(
       ];
     }
     default:
-      throw new Error(`no such event: ${command}`);
+      throw new Error(`unknown event: ${command}`);
   }
 }
 

@@ -22,13 +22,13 @@ const TRANSITIONS = [
 ];
 
 for (const file of readdirSync(FOLDER)) {
-  test(`the machine answers as in testdata/raft/${file} (npm run raft-transcripts rewrites it)`, () => {
+  test(`the machine's output matches testdata/raft/${file} (update it with npm run raft-transcripts)`, () => {
     const text = readFileSync(new URL(file, FOLDER), 'utf8');
     assert.equal(runTranscript(text), text);
   });
 }
 
-test('the transcripts show every role and every transition between two', () => {
+test('the transcripts cover every role transition', () => {
   const shown = new Set<string>();
   for (const file of readdirSync(FOLDER)) {
     let role = '';
