@@ -36,7 +36,7 @@ function someRates() {
       rates.follow(delta, image);
     },
     answer: (): void => {
-      for (const answer of asked.splice(0)) answer();
+      for (const complete of asked.splice(0)) complete();
     },
   };
 }

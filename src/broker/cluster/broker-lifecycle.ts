@@ -4,8 +4,8 @@
  *     state          next state
  *     starting       registered, when the controller accepts the registration
  *     registered     active, when a heartbeat response reports the broker as unfenced
- *     active         registered, when the broker is fenced; leaving, on `beginControlledShutdown`
- *     leaving        gone, when the controller approves the shutdown or cannot be reached
+ *     active         registered, when the broker is fenced; shutting-down, on `beginControlledShutdown`
+ *     shutting-down  gone, when the controller approves the shutdown or cannot be reached
  */
 import { BrokerError } from '../../base/broker-error.ts';
 import { ErrorCode, errorName } from '../../base/errors.ts';
@@ -59,7 +59,7 @@ export interface LifecycleOptions {
 }
 
 /** See the transition table at the top of the file. */
-export type LifecycleState = 'starting' | 'registered' | 'active' | 'leaving' | 'gone';
+export type LifecycleState = 'starting' | 'registered' | 'active' | 'shutting-down' | 'gone';
 
 export class Lifecycle implements MetadataPublisher {
   readonly #options: LifecycleOptions;
@@ -138,7 +138,7 @@ export class Lifecycle implements MetadataPublisher {
       done(false);
       return;
     }
-    this.#state = 'leaving';
+    this.#state = 'shutting-down';
     this.#onGone = done;
     this.#leavingSinceMs = this.#options.monotonicMs();
     this.#options.wheel.cancel(this.#timer);
@@ -269,7 +269,7 @@ export class Lifecycle implements MetadataPublisher {
 
   #tick(): void {
     if (this.#state === 'starting') this.#register();
-    else if (this.#state === 'leaving') this.#continueLeaving();
+    else if (this.#state === 'shutting-down') this.#continueLeaving();
     else if (this.#state !== 'gone') this.#heartbeat();
   }
 
@@ -304,13 +304,13 @@ export class Lifecycle implements MetadataPublisher {
     this.#inFlight = true;
     this.#isHurried = false;
     // Keep the timer running so that the shutdown deadline is checked even if no response arrives.
-    if (this.#state === 'leaving') this.#again(RETRY_MS);
+    if (this.#state === 'shutting-down') this.#again(RETRY_MS);
     const request = {
       brokerId: this.#options.brokerId,
       brokerEpoch: this.#brokerEpoch,
       currentMetadataOffset: this.#options.metadataOffset(),
       wantFence: false,
-      wantShutDown: this.#state === 'leaving',
+      wantShutDown: this.#state === 'shutting-down',
       offlineLogDirs: [...this.#options.offlineDirectoryIds()],
     };
     const sentMs = this.#options.monotonicMs();
@@ -333,7 +333,7 @@ export class Lifecycle implements MetadataPublisher {
         this.#catchingUpUntilMs = this.#options.monotonicMs() + this.#options.heartbeatIntervalMs;
       this.#heardMs = sentMs;
       this.#toldOffline = request.offlineLogDirs;
-      if (this.#state === 'leaving') {
+      if (this.#state === 'shutting-down') {
         if (response.shouldShutDown) this.#end(true);
         else this.#again(RETRY_MS);
       } else {

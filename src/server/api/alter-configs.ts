@@ -111,9 +111,9 @@ class AlterationChecks {
 
   /** Returns a rejection for each alteration, or null for those to forward to the controller. */
   refusals(context: RequestContext, alterations: readonly ConfigAlteration[]): Refusal[] {
-    const refusals = alterationRefusals(alterations);
+    const invalid = alterationRefusals(alterations);
     return alterations.map((alteration, i) => {
-      const refusal = refusals[i] ?? this.#accessRefusal(context, alteration);
+      const refusal = invalid[i] ?? this.#accessRefusal(context, alteration);
       const isBroker = alteration.resourceType === ConfigResourceType.BROKER;
       if (refusal !== null || !isBroker || this.#configs === null) return refusal;
       return this.#brokerRefusal(this.#configs, alteration);

@@ -119,6 +119,10 @@ class TokenSettings {
   }
 }
 
+function withTokenContext<R extends object>(request: R, work: object): R & { readonly work: object } {
+  return { ...request, work };
+}
+
 function newTokenId(secrets: Secrets): string {
   return secrets.random(16).toString('base64url');
 }
@@ -161,7 +165,7 @@ function createApi(services: AdminServices, tokens: TokenSettings): ApiHandler {
       if (!mayCreate) return refuse(ErrorCode.DELEGATION_TOKEN_AUTHORIZATION_FAILED);
       if (renewers.some((renewer) => renewer.principalType !== 'User'))
         return refuse(ErrorCode.INVALID_PRINCIPAL_TYPE);
-      const asked = { ...request, work: tokens.workFor(context, null) };
+      const asked = withTokenContext(request, tokens.workFor(context, null));
       return passOn(services, ApiKey.CREATE_DELEGATION_TOKEN, context, asked, (errorCode, response) => {
         if (response === null) return refuse(errorCode);
         // The controller state machine has no keys. A response from a remote node already includes the HMAC.
@@ -186,8 +190,8 @@ function change<K extends typeof ApiKey.RENEW_DELEGATION_TOKEN | typeof ApiKey.E
   const refusal = tokens.refusalOf(context);
   if (refusal !== null) return refuse(refusal);
   const hmac = Buffer.from(request.hmac);
-  const work = tokens.workFor(context, hmac);
-  return passOn(services, apiKey, context, { ...request, hmac, work }, (errorCode, response) =>
+  const forwarded = withTokenContext({ ...request, hmac }, tokens.workFor(context, hmac));
+  return passOn(services, apiKey, context, forwarded, (errorCode, response) =>
     response === null ? refuse(errorCode) : context.respond(response),
   );
 }
