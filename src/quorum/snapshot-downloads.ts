@@ -44,13 +44,13 @@ export class RaftDownloads {
   constructor(
     environment: LogEnvironment,
     store: MetadataSnapshotStore,
-    frozen: (frozen: FrozenSnapshot | null) => void,
+    onFrozen: (frozen: FrozenSnapshot | null) => void,
     writeFailed: (error: DiskError) => void,
   ) {
     this.#environment = environment;
     this.#store = store;
     this.#logger = environment.logger.child({ component: 'snapshots' });
-    this.#frozen = frozen;
+    this.#frozen = onFrozen;
     this.#writeFailed = writeFailed;
   }
 

@@ -51,7 +51,7 @@ class Cluster {
     this.#isDynamic = isDynamic;
     this.#initial = Array.from({ length: nodes }, (_, i) => i + 1);
     for (let id = 1; id <= nodes + observers; id++) {
-      this.#down.set(id, emptyDisk(isDynamic ? this.#initial.map((one) => voterOf(one)) : null));
+      this.#down.set(id, emptyDisk(isDynamic ? this.#initial.map((voterId) => voterOf(voterId)) : null));
       this.start(id);
     }
   }
@@ -62,13 +62,13 @@ class Cluster {
     this.#down.delete(id);
     const over: Partial<RaftOptions> = {
       autoJoin: this.#isDynamic && id > this.#initial.length && this.#random.chance(0.5),
-      bootstrapServers: this.#initial.flatMap((one) => endpointsOf(one)),
+      bootstrapServers: this.#initial.flatMap((voterId) => endpointsOf(voterId)),
     };
     const configured = this.#isDynamic
       ? []
-      : this.#initial.map((one) => ({ ...voterOf(one), voterDirectoryId: 'AAAAAAAAAAAAAAAAAAAAAA' }));
+      : this.#initial.map((voterId) => ({ ...voterOf(voterId), voterDirectoryId: 'AAAAAAAAAAAAAAAAAAAAAA' }));
     const options = optionsOf(id, this.#random.fork(), { configured, over });
-    const node = new HarnessNode(options, disk, this.nowMs, (one, effect) => this.#sent(one, effect));
+    const node = new HarnessNode(options, disk, this.nowMs, (source, effect) => this.#sent(source, effect));
     this.#nodes.set(id, node);
     this.#after(node);
   }

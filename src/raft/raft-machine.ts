@@ -45,56 +45,60 @@ import { handleVote, readVoteAnswer } from './votes.ts';
 const MAX_ROLES_PER_EVENT = 8;
 
 /**
- * KRaft's consensus as a pure state machine (KIP-595, 630, 853, 996): no clock, no I/O, no bytes of the log.
- * One of these per node; a driver feeds it events and carries out its effects. The roles and their
- * transitions are in `role-states.ts`.
+ * KRaft consensus as a pure state machine (KIP-595, KIP-630, KIP-853, KIP-996). It has no clock, performs no
+ * I/O and never sees record bytes. Each node has one machine, and a driver feeds it events and executes its
+ * effects. The roles and their transitions are described in `role-states.ts`.
  *
- * **Events.** Every method that takes `nowMs` (monotonic milliseconds, never falling) is one. After each, the
- * driver calls `takeEffects()` and carries out all of it, in order, and sees to it that `tick` is called at
- * `nextDeadlineMs` (at once when that has passed; the construction counts as an event).
+ * **Events.** The constructor and every method that takes `nowMs` (monotonic time) is an event. After each
+ * event the driver must execute everything returned by `takeEffects()`, in order, and arrange for `tick` to be
+ * called at `nextDeadlineMs`, or immediately if that time has passed.
  *
- *     tick(nowMs)                         time has passed
- *     request(request, nowMs)             a request arrived; answered by an `answer` with its requestId, now or later, once
- *     response(id, body, batches, nowMs)  the answer to the `send` with this correlationId; `batches` are the whole batches of a Fetch answer
- *     failed(id, errorCode, nowMs)        that `send` got none: BROKER_NOT_AVAILABLE when nobody listens there, REQUEST_TIMED_OUT when it is silent, UNSUPPORTED_VERSION when the peer does not speak `minVersion`
- *     append(count, nowMs)                the controller appends `count` records; only while leading
- *     flushed(ticket, nowMs)              the `flush` of this ticket is durable
- *     electionPersisted(ticket, nowMs)    the `persist-election` of this ticket is durable
- *     writeFailed(endOffset, nowMs)       an append could not be written; the log ends at `endOffset`, all of which is whole
- *     snapshotFrozen(frozen, nowMs)       the `freeze-snapshot` is done (null: it is not a usable snapshot)
- *     snapshotWritten(fact, nowMs)        the node wrote a snapshot of its own
- *     logStartMoved(startOffset, nowMs)   records before it were dropped; a snapshot holds them
- *     resign(epoch, nowMs), shutdown(nowMs), upgradeKraftVersion(…)
+ *     tick                 time has passed
+ *     onRequest            a request arrived; exactly one `answer` effect follows, now or later
+ *     onResponse           a `send` received a response; `batches` are the valid batches of a Fetch response
+ *     onRequestFailed      a `send` received no response: BROKER_NOT_AVAILABLE if the connection failed,
+ *                          REQUEST_TIMED_OUT on a timeout, UNSUPPORTED_VERSION if the peer lacks `minVersion`
+ *     append               the controller appends records; allowed only on the leader
+ *     onFlushed            the `flush` with this ticket is durable
+ *     onElectionPersisted  the `persist-election` with this ticket is durable
+ *     onWriteFailed        an append failed; the log is intact up to `endOffset` and ends there
+ *     onSnapshotFrozen     the `freeze-snapshot` completed; null if the snapshot is unusable
+ *     onSnapshotWritten    this node wrote a snapshot
+ *     onLogStartAdvanced   a log prefix covered by a snapshot was deleted
+ *     resign, shutdown, upgradeKraftVersion
  *
- * **Effects** are carried out in the order in which they come. Those on the log (`append-control`,
- * `append-fetched`, what `append` reserved, `flush`, `truncate`, `install-snapshot`) and on the snapshot
- * under way (`begin-`, `write-`, `freeze-`, `discard-snapshot`) may take their time, but go one after the
- * other, as through a queue; messages need not wait for them. The machine already reckons with their outcome:
- * its log is what the log will be. What must be durable before something is told the machine sees to itself:
+ * **Effects.** Effects on the log (appends, including those reserved by `append`, flushes, truncations and
+ * snapshot installs) and on a snapshot download may complete asynchronously, but must be applied in order.
+ * Messages need not wait for them. The machine assumes that these effects succeed, so its view of the log runs
+ * ahead of the disk. It holds back any message that depends on state that is not yet durable.
  *
- *     persist-election  write `quorum-state`, durably, then call electionPersisted. Later ones may replace earlier ones that are not written yet; then
- *                       only the last ticket is reported. Messages that tell of a state not yet durable are held back in the machine.
- *     append-control    a control batch of the leader, at `baseOffset`, in `epoch`
- *     append-fetched    the batches `baseOffset..endOffset` of the answer `correlationId`; bytes of an answer are kept until the effects of its event are read
- *     flush             make all below `endOffset` durable, after what was appended before; then call flushed. One at a time, so that appends share it;
- *                       a second one may come while the first is under way only after a truncate or install.
- *     truncate          cut everything at or past `endOffset`
- *     begin-snapshot    a new file for `id`; `write-snapshot` puts the bytes of the answer `correlationId` at `position`
- *     freeze-snapshot   make it durable and whole, read its header records, call snapshotFrozen; not installed yet
- *     install-snapshot  it replaces the whole log, which goes on at its end offset; load it
- *     discard-snapshot  delete the unfinished file
- *     send              encode in a version >= minVersion that both know, send to the destination; then call response or failed with its correlationId
- *     answer            encode, with `records` read from the log now (whole batches, at least one, within the bounds) or `snapshot` bytes where asked for, and send
- *     high-watermark    all below is committed: publish, answer; once the work on the log before it is done, which it may run ahead of
- *     leader            who leads which epoch now; -1 for nobody known
- *     lead              this node leads: `append` may be called. The controller should wait until the high watermark is past `epochStartOffset`: then all that came
- *                       before is committed and can be replayed
- *     stop-leading      it does no more; what was appended in that epoch and is above the high watermark may be lost
- *     warn              a line for the log
- *     fatal             the machine has stopped for good: committed data was or would be lost. Stop the node and say why.
+ *     persist-election  durably write `quorum-state`, then call `onElectionPersisted`; a newer state may
+ *                       replace one that is still queued, in which case only the newer ticket is reported
+ *     append-control    append a control batch at `baseOffset` in `epoch`
+ *     append-fetched    append the batches `baseOffset..endOffset` from the response `correlationId`; the
+ *                       driver keeps a response's bytes until it has taken that event's effects
+ *     flush             make all records below `endOffset` durable, then call `onFlushed`; only one flush is
+ *                       in flight at a time, except after a truncation or snapshot install
+ *     truncate          remove all records at or above `endOffset`
+ *     begin-snapshot    create a file for snapshot `id`
+ *     write-snapshot    write the bytes of the response `correlationId` at `position`
+ *     freeze-snapshot   make the file durable and read its header, then call `onSnapshotFrozen`
+ *     install-snapshot  load the snapshot and replace the entire log, which restarts at its end offset
+ *     discard-snapshot  delete the downloaded file
+ *     send              send a request in a mutually supported version of at least `minVersion`, then call
+ *                       `onResponse` or `onRequestFailed`
+ *     answer            send a response, first reading `records` (at least one full batch) or `snapshot`
+ *     high-watermark    all records below `offset` are committed; they may be published once the earlier log
+ *                       effects have completed
+ *     leader            the leader or epoch changed; the leader is -1 if unknown
+ *     lead              this node is the leader and `append` may be called; all earlier records are committed
+ *                       and can be replayed once the high watermark passes `epochStartOffset`
+ *     stop-leading      this node lost leadership; its appends above the high watermark may be lost
+ *     warn              log a warning
+ *     fatal             committed data was or would be lost, and the machine has stopped; stop the node
  *
- * A node that restarts is a new machine made of what its files say (`RaftStart`); what was not durable may or
- * may not be there.
+ * After a restart, the driver creates a new machine from the state on disk (`RaftInitialState`). Writes that
+ * were not yet durable may or may not have survived.
  */
 export class RaftMachine {
   readonly #quorum: Quorum;
@@ -235,8 +239,8 @@ export class RaftMachine {
   }
 
   /** @param wallClockOffsetMs wall-clock time minus monotonic time, for the timestamps in DescribeQuorum */
-  request(request: RaftRequest, nowMs: number, wallClockAheadMs = 0): void {
-    this.#on(nowMs, () => this.#handle(request, wallClockAheadMs));
+  request(inbound: RaftRequest, nowMs: number, wallClockAheadMs = 0): void {
+    this.#on(nowMs, () => this.#handle(inbound, wallClockAheadMs));
   }
 
   response(
@@ -418,31 +422,31 @@ export class RaftMachine {
     }
   }
 
-  #handle(request: RaftRequest, wallClockAheadMs: number): void {
+  #handle(inbound: RaftRequest, wallClockAheadMs: number): void {
     const quorum = this.#quorum;
-    switch (request.apiKey) {
+    switch (inbound.apiKey) {
       case ApiKey.FETCH:
-        return handleFetch(quorum, request as RaftRequest<typeof ApiKey.FETCH>);
+        return handleFetch(quorum, inbound as RaftRequest<typeof ApiKey.FETCH>);
       case ApiKey.VOTE:
-        return handleVote(quorum, request as RaftRequest<typeof ApiKey.VOTE>);
+        return handleVote(quorum, inbound as RaftRequest<typeof ApiKey.VOTE>);
       case ApiKey.BEGIN_QUORUM_EPOCH:
-        return handleBeginQuorumEpoch(quorum, request as RaftRequest<typeof ApiKey.BEGIN_QUORUM_EPOCH>);
+        return handleBeginQuorumEpoch(quorum, inbound as RaftRequest<typeof ApiKey.BEGIN_QUORUM_EPOCH>);
       case ApiKey.END_QUORUM_EPOCH:
-        return handleEndQuorumEpoch(quorum, request as RaftRequest<typeof ApiKey.END_QUORUM_EPOCH>);
+        return handleEndQuorumEpoch(quorum, inbound as RaftRequest<typeof ApiKey.END_QUORUM_EPOCH>);
       case ApiKey.DESCRIBE_QUORUM:
         return handleDescribeQuorum(
           quorum,
-          request as RaftRequest<typeof ApiKey.DESCRIBE_QUORUM>,
+          inbound as RaftRequest<typeof ApiKey.DESCRIBE_QUORUM>,
           wallClockAheadMs,
         );
       case ApiKey.FETCH_SNAPSHOT:
-        return handleFetchSnapshot(quorum, request as RaftRequest<typeof ApiKey.FETCH_SNAPSHOT>);
+        return handleFetchSnapshot(quorum, inbound as RaftRequest<typeof ApiKey.FETCH_SNAPSHOT>);
       case ApiKey.ADD_RAFT_VOTER:
-        return handleAddVoter(quorum, request as RaftRequest<typeof ApiKey.ADD_RAFT_VOTER>);
+        return handleAddVoter(quorum, inbound as RaftRequest<typeof ApiKey.ADD_RAFT_VOTER>);
       case ApiKey.REMOVE_RAFT_VOTER:
-        return handleRemoveVoter(quorum, request as RaftRequest<typeof ApiKey.REMOVE_RAFT_VOTER>);
+        return handleRemoveVoter(quorum, inbound as RaftRequest<typeof ApiKey.REMOVE_RAFT_VOTER>);
       case ApiKey.UPDATE_RAFT_VOTER:
-        return handleUpdateVoter(quorum, request as RaftRequest<typeof ApiKey.UPDATE_RAFT_VOTER>);
+        return handleUpdateVoter(quorum, inbound as RaftRequest<typeof ApiKey.UPDATE_RAFT_VOTER>);
     }
   }
 

@@ -170,7 +170,7 @@ class Run {
       case 'granted':
       case 'rejected':
       case 'done':
-      case 'piece':
+      case 'chunk':
       case 'fetched':
         return this.#respond(command, correlationId, words);
       default:
@@ -490,7 +490,7 @@ function responseOf(command: string, words: Words): [ServedApiKey, object, Batch
     }
     case 'done':
       return [ApiKey.BEGIN_QUORUM_EPOCH, { errorCode: 0, topics: topics(common), nodeEndpoints: nodes }, []];
-    case 'piece': {
+    case 'chunk': {
       const snapshotId = pair('id') ?? { endOffset: 0, epoch: 0 };
       const partition = {
         index: 0,
