@@ -3,15 +3,15 @@ import test from 'node:test';
 import fc from 'fast-check';
 import { FileWriter, type WriteTarget } from './file-writer.ts';
 
-/** A file in memory whose calls end when the test says so, as it says. */
+/** An in-memory file whose operations complete under the test's control. */
 class Target implements WriteTarget {
   readonly path = '/f';
   content = Buffer.alloc(0);
-  /** Bytes at the last sync that succeeded. */
+  /** File size at the last successful sync. */
   synced = 0;
   cutFails = false;
   pending: (() => void)[] = [];
-  /** How the next write ends: so many of its bytes in thousandths, or an error. */
+  /** Outcome of the next write: the fraction of its bytes to write, in thousandths, and an optional error. */
   nextWrite: () => { share: number; code: string | null } = () => ({ share: 1000, code: null });
   nextSync: () => string | null = () => null;
   inline = false;

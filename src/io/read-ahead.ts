@@ -4,7 +4,7 @@ import type { DiskError, FileRange } from './disk.ts';
 /** Maximum bytes that are read ahead for one connection. */
 export const READ_AHEAD_BYTES = 256 * 1024;
 
-/** A range whose disk cannot detect a page cache miss, so that all of it is read in a thread. */
+/** A range whose disk cannot detect page cache misses, so that every read must go through a worker thread. */
 export type AsyncRange = FileRange & Required<Pick<FileRange, 'readAsync'>>;
 
 /** Part of a range; `offset` is relative to the range. */
@@ -14,15 +14,14 @@ export interface RangeSlice {
   readonly lengthBytes: number;
 }
 
-/** True if the range has to be read with `readAsync`. */
 export function isAsyncRange(range: FileRange): range is AsyncRange {
   return range.readAsync !== undefined;
 }
 
 /**
- * The next bytes of a connection's file ranges, concatenated. One window spans many small ranges, so that a
- * response for many partitions needs few socket writes. The reads are sequential: a connection occupies at
- * most one thread, and waits behind at most one read of each other connection.
+ * Prefetches the next bytes of a connection's file ranges into one buffer. A window can span many small
+ * ranges, so that a response with many partitions needs few socket writes. Reads are sequential, so a
+ * connection occupies at most one thread and waits for at most one read from each other connection.
  */
 export class ReadAhead {
   readonly #loaded: () => void;
@@ -32,17 +31,20 @@ export class ReadAhead {
   #state: 'idle' | 'loading' | 'cancelled' = 'idle';
   #error: DiskError | null = null;
 
-  /** @param loaded called when a `load` has completed or failed */
+  /** @param onLoaded called when a `load` completes or fails */
   constructor(loaded: () => void) {
     this.#loaded = loaded;
   }
 
-  /** True if all loaded bytes were taken and no read is in flight. */
+  /** Whether all loaded bytes have been taken and no read is in flight. */
   get isEmpty(): boolean {
     return this.#state === 'idle' && this.#start === this.#end;
   }
 
-  /** Reads as many of the slices as fit. The caller keeps the ranges until it takes them or cancels. */
+  /**
+   * Reads as many slices as fit in the window. The caller must hold the ranges until it takes their bytes or
+   * cancels.
+   */
   load(slices: Iterable<RangeSlice>): void {
     assert(this.isEmpty, 'a window is loaded after the previous one was taken');
     const reads: RangeSlice[] = [];
@@ -61,7 +63,8 @@ export class ReadAhead {
   }
 
   /**
-   * Up to `maxBytes` of the window, valid until the next `load`; null while it is loading.
+   * Returns up to `maxBytes` from the window, or null while it is loading. The view is valid until the next
+   * `load`.
    * @throws DiskError if a read failed
    */
   take(maxBytes: number): Buffer | null {
@@ -72,7 +75,7 @@ export class ReadAhead {
     return bytes;
   }
 
-  /** Starts no further read and calls nothing back. */
+  /** Stops further reads and suppresses the callback. */
   cancel(): void {
     this.#state = 'cancelled';
   }

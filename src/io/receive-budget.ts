@@ -1,25 +1,27 @@
 import type { Clock, TimerHandle } from './clock.ts';
 import { DEFAULT_STALL_MS, type ReceiveBudget } from './network.ts';
 
-/** A connection as its budget sees it. */
+/** A connection whose memory is charged to a budget. */
 export interface BudgetUser {
-  /** True while it could use more bytes: it has credits and is open. */
+  /** Whether the connection is open and has credits. */
   readonly wantsBytes: boolean;
-  /** Reading may go on. */
+  /** Called when the connection may read again. */
   resumeReading(): void;
   /**
-   * When the frame that it holds last got on, by the clock's monotonic time; null when it holds none that
-   * the peer should continue.
+   * Monotonic time at which the current partial frame last made progress; null if not waiting on the peer for
+   * one.
    */
   readonly progressMs: number | null;
-  /** Its frame did not get on while others waited for memory: it must close. */
+  /**
+   * Called when the partial frame has stalled while others are waiting for memory. The connection must close.
+   */
   stalled(): void;
 }
 
 /**
- * Holds the connections of one network to a `ReceiveBudget`: past it, those that need more memory wait, in
- * the order they came, until bytes are consumed. One of them, the *favoured* one, may
- * read on until it holds nothing, so that there is always progress.
+ * Enforces a `ReceiveBudget` on the connections of one network. While it is exceeded, connections that need
+ * more memory wait in FIFO order until some is freed. To guarantee progress, one connection at a time is
+ * exempt and may keep reading until it holds no memory.
  */
 export class BudgetGate {
   readonly #budget: ReceiveBudget;
@@ -34,7 +36,7 @@ export class BudgetGate {
     this.#clock = clock;
   }
 
-  /** Says how many bytes a connection holds now. */
+  /** Records how many bytes a connection currently holds. */
   hold(user: BudgetUser, heldBytes: number): void {
     const before = this.#heldBytes.get(user) ?? 0;
     if (before === heldBytes) return;
@@ -45,7 +47,7 @@ export class BudgetGate {
     if (heldBytes < before) this.#wake();
   }
 
-  /** Whether a connection that needs more memory may read on; if not, it is resumed when it may. */
+  /** Whether a connection that needs more memory may keep reading. If not, it is queued and resumed later. */
   mayRead(user: BudgetUser): boolean {
     if (this.#budget.usedBytes <= this.#budget.maxBytes || this.#favoured === user) return true;
     if (this.#favoured === null || !this.#favoured.wantsBytes) {
@@ -57,14 +59,17 @@ export class BudgetGate {
     return false;
   }
 
-  /** A connection cannot use bytes just now (no credits), or is gone (then it holds 0 too). */
+  /**
+   * Stops waiting for memory and gives up any exemption. Called when a connection runs out of credits or
+   * closes.
+   */
   leave(user: BudgetUser): void {
     this.#waiting.delete(user);
     if (this.#favoured === user) this.#favoured = null;
     this.#wake();
   }
 
-  /** The network is shut: no timer is left. */
+  /** Cancels the timer. Called on network shutdown. */
   close(): void {
     if (this.#timer !== null) this.#clock.cancel(this.#timer);
     this.#timer = null;
@@ -81,7 +86,7 @@ export class BudgetGate {
     }
   }
 
-  /** Looks for stalled connections as long as others wait. */
+  /** Periodically checks for stalled connections while others are waiting. */
   #watch(): void {
     if (this.#timer !== null || this.#waiting.size === 0) return;
     const { stallMs = DEFAULT_STALL_MS } = this.#budget;

@@ -6,28 +6,28 @@ import { FrameReceiver } from './frame-receiver.ts';
 import type { CloseReason, ConnectionId, ConnectionLimits, NetworkHandler } from './network.ts';
 import type { BudgetGate, BudgetUser } from './receive-budget.ts';
 
-/** Where the bytes of a connection come from. */
+/** The transport that feeds a `ReceiveSide`. */
 export interface ReceiveSource {
-  /** Whether bytes are wanted now; called with the same value again and again. */
+  /** Pauses or resumes reading. May be called repeatedly with the same value. */
   setReading(reading: boolean): void;
-  /** Calls `ReceiveSide.deliver` in a later turn. */
+  /** Calls `ReceiveSide.deliver` in a later event loop iteration. */
   deliverSoon(): void;
-  /** Ends the connection at once. */
+  /** Closes the connection immediately. */
   cut(reason: CloseReason, detail: string): void;
 }
 
-/** What the connections of one network share. */
+/** State shared by the connections of one network. */
 export interface ReceiveShared {
   readonly batch: FrameBatch;
   readonly clock: Clock;
-  /** New memory for each frame if left out. */
+  /** Defaults to allocating a new buffer for each frame. */
   readonly memory?: FrameAllocator;
 }
 
 /**
- * The receiving half of a connection of the portable and the virtual network: frames, credits and budget.
- * The source is read only while there are credits, nothing waits unparsed,
- * and a large frame has the memory it needs.
+ * The receiving half of a connection in the portable and virtual networks. Handles framing, credits and the
+ * memory budget. The source is only read while there are credits, no bytes are waiting to be parsed, and any
+ * large frame has the memory it needs.
  */
 export class ReceiveSide implements BudgetUser {
   readonly #handler: NetworkHandler;
@@ -40,7 +40,7 @@ export class ReceiveSide implements BudgetUser {
   #peerEnded = false;
   #closed = false;
   #reading = false;
-  /** When bytes last arrived, or reading went on. */
+  /** When bytes last arrived or reading resumed. */
   #progressMs = 0;
 
   constructor(
@@ -61,8 +61,8 @@ export class ReceiveSide implements BudgetUser {
   }
 
   /**
-   * Bytes arrived (the chunk belongs to this side from now on): hands over what is whole. Called from the
-   * loop, not inside another call.
+   * Takes ownership of a received chunk and delivers any complete frames. Must be called from the event loop,
+   * not from within another network call.
    */
   arrived(chunk: Buffer): void {
     if (this.#closed) return;
@@ -72,8 +72,8 @@ export class ReceiveSide implements BudgetUser {
   }
 
   /**
-   * As `arrived`, for the first bytes of memory that takes others once this has returned. They may be few:
-   * a peer's records of TLS are as short as what it writes at a time.
+   * Like `onData`, but the caller reuses `buffer` after this returns. Optimized for short lengths, since a
+   * TLS record is only as large as the peer's write.
    */
   lent(memory: Buffer, lengthBytes: number): void {
     if (!this.#closed && !this.#delivering && this.#receiver.append(memory, lengthBytes)) {
@@ -85,7 +85,7 @@ export class ReceiveSide implements BudgetUser {
     if (this.#receiver.hasBacklog) this.#receiver.releaseChunk();
   }
 
-  /** The other side sends no more. The connection ends when all that was received is handed over. */
+  /** Called at end of stream. The connection closes once all received frames have been delivered. */
   ended(): void {
     this.#peerEnded = true;
     this.#update();
@@ -102,7 +102,7 @@ export class ReceiveSide implements BudgetUser {
     this.#update();
   }
 
-  /** See `Network.setLimits`. @param gate of the budget in the limits */
+  /** See `Network.setLimits`. `gate` must be the gate for `limits.budget`. */
   setLimits(limits: ConnectionLimits, gate: BudgetGate): void {
     if (this.#closed) return;
     this.#receiver.maxFrameBytes = limits.maxFrameBytes;
@@ -114,7 +114,7 @@ export class ReceiveSide implements BudgetUser {
     if (!this.#delivering) this.#update();
   }
 
-  /** Hands over whole frames as far as there are credits. Called from the loop. */
+  /** Delivers complete frames while credits remain. Must be called from the event loop. */
   deliver(): void {
     this.#deliveryAsked = false;
     if (this.#closed) return;
@@ -130,7 +130,7 @@ export class ReceiveSide implements BudgetUser {
     this.#update();
   }
 
-  /** The connection is gone: nothing is handed over any more. */
+  /** Stops delivery and frees buffered data. Called when the connection closes. */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;

@@ -1,24 +1,23 @@
-/** The port for the cryptography of authentication. */
+/** The port for the cryptographic primitives used in authentication. */
 import type { WallClock } from './clock.ts';
 import type { Resources } from './resources.ts';
 
-/** Hash functions of logins. */
 export type SecretHash = 'sha256' | 'sha512';
 
-/** What passwords, keys and tokens are checked and made with. */
+/** Primitives for creating and verifying passwords, keys and tokens. */
 export interface Secrets {
   hash(hash: SecretHash, data: Buffer): Buffer;
   hmac(hash: SecretHash, key: Buffer, data: Buffer): Buffer;
-  /** PBKDF2 with a result as long as the hash. Off the thread; `done` is called once. */
+  /** Runs PBKDF2 on a worker thread, with an output as long as the hash. Calls `done` once. */
   saltPassword(
     hash: SecretHash,
     password: string,
     salting: { readonly salt: Buffer; readonly iterations: number },
     done: (saltedPassword: Buffer) => void,
   ): void;
-  /** Takes the same time wherever two texts of a length differ. */
+  /** Constant-time comparison for buffers of equal length. */
   areEqual(a: Buffer, b: Buffer): boolean;
-  /** Bytes that nobody can guess. */
+  /** Returns cryptographically secure random bytes. */
   random(lengthBytes: number): Buffer;
 }
 

@@ -3,40 +3,39 @@ import type { SendPart } from './network.ts';
 import { isAsyncRange, ReadAhead, type RangeSlice } from './read-ahead.ts';
 
 /**
- * What one connection has still to send, in order. Each file range holds the reference that was given over
- * until its bytes were taken or the queue is cleared.
+ * The unsent data of one connection, in order. Holds a reference to each file range until its bytes have been
+ * taken or the queue is closed.
  */
 export class SendQueue {
   readonly #revoked: (range: FileRange) => void;
   readonly #loaded: (() => void) | null;
-  /** Whether a thread is loading the next bytes from disk, or has just done so. */
+  /** Whether a worker thread is loading the next bytes from disk, or has just finished. */
   #load: 'none' | 'loading' | 'loaded' = 'none';
-  /** Exists while ranges that are read asynchronously may be queued. */
+  /** Created on demand for ranges that must be read asynchronously. */
   #readAhead: ReadAhead | null = null;
   #parts: SendPart[] = [];
   #head = 0;
-  /** Bytes of the first part that were taken. */
+  /** Bytes already taken from the first part. */
   #taken = 0;
   #unsentBytes = 0;
   #closed = false;
 
   /**
-   * @param revoked told when a range in the queue is revoked
-   * @param loaded called when `take` can continue after a read in a thread; without it, `take` blocks
+   * @param onRevoked called when a queued range is revoked
+   * @param onLoaded called when `take` can continue after a background read; if null, `take` blocks instead
    */
   constructor(revoked: (range: FileRange) => void, loaded: (() => void) | null = null) {
     this.#loaded = loaded;
     this.#revoked = revoked;
   }
 
-  /** Bytes not taken yet. */
   get unsentBytes(): number {
     return this.#unsentBytes;
   }
 
   /**
-   * Adds parts at the end; gives them back when the queue is closed, also when a range that is revoked
-   * already closes it.
+   * Appends parts. If the queue is closed, possibly because one of these ranges was already revoked, the
+   * remaining parts are released.
    */
   push(parts: readonly SendPart[]): void {
     for (const [index, part] of parts.entries()) {
@@ -53,9 +52,9 @@ export class SendQueue {
   }
 
   /**
-   * Takes the next bytes, at most `maxBytes`: a view of a part that is a buffer, or bytes of a range read
-   * into what `scratch` gives for a length. Null when nothing waits, or while a thread loads the bytes.
-   * @throws DiskError when a range cannot be read
+   * Returns up to `maxBytes` from the head of the queue: a view for a buffer part, or file data read into a
+   * buffer from `scratch`. Returns null if the queue is empty or the data is still loading.
+   * @throws DiskError if a range cannot be read
    */
   take(maxBytes: number, scratch: (lengthBytes: number) => Buffer): Buffer | null {
     const part = this.#parts[this.#head];
@@ -83,7 +82,7 @@ export class SendQueue {
     return bytes;
   }
 
-  /** The unsent bytes of the ranges that are read asynchronously, in order. */
+  /** Yields the unsent portions of the ranges that must be read asynchronously, in order. */
   *#asyncSlices(): Generator<RangeSlice> {
     for (let i = this.#head; i < this.#parts.length; i++) {
       const range = this.#parts[i] as SendPart;
@@ -93,9 +92,9 @@ export class SendQueue {
     }
   }
 
-  /** False if the bytes are not in the page cache; `#loaded` is called later. */
+  /** Returns false on a page cache miss; `#onLoaded` is called later. */
   #read(range: FileRange, target: Buffer): boolean {
-    // A second miss blocks, so that memory pressure cannot stall the connection.
+    // Block on a second consecutive miss, so that memory pressure cannot stall the connection forever.
     if (this.#loaded === null || this.#load === 'loaded' || range.readWithoutWaiting === undefined) {
       this.#load = 'none';
       range.read(target, 0, this.#taken, target.length);
@@ -110,7 +109,7 @@ export class SendQueue {
     }
   }
 
-  /** True if loading completed inline. */
+  /** Returns true if loading completed synchronously. */
   #startLoading(miss: ColdRead): boolean {
     let isInline = true;
     let isDone = false;
@@ -124,7 +123,7 @@ export class SendQueue {
     return isDone;
   }
 
-  /** Drops everything, now and from now on: the connection is gone. */
+  /** Releases all queued parts and any pushed later. Called when the connection closes. */
   close(): void {
     this.#closed = true;
     this.#readAhead?.cancel();
@@ -154,7 +153,7 @@ export class SendQueue {
   }
 }
 
-/** Gives back the references of parts that will not be sent. */
+/** Releases the file ranges among parts that will not be sent. */
 export function releaseParts(parts: readonly SendPart[]): void {
   for (const part of parts) {
     if (isBytes(part)) continue;
@@ -164,8 +163,8 @@ export function releaseParts(parts: readonly SendPart[]): void {
 }
 
 /**
- * True for bytes, false for a range of a file. `Buffer` is a getter of the global object, which costs more
- * than the question.
+ * Tests for `Uint8Array` because `Buffer` is a getter on the global object and costs more than the check
+ * itself.
  */
 export function isBytes(part: SendPart): part is Buffer {
   return part instanceof Uint8Array;

@@ -1,80 +1,82 @@
-/** TLS as the network takes it: of a listener, and of connections to others. */
+/** TLS configuration for listeners and outgoing connections. */
 import type { EventFields } from '../base/logger.ts';
 
 /**
- * Keys and certificates: in a file, or as PEM texts in place. The settings that messages name are those of
- * Apache Kafka, which nodes and clients have alike.
+ * Keys and certificates, either in a file or inline as PEM. Error messages use Apache Kafka's config names,
+ * which are the same for brokers and clients.
  */
 export interface TlsStore {
-  /** `ssl.keystore.type` or `ssl.truststore.type` in capitals. */
+  /** `ssl.keystore.type` or `ssl.truststore.type`, in upper case. */
   readonly type: string;
-  /** Path of the file; null where the texts are given. */
+  /** Null if the content is inline. */
   readonly path: string | null;
-  /** Password of the file; null without. */
+  /** Null if the file has no password. */
   readonly password: string | null;
-  /** Certificates in PEM, that of the key first; revocation lists may be beside trusted ones. */
+  /**
+   * Inline PEM certificates: a chain with the leaf first, or trusted certificates and optional revocation
+   * lists.
+   */
   readonly certificates: string | null;
 }
 
-/** A store that has a private key too. */
+/** A store that also contains a private key. */
 export interface TlsKeyStore extends TlsStore {
-  /** The private key in PEM. */
+  /** Inline PEM private key. */
   readonly key: string | null;
-  /** Password of the private key, where it has one of its own. */
+  /** Password of the private key, if it differs from the store's. */
   readonly keyPassword: string | null;
 }
 
-/** What both sides of a connection choose. */
+/** Settings common to servers and clients. */
 export interface TlsSettings {
   readonly keyStore: TlsKeyStore | null;
-  /** Whom it trusts; null for the authorities that Node trusts. */
+  /** Null trusts Node's default CAs. */
   readonly trustStore: TlsStore | null;
   /** Allowed versions, such as `TLSv1.3`; at least one. */
   readonly protocols: readonly string[];
-  /** Allowed cipher suites by their names in Java or OpenSSL; Node's choice when empty. */
+  /** Java or OpenSSL names of the allowed cipher suites. Empty selects Node's defaults. */
   readonly cipherSuites: readonly string[];
 }
 
-/** The settings of a listener. */
 export interface TlsServerSettings extends TlsSettings {
-  /** `ssl.client.auth`: whether clients show a certificate. */
+  /** `ssl.client.auth`: whether clients must present a certificate. */
   readonly clientAuth: 'none' | 'requested' | 'required';
-  /** Whether a renewed certificate may have another subject, and lack names that the former one had. */
+  /** Whether a replacement certificate may change the subject or drop subject alternative names. */
   readonly mayChange: { readonly subject: boolean; readonly names: boolean };
 }
 
-/** The settings of connections to others. */
 export interface TlsClientSettings extends TlsSettings {
-  /** True if the certificate must be for the host that is connected to. */
+  /** Whether the server's certificate must match the host name. */
   readonly checksHostName: boolean;
 }
 
-/** What a side tells of its work: one line each, with details. */
+/** Logs a TLS event. */
 export type TlsReport = (level: 'info' | 'warn', message: string, details: EventFields) => void;
 
 /**
- * Returns why a running side cannot switch to these settings, or null if it can.
- * @param isBetweenNodes nodes use the same stores on both ends, so the old and new ones must trust each other
+ * Returns why a running endpoint cannot switch to these settings, or null if it can.
+ * @param isInterNode whether nodes use these stores on both ends, so that the old and new ones must trust
+ * each other
  */
 export type TlsValidator<Settings> = (next: Settings, isBetweenNodes: boolean) => string | null;
 
-/** The source of one side's settings. */
+/** Supplies the settings of a TLS server or client. */
 export interface TlsSide<Settings extends TlsSettings> {
-  /** What holds now: the same object as long as nothing changes. */
+  /** Returns the current settings, as the same object until they change. */
   settings(): Settings;
   readonly report: TlsReport;
-  /** Settings to try in order if the first `settings()` cannot be loaded. */
+  /** Settings to try, in order, if the initial `settings()` cannot be loaded. */
   fallbacks?(): readonly Settings[];
-  /** Receives the validator for later changes once the stores are loaded. */
+  /** Called once the stores are loaded, with a validator for later changes. */
   onLoaded?(validate: TlsValidator<Settings>): void;
 }
 
-/** What a listener shows its peers and asks of them. */
+/** TLS configuration of a listener. */
 export interface TlsServer extends TlsSide<TlsServerSettings> {
   readonly side: 'server';
 }
 
-/** Whom an outgoing connection trusts, and what it shows. */
+/** TLS configuration of outgoing connections. */
 export interface TlsClient extends TlsSide<TlsClientSettings> {
   readonly side: 'client';
 }

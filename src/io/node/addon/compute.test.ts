@@ -9,7 +9,7 @@ import { addonOrSkip } from './network-fixture.ts';
 
 const { binding, skip } = addonOrSkip();
 
-/** From RFC 3720, B.4, and the check value of the catalogue of CRCs. */
+/** Test vectors from RFC 3720 B.4, plus the standard CRC-32C check value. */
 const VECTORS: readonly [Buffer, number][] = [
   [Buffer.from('123456789'), 0xe3069283],
   [Buffer.alloc(32), 0x8a9136aa],
@@ -81,7 +81,7 @@ test('ranges outside the buffer are refused, not read', { skip }, () => {
     assert.throws(() => binding.walkRecords(bytes, start, end, 1, fields, 0), TypeError);
   }
   assert.throws(() => binding.walkRecords(bytes, 0, 50, 1, new Float64Array(3), 0), TypeError);
-  // The wrong type is the point: the addon must check its arguments.
+  // Deliberately the wrong type, to verify that the addon checks its arguments.
   assert.throws(() => binding.crc32c('text' as unknown as Buffer, 0, 1, 0), TypeError);
 });
 
@@ -132,11 +132,11 @@ function encode(
   return Buffer.from(out);
 }
 
-/** Both walks; they must agree, but for timestamps that no number holds. */
+/** Asserts that the native and portable walks agree, ignoring timestamps outside the safe integer range. */
 function walkBoth(bytes: Buffer, start: number, end: number, count: number): string {
   assert.ok(binding);
   const expected = { ...new RecordWalker().walk(bytes, start, end, count) };
-  // The native walk is called itself: the compute does small ranges in JavaScript.
+  // Call the binding directly, because `AddonCompute` handles small ranges in JavaScript.
   const fields = new Float64Array(7);
   binding.walkRecords(bytes, start, end, count, fields, 0);
   const status = ['ok', 'corrupt', 'overflow'][fields[0] as number] as typeof expected.status;

@@ -11,7 +11,7 @@ import { addonOrSkip, pattern, until } from './network-fixture.ts';
 
 const { binding, skip } = addonOrSkip();
 
-/** Operations and a directory of their own; both end with the test. */
+/** Creates file operations and a temporary directory, both cleaned up after the test. */
 function prepared(t: TestContext): { operations: AddonFileOperations; root: string } {
   assert.ok(binding);
   const operations = new AddonFileOperations(binding);
@@ -23,9 +23,7 @@ function prepared(t: TestContext): { operations: AddonFileOperations; root: stri
   return { operations, root };
 }
 
-/**
- * Starts a write and resolves with its outcome; `inline` tells whether it was done before the call returned.
- */
+/** Resolves with the write's outcome. `inline` is true if it completed synchronously. */
 function write(
   operations: AddonFileOperations,
   descriptor: number,
@@ -239,7 +237,7 @@ test('a lock ends with the process that holds it, however that ends', { skip }, 
   await once(holder, 'exit');
   const lock = operations.lock(path);
   assert.ok(lock !== null);
-  // Other descriptors of the file come and go in this process without dropping it.
+  // Opening and closing another descriptor for the file must not drop the lock.
   fs.closeSync(fs.openSync(path, 'r'));
   assert.equal(spawnSync(process.execPath, args, { encoding: 'utf8' }).stdout.trim(), 'refused');
   lock.release();
@@ -260,7 +258,7 @@ test('the page cache is asked for what it holds, by either way', { skip }, (t) =
   }
   fs.fsyncSync(descriptor);
   spawnSync('dd', [`if=${root}/file`, 'iflag=nocache', 'count=0', 'status=none']);
-  // An independent witness of what is in memory; NaN where there is none.
+  // Independent measurement of page cache residency; NaN if fincore is unavailable.
   const residentBytes = () => {
     const args = ['--bytes', '--noheadings', '--output', 'RES', `${root}/file`];
     const witness = spawnSync('fincore', args, { encoding: 'utf8' });
@@ -268,8 +266,8 @@ test('the page cache is asked for what it holds, by either way', { skip }, (t) =
   };
   if (residentBytes() === 0) {
     assert.equal(binding.fileWarmth(descriptor, 0, 3_000_000, false), 0);
-    // Newer kernels read ahead even for who will not wait: a quick disk can bring the bytes in while they are
-    // asked for.
+    // Newer kernels read ahead even for non-blocking reads, so a fast disk can load the data during the
+    // probe.
     const probed = binding.fileWarmth(descriptor, 0, 3_000_000, true);
     assert.ok(probed !== 1 || residentBytes() > 0, 'nothing was in memory, and nothing came');
   } else {

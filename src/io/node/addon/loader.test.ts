@@ -10,11 +10,11 @@ const { skip } = addonOrSkip();
 
 type Built = { readonly path?: string; readonly reason?: string };
 type BuildAddon = (options: { root: string; log: (line: string) => void }) => Promise<Built>;
-/** Plain JavaScript, since it runs on a Node that knows no types. */
+/** Plain JavaScript, because it must run on Node versions without type stripping. */
 const BUILD_SCRIPT = join(import.meta.dirname, '../../../../tools/build-addon.mjs');
 const { buildAddon } = (await import(BUILD_SCRIPT)) as { buildAddon: BuildAddon };
 
-/** What a process loads with this value of `ODRADEK_ADDON`. */
+/** Loads the addon in a child process with the given `ODRADEK_ADDON` value. */
 function loadedWith(setting: string): { path: string | null; reason: string | null } {
   const script = `
     import { loadAddon } from ${JSON.stringify(join(import.meta.dirname, 'loader.ts'))};
@@ -39,7 +39,7 @@ test('the addon of the checkout is found', { skip }, () => {
   assert.match(path ?? '', /odradek-\w+-\w+\.node$/);
 });
 
-/** A checkout with a tiny addon. */
+/** Creates a checkout with a minimal addon. */
 function checkout(source: string): string {
   const root = fs.mkdtempSync(join(tmpdir(), 'odradek-build-'));
   fs.mkdirSync(join(root, 'native'));
@@ -48,7 +48,7 @@ function checkout(source: string): string {
   return root;
 }
 
-/** Builds with another compiler in the environment. */
+/** Builds with `CC` set to the given compiler. */
 async function buildWith(root: string, compiler: string | undefined): Promise<Built & { log: string[] }> {
   const before = process.env['CC'];
   const log: string[] = [];

@@ -15,12 +15,12 @@ import { addonOrSkip, framed, listening, pattern, type Recorder, until } from '.
 
 const { binding, skip } = addonOrSkip();
 
-/** Seeds and clients can be raised for a longer hunt. */
+/** Increase the seeds or clients for a longer run. */
 const SEEDS = Number(process.env['CHAOS_SEEDS'] ?? 4);
 const CLIENTS = 30;
 const CONTENT = pattern(2_000_000, 8);
 
-/** What a connection was sent, as far as the server knows. */
+/** The server's record of one connection. */
 interface Sent {
   readonly bytes: Buffer[];
   readonly frames: Buffer[];
@@ -28,8 +28,8 @@ interface Sent {
 }
 
 /**
- * A server that answers each frame with random parts, at once or later, changes credits, and closes now and
- * then.
+ * A server that responds to each frame with random parts after a random delay, varies credits and
+ * occasionally closes.
  */
 class Server {
   readonly sent = new Map<ConnectionId, Sent>();
@@ -106,8 +106,8 @@ class Server {
 }
 
 /**
- * A client that writes frames in random pieces, reads in fits and starts, and ends in some way. Resolves with
- * what it read once it is gone.
+ * A client that writes frames in random chunks, pauses reading at random and disconnects in a random way.
+ * Resolves with its traffic once it has closed.
  */
 function client(random: Random, port: number): Promise<{ received: Buffer; written: Buffer[] }> {
   const socket = net.connect({ port, host: '127.0.0.1', allowHalfOpen: true });
@@ -173,8 +173,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
     const receivedBytes = clients.reduce((bytes, { received }) => bytes + received.length, 0);
     assert.ok(receivedBytes > 5_000_000, `only ${receivedBytes} bytes were received at all`);
     for (const { received, written } of clients) {
-      // The connection is the one whose frames are the client's; a client without frames was answered
-      // nothing.
+      // Match each client to a connection by its frames. A client that sent no frames received no response.
       const sent = [...server.sent.values()].find((one) => startsWith(one, written, received));
       assert.ok(sent !== undefined, `a client read ${received.length} bytes that no connection was sent`);
     }
@@ -184,8 +183,8 @@ for (let seed = 1; seed <= SEEDS; seed++) {
 }
 
 /**
- * Whether the connection got a beginning of what the client wrote, and the client a beginning of what the
- * connection was sent.
+ * Whether the connection received a prefix of what the client wrote, and the client a prefix of what was
+ * sent.
  */
 function startsWith(sent: Sent, written: readonly Buffer[], received: Buffer): boolean {
   if (!sent.frames.every((frame, i) => written[i]?.equals(frame))) return false;
