@@ -21,7 +21,7 @@ class Target implements WriteTarget {
     position: number,
     done: (code: string | null, writtenBytes: number) => void,
   ): void {
-    assert.equal(position, this.content.length, 'writes follow each other');
+    assert.equal(position, this.content.length, 'writes must be contiguous');
     const { share, code } = this.nextWrite();
     this.#end(() => {
       const all = Buffer.concat(parts);
@@ -52,7 +52,7 @@ class Target implements WriteTarget {
   }
 }
 
-test('whatever fails or comes short, a file is the appends that succeeded, in order, and each callback came once', () => {
+test('despite failures and short writes, the file contains exactly the successful appends in order, and each callback runs once', () => {
   const step = fc.oneof(
     fc.record({ kind: fc.constant('append' as const), lengthBytes: fc.nat(50) }),
     fc.record({ kind: fc.constant('flush' as const), lengthBytes: fc.constant(0) }),
@@ -85,7 +85,7 @@ test('whatever fails or comes short, a file is the appends that succeeded, in or
             assert.equal(outcomes[i], undefined, 'once');
             assert.ok(
               outcomes.slice(0, i).every((before) => before !== undefined),
-              'in order',
+              'appends complete in order',
             );
             outcomes[i] = error?.code ?? null;
           });
@@ -98,7 +98,7 @@ test('whatever fails or comes short, a file is the appends that succeeded, in or
             assert.equal(error, null);
             assert.ok(outcomes.slice(0, before).every((outcome) => outcome !== undefined));
             const kept = asked.slice(0, before).filter((_, i) => outcomes[i] === null);
-            assert.ok(target.synced >= Buffer.concat(kept).length, 'what it covers is durable');
+            assert.ok(target.synced >= Buffer.concat(kept).length, 'a flush covers all earlier appends');
           });
         }
       }
@@ -111,7 +111,7 @@ test('whatever fails or comes short, a file is the appends that succeeded, in or
   );
 });
 
-test('appends behind a failed one are cancelled, those asked for by its callback are tried', () => {
+test('a failed append cancels the appends queued after it, but not those issued from its callback', () => {
   const target = new Target();
   const writer = new FileWriter(target, 0);
   const codes: string[] = [];
@@ -130,7 +130,7 @@ test('appends behind a failed one are cancelled, those asked for by its callback
   assert.equal(target.content.toString(), 'd');
 });
 
-test('flushes that come while one is under way share the next', () => {
+test('flushes requested during a sync share the next sync', () => {
   const target = new Target();
   const writer = new FileWriter(target, 0);
   let syncs = 0;

@@ -10,7 +10,7 @@ function framed(frame: Buffer): Buffer {
   return Buffer.concat([prefix, frame]);
 }
 
-test('any frames, cut anywhere, with any credits, come out equal and in order, and hold little more than has arrived', () => {
+test('reassembles frames in order for any chunking and credits, with memory proportional to the bytes received', () => {
   const frame = fc.oneof(
     { weight: 5, arbitrary: fc.uint8Array({ maxLength: 30 }) },
     { weight: 1, arbitrary: fc.integer({ min: 0, max: 200_000 }).map((n) => new Uint8Array(n).fill(n)) },
@@ -46,7 +46,7 @@ test('any frames, cut anywhere, with any credits, come out equal and in order, a
         const waitingBytes = at - consumedBytes;
         assert.ok(
           receiver.heldBytes <= 2 * waitingBytes + 64 * 1024,
-          `${receiver.heldBytes} of ${waitingBytes}`,
+          `holding ${receiver.heldBytes} bytes for ${waitingBytes} pending bytes`,
         );
       }
       receiver.credits = 100;
@@ -58,7 +58,7 @@ test('any frames, cut anywhere, with any credits, come out equal and in order, a
   );
 });
 
-test('a frame table is of use inside the call only, and a frame is retained once', () => {
+test('a frame can be retained only once and is inaccessible after the batch is cleared', () => {
   const batch = new FrameBatch();
   const shared = Buffer.from('abcdef');
   batch.add(1, shared, 0, 3, false);

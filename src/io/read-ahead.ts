@@ -46,7 +46,7 @@ export class ReadAhead {
    * cancels.
    */
   load(slices: Iterable<RangeSlice>): void {
-    assert(this.isEmpty, 'a window is loaded after the previous one was taken');
+    assert(this.isEmpty, 'the previous window has not been consumed');
     const reads: RangeSlice[] = [];
     let totalBytes = 0;
     for (const slice of slices) {

@@ -118,7 +118,7 @@ export class ReceiveSide implements BudgetUser {
   deliver(): void {
     this.#deliveryAsked = false;
     if (this.#closed) return;
-    assert(!this.#delivering, 'onFrames is not called inside itself');
+    assert(!this.#delivering, 'onFrames must not be reentered');
     const { batch } = this.#shared;
     this.#delivering = true;
     while (!this.#closed && this.#receiver.credits > 0 && this.#receiver.hasBacklog) {
@@ -148,7 +148,10 @@ export class ReceiveSide implements BudgetUser {
   }
 
   stalled(): void {
-    this.#source.cut('frame-timeout', 'a frame did not get on while others waited for the memory it held');
+    this.#source.cut(
+      'frame-timeout',
+      'a partial frame stalled while other connections were waiting for its memory',
+    );
   }
 
   #update(): void {
@@ -158,14 +161,15 @@ export class ReceiveSide implements BudgetUser {
     if (receiver.badSize !== null) {
       this.#source.cut(
         'frame-size',
-        `a frame of ${receiver.badSize} bytes, allowed are 0 to ${receiver.maxFrameBytes}`,
+        `frame size ${receiver.badSize} is outside the allowed range of 0 to ` +
+          `${receiver.maxFrameBytes} bytes`,
       );
       return;
     }
     if (this.#peerEnded && !receiver.hasBacklog) {
       this.#source.cut(
         'peer',
-        receiver.incomplete ? 'closed by the peer inside a frame' : 'closed by the peer',
+        receiver.incomplete ? 'closed by the peer in the middle of a frame' : 'closed by the peer',
       );
       return;
     }

@@ -19,7 +19,7 @@ const VECTORS: readonly [Buffer, number][] = [
   [Buffer.alloc(0), 0],
 ];
 
-test('checksums are those of the standard, by the instruction and by tables', { skip }, () => {
+test('hardware and table checksums match the standard test vectors', { skip }, () => {
   assert.ok(binding);
   const compute = new AddonCompute(binding);
   for (const [bytes, crc] of VECTORS) {
@@ -29,7 +29,7 @@ test('checksums are those of the standard, by the instruction and by tables', { 
   }
 });
 
-test('checksums of all lengths and places are equal to the portable ones', { skip }, () => {
+test('checksums match the portable implementation for all lengths and alignments', { skip }, () => {
   assert.ok(binding);
   const bytes = new Random(3).bytes(70_000);
   const ends = [
@@ -56,7 +56,7 @@ test('checksums of all lengths and places are equal to the portable ones', { ski
   }
 });
 
-test('a checksum goes on from a seed', { skip }, () => {
+test('a checksum can be continued from a seed', { skip }, () => {
   assert.ok(binding);
   const compute = new AddonCompute(binding);
   const bytes = new Random(4).bytes(50_000);
@@ -67,7 +67,7 @@ test('a checksum goes on from a seed', { skip }, () => {
   }
 });
 
-test('ranges outside the buffer are refused, not read', { skip }, () => {
+test('rejects ranges outside the buffer', { skip }, () => {
   assert.ok(binding);
   const bytes = Buffer.alloc(100);
   const fields = new Float64Array(7);
@@ -157,7 +157,7 @@ function walkBoth(bytes: Buffer, start: number, end: number, count: number): str
   return status;
 }
 
-test('records that are well formed are walked as the portable walk does', { skip }, () => {
+test('well-formed records give the same result as the portable walk', { skip }, () => {
   const seen = new Set<string>();
   fc.assert(
     fc.property(fc.array(record, { maxLength: 8 }), (records) => {
@@ -169,7 +169,7 @@ test('records that are well formed are walked as the portable walk does', { skip
   assert.deepEqual([...seen].sort(), ['ok', 'overflow']);
 });
 
-test('damaged records are judged as the portable walk does, and never read beyond their end', {
+test('corrupt records give the same result as the portable walk and cause no out-of-bounds reads', {
   skip,
 }, () => {
   const damage = fc.array(fc.tuple(fc.nat(), fc.nat({ max: 255 })), { maxLength: 4 });
@@ -189,10 +189,10 @@ test('damaged records are judged as the portable walk does, and never read beyon
     ),
     { numRuns: 2000 },
   );
-  assert.ok(corrupt > 500, `${corrupt} were corrupt`);
+  assert.ok(corrupt > 500, `only ${corrupt} inputs were corrupt`);
 });
 
-test('random bytes are judged as the portable walk does', { skip }, () => {
+test('random bytes give the same result as the portable walk', { skip }, () => {
   const random = new Random(11);
   for (let i = 0; i < 3000; i++) {
     const bytes = random.bytes(random.between(0, 60));
@@ -201,7 +201,7 @@ test('random bytes are judged as the portable walk does', { skip }, () => {
   }
 });
 
-test('a batch above the size for JavaScript is walked natively with the same result', { skip }, () => {
+test('a batch above the native threshold gives the same result as the portable walk', { skip }, () => {
   assert.ok(binding);
   const compute = new AddonCompute(binding);
   const records = Array.from({ length: 100 }, (_, i) => ({

@@ -40,7 +40,7 @@ function write(
   return outcome;
 }
 
-test('a small write is done inline, a large one in a thread, and both are in the file', {
+test('small writes run inline and large writes on a thread, and both reach the file', {
   skip,
 }, async (t) => {
   const { operations, root } = prepared(t);
@@ -58,7 +58,7 @@ test('a small write is done inline, a large one in a thread, and both are in the
   operations.close(descriptor);
 });
 
-test('errors have the names of the system, inline and from a thread', { skip }, async (t) => {
+test('inline and threaded operations report errors by errno name', { skip }, async (t) => {
   const { operations, root } = prepared(t);
   const code = (call: () => unknown): string => {
     try {
@@ -101,7 +101,7 @@ test('errors have the names of the system, inline and from a thread', { skip }, 
   operations.close(reading);
 });
 
-test('when writes become slow the lane goes to its thread, and other lanes do not', { skip }, async () => {
+test('a lane with slow writes switches to its thread without affecting other lanes', { skip }, async () => {
   assert.ok(binding);
   const real = binding;
   let slow = true;
@@ -123,7 +123,7 @@ test('when writes become slow the lane goes to its thread, and other lanes do no
   ask(0);
   slow = false;
   ask(0);
-  assert.deepEqual(late, [], 'one slow write may be chance');
+  assert.deepEqual(late, [], 'a single slow write is ignored');
   slow = true;
   ask(0);
   slow = false;
@@ -134,7 +134,7 @@ test('when writes become slow the lane goes to its thread, and other lanes do no
   assert.deepEqual(late, ['lane 0', 'lane 0']);
 });
 
-test('syncs of many files come back once each', {
+test('concurrent syncs of many files each complete once', {
   skip,
 }, async (t) => {
   const { operations, root } = prepared(t);
@@ -151,7 +151,7 @@ test('syncs of many files come back once each', {
       });
     }
   }
-  await until(() => ended.length === asked.length, 'all syncs');
+  await until(() => ended.length === asked.length, 'all syncs to complete');
   assert.deepEqual(
     ended.toSorted((a, b) => a - b),
     asked,
@@ -159,7 +159,7 @@ test('syncs of many files come back once each', {
   for (const descriptor of descriptors) operations.close(descriptor);
 });
 
-test('paths may have any characters', { skip }, (t) => {
+test('supports arbitrary characters in paths', { skip }, (t) => {
   const { operations, root } = prepared(t);
   const name = 'Öde Spule 🧵 "x"';
   operations.close(operations.open(`${root}/${name}`, 'create'));
@@ -167,7 +167,7 @@ test('paths may have any characters', { skip }, (t) => {
   assert.throws(() => operations.open(`${root}/a\0b`, 'create'), TypeError);
 });
 
-test('a link to a directory is told as an entry and not followed, and what a listing calls may throw', {
+test('listing does not follow symlinks to directories, and survives a callback that throws', {
   skip,
 }, () => {
   const script = `
@@ -191,7 +191,7 @@ test('a link to a directory is told as an entry and not followed, and what a lis
   assert.deepEqual([run.stdout, run.status], ['directory directory,link other,0, 2\n', 0], run.stderr);
 });
 
-test('directories are listed ahead up to a limit, and of those beyond it nothing is known', {
+test('a subdirectory listing omits directories beyond its size limit', {
   skip,
 }, async (t) => {
   const { operations, root } = prepared(t);
@@ -207,7 +207,7 @@ test('directories are listed ahead up to a limit, and of those beyond it nothing
         ?.map(({ name }) => name)
         .sort(),
       names.toSorted(),
-      'the directory itself is whole',
+      'the parent directory is listed in full',
     );
     const known = names.filter((name) => found(name) !== null);
     for (const name of known) assert.deepEqual(found(name), operations.list(`${root}/${name}`));
@@ -215,11 +215,11 @@ test('directories are listed ahead up to a limit, and of those beyond it nothing
   };
   assert.equal(await listed(), names.length);
   const some = await listed(200);
-  assert.ok(some > 1 && some < names.length, `${some} are listed`);
+  assert.ok(some > 1 && some < names.length, `${some} directories were listed`);
   assert.equal(await listed(0), 1);
 });
 
-test('a lock ends with the process that holds it, however that ends', { skip }, async (t) => {
+test('a lock is released when its process is killed', { skip }, async (t) => {
   const { operations, root } = prepared(t);
   const path = `${root}/.lock`;
   const script = `
@@ -243,18 +243,14 @@ test('a lock ends with the process that holds it, however that ends', { skip }, 
   lock.release();
 });
 
-test('the page cache is asked for what it holds, by either way', { skip }, (t) => {
+test('detects page cache residency both with and without cachestat', { skip }, (t) => {
   assert.ok(binding);
   const { operations, root } = prepared(t);
   const descriptor = operations.open(`${root}/file`, 'create');
   operations.writeNow(descriptor, pattern(3_000_000), 0);
   for (const probe of [false, true]) {
-    assert.equal(
-      binding.fileWarmth(descriptor, 0, 3_000_000, probe),
-      1,
-      'what was just written is in memory',
-    );
-    assert.equal(binding.fileWarmth(descriptor, 5, 0, probe), 1, 'nothing always is');
+    assert.equal(binding.fileWarmth(descriptor, 0, 3_000_000, probe), 1, 'freshly written data is cached');
+    assert.equal(binding.fileWarmth(descriptor, 5, 0, probe), 1, 'an empty range always counts as cached');
   }
   fs.fsyncSync(descriptor);
   spawnSync('dd', [`if=${root}/file`, 'iflag=nocache', 'count=0', 'status=none']);
@@ -269,9 +265,9 @@ test('the page cache is asked for what it holds, by either way', { skip }, (t) =
     // Newer kernels read ahead even for non-blocking reads, so a fast disk can load the data during the
     // probe.
     const probed = binding.fileWarmth(descriptor, 0, 3_000_000, true);
-    assert.ok(probed !== 1 || residentBytes() > 0, 'nothing was in memory, and nothing came');
+    assert.ok(probed !== 1 || residentBytes() > 0, 'the probe reported cached data, but none is resident');
   } else {
-    t.diagnostic('the page cache could not be emptied here, or nobody tells');
+    t.diagnostic('could not drop the page cache, or fincore is unavailable');
   }
   operations.close(descriptor);
 });

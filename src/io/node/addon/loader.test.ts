@@ -27,13 +27,13 @@ function loadedWith(setting: string): { path: string | null; reason: string | nu
   return JSON.parse(run.stdout) as { path: string | null; reason: string | null };
 }
 
-test('the addon can be switched off, and what cannot be loaded is told', () => {
-  assert.deepEqual(loadedWith('off'), { path: null, reason: 'switched off by ODRADEK_ADDON=off' });
+test('the addon can be disabled, and load failures are reported', () => {
+  assert.deepEqual(loadedWith('off'), { path: null, reason: 'disabled by ODRADEK_ADDON=off' });
   assert.match(loadedWith('/nowhere/addon.node').reason ?? '', /^\/nowhere\/addon\.node cannot be loaded: /);
   assert.match(loadedWith(import.meta.filename).reason ?? '', /cannot be loaded: /);
 });
 
-test('the addon of the checkout is found', { skip }, () => {
+test('finds the addon in a checkout', { skip }, () => {
   const { path, reason } = loadedWith('on');
   assert.equal(reason, null);
   assert.match(path ?? '', /odradek-\w+-\w+\.node$/);
@@ -60,25 +60,25 @@ async function buildWith(root: string, compiler: string | undefined): Promise<Bu
   return { ...built, log };
 }
 
-test('a build happens once per state of the sources, and its failure is a reason', { skip }, async (t) => {
+test('rebuilds only when the sources change, and reports why a build failed', { skip }, async (t) => {
   const root = checkout('int answer(void) { return 42; }\n');
   t.after(() => fs.rmSync(root, { recursive: true }));
   const first = await buildWith(root, undefined);
   assert.ok(first.path !== undefined, first.reason ?? '');
   const built = fs.statSync(first.path).mtimeMs;
   const again = await buildWith(root, '/nowhere/cc');
-  assert.equal(again.path, first.path, 'nothing is compiled again');
+  assert.equal(again.path, first.path, 'nothing is recompiled');
   assert.equal(fs.statSync(first.path).mtimeMs, built);
   fs.appendFileSync(join(root, 'native/module.c'), 'int broken(\n');
   const broken = await buildWith(root, undefined);
   assert.match(broken.reason ?? '', /failed:[^]*module\.c/);
-  assert.equal(broken.log.length, 1, 'said once');
-  assert.ok(!fs.existsSync(first.path), 'a binary of other sources is not left to be loaded');
+  assert.equal(broken.log.length, 1, 'the failure is logged once');
+  assert.ok(!fs.existsSync(first.path), 'the stale binary is removed');
   const none = await buildWith(root, '/nowhere/cc');
   assert.match(none.reason ?? '', /^\/nowhere\/cc: not found$/);
 });
 
-test('without the headers there is a reason too', async (t) => {
+test('reports a reason when the Node headers are missing', async (t) => {
   const root = checkout('');
   t.after(() => fs.rmSync(root, { recursive: true }));
   fs.rmSync(join(root, 'node_modules'));

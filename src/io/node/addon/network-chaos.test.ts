@@ -47,7 +47,7 @@ class Server {
     recorder.onFrames = (frames) => this.#frames(frames);
     recorder.onClose = (connection, reason) => {
       const sent = this.sent.get(connection);
-      assert.ok(sent !== undefined && sent.closed === null, 'closed once, after it was opened');
+      assert.ok(sent !== undefined && sent.closed === null, 'onClose is called once, after onOpen');
       sent.closed = reason;
     };
   }
@@ -61,7 +61,7 @@ class Server {
     for (let i = 0; i < frames.count; i++) {
       const connection = frames.connection(i);
       const sent = this.sent.get(connection) as Sent;
-      assert.equal(sent.closed, null, 'no frames after the close');
+      assert.equal(sent.closed, null, 'no frames are delivered after onClose');
       const frame = this.#random.chance(0.3)
         ? frames.retain(i)
         : frames.buffer(i).subarray(frames.start(i), frames.end(i));
@@ -146,7 +146,7 @@ function client(random: Random, port: number): Promise<{ received: Buffer; writt
 }
 
 for (let seed = 1; seed <= SEEDS; seed++) {
-  test(`whatever clients and server do, each stream is what was sent (seed ${seed})`, { skip }, async (t) => {
+  test(`streams stay intact under random client and server behavior (seed ${seed})`, { skip }, async (t) => {
     assert.ok(binding);
     const random = new Random(seed);
     const root = fs.mkdtempSync(join(tmpdir(), 'odradek-chaos-'));
@@ -168,14 +168,17 @@ for (let seed = 1; seed <= SEEDS; seed++) {
     const clients = await Promise.all(Array.from({ length: CLIENTS }, () => client(random.fork(), port)));
     await until(
       () => [...server.sent.values()].every((sent) => sent.closed !== null),
-      'all connections to end',
+      'all connections to close',
     );
     const receivedBytes = clients.reduce((bytes, { received }) => bytes + received.length, 0);
-    assert.ok(receivedBytes > 5_000_000, `only ${receivedBytes} bytes were received at all`);
+    assert.ok(receivedBytes > 5_000_000, `only ${receivedBytes} bytes were received in total`);
     for (const { received, written } of clients) {
       // Match each client to a connection by its frames. A client that sent no frames received no response.
       const sent = [...server.sent.values()].find((one) => startsWith(one, written, received));
-      assert.ok(sent !== undefined, `a client read ${received.length} bytes that no connection was sent`);
+      assert.ok(
+        sent !== undefined,
+        `a client read ${received.length} bytes that were not sent on any connection`,
+      );
     }
     await until(() => server.releases === server.leases, 'all leases to be released');
     assert.equal(limits.budget.usedBytes, 0);
