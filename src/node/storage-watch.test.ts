@@ -9,7 +9,7 @@ import { StorageWatch } from './storage-watch.ts';
 
 const FAILURE_TIMEOUT_MS = 30_000;
 
-/** Two directories for partitions and one for the metadata, watched. */
+/** Watches two log directories and a separate metadata directory. */
 function setup(isTold: boolean) {
   const random = new Random(1);
   const clock = new VirtualClock();

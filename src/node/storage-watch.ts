@@ -5,31 +5,29 @@ import { type Disk, DiskError } from '../io/disk.ts';
 import { META_PROPERTIES_FILE } from '../log/file-names.ts';
 import type { LogDirectory } from '../log/log-directory.ts';
 
-/** How often directories are looked for that nobody writes to. */
+/** Interval of the check that detects the failure of idle directories. */
 const LOOK_INTERVAL_MS = 2000;
 
-/** What is watched, and who is told. */
 export interface StorageWatchOptions {
-  /** All that the node has locked. */
+  /** All directories that the node has locked. */
   readonly directories: readonly LogDirectory[];
-  /** Paths of those for partitions (`log.dirs`). */
+  /** `log.dirs`. */
   readonly logDirs: readonly string[];
-  /** Path of the one with the metadata log. */
   readonly metadataLogDir: string;
   /** `log.dir.failure.timeout.ms`. */
   readonly failureTimeoutMs: number;
-  /** True if the controller knows that the directory is offline. */
+  /** Whether the controller has been notified that the directory is offline. */
   readonly isTold: (directoryId: Uuid) => boolean;
   readonly disk: Disk;
   readonly clock: Clock;
-  /** Called at most once, in a turn of its own. */
+  /** Called at most once, in a separate event loop iteration. */
   readonly onLost: (error: BrokerError) => void;
 }
 
 /**
- * Tells when a node cannot go on for want of its disks: all directories for partitions have failed, or the
- * one with the metadata, or the controller could not be told of a failure in time. Directories that were
- * removed or have turned read-only are noticed here even if nothing is written to them.
+ * Detects storage failures that a node cannot survive: all of `log.dirs` have failed, the metadata directory
+ * has failed, or a failure could not be reported to the controller in time. Also detects directories that
+ * were removed or became read-only, even if nothing writes to them.
  */
 export class StorageWatch {
   readonly #options: StorageWatchOptions;
@@ -46,14 +44,13 @@ export class StorageWatch {
     this.#lookLater();
   }
 
-  /** Tells nothing from now on. */
   close(): void {
     this.#closed = true;
     for (const timer of this.#timers) this.#options.clock.cancel(timer);
     for (const stop of this.#listening) stop();
   }
 
-  /** Passes a fatal error on to the owner, unless one was reported already. */
+  /** Reports a fatal error to the owner, unless an error was already reported. */
   report(error: BrokerError): void {
     if (this.#closed) return;
     this.close();
@@ -79,7 +76,7 @@ export class StorageWatch {
     });
   }
 
-  /** Why nothing can be written there; null if that is not known. Nothing is written to find out. */
+  /** Checks a directory without writing to it. Returns null unless it is known to be unwritable. */
   #problemOf(path: string): DiskError | null {
     const { disk } = this.#options;
     if (!disk.exists(path)) return new DiskError('ENOENT', path, 'look for');

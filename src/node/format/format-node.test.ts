@@ -23,7 +23,7 @@ const VOTERS: readonly InitialVoter[] = [
 ];
 const compute = new PortableCompute();
 
-/** Node 1 with two directories for partitions and one for the metadata log, on a virtual disk. */
+/** Node 1 on a virtual disk, with two log directories and a separate metadata directory. */
 class Machine {
   readonly clock = new VirtualClock();
   readonly random = new Random(7);
@@ -50,7 +50,7 @@ class Machine {
     return this.clock.drive(this.begin(options));
   }
 
-  /** All files by path, with their content. */
+  /** Returns the hex-encoded content of every file, by path. */
   files(): Map<string, string> {
     const found = new Map<string, string>();
     const walk = (path: string): void => {
@@ -197,7 +197,7 @@ test('a directory with logs never gets a new identity, nor a new metadata log be
     message: /^\/data\/b holds logs, but \/data\/metadata has no metadata log/,
   });
   assert.equal(machine.disk.exists('/data/metadata'), false);
-  // With other voters there is a log to follow.
+  // With other voters, the metadata log can be replicated from them.
   await machine.format({ voters: VOTERS, ignoreFormatted: true });
 });
 
@@ -218,7 +218,7 @@ test('a damaged directory, one in use and a failing disk are named', async () =>
   });
   machine.disk.remove('/data/b/meta.properties');
   machine.disk.removeTree('/data/b');
-  // A file where a directory should be: the others are formatted, as they could serve without it.
+  // A file in place of one log directory: the others are still formatted, since the node can run without it.
   machine.disk.open('/data/b', 'create').close();
   const { directories, failures } = await machine.format();
   assert.deepEqual(

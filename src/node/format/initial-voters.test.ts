@@ -30,7 +30,7 @@ test('a voter that is not one is named', () => {
     [`1@kafka-1:65536:${ID}`, /is not id@/],
     [`1@kafka-1:9093:${ID}A`, /the directory id "JEXY6aqzQY-32P5TStzaFgA" of node 1 is not one/],
     ['1@kafka-1:9093:', /the directory id "" of node 1/],
-    // "Lost", as KIP-858 has it.
+    // The reserved LOST directory id (KIP-858).
     ['1@kafka-1:9093:AAAAAAAAAAAAAAAAAAAAAg', /the directory id "A+g" of node 1/],
     [`1@kafka-1:9093:${ID},1@kafka-2:9093:${OTHER_ID}`, /^node 1 is there twice$/],
     [`1@kafka-1:9093:${ID},2@kafka-2:9093:${ID}`, /^the directory id J.* is there twice/],
