@@ -42,7 +42,7 @@ function setup(isTold: boolean) {
 
 const cause = new Error('bad disk');
 
-test('a node goes on without one directory of several, once the controller knows', () => {
+test('a node survives the failure of one of several log directories once the controller is notified', () => {
   const { a, b, clock, told } = setup(true);
   a.fail(cause);
   clock.runFor(FAILURE_TIMEOUT_MS * 2);
@@ -53,7 +53,7 @@ test('a node goes on without one directory of several, once the controller knows
   assert.match(told[0] ?? '', /^All log directories have failed \(\/a, \/b\)/);
 });
 
-test('it does not go on when the controller cannot be told in time', () => {
+test('a node fails if the controller cannot be notified in time', () => {
   const { a, clock, told } = setup(false);
   a.fail(cause);
   clock.runFor(FAILURE_TIMEOUT_MS - 1);
@@ -62,7 +62,7 @@ test('it does not go on when the controller cannot be told in time', () => {
   assert.match(told.join('\n'), /^The controller could not be told within 30000 ms/);
 });
 
-test('a directory that was removed is noticed within seconds, unless the watch has ended', () => {
+test('a removed directory is detected within seconds, unless the watch is closed', () => {
   const first = setup(true);
   first.disk.removeTree('/m');
   first.clock.runFor(3000);

@@ -79,7 +79,7 @@ export class StorageWatch {
   /** Checks a directory without writing to it. Returns null unless it is known to be unwritable. */
   #problemOf(path: string): DiskError | null {
     const { disk } = this.#options;
-    if (!disk.exists(path)) return new DiskError('ENOENT', path, 'look for');
+    if (!disk.exists(path)) return new DiskError('ENOENT', path, 'find');
     try {
       disk.open(`${path}/${META_PROPERTIES_FILE}`, 'read-write').close();
       return null;
@@ -95,18 +95,20 @@ export class StorageWatch {
     if (directories.every((one) => one.offline || !logDirs.includes(one.path))) {
       this.#lost(`All log directories have failed (${logDirs.join(', ')})`, directory);
     } else if (path === metadataLogDir) {
-      this.#lost(`The log directory with the metadata has failed (${path})`, directory);
+      this.#lost(`The metadata log directory has failed (${path})`, directory);
     } else {
       this.#after(failureTimeoutMs, () => {
         if (isTold(directory.directoryId)) return;
-        const why = `The controller could not be told within ${failureTimeoutMs} ms (log.dir.failure.timeout.ms) that the log directory ${path} has failed`;
+        const why =
+          `Could not report the failure of log directory ${path} to the controller within ` +
+          `${failureTimeoutMs} ms (log.dir.failure.timeout.ms)`;
         this.#lost(why, directory);
       });
     }
   }
 
   #lost(why: string, { offlineCause }: LogDirectory): void {
-    const message = `${why}. Repair the disk or change log.dirs, then start the broker again`;
+    const message = `${why}. Repair the disk or change log.dirs, then restart the broker`;
     this.report(new BrokerError('STORAGE_LOST', message, { cause: offlineCause }));
   }
 }

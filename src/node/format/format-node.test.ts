@@ -74,11 +74,15 @@ class Machine {
     const read = (position: number, target: Buffer, lengthBytes: number) =>
       content.copy(target, 0, position, position + lengthBytes);
     const source = { path, sizeBytes: content.length, read };
-    return finishSteps(readSnapshot(source, compute, () => assert.fail('it has no metadata records')));
+    return finishSteps(
+      readSnapshot(source, compute, () =>
+        assert.fail('the voter snapshot must not contain metadata records'),
+      ),
+    );
   }
 }
 
-test('a first voter has its own directory id and names all voters beside the metadata log', async () => {
+test('an initial voter gets its configured directory id and a snapshot that lists all voters', async () => {
   const machine = new Machine();
   const { directories, failures } = await machine.format({ voters: VOTERS });
   assert.deepEqual(failures, []);
@@ -123,7 +127,7 @@ test('a first voter has its own directory id and names all voters beside the met
   );
 });
 
-test('a node without voters in its log has none named there', async () => {
+test('the voter snapshot is written only if initial voters are given', async () => {
   const fixed = new Machine();
   const config = { ...fixed.config, quorumVoters: [{}] };
   const levels = initialFeatureLevels({ metadataVersion: 14, hasDynamicQuorum: false });
@@ -150,7 +154,7 @@ test('a node without voters in its log has none named there', async () => {
   assert.equal(observer.voterSnapshot().voters?.length, 2);
 });
 
-test('formatted directories are refused or left as they are, those of others refused', async () => {
+test("formatted directories are rejected unless ignoreFormatted is set, and another node's or cluster's always are", async () => {
   const machine = new Machine();
   await machine.format({ config: { ...machine.config, logDirs: ['/data/a'] }, voters: VOTERS });
   const before = machine.files();
@@ -164,7 +168,7 @@ test('formatted directories are refused or left as they are, those of others ref
     ],
   ] as const) {
     await assert.rejects(machine.format(options), { code, message });
-    assert.deepEqual(machine.files(), before, 'nothing is written');
+    assert.deepEqual(machine.files(), before, 'nothing may be written');
     assert.equal(machine.disk.exists('/data/b'), false);
   }
   const { directories } = await machine.format({ ignoreFormatted: true });
@@ -178,7 +182,7 @@ test('formatted directories are refused or left as they are, those of others ref
   assert.ok(again.directories.every(({ isNew }) => !isNew));
 });
 
-test('a directory with logs never gets a new identity, nor a new metadata log beside it', async () => {
+test("formatting rejects logs that lack meta.properties, or a sole voter's logs that lack a metadata log", async () => {
   const machine = new Machine();
   machine.disk.makeDirectory('/data/b/orders-0');
   machine.disk.open('/data/b/orders-0/00000000000000000000.log', 'create').close();
@@ -201,7 +205,7 @@ test('a directory with logs never gets a new identity, nor a new metadata log be
   await machine.format({ voters: VOTERS, ignoreFormatted: true });
 });
 
-test('a damaged directory, one in use and a failing disk are named', async () => {
+test('errors name the directory that is locked, corrupt or failing', async () => {
   const machine = new Machine();
   machine.disk.makeDirectory('/data/b');
   const lock = machine.disk.lock('/data/b/.lock');
@@ -233,7 +237,7 @@ test('a damaged directory, one in use and a failing disk are named', async () =>
   assert.equal(metadata.disk.exists('/data/a'), false);
 });
 
-test('a loss of power leaves directories that are formatted or blank, and the next format goes on', async () => {
+test('after a power failure each directory is formatted or blank, and the next format completes the job', async () => {
   let partly = 0;
   for (let cutMs = 0, isOver = false; !isOver; cutMs += 2) {
     const machine = new Machine({ latency: SSD_LATENCY });
@@ -252,5 +256,5 @@ test('a loss of power leaves directories that are formatted or blank, and the ne
     assert.equal(machine.voterSnapshot().voters?.length, 3);
     assert.equal(readMeta(machine.disk, '/data/metadata')?.directoryId, VOTERS[0]?.directoryId);
   }
-  assert.ok(partly > 0, 'some cuts came between directories');
+  assert.ok(partly > 0, 'some power failures must occur between two directories');
 });

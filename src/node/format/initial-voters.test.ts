@@ -5,7 +5,7 @@ import { parseInitialVoters, voterText } from './initial-voters.ts';
 const ID = 'JEXY6aqzQY-32P5TStzaFg';
 const OTHER_ID = 'MvDxzVmcRsaTz33bUuRU6A';
 
-test('voters are read as Kafka writes them, also with blanks and IPv6', () => {
+test("voters are parsed in Kafka's syntax, including whitespace and IPv6 addresses", () => {
   const text = `1@kafka-1:9093:${ID}, 2@[fd00::2]:65535:${OTHER_ID},`;
   const voters = parseInitialVoters(text);
   assert.deepEqual(voters, [
@@ -16,7 +16,7 @@ test('voters are read as Kafka writes them, also with blanks and IPv6', () => {
   assert.deepEqual(voters.map(voterText), [`1@kafka-1:9093:${ID}`, `2@[fd00::2]:65535:${OTHER_ID}`]);
 });
 
-test('a voter that is not one is named', () => {
+test('an invalid voter list yields a specific error message', () => {
   for (const [text, problem] of [
     ['', /^no voter is named; write id@host:port:directory-id$/],
     [' , ', /^no voter/],

@@ -40,7 +40,7 @@ function changed(change: {
   return metadataRecord('PartitionChangeRecord', value, 2);
 }
 
-test('elections of leaders are counted, and those that were not in sync among them', () => {
+test('clean and unclean leader elections are counted', () => {
   const counts = new ClusterCounts();
   let image = MetadataImage.EMPTY;
   const publish = (...records: MetadataRecord[]) => {
@@ -58,7 +58,7 @@ test('elections of leaders are counted, and those that were not in sync among th
     uncleanLeaderElections: 0,
   };
   const moved = { ...none, preferredReplicaImbalance: 1 };
-  assert.deepEqual(publish(...created()), none, 'the first leader is not elected');
+  assert.deepEqual(publish(...created()), none, 'the initial leader is not an election');
   assert.deepEqual(publish(changed({ isr: [1] })), none);
   assert.deepEqual(publish(changed({ leader: 2, isr: [2] })), { ...moved, leaderElections: 1 });
   assert.deepEqual(publish(changed({ leader: -1 })), { ...moved, offlinePartitions: 1, leaderElections: 1 });
