@@ -281,7 +281,7 @@ test('a node formatted as the sole dynamic voter becomes the leader only if its 
     write('00000000000000000000-0000000000.checkpoint', Buffer.concat([...batches]));
   };
   format('AQIDBAUGBwgJCgsMDQ4PEA');
-  assert.match(machine.tryStart()?.message ?? '', /another directory id/);
+  assert.match(machine.tryStart()?.message ?? '', /directory ID other than/);
   format(directoryId);
   const driver = machine.start();
   const state = machine.disk.readFile(`${machine.logPath}/quorum-state`).toString();

@@ -59,14 +59,14 @@ test('a node fails if the controller cannot be notified in time', () => {
   clock.runFor(FAILURE_TIMEOUT_MS - 1);
   assert.deepEqual(told, []);
   clock.runFor(2);
-  assert.match(told.join('\n'), /^The controller could not be told within 30000 ms/);
+  assert.match(told.join('\n'), /^Could not report the failure of log directory \/a .* within 30000 ms/);
 });
 
 test('a removed directory is detected within seconds, unless the watch is closed', () => {
   const first = setup(true);
   first.disk.removeTree('/m');
   first.clock.runFor(3000);
-  assert.match(first.told.join('\n'), /^The log directory with the metadata has failed \(\/m\)/);
+  assert.match(first.told.join('\n'), /^The metadata log directory has failed \(\/m\)/);
   const second = setup(true);
   second.watch.close();
   second.disk.removeTree('/m');

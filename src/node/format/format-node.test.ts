@@ -159,7 +159,7 @@ test("formatted directories are rejected unless ignoreFormatted is set, and anot
   await machine.format({ config: { ...machine.config, logDirs: ['/data/a'] }, voters: VOTERS });
   const before = machine.files();
   for (const [options, code, message] of [
-    [{}, 'DIRECTORY_FORMATTED', /^\/data\/a is formatted already/],
+    [{}, 'DIRECTORY_FORMATTED', /^\/data\/a is already formatted/],
     [{ ignoreFormatted: true, clusterId: 'another' }, 'DIRECTORY_MISMATCH', /cluster 4L6g.*, not another/],
     [
       { ignoreFormatted: true, config: { ...machine.config, nodeId: 2 } },
@@ -198,7 +198,7 @@ test("formatting rejects logs that lack meta.properties, or a sole voter's logs 
   machine.disk.removeTree('/data/metadata');
   await assert.rejects(machine.format({ voters: VOTERS.slice(0, 1), ignoreFormatted: true }), {
     code: 'DIRECTORY_NOT_EMPTY',
-    message: /^\/data\/b holds logs, but \/data\/metadata has no metadata log/,
+    message: /^\/data\/b contains logs, but \/data\/metadata has no metadata log/,
   });
   assert.equal(machine.disk.exists('/data/metadata'), false);
   // With other voters, the metadata log can be replicated from them.

@@ -18,22 +18,22 @@ test("voters are parsed in Kafka's syntax, including whitespace and IPv6 address
 
 test('an invalid voter list yields a specific error message', () => {
   for (const [text, problem] of [
-    ['', /^no voter is named; write id@host:port:directory-id$/],
+    ['', /^no voters specified; expected id@host:port:directory-id$/],
     [' , ', /^no voter/],
-    ['kafka-1:9093', /^"kafka-1:9093" is not id@host:port:directory-id$/],
-    ['1@kafka-1:9093', /is not id@/],
-    [`-1@kafka-1:9093:${ID}`, /is not id@/],
-    [`2147483648@kafka-1:9093:${ID}`, /is not id@/],
-    [`1@:9093:${ID}`, /is not id@/],
-    [`1@fd00::2:9093:${ID}`, /is not id@/],
-    [`1@[fd00::2:9093:${ID}`, /is not id@/],
-    [`1@kafka-1:65536:${ID}`, /is not id@/],
-    [`1@kafka-1:9093:${ID}A`, /the directory id "JEXY6aqzQY-32P5TStzaFgA" of node 1 is not one/],
-    ['1@kafka-1:9093:', /the directory id "" of node 1/],
+    ['kafka-1:9093', /^"kafka-1:9093" does not match id@host:port:directory-id$/],
+    ['1@kafka-1:9093', /does not match id@/],
+    [`-1@kafka-1:9093:${ID}`, /does not match id@/],
+    [`2147483648@kafka-1:9093:${ID}`, /does not match id@/],
+    [`1@:9093:${ID}`, /does not match id@/],
+    [`1@fd00::2:9093:${ID}`, /does not match id@/],
+    [`1@[fd00::2:9093:${ID}`, /does not match id@/],
+    [`1@kafka-1:65536:${ID}`, /does not match id@/],
+    [`1@kafka-1:9093:${ID}A`, /invalid directory id "JEXY6aqzQY-32P5TStzaFgA" for node 1; generate one/],
+    ['1@kafka-1:9093:', /invalid directory id "" for node 1/],
     // The reserved LOST directory id (KIP-858).
-    ['1@kafka-1:9093:AAAAAAAAAAAAAAAAAAAAAg', /the directory id "A+g" of node 1/],
-    [`1@kafka-1:9093:${ID},1@kafka-2:9093:${OTHER_ID}`, /^node 1 is there twice$/],
-    [`1@kafka-1:9093:${ID},2@kafka-2:9093:${ID}`, /^the directory id J.* is there twice/],
+    ['1@kafka-1:9093:AAAAAAAAAAAAAAAAAAAAAg', /invalid directory id "A+g" for node 1/],
+    [`1@kafka-1:9093:${ID},1@kafka-2:9093:${OTHER_ID}`, /^duplicate node id 1$/],
+    [`1@kafka-1:9093:${ID},2@kafka-2:9093:${ID}`, /^duplicate directory id J.*; each node/],
   ] as const) {
     const voters = parseInitialVoters(text);
     assert.ok(typeof voters === 'string', text);
