@@ -188,7 +188,9 @@ export class MetadataObserver implements MetadataSource {
   /** Fails startup if it is still in progress. */
   #cannotWrite(why: string): void {
     const { path } = this.#options.directory;
-    this.#reportOpened(new BrokerError('DISK_FAILED', `cannot write the metadata log in ${path}: ${why}`));
+    this.#reportOpened(
+      new BrokerError('DISK_FAILED', `the metadata log in ${path} cannot be written: ${why}`),
+    );
   }
 
   /** Handles a failure to open or replay the log. */

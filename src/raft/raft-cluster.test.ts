@@ -127,8 +127,9 @@ class Cluster {
   get leader(): HarnessNode | null {
     const leading = [...this.#nodes.values()].filter(({ isLeading }) => isLeading);
     return (
-      leading.find(({ machine }) => machine.epoch === Math.max(...leading.map((one) => one.machine.epoch))) ??
-      null
+      leading.find(
+        ({ machine }) => machine.epoch === Math.max(...leading.map((node) => node.machine.epoch)),
+      ) ?? null
     );
   }
 
@@ -262,7 +263,7 @@ class Cluster {
         : node.batchesFrom(effect.records.fromOffset, effect.records.endOffset, this.#random.between(1, 4));
     const body = this.#withPiece(effect);
     const snapshot =
-      node.disk.snapshots.find((one) => one.id.endOffset === effect.snapshot?.id.endOffset) ?? null;
+      node.disk.snapshots.find(({ id }) => id.endOffset === effect.snapshot?.id.endOffset) ?? null;
     this.#deliver(node.nodeId, from.nodeId, () => {
       if (this.#nodes.get(from.nodeId) !== from) return;
       from.nowMs = this.nowMs;

@@ -50,8 +50,8 @@ const MAX_ROLES_PER_EVENT = 8;
  * effects. The roles and their transitions are described in `role-states.ts`.
  *
  * **Events.** The constructor and every method that takes `nowMs` (monotonic time) is an event. After each
- * event the driver must execute everything returned by `takeEffects()`, in order, and arrange for `tick` to be
- * called at `nextDeadlineMs`, or immediately if that time has passed.
+ * event the driver must execute everything returned by `takeEffects()`, in order, and arrange for `tick` to
+ * be called at `nextDeadlineMs`, or immediately if that time has passed.
  *
  *     tick                 time has passed
  *     onRequest            a request arrived; exactly one `answer` effect follows, now or later
@@ -69,8 +69,8 @@ const MAX_ROLES_PER_EVENT = 8;
  *
  * **Effects.** Effects on the log (appends, including those reserved by `append`, flushes, truncations and
  * snapshot installs) and on a snapshot download may complete asynchronously, but must be applied in order.
- * Messages need not wait for them. The machine assumes that these effects succeed, so its view of the log runs
- * ahead of the disk. It holds back any message that depends on state that is not yet durable.
+ * Messages need not wait for them. The machine assumes that these effects succeed, so its view of the log
+ * runs ahead of the disk. It holds back any message that depends on state that is not yet durable.
  *
  *     persist-election  durably write `quorum-state`, then call `onElectionPersisted`; a newer state may
  *                       replace one that is still queued, in which case only the newer ticket is reported
