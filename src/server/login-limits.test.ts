@@ -1,4 +1,4 @@
-// What peers can make a node hold before they log in, over real sockets with and without TLS.
+// Tests the memory limits for unauthenticated peers, over real sockets with and without TLS.
 import assert from 'node:assert/strict';
 import net from 'node:net';
 import { test, type TestContext } from 'node:test';
@@ -50,7 +50,7 @@ const SETTINGS = {
   'ssl.truststore.certificates': authority.certificate,
 };
 
-/** A node's server with a handler for Metadata, and the limits of each listener. */
+/** Starts a server with a Metadata handler and captures the connection limits of each listener. */
 function serve(t: TestContext, prefer: 'addon' | 'portable') {
   const { clock, network } = createPorts({ prefer, debugPoison: true });
   const all = Object.entries(SETTINGS).flatMap(([name, value]) =>
@@ -93,7 +93,7 @@ function serve(t: TestContext, prefer: 'addon' | 'portable') {
   return { server, plain, secured, certified, listened };
 }
 
-/** One connection that sends what it likes. */
+/** A raw client that can send arbitrary bytes. */
 class Client {
   readonly socket: net.Socket;
   isClosed = false;
@@ -124,7 +124,7 @@ class Client {
     assert.equal((await this.ask(AUTHENTICATE, ANNA)).errorCode, 0);
   }
 
-  /** Begins a frame of `sizeBytes` with `sentBytes` of it. */
+  /** Sends the size prefix of a `sizeBytes` frame, followed by only `sentBytes` of its body. */
   begin(sizeBytes: number, sentBytes = 0): void {
     const bytes = Buffer.alloc(4 + sentBytes);
     bytes.writeInt32BE(sizeBytes);
@@ -132,7 +132,7 @@ class Client {
   }
 }
 
-/** A request of a little more than so many bytes. */
+/** Builds a Metadata request slightly larger than `sizeBytes`. */
 function largeRequest(sizeBytes: number) {
   const topics = Array.from({ length: Math.ceil(sizeBytes / 30_000) }, () => ({ name: 'x'.repeat(30_000) }));
   return { topics };
@@ -147,7 +147,7 @@ for (const prefer of ['addon', 'portable'] as const)
     ] as const) {
       const fits = new Client(port, security);
       await fits.ask(HANDSHAKE, { mechanism: 'PLAIN' }, 1);
-      // The request's header and the length of the token take 15 bytes.
+      // The request header and the token length take 15 bytes.
       const token = { authBytes: Buffer.alloc(MAX_TOKEN_BYTES - 15) };
       const [frame] = AUTHENTICATE.encode(0, 1, 'c', token) as Buffer[];
       assert.equal(frame?.readInt32BE(), MAX_TOKEN_BYTES);

@@ -34,16 +34,16 @@ const ANNA = { authBytes: Buffer.from('\0anna\0geheim') };
 const BEN = { authBytes: Buffer.from('\0ben\0geheim') };
 const USERS = new Map(['anna', 'ben'].map((user) => [user, 'geheim']));
 
-/** One connection to a listener with PLAIN and PLAIN2, on a clock that the test moves. */
+/** A connection to a listener with the PLAIN and PLAIN2 mechanisms, driven by a manual clock. */
 class Client {
   nowMs = 1000;
-  /** Of the last request: the connection ended with it; its answer was delayed. */
+  /** Whether the last request closed the connection, and whether its response was delayed. */
   isClosed = false;
   isLate = false;
   readonly #timers: { readonly atMs: number; readonly run: () => void }[] = [];
   readonly #table: DispatchTable;
   readonly connection: Connection;
-  /** Why logins were refused, as the log has it. */
+  /** The logged reasons for authentication failures. */
   readonly refusals: unknown[] = [];
   #correlationId = 0;
 
@@ -96,7 +96,7 @@ class Client {
     this.connection.dispatcher = session;
   }
 
-  /** Lets time pass, with the timers that become due. */
+  /** Advances the clock and runs the timers that become due. */
   advance(ms: number): void {
     this.nowMs += ms;
     for (const timer of this.#timers.splice(0))
@@ -104,14 +104,14 @@ class Client {
       else this.#timers.push(timer);
   }
 
-  /** Sends a request. @returns the answer, or why there is none */
+  /** Sends a request. Returns the response, or the reason there is none. */
   ask<Q, A>(call: Call<Q, A>, request: Q, version = call.maxVersion): A | string {
     const parts = call.encode(version, ++this.#correlationId, 'c', request) as Buffer[];
     const outcome = this.send(Buffer.concat(parts).subarray(4));
     return typeof outcome === 'string' ? outcome : call.decode(version, outcome, 4, outcome.length);
   }
 
-  /** Sends a frame. @returns that of the answer, or why there is none */
+  /** Sends a frame. Returns the response frame, or the reason there is none. */
   send(frame: Buffer): Buffer | string {
     const settled: RequestContext[] = [];
     const { dispatcher } = this.connection;

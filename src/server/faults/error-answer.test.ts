@@ -11,7 +11,7 @@ import { errorAnswer, mentionsTopic } from './error-answer.ts';
 
 const CODE = ErrorCode.NOT_LEADER_OR_FOLLOWER;
 
-/** A message with two elements in each array, and a value of its own in each field. */
+/** Builds a message with two elements in each array and distinct field values. */
 function sample(struct: StructLayout): UntypedMessage {
   let next = 1;
   const valueOf = (type: FieldLayout['type'] | StructLayout): unknown => {
@@ -34,7 +34,7 @@ function sample(struct: StructLayout): UntypedMessage {
   return sampleOf(struct);
 }
 
-/** Error codes anywhere in an answer. */
+/** Collects the error codes at every level of a response. */
 function codesIn(value: unknown): unknown[] {
   if (Array.isArray(value)) return value.flatMap(codesIn);
   if (typeof value !== 'object' || value === null || Buffer.isBuffer(value)) return [];
@@ -57,7 +57,7 @@ test('every API has an answer with the error, in each of its versions', () => {
   assert.ok(count > 200);
 });
 
-/** What the answer says of `request`, without defaults. */
+/** Builds the error response to `request`, keeping only identifiers and error codes. */
 function answerOf(key: number, version: number, request: object, code: ErrorCode): unknown {
   const api = apiByKey(key);
   assert.ok(api !== null);
