@@ -33,7 +33,7 @@ const two = (maxConnections: number, maxRate = UNLIMITED) =>
     ['PUBLIC', { maxConnections, maxRate }],
   ]);
 
-test('an address has no more connections than it may have, and an override goes before the general bound', () => {
+test('the per-IP limit is enforced, and an override takes precedence over it', () => {
   const counts = quotas({ maxPerAddress: 1, maxOfAddress: new Map([['10.0.0.2', 2]]) });
   assert.deepEqual([counts.add('A', '10.0.0.1'), counts.add('A', '10.0.0.1')], [true, false]);
   assert.deepEqual(
@@ -45,7 +45,7 @@ test('an address has no more connections than it may have, and an override goes 
   assert.equal(counts.add('A', '10.0.0.1'), true);
 });
 
-test('the broker has a bound over all listeners, which the inter-broker listener passes where there are others', () => {
+test('the broker-wide limit spans all listeners but exempts the inter-broker listener unless it is the only one', () => {
   const counts = quotas({ maxConnections: 2, listeners: two(5) });
   counts.add('PUBLIC', 'a');
   counts.add('PUBLIC', 'a');
@@ -60,7 +60,7 @@ test('the broker has a bound over all listeners, which the inter-broker listener
   assert.equal(alone.hasPlace('INTERNAL'), false);
 });
 
-test('a listener has a bound of its own, the inter-broker listener too', () => {
+test('per-listener limits apply to every listener, including the inter-broker listener', () => {
   const counts = quotas({ listeners: two(1) });
   counts.add('PUBLIC', 'a');
   assert.deepEqual([counts.hasPlace('PUBLIC'), counts.hasPlace('INTERNAL')], [false, true]);
@@ -70,9 +70,10 @@ test('a listener has a bound of its own, the inter-broker listener too', () => {
   assert.equal(counts.hasPlace('PUBLIC'), true);
 });
 
-test('new connections wait for the rate of their listener and of the broker, at most a second', () => {
+test('listener and broker rate limits delay new connections by at most one second', () => {
   const counts = quotas({ maxRate: 2, listeners: two(UNLIMITED, 1) });
   for (let i = 0; i < 10; i++) assert.equal(counts.delayMs('PUBLIC', 0), 0);
   assert.equal(counts.delayMs('PUBLIC', 0), 1000);
-  for (let i = 0; i < 10; i++) assert.equal(counts.delayMs('INTERNAL', 0), 0, 'only its own rate counts');
+  for (let i = 0; i < 10; i++)
+    assert.equal(counts.delayMs('INTERNAL', 0), 0, 'only the listener rate applies');
 });

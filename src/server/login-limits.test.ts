@@ -112,8 +112,8 @@ class Client {
     this.socket.write(Buffer.concat(call.encode(version, 1, 'c', request) as Buffer[]));
     const size = () => (this.#received.length < 4 ? Number.POSITIVE_INFINITY : this.#received.readInt32BE());
     const isWhole = () => this.#received.length >= 4 + size();
-    await eventually('an answer', () => this.isClosed || isWhole(), LIMIT);
-    assert.ok(isWhole(), 'an answer comes before the end');
+    await eventually('a response', () => this.isClosed || isWhole(), LIMIT);
+    assert.ok(isWhole(), 'a response must arrive before the connection closes');
     const frame = this.#received.subarray(0, 4 + size());
     this.#received = this.#received.subarray(frame.length);
     return call.decode(version, frame, 4, frame.length);
@@ -139,7 +139,7 @@ function largeRequest(sizeBytes: number) {
 }
 
 for (const prefer of ['addon', 'portable'] as const)
-  test(`${prefer}: before the login a size over the limit ends the connection before its bytes come`, async (t) => {
+  test(`${prefer}: before authentication, an oversized size prefix closes the connection without waiting for the body`, async (t) => {
     const { plain, secured } = serve(t, prefer);
     for (const [port, security] of [
       [plain, null],
@@ -151,15 +151,19 @@ for (const prefer of ['addon', 'portable'] as const)
       const token = { authBytes: Buffer.alloc(MAX_TOKEN_BYTES - 15) };
       const [frame] = AUTHENTICATE.encode(0, 1, 'c', token) as Buffer[];
       assert.equal(frame?.readInt32BE(), MAX_TOKEN_BYTES);
-      assert.notEqual((await fits.ask(AUTHENTICATE, token, 0)).errorCode, 0, 'it was read, and refused');
+      assert.notEqual(
+        (await fits.ask(AUTHENTICATE, token, 0)).errorCode,
+        0,
+        'the token was read and rejected',
+      );
       const exceeds = new Client(port, security);
       exceeds.begin(MAX_TOKEN_BYTES + 1);
-      await eventually('the end', () => exceeds.isClosed, LIMIT);
+      await eventually('the connection to close', () => exceeds.isClosed, LIMIT);
     }
   });
 
 for (const prefer of ['addon', 'portable'] as const)
-  test(`${prefer}: after the login large requests come, also beside many peers that announce much`, async (t) => {
+  test(`${prefer}: authenticated clients can send large requests while unauthenticated peers exhaust their budget`, async (t) => {
     const { plain, secured, listened } = serve(t, prefer);
     const peers = Array.from(
       { length: 60 },
@@ -168,7 +172,7 @@ for (const prefer of ['addon', 'portable'] as const)
     for (const peer of peers) peer.begin(MAX_TOKEN_BYTES, 400_000);
     const [before, , after] = listened.map(({ budget }) => budget);
     assert.ok(before !== undefined && after !== undefined && before !== after);
-    await eventually('they hold what they may', () => before.usedBytes >= before.maxBytes, LIMIT);
+    await eventually('the unauthenticated budget to fill', () => before.usedBytes >= before.maxBytes, LIMIT);
     for (const [port, security] of [
       [plain, null],
       [secured, {}],
@@ -180,13 +184,13 @@ for (const prefer of ['addon', 'portable'] as const)
     }
     assert.ok(
       before.usedBytes <= before.maxBytes + peers.length * 131_072,
-      `${before.usedBytes} bytes are held`,
+      `${before.usedBytes} bytes are retained`,
     );
-    assert.equal(after.usedBytes, 0, 'none of it is memory of those that have logged in');
+    assert.equal(after.usedBytes, 0, 'unauthenticated peers must not use the authenticated budget');
     for (const peer of peers) peer.socket.destroy();
   });
 
-test('a client that shows a certificate sends large requests at once', async (t) => {
+test('a client authenticated by certificate can send large requests immediately', async (t) => {
   const { certified } = serve(t, 'addon');
   const anna = certificateFor('anna');
   const client = new Client(certified, { key: anna.key, cert: anna.certificate });

@@ -127,7 +127,7 @@ class Client {
     this.isLate = settled.length === 0;
     this.advance(this.isLate ? DELAY_MS + 1 : 0);
     const [context] = settled;
-    assert.ok(context !== undefined, 'the request is settled');
+    assert.ok(context !== undefined, 'the request must complete');
     this.isClosed = context.outcome === 'close';
     return context.parts === null ? 'closed' : Buffer.concat(context.parts as Buffer[]);
   }
@@ -144,7 +144,7 @@ const NO_TOPICS = { topics: [] };
 const codeOf = (answer: { readonly errorCode: number } | string) =>
   typeof answer === 'string' ? answer : answer.errorCode;
 
-test('a client asks for versions, logs in, and is served as who it is', () => {
+test('a client requests ApiVersions, authenticates, and is served under its principal', () => {
   const client = new Client();
   assert.equal(codeOf(client.ask(API_VERSIONS, VERSIONS)), ErrorCode.NONE);
   const answer = client.logIn();
@@ -156,7 +156,7 @@ test('a client asks for versions, logs in, and is served as who it is', () => {
   assert.equal(client.isClosed, false);
 });
 
-test('before the login nothing else is served', () => {
+test('out-of-sequence and malformed requests are rejected before authentication', () => {
   assert.equal(new Client().ask(METADATA, NO_TOPICS), 'malformed');
   assert.equal(new Client().ask(AUTHENTICATE, ANNA), 'malformed');
   assert.equal(new Client().send(Buffer.alloc(1001)), 'malformed');
@@ -170,7 +170,7 @@ test('before the login nothing else is served', () => {
   assert.deepEqual([codeOf(answer), early.isClosed], [ErrorCode.ILLEGAL_SASL_STATE, true]);
 });
 
-test('a mechanism that is not enabled and a wrong password are answered late, then the connection ends', () => {
+test('a disabled mechanism or a wrong password gets a delayed response and closes the connection', () => {
   const unknown = new Client();
   const answer = unknown.ask(HANDSHAKE, { mechanism: 'GSSAPI' });
   assert.ok(typeof answer !== 'string');
@@ -185,7 +185,7 @@ test('a mechanism that is not enabled and a wrong password are answered late, th
   assert.equal(wrong.connection.principal, 'User:ANONYMOUS');
 });
 
-test('after SaslHandshake v0 tokens come bare', () => {
+test('after SaslHandshake v0, tokens are sent without a request header', () => {
   const client = new Client();
   assert.equal(codeOf(client.ask(HANDSHAKE, { mechanism: 'PLAIN' }, 0)), ErrorCode.NONE);
   assert.deepEqual(client.send(ANNA.authBytes), Buffer.alloc(4));
@@ -195,7 +195,7 @@ test('after SaslHandshake v0 tokens come bare', () => {
   assert.deepEqual([wrong.send(Buffer.from('x')), wrong.isLate], ['closed', true]);
 });
 
-test('a session that expires is renewed by the same user with the same mechanism, or ends', () => {
+test('an expiring session closes unless the same user re-authenticates with the same mechanism', () => {
   const lifeMs = 5000;
   const client = new Client(lifeMs);
   const first = client.logIn();
@@ -203,12 +203,12 @@ test('a session that expires is renewed by the same user with the same mechanism
   assert.equal(
     codeOf(client.ask(HANDSHAKE, { mechanism: 'PLAIN' })),
     ErrorCode.ILLEGAL_SASL_STATE,
-    'too early',
+    'too early to re-authenticate',
   );
   client.advance(4000);
   assert.equal(codeOf(client.logIn()), ErrorCode.NONE);
   client.advance(4000);
-  assert.equal(typeof client.ask(METADATA, NO_TOPICS), 'object', 'the new session lives');
+  assert.equal(typeof client.ask(METADATA, NO_TOPICS), 'object', 'the new session is valid');
   client.advance(4000);
   assert.equal(client.ask(METADATA, NO_TOPICS), 'closed');
 
@@ -226,7 +226,7 @@ test('a session that expires is renewed by the same user with the same mechanism
   assert.equal(codeOf(switched.ask(AUTHENTICATE, ANNA)), ErrorCode.SASL_AUTHENTICATION_FAILED);
 });
 
-test('credentials that end in the far future, or never, let their client in', () => {
+test('credentials that expire in the far future or never are accepted', () => {
   for (const expiresAtMs of [1e17, Number.POSITIVE_INFINITY]) {
     const identity = { principal: 'User:anna', isTokenAuthenticated: false, expiresAtMs };
     const complete = { kind: 'complete', token: Buffer.alloc(0), identity } as const;
@@ -236,7 +236,7 @@ test('credentials that end in the far future, or never, let their client in', ()
   }
 });
 
-test('the log says why a token was refused, also if the client goes on as if it were logged in', () => {
+test('the reason for a rejected token is logged even if the client ignores the error challenge', () => {
   const client = new Client(0, () => new OAuthServer((_, done) => done(invalidToken('it has expired'))));
   const { refusals } = client;
   client.logIn({ authBytes: Buffer.from('n,,\u0001auth=Bearer a.b.\u0001\u0001') });

@@ -43,7 +43,7 @@ function codesIn(value: unknown): unknown[] {
   );
 }
 
-test('every API has an answer with the error, in each of its versions', () => {
+test('an error response can be built for every version of every API', () => {
   let count = 0;
   for (const api of API_KEYS)
     for (let version = api.minVersion; version <= api.maxVersion; version++) {
@@ -73,7 +73,7 @@ function answerOf(key: number, version: number, request: object, code: ErrorCode
   );
 }
 
-test('an error of partitions stands at each partition that was asked for', () => {
+test('a partition-level error is set on each requested partition', () => {
   const partitions = [{ partition: 3 }, { partition: 5 }];
   const request = { topics: [{ topic: 'a', partitions }], forgottenTopicsData: [] };
   const failed = [3, 5].map((partitionIndex) => ({ partitionIndex, errorCode: CODE }));
@@ -87,7 +87,7 @@ test('an error of partitions stands at each partition that was asked for', () =>
   });
 });
 
-test('an error of a group stands where clients look for it, whatever partitions are named', () => {
+test('a group-level error is set on the group as well as on its partitions', () => {
   const code = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
   const topics = [{ name: 't', partitionIndexes: [4] }];
   const answered = [{ name: 't', partitions: [{ partitionIndex: 4, errorCode: code }] }];
@@ -101,7 +101,7 @@ test('an error of a group stands where clients look for it, whatever partitions 
   assert.deepEqual(answerOf(9, 7, { groupId: 'g', topics: null }, CODE), { errorCode: CODE });
 });
 
-test('a request mentions its topics by name or id', () => {
+test('mentionsTopic matches a topic by name or id', () => {
   const produce = apiByKey(ApiKey.PRODUCE)?.request;
   assert.ok(produce !== undefined, 'Produce has a schema');
   const request = { topicData: [{ name: 'a', topicId: 'id of a', partitionData: [] }] };
