@@ -6,7 +6,7 @@ import type { ConnectionInfo, RequestContext, SaslExchange } from './request-con
 
 /**
  * An accepted connection and its ordered queue of in-flight requests. The mutable fields are owned by
- * `Connections` and `RequestPipeline`; handlers see only `ConnectionInfo`.
+ * `ConnectionManager` and `RequestPipeline`; handlers see only `ConnectionInfo`.
  */
 export class Connection implements ConnectionInfo {
   readonly id: ConnectionId;

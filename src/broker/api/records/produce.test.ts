@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setImmediate as turn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { ErrorCode } from '../../../base/errors.ts';
@@ -90,7 +90,7 @@ test('a request waiting for acknowledgment does not retain its records', async (
   const { state, held } = waiting();
   state.appended?.(APPENDED);
   state.appended = null;
-  await turn();
+  await nextIteration();
   collectGarbage();
   assert.equal(state.waiters.size, 1, 'the request is still waiting');
   assert.equal(state.frameReleased, true);
