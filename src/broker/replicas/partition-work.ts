@@ -42,7 +42,7 @@ export type Work =
     }
   | {
       /** A stray log that belongs to no replica assigned to this broker. */
-      readonly kind: 'set-aside';
+      readonly kind: 'stray';
       readonly topic: string;
       readonly partition: number;
     };

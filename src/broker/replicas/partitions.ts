@@ -116,7 +116,7 @@ export class Partitions implements MetadataPublisher {
     for (const found of [logs.all(), logs.sleeping()]) {
       for (const { topic, partition } of found) {
         if (this.#registry.topicByName(topic)?.partitions.has(partition) !== true)
-          this.#queue.add({ kind: 'set-aside', topic, partition });
+          this.#queue.add({ kind: 'stray', topic, partition });
       }
     }
     this.#queue.start();
