@@ -62,7 +62,7 @@ export class Connection implements ConnectionInfo {
    * Whether the quotas count this connection, which happens on admission or on rejection by the per-IP limit.
    */
   counted = false;
-  /** See `MeteredRequest`. */
+  /** Per-connection cache owned by the quota layer; see `MeteredRequest`. */
   quotaLimits: unknown = null;
   lastActiveMs = 0;
 

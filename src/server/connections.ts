@@ -16,7 +16,7 @@ export interface ConnectionsOptions extends Omit<RequestPipelineOptions, 'connec
   readonly quotas: ConnectionQuotas;
   /** Starts authenticating a new connection. Returns false if it must be closed. */
   readonly identify?: (connection: Connection, peer: Peer) => boolean;
-  /** See `ConnectionAdmissionOptions`. */
+  /** Pauses or resumes accepting on a listener. */
   readonly setAccepting: (listener: string, accepting: boolean) => void;
 }
 

@@ -6,7 +6,7 @@ import type { InputOf } from '../../../protocol/schema.ts';
 import type { LeaderHints } from '../../cluster/leader-hints.ts';
 import type { FetchPartition } from './fetch-session.ts';
 
-/** Clients before this version do not know KAFKA_STORAGE_ERROR. */
+/** Earlier versions do not support KAFKA_STORAGE_ERROR. */
 const FIRST_VERSION_WITH_STORAGE_ERROR = 6;
 const NO_RECORDS = Buffer.alloc(0);
 /** Shared empty list of aborted transactions. */
