@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { loadAddon } from './addon/loader.ts';
 
-/** `SCHED_BATCH` of Linux: a thread that wakes takes the processor from nobody. */
+/** Linux's `SCHED_BATCH` policy, under which a thread does not preempt others when it wakes. */
 const BATCH = 3;
 
-/** Prints the niceness and the policy of each thread by its name, in a process of its own. */
+/** Child process that prints the name, niceness and scheduling policy of each of its threads. */
 const PROGRAM = `
   import { readdirSync, readFileSync } from 'node:fs';
   import { getPriority } from 'node:os';
@@ -29,7 +29,7 @@ test('the threads of V8 take the processor from nobody when they wake, and are a
   const { lowered, threads } = JSON.parse(output) as { lowered: number; threads: [string, number, number][] };
 
   const workers = threads.filter(([name]) => name === 'V8Worker');
-  // The loop waits for them at the end of a collection, so other programs must not go before them.
+  // The event loop waits for them at the end of a GC, so they must not lose priority to other processes.
   for (const [, niceness] of workers) assert.equal(niceness, getPriority());
   const policies = threads.map(([name, , policy]) => [name === 'V8Worker', policy]);
   const batch = loadAddon().binding !== null;

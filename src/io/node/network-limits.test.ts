@@ -1,4 +1,4 @@
-// Every network holds a connection to the limits that it was given last.
+// Tests `setLimits` on every network implementation.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
@@ -72,7 +72,7 @@ for (const [name, factory] of Object.entries(FACTORIES)) {
       const to = { host: world.host, port: listener.port, limits: limits(), handler: client };
       const frame = pattern(500_000);
       const beginning = [sizePrefix(frame.length), frame.subarray(0, 200_000)];
-      // The first comes within the budget, the second is the one that may exceed it.
+      // The first connection starts within the budget; the second is then exempt from it.
       world.client.send(clientId, beginning);
       await world.until(() => crowded.budget.usedBytes >= 200_000, 'the first holds memory');
       world.client.send(world.client.connect(to), beginning);

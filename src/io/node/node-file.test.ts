@@ -17,7 +17,7 @@ class CountingOperations extends PortableFileOperations {
   }
 }
 
-/** A disk with the file `log` of ten bytes, and what a listing says of it. */
+/** Creates a disk with a ten-byte file named `log`, and returns its directory entry. */
 function prepared(t: TestContext) {
   const root = fs.mkdtempSync(join(tmpdir(), 'odradek-listed-'));
   const path = `${root}/log`;

@@ -68,7 +68,7 @@ test('a host name is tried address by address', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = listening(t, binding);
   const client = new Recorder();
-  // Where localhost has an address of version 6 too, nobody listens there.
+  // If localhost also has an IPv6 address, nothing is listening on it.
   network.connect({ host: 'localhost', port, limits: limits(), handler: client });
   await until(() => client.opened.length === 1 && recorder.opened.length === 1, 'the connection');
 });
@@ -155,7 +155,7 @@ test('a drained close sends what is queued, though the other side has sent more'
   const [connection] = recorder.opened as [number];
   const content = pattern(12_000_000);
   network.send(connection, [content]);
-  client.socket.write(pattern(50_000)); // never read: the kernel must not reset the connection for it
+  client.socket.write(pattern(50_000)); // never read, but must not cause a reset
   network.close(connection, 'drain');
   assert.equal(network.send(connection, [Buffer.from('more')]), 0);
   await sleep(10);

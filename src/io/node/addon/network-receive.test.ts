@@ -151,7 +151,7 @@ test('connections whose budget goes first are handled before others that woke ea
   await until(() => recorder.opened.length === 2 && first.opened.length === 1, 'the connections');
   for (let round = 0; round < 5; round++) {
     order.length = 0;
-    // Written before the loop looks again, so that all of it is one wake-up.
+    // Write within one event loop iteration, so that all frames arrive in the same wakeup.
     for (const client of [...others, favoured]) client.socket.write(framed('x'));
     await until(() => order.length === 3, 'the frames');
     assert.deepEqual(order, ['first', 'other', 'other']);
@@ -232,7 +232,7 @@ test('past the shared budget one connection goes on at a time, and all come thro
   t.after(() => clearInterval(watch));
   const frame = framed(pattern(2_000_000));
   const clients = await Promise.all(Array.from({ length: 12 }, () => connectClient(t, port)));
-  // In pieces, so that the sockets of those that wait wake them again and again.
+  // Send in chunks, so that waiting connections repeatedly become readable.
   for (let at = 0; at < frame.length; at += 200_000) {
     for (const { socket } of clients) socket.write(frame.subarray(at, at + 200_000));
     await sleep(2);
@@ -283,9 +283,9 @@ test('a connection that its socket wakes before its turn for the budget does not
   const frame = framed(pattern(100_000));
   for (const socket of [first, second, third]) {
     socket.write(frame.subarray(0, 100));
-    await sleep(5); // the start of a frame is always received
+    await sleep(5); // the start of a frame is always read
     socket.write(frame.subarray(100, 200));
-    await sleep(5); // the first reads on, the others wait now
+    await sleep(5); // the first connection keeps reading; the others now wait
   }
   first.write(frame.subarray(200));
   third.end(Buffer.concat([frame.subarray(200), frame.subarray(0, 50)]));

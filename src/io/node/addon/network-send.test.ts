@@ -20,7 +20,7 @@ import {
 
 const { binding, skip } = addonOrSkip();
 
-/** Counts the references that are still held on leases of a file. */
+/** Wraps a range to count its `release` calls. */
 function watched(range: FileRange, released: { count: number }): FileRange {
   const release = range.release.bind(range);
   range.release = () => {
@@ -30,7 +30,7 @@ function watched(range: FileRange, released: { count: number }): FileRange {
   return range;
 }
 
-/** A range as another disk would make it: it can only be read. */
+/** Creates a range without a descriptor, like those of other disk implementations. */
 function readOnlyRange(bytes: Buffer, released: { count: number }, failAt = Infinity): FileRange {
   return {
     path: '/elsewhere',
@@ -166,7 +166,7 @@ test('a range that ends short closes the connection, with reason range', { skip 
   await until(() => recorder.opened.length === 1, 'the connection');
   const released = { count: 0 };
   const range = watched(file.lease(0, 1 << 20), released);
-  fs.truncateSync(file.path, 500_000); // behind the disk's back
+  fs.truncateSync(file.path, 500_000); // bypasses NodeDisk
   network.send(recorder.opened[0] as number, [Buffer.from('header'), range]);
   await until(() => recorder.closed.length === 1, 'the close');
   assert.equal(recorder.closed[0]?.reason, 'range');
@@ -311,7 +311,7 @@ test('the open file in which a thread reads for a connection is closed soon, so 
   await until(() => recorder.opened.length === 1, 'the connection');
   network.send(recorder.opened[0] as number, [file.lease(0, 6_000_000)]);
   await until(() => client.receivedBytes === 6_000_000, 'all bytes');
-  // The file's own descriptor stays.
+  // The file's own descriptor stays open.
   await until(() => descriptorsOf(file.path).length <= 1, 'the end of the others');
 });
 
@@ -351,7 +351,7 @@ test('while others ask, a large range leaves in small pieces, and they are answe
   if (!hasStrace(t)) return;
   const told = straced('network-others.strace.ts', '-e', 'trace=sendfile,sendto');
   const calls = told.split('\n');
-  // Of `sendfile(to, from, [position] => [position], bytes) = sent` the bytes.
+  // Extracts `bytes` from `sendfile(to, from, [position] => [position], bytes) = sent`.
   const pieces = calls.flatMap((line) => /sendfile\(.*, (\d+)\)/.exec(line)?.[1] ?? []).map(Number);
   assert.ok(Math.max(...pieces) <= 96 * 1024, `a piece of ${Math.max(...pieces)} bytes was sent at once`);
   const isLarge = (line: string): boolean => line.includes('sendfile(');
@@ -376,7 +376,7 @@ test('ranges leave by sendfile, small ones as a copy', { skip }, async (t) => {
   assert.ok(binding);
   if (!hasStrace(t)) return;
   const told = straced('network-send.strace.ts', '-c', '-e', 'trace=sendfile,sendmsg,sendto,preadv2');
-  // Columns: share of time, seconds, µs per call, calls, errors if there were any, name.
+  // Columns: % time, seconds, µs per call, calls, errors (if any), name.
   const rows = told.split('\n').map((line) => line.trim().split(/ +/));
   const calls = (name: string): number => Number(rows.find((row) => row.at(-1) === name)?.[3] ?? 0);
   assert.ok(calls('sendfile') >= 4, `sendfile was called ${calls('sendfile')} times`);
@@ -385,13 +385,13 @@ test('ranges leave by sendfile, small ones as a copy', { skip }, async (t) => {
   assert.ok(sends <= 40, `${sends} calls sent bytes`);
 });
 
-/** Open descriptors of this process by which a file is open. */
+/** Returns this process's open descriptors for a file. */
 function descriptorsOf(path: string): string[] {
   return readdirSync('/proc/self/fd').filter((descriptor) => {
     try {
       return readlinkSync(`/proc/self/fd/${descriptor}`) === path;
     } catch {
-      return false; // closed since it was listed
+      return false; // closed after the listing
     }
   });
 }

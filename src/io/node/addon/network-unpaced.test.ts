@@ -9,10 +9,10 @@ import { addonOrSkip, connectClient, fileOf, framed, limits, pattern, Recorder }
 const { skip } = addonOrSkip();
 const RESPONSE_BYTES = 1 << 20;
 const RESPONSES = 100;
-/** The event loop stalls before each response. In sum this gives a rate estimator time to react. */
+/** The event loop stalls before each response, long enough in total for a rate estimator to react. */
 const STALL_MS = 12;
 
-/** Makes the kernel's counters report that the process is throttled and its CPU stolen most of the time. */
+/** Fakes kernel counters to report that the process is mostly throttled or losing CPU time to steal. */
 function reportCpuStarvation(t: TestContext): void {
   const { readFileSync } = fs;
   const mock = t.mock.method(fs, 'readFileSync', (...args: Parameters<typeof readFileSync>) => {
@@ -27,7 +27,8 @@ function reportCpuStarvation(t: TestContext): void {
   });
 }
 
-// Progress is measured not in time but in round trips of a second client, each at least one loop iteration.
+// Measures progress in round trips of a second client, each at least one event loop iteration, instead of in
+// time.
 test('after CPU stalls a large response never waits while its socket is empty', { skip }, async (t) => {
   reportCpuStarvation(t);
   const { network } = createPorts();
