@@ -12,7 +12,7 @@ function resolver(addresses: Record<string, string>, names: Record<string, strin
   return { addressOf: (name) => find(addresses, name), nameOf: (address) => find(names, address) };
 }
 
-test('the canonical name is that of the address, if it leads back there', async () => {
+test('uses the reverse lookup of the address only if it resolves back to that address', async () => {
   const addresses = { b1: '10.0.0.1', 'b1.example.com': '10.0.0.1', 'other.example.com': '10.0.0.2' };
   const canonical = (name: string) => canonicalHostName('b1', resolver(addresses, { '10.0.0.1': name }));
   assert.equal(await canonical('b1.example.com'), 'b1.example.com');
@@ -24,13 +24,13 @@ test('the canonical name is that of the address, if it leads back there', async 
   assert.equal(await canonicalHostName('b1', resolver({}, {})), 'b1');
 });
 
-test('a resolver that does not answer holds nobody up for long', async () => {
+test('falls back to the original name when the resolver times out', async () => {
   const began = performance.now();
   const dead: HostResolver = { addressOf: () => new Promise(() => {}), nameOf: () => new Promise(() => {}) };
   assert.equal(await canonicalHostName('b1', dead), 'b1');
   assert.ok(performance.now() - began < 3000);
 });
 
-test('this machine has a name', async () => {
+test('returns a valid name for the local host', async () => {
   assert.match(await canonicalHostName(hostname()), /^[\w.-]+$/);
 });

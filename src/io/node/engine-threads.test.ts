@@ -21,7 +21,7 @@ const PROGRAM = `
   console.log(JSON.stringify({ lowered, threads: threads.map((thread) => [name(thread), getPriority(Number(thread)), policy(thread)]) }));
 `;
 
-test('the threads of V8 take the processor from nobody when they wake, and are as important as the loop', () => {
+test('V8 threads use batch scheduling and keep the same niceness as the event loop', () => {
   const module = join(import.meta.dirname, 'engine-threads.ts');
   const output = execFileSync(process.execPath, ['--input-type=module', '-e', PROGRAM, module], {
     encoding: 'utf8',

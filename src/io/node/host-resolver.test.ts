@@ -41,7 +41,7 @@ async function listenSilently(t: TestContext, port: number): Promise<void> {
 
 suite('connecting by name', { skip, concurrency: true }, () => {
   for (const name of Object.keys(NETWORKS)) {
-    test(`${name}: a silent address is given up, and tried last from then on`, async (t) => {
+    test(`${name}: abandons an unresponsive address and tries it last afterward`, async (t) => {
       const found = [SILENT, HEALTHY].map((address) => ({ address, family: 4 }));
       const resolver = new HostResolver((_host, done) => setImmediate(done, null, found));
       const network = open(t, name, resolver);
@@ -49,13 +49,13 @@ suite('connecting by name', { skip, concurrency: true }, () => {
       await listenSilently(t, port);
       const handler = new Recorder();
       network.connect({ host: 'localhost', port, limits: limits(), handler });
-      await until(() => handler.opened.length > 0, 'the connection');
+      await until(() => handler.opened.length > 0, 'the connection to open');
       assert.deepEqual([handler.peers, handler.closed], [[`${HEALTHY}:${port}`], []]);
       const order = await new Promise((done) => resolver.resolve('localhost', (_, all) => done(all)));
       assert.deepEqual(order, found.toReversed());
     });
 
-    test(`${name}: connections share the lookup in flight and its failure`, async (t) => {
+    test(`${name}: concurrent connections share one lookup and its failure`, async (t) => {
       const lookups: Resolved[] = [];
       const network = open(t, name, new HostResolver((_host, done) => lookups.push(done)));
       const handler = new Recorder();
@@ -68,7 +68,7 @@ suite('connecting by name', { skip, concurrency: true }, () => {
   }
 });
 
-test('names that failed are looked up one at a time, and other names immediately', () => {
+test('previously failed names are looked up one at a time, without delaying other names', () => {
   const inFlight = new Map<string, Resolved>();
   const resolver = new HostResolver((host, done) => inFlight.set(host, done));
   const fail = (host: string): void => {

@@ -32,7 +32,7 @@ const SMALL = { maxFrameBytes: 1000 };
 const LARGE = { maxFrameBytes: 2_000_000 };
 
 for (const [name, factory] of Object.entries(FACTORIES)) {
-  test(`${name} network: another limit of frame size holds from the next frame on`, (context) =>
+  test(`${name} network: a new frame size limit applies from the next frame`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, serverId, clientId } = await connectPair(world, { serverLimits: limits(SMALL) });
       const send = (...frames: Buffer[]) => world.client.send(clientId, [framed(...frames)]);
@@ -44,12 +44,12 @@ for (const [name, factory] of Object.entries(FACTORIES)) {
       assert.ok(server.received[1]?.equals(pattern(2_000_000)));
       server.outside(() => world.server.setLimits?.(serverId, limits(SMALL)));
       world.client.send(clientId, [sizePrefix(1001)]);
-      await world.until(() => server.closed.size === 1, 'the end');
+      await world.until(() => server.closed.size === 1, 'the connection to close');
       assert.match(server.closed.get(serverId)?.detail ?? '', /1001 bytes, allowed are 0 to 1000/);
       assert.equal(server.closed.get(serverId)?.reason, 'frame-size');
     }));
 
-  test(`${name} network: what a connection holds counts in the budget that it was given last`, (context) =>
+  test(`${name} network: held memory moves to the new budget`, (context) =>
     withNetwork(context, factory, async (world) => {
       const [first, next] = [limits(), limits()];
       const { server, serverId, clientId } = await connectPair(world, { serverLimits: first });
@@ -57,15 +57,15 @@ for (const [name, factory] of Object.entries(FACTORIES)) {
       world.client.send(clientId, [sizePrefix(frame.length), frame.subarray(0, 100_000)]);
       await world.until(() => first.budget.usedBytes >= 100_000, 'the first bytes');
       server.outside(() => world.server.setLimits?.(serverId, next));
-      await world.until(() => next.budget.usedBytes >= 100_000, 'the bytes in the other budget');
+      await world.until(() => next.budget.usedBytes >= 100_000, 'the bytes to move to the new budget');
       assert.equal(first.budget.usedBytes, 0);
       world.client.send(clientId, [frame.subarray(100_000)]);
       await world.until(() => server.frames.length === 1, 'the frame');
       assert.ok(server.received[0]?.equals(frame));
-      await world.until(() => next.budget.usedBytes === 0, 'nothing is held');
+      await world.until(() => next.budget.usedBytes === 0, 'the memory to be released');
     }));
 
-  test(`${name} network: a connection that waits for memory goes on in another budget`, (context) =>
+  test(`${name} network: a connection that is waiting for memory resumes when given a new budget`, (context) =>
     withNetwork(context, factory, async (world) => {
       const crowded = limits({ budget: { maxBytes: 1000, usedBytes: 0 } });
       const { server, client, clientId, listener } = await connectPair(world, { serverLimits: crowded });
@@ -74,17 +74,17 @@ for (const [name, factory] of Object.entries(FACTORIES)) {
       const beginning = [sizePrefix(frame.length), frame.subarray(0, 200_000)];
       // The first connection starts within the budget; the second is then exempt from it.
       world.client.send(clientId, beginning);
-      await world.until(() => crowded.budget.usedBytes >= 200_000, 'the first holds memory');
+      await world.until(() => crowded.budget.usedBytes >= 200_000, 'the first connection to hold memory');
       world.client.send(world.client.connect(to), beginning);
-      await world.until(() => server.opened.size === 2, 'the second');
+      await world.until(() => server.opened.size === 2, 'the second connection');
       await world.pass(20);
       world.client.send(world.client.connect(to), [framed(frame)]);
-      await world.until(() => server.opened.size === 3, 'the third');
+      await world.until(() => server.opened.size === 3, 'the third connection');
       await world.pass(20);
-      assert.equal(server.frames.length, 0, 'it waits');
+      assert.equal(server.frames.length, 0, 'the third connection is waiting for memory');
       const third = [...server.opened.keys()][2] ?? 0;
       server.outside(() => world.server.setLimits?.(third, limits()));
-      await world.until(() => server.frames.length === 1, 'its frame');
+      await world.until(() => server.frames.length === 1, "the third connection's frame");
       assert.equal(server.frames[0]?.connection, third);
       assert.ok(server.received[0]?.equals(frame));
     }));

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { test } from 'node:test';
 
-test('with a full table of open files the disk closes one of its own to list, read, lock and remove', (t) => {
+test('when out of descriptors, the disk evicts one of its files in order to list, read, lock or remove', (t) => {
   const root = fs.mkdtempSync(join(tmpdir(), 'odradek-full-table-'));
   t.after(() => fs.rmSync(root, { recursive: true }));
   const script = join(import.meta.dirname, 'node-disk.descriptors.ts');

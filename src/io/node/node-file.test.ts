@@ -31,7 +31,7 @@ function prepared(t: TestContext) {
   return { disk, operations, path, listed };
 }
 
-test('a listed file has its size at once and is opened when it is first read', (t) => {
+test('a lazily opened file knows its size immediately and is opened on first read', (t) => {
   const { disk, operations, path, listed } = prepared(t);
   const file = disk.open(path, 'read-write', listed);
   assert.equal(file.sizeBytes, 10);
@@ -43,7 +43,7 @@ test('a listed file has its size at once and is opened when it is first read', (
   file.close();
 });
 
-test('a listed file can be appended to, leased and flushed', async (t) => {
+test('a lazily opened file can be appended to, leased and flushed', async (t) => {
   const { disk, path, listed } = prepared(t);
   const file = disk.open(path, 'read-write', listed);
   const appended = await new Promise((done) => file.append([Buffer.from('ab')], done));
@@ -57,7 +57,7 @@ test('a listed file can be appended to, leased and flushed', async (t) => {
   file.close();
 });
 
-test('a listed file that was never needed follows a rename of its directory, and closes', (t) => {
+test('a lazily opened file follows a rename, and can be closed without being opened', (t) => {
   const { disk, operations, path, listed } = prepared(t);
   const file = disk.open(path, 'read-write', listed);
   disk.rename(path, `${path}-2`);
@@ -69,7 +69,7 @@ test('a listed file that was never needed follows a rename of its directory, and
   assert.equal(operations.opened, 1);
 });
 
-test('a listed file that has another size by then is not read, and not written', async (t) => {
+test('a lazily opened file whose size has changed rejects reads and writes', async (t) => {
   const { disk, path, listed } = prepared(t);
   const file = disk.open(path, 'read-write', listed);
   fs.truncateSync(path, 4);
@@ -80,7 +80,7 @@ test('a listed file that has another size by then is not read, and not written',
   file.close();
 });
 
-test('a listed file that is gone says so when it is needed', (t) => {
+test('a lazily opened file that was deleted fails on first use', (t) => {
   const { disk, path, listed } = prepared(t);
   const file = disk.open(path, 'read-write', listed);
   fs.unlinkSync(path);

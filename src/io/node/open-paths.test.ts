@@ -3,7 +3,7 @@ import test from 'node:test';
 import fc from 'fast-check';
 import { OpenPaths, type PathNode } from './open-paths.ts';
 
-test('open paths follow any renames and removals as a plain list of paths would', () => {
+test('matches a plain list of paths under arbitrary renames and removals', () => {
   const path = fc
     .array(fc.constantFrom('a', 'b', 'c'), { minLength: 1, maxLength: 3 })
     .map((names) => `/${names.join('/')}`);

@@ -22,7 +22,9 @@ import {
 
 const { binding, skip } = addonOrSkip();
 
-test('an outgoing connection talks to a listener, both told who the other is', { skip }, async (t) => {
+test('an outgoing connection exchanges frames with a listener, and both sides report the peer address', {
+  skip,
+}, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = listening(t, binding);
   const client = new Recorder();
@@ -30,19 +32,19 @@ test('an outgoing connection talks to a listener, both told who the other is', {
   recorder.whenFrame = (connection) => network.send(connection, [framed('answer')]);
   client.whenOpen = (connection) => network.setCredits(connection, 10);
   const connection = network.connect({ host: '127.0.0.1', port, limits: limits(), handler: client });
-  assert.equal(client.opened.length, 0, 'told in a later turn');
-  network.send(connection, [framed('question, asked before the connection stood')]);
-  await until(() => client.frames.length === 1, 'the answer');
+  assert.equal(client.opened.length, 0, 'onOpen is asynchronous');
+  network.send(connection, [framed('request sent before the connection was established')]);
+  await until(() => client.frames.length === 1, 'the response');
   assert.deepEqual(client.opened, [connection]);
   assert.deepEqual(client.peers, [`127.0.0.1:${port}`]);
   assert.match(recorder.peers[0] ?? '', /^127\.0\.0\.1:\d+$/);
   network.close(connection, 'now');
-  await until(() => recorder.closed.length === 1 && client.closed.length === 1, 'both closes');
+  await until(() => recorder.closed.length === 1 && client.closed.length === 1, 'both sides to close');
   assert.equal(client.closed[0]?.reason, 'local');
   assert.equal(recorder.closed[0]?.reason, 'peer');
 });
 
-test('a connection that cannot be made ends with reason connect, and was never open', { skip }, async (t) => {
+test('a failed connection attempt closes with reason connect and never opens', { skip }, async (t) => {
   assert.ok(binding);
   const { network, port } = listening(t, binding);
   const spare = net.createServer().listen(0, '127.0.0.1');
@@ -54,7 +56,7 @@ test('a connection that cannot be made ends with reason connect, and was never o
   const second = network.connect({ host: 'no-such-host.invalid', port, limits: limits(), handler: client });
   const third = network.connect({ host: '127.0.0.1', port: refusing, limits: limits(), handler: client });
   network.close(third, 'now');
-  await until(() => client.closed.length === 3, 'the closes');
+  await until(() => client.closed.length === 3, 'all attempts to end');
   const reasons = new Map(client.closed.map((one) => [one.connection, one]));
   assert.equal(reasons.get(first)?.reason, 'connect');
   assert.equal(reasons.get(first)?.detail, 'ECONNREFUSED');
@@ -64,16 +66,16 @@ test('a connection that cannot be made ends with reason connect, and was never o
   assert.equal(client.opened.length, 0);
 });
 
-test('a host name is tried address by address', { skip }, async (t) => {
+test('tries each address of a host name', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = listening(t, binding);
   const client = new Recorder();
   // If localhost also has an IPv6 address, nothing is listening on it.
   network.connect({ host: 'localhost', port, limits: limits(), handler: client });
-  await until(() => client.opened.length === 1 && recorder.opened.length === 1, 'the connection');
+  await until(() => client.opened.length === 1 && recorder.opened.length === 1, 'the connection to open');
 });
 
-test('listening fails with what is wrong, and a wildcard takes connections', { skip }, async (t) => {
+test('listen errors name their cause, and a wildcard listener accepts connections', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = listening(t, binding);
   const listen = (host: string, at: number) =>
@@ -87,12 +89,12 @@ test('listening fails with what is wrong, and a wildcard takes connections', { s
   assert.throws(() => listen('no-such-host.invalid', 0), /cannot be resolved/);
   const wildcard = listen('', 0);
   await connectClient(t, wildcard.port);
-  await until(() => recorder.opened.length === 1, 'the connection');
-  assert.match(recorder.peers[0] ?? '', /^127\.0\.0\.1:/, 'an address of version 4 is shown as such');
+  await until(() => recorder.opened.length === 1, 'the connection to open');
+  assert.match(recorder.peers[0] ?? '', /^127\.0\.0\.1:/, 'an IPv4 peer is reported without the IPv6 prefix');
   wildcard.close();
   await assert.rejects(connectClient(t, wildcard.port), /ECONNREFUSED/);
   await sleep(2);
-  assert.equal(recorder.closed.length, 0, 'connections stay when their listener closes');
+  assert.equal(recorder.closed.length, 0, 'connections survive closing their listener');
 });
 
 test('close, send and setCredits are safe in every callback', { skip }, async (t) => {
@@ -126,11 +128,15 @@ test('close, send and setCredits are safe in every callback', { skip }, async (t
   }
   await sleep(50);
   for (const client of clients) client.socket.destroy();
-  await until(() => recorder.closed.length === 40, 'all closes');
-  assert.equal(new Set(recorder.closed.map((one) => one.connection)).size, 40, 'each is told once');
+  await until(() => recorder.closed.length === 40, 'all connections to close');
+  assert.equal(
+    new Set(recorder.closed.map((one) => one.connection)).size,
+    40,
+    'onClose is called once per connection',
+  );
 });
 
-test('no frames come after close, though they had arrived', { skip }, async (t) => {
+test('frames that were already received are not delivered after close', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = listening(t, binding);
   recorder.whenOpen = (connection) => network.setCredits(connection, 1);
@@ -140,18 +146,18 @@ test('no frames come after close, though they had arrived', { skip }, async (t) 
   };
   const client = await connectClient(t, port);
   client.socket.write(Buffer.concat(Array.from({ length: 20 }, () => framed('frame'))));
-  await until(() => recorder.closed.length === 1, 'the close');
+  await until(() => recorder.closed.length === 1, 'the connection to close');
   await sleep(5);
   assert.equal(recorder.frames.length, 1);
   assert.equal(recorder.closed[0]?.reason, 'local');
 });
 
-test('a drained close sends what is queued, though the other side has sent more', { skip }, async (t) => {
+test('a draining close sends queued data even if the peer has sent unread data', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = listening(t, binding);
   const client = await connectClient(t, port);
   client.socket.pause();
-  await until(() => recorder.opened.length === 1, 'the connection');
+  await until(() => recorder.opened.length === 1, 'the connection to open');
   const [connection] = recorder.opened as [number];
   const content = pattern(12_000_000);
   network.send(connection, [content]);
@@ -163,12 +169,12 @@ test('a drained close sends what is queued, though the other side has sent more'
   client.socket.resume();
   await until(() => client.ended, 'the end of the stream');
   assert.ok(client.received.equals(content));
-  assert.equal(client.error, '', 'ended in order');
-  await until(() => recorder.closed.length === 1, 'the close');
+  assert.equal(client.error, '', 'the connection closed cleanly');
+  await until(() => recorder.closed.length === 1, 'the connection to close');
   assert.equal(recorder.closed[0]?.reason, 'local');
 });
 
-test('a client that has closed its sending half gets its answers', { skip }, async (t) => {
+test('a client that half-closes still receives its responses', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = listening(t, binding);
   recorder.whenOpen = (connection) => network.setCredits(connection, 100);
@@ -176,28 +182,28 @@ test('a client that has closed its sending half gets its answers', { skip }, asy
   recorder.whenFrame = (connection) => network.send(connection, [answer]);
   const client = await connectClient(t, port, { allowHalfOpen: true });
   client.socket.end(Buffer.concat([framed('one'), framed('two')]));
-  await until(() => client.receivedBytes === 6_000_000, 'both answers');
-  await until(() => recorder.closed.length === 1, 'the close');
+  await until(() => client.receivedBytes === 6_000_000, 'both responses');
+  await until(() => recorder.closed.length === 1, 'the connection to close');
   assert.equal(recorder.closed[0]?.reason, 'peer');
 });
 
-test('the end of the stream inside a frame, and a reset, are told apart', { skip }, async (t) => {
+test('distinguishes end of stream in the middle of a frame from a reset', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = listening(t, binding);
   recorder.whenOpen = (connection) => network.setCredits(connection, 100);
   const ending = await connectClient(t, port);
   ending.socket.end(framed('frame').subarray(0, 6));
-  await until(() => recorder.closed.length === 1, 'the end');
+  await until(() => recorder.closed.length === 1, 'the end of the stream');
   assert.equal(recorder.closed[0]?.reason, 'peer');
   const resetting = await connectClient(t, port);
-  await until(() => recorder.opened.length === 2, 'the connection');
+  await until(() => recorder.opened.length === 2, 'the connection to open');
   network.setCredits(recorder.opened[1] as number, 0);
   resetting.socket.resetAndDestroy();
-  await until(() => recorder.closed.length === 2, 'the reset, though nothing may be read');
+  await until(() => recorder.closed.length === 2, 'the reset of the muted connection');
   assert.equal(recorder.closed[1]?.reason, 'reset');
 });
 
-test('a thousand connections are served, and idle ones cost little', { skip }, async (t) => {
+test('serves a thousand connections and batches their frames', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = listening(t, binding);
   recorder.whenOpen = (connection) => network.setCredits(connection, 10);
@@ -208,13 +214,13 @@ test('a thousand connections are served, and idle ones cost little', { skip }, a
   }
   await until(() => recorder.opened.length === 1000, 'all connections');
   for (const client of clients) client.socket.write(framed('question'));
-  await until(() => clients.every((client) => client.receivedBytes === 10), 'all answers');
+  await until(() => clients.every((client) => client.receivedBytes === 10), 'all responses');
   assert.ok(recorder.wakeUps.length < 900, `${recorder.wakeUps.length} calls for 1000 frames`);
   for (const client of clients) client.socket.destroy();
-  await until(() => recorder.closed.length === 1000, 'all closes');
+  await until(() => recorder.closed.length === 1000, 'all connections to close');
 });
 
-test('a listener that does not accept leaves connections waiting, and takes them afterwards', {
+test('a paused listener leaves connections in the backlog and accepts them when resumed', {
   skip,
 }, async (t) => {
   assert.ok(binding);
@@ -231,10 +237,10 @@ test('a listener that does not accept leaves connections waiting, and takes them
   assert.equal(recorder.opened.length, 1);
   recorder.whenOpen = (connection) => network.setCredits(connection, 1);
   listener.setAccepting(true);
-  await until(() => recorder.frames.length === 5, 'what the others had sent');
+  await until(() => recorder.frames.length === 5, 'the frames of the waiting clients');
 });
 
-test('out of descriptors, accepting pauses without spinning and goes on when there are some', {
+test('accepting pauses without spinning when descriptors run out, and resumes when some are freed', {
   skip,
 }, async (t) => {
   const script = join(import.meta.dirname, 'network-lifecycle.descriptors.ts');
@@ -248,19 +254,19 @@ test('out of descriptors, accepting pauses without spinning and goes on when the
   const clients = await Promise.all(Array.from({ length: 100 }, () => connectClient(t, Number(lines[0]))));
   await sleep(50);
   server.stdin.write('cpu\n');
-  await until(() => lines.length === 2, 'the processor time before');
+  await until(() => lines.length === 2, 'the initial CPU time');
   await sleep(400);
   server.stdin.write('cpu\n');
-  await until(() => lines.length === 3, 'the processor time after');
+  await until(() => lines.length === 3, 'the final CPU time');
   const usedMs = (Number(lines[2]) - Number(lines[1])) / 1000;
-  assert.ok(usedMs < 100, `${usedMs} ms of processor time in 400 ms of waiting`);
+  assert.ok(usedMs < 100, `used ${usedMs} ms of CPU time while idle for 400 ms`);
   const last = clients.at(-1) as Client;
   last.socket.write(framed('question'));
   for (const client of clients.slice(0, 95)) client.socket.destroy();
-  await until(() => last.receivedBytes > 0, 'an answer on the last connection');
+  await until(() => last.receivedBytes > 0, 'a response on the last connection');
 });
 
-test('a network can be shut down inside a callback, with everything under way', { skip }, async () => {
+test('a network can be shut down from a callback with I/O in flight', { skip }, async () => {
   assert.ok(binding);
   const network = new AddonNetwork({ binding, scribble: true });
   const recorder = new Recorder();
@@ -277,14 +283,14 @@ test('a network can be shut down inside a callback, with everything under way', 
   const asking = network.connect({ host: '127.0.0.1', port, limits: limits(), handler: client });
   network.connect({ host: 'localhost', port, limits: limits(), handler: client });
   network.send(asking, [framed('question'), framed(pattern(200_000)), framed('another')]);
-  await until(() => done, 'the end');
+  await until(() => done, 'shutdown');
   const open = recorder.opened.length + client.opened.length;
-  assert.ok(recorder.closed.length + client.closed.length >= open, 'each connection was told its end');
+  assert.ok(recorder.closed.length + client.closed.length >= open, 'onClose is called for every connection');
   assert.ok([...recorder.closed, ...client.closed].every((one) => one.reason === 'local'));
   await new Promise<void>((again) => network.shutdown(again));
 });
 
-test('a worker thread that ends with a network open takes nothing along', { skip }, async () => {
+test('a worker thread can exit with an open network without crashing the process', { skip }, async () => {
   const script = join(import.meta.dirname, 'network-lifecycle.worker.ts');
   for (const how of ['terminate', 'exit']) {
     const worker = new Worker(script, { workerData: how });

@@ -18,7 +18,7 @@ import {
 
 const { binding, skip } = addonOrSkip();
 
-test('frames that are split at every byte arrive whole and in order', { skip }, async (t) => {
+test('frames arrive intact and in order wherever the stream is split', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = listening(t, binding);
   recorder.whenOpen = (connection) => network.setCredits(connection, 1000);
@@ -35,7 +35,7 @@ test('frames that are split at every byte arrive whole and in order', { skip }, 
   }
 });
 
-test('frames of all sizes arrive whole, however the stream is cut', { skip }, async (t) => {
+test('frames of all sizes arrive intact under random chunking', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port, limits } = listening(t, binding);
   const random = new Random(7);
@@ -56,10 +56,10 @@ test('frames of all sizes arrive whole, however the stream is cut', { skip }, as
   }
   await until(() => recorder.frames.length === sent.length, 'all frames');
   sent.forEach((bytes, i) => assert.ok(bytes.equals(recorder.frames[i]?.bytes as Buffer), `frame ${i}`));
-  assert.equal(limits.budget.usedBytes, 0, 'nothing is held any more');
+  assert.equal(limits.budget.usedBytes, 0, 'all memory is released');
 });
 
-test('the memory of large frames is released after a while without any, and used again', {
+test('large-frame memory is released when idle, and its buffer is reused', {
   skip,
 }, async (t) => {
   assert.ok(binding);
@@ -75,13 +75,13 @@ test('the memory of large frames is released after a while without any, and used
     assert.ok(recorder.frames.at(-1)?.bytes.equals(sent));
     const place = places.at(-1) as Buffer;
     const middle = place.subarray(400_000, 600_000);
-    assert.ok(!middle.includes(0), 'it keeps its memory at first');
+    assert.ok(!middle.includes(0), 'the memory is retained at first');
     await until(() => middle.every((byte) => byte === 0), 'the memory to be released');
   }
   assert.equal(places[0]?.buffer, places[1]?.buffer);
 });
 
-test('frames of one wake-up come in one call', { skip }, async (t) => {
+test('delivers the frames of one wakeup in a single call', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = listening(t, binding);
   recorder.whenOpen = (connection) => network.setCredits(connection, 1000);
@@ -91,7 +91,7 @@ test('frames of one wake-up come in one call', { skip }, async (t) => {
   assert.ok(recorder.wakeUps.length <= 2, `took ${recorder.wakeUps.length} calls`);
 });
 
-test('no more frames come in one call than the budget says, and the others soon after', {
+test('delivers at most maxFrames per call and the rest in later calls', {
   skip,
 }, async (t) => {
   assert.ok(binding);
@@ -108,14 +108,14 @@ test('no more frames come in one call than the budget says, and the others soon 
   }
 });
 
-test('no more frames are handed over than there are credits', { skip }, async (t) => {
+test('delivers no more frames than there are credits', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = listening(t, binding);
   const client = await connectClient(t, port);
   client.socket.write(Buffer.concat(Array.from({ length: 20 }, (_, i) => framed(`frame ${i}`))));
-  await until(() => recorder.opened.length === 1, 'the connection');
+  await until(() => recorder.opened.length === 1, 'the connection to open');
   await sleep(20);
-  assert.equal(recorder.frames.length, 0, 'a connection has no credits at first');
+  assert.equal(recorder.frames.length, 0, 'a connection starts with no credits');
   const [connection] = recorder.opened as [number];
   for (let handed = 0; handed < 20; handed += 4) {
     network.setCredits(connection, 4);
@@ -129,7 +129,7 @@ test('no more frames are handed over than there are credits', { skip }, async (t
   );
 });
 
-test('connections whose budget goes first are handled before others that woke earlier', {
+test('high-priority connections are served before connections that became ready earlier', {
   skip,
 }, async (t) => {
   assert.ok(binding);
@@ -158,7 +158,7 @@ test('connections whose budget goes first are handled before others that woke ea
   }
 });
 
-test('retained frames outlive the call, small ones as copies and large ones with their buffer', {
+test('retained frames of all sizes stay valid after the callback', {
   skip,
 }, async (t) => {
   assert.ok(binding);
@@ -167,7 +167,7 @@ test('retained frames outlive the call, small ones as copies and large ones with
   recorder.whenOpen = (connection) => network.setCredits(connection, 1000);
   recorder.whenFrame = (_, frames, i) => {
     const buffer = frames.retain(i);
-    assert.equal(frames.retain(i), buffer, 'retained once');
+    assert.equal(frames.retain(i), buffer, 'a second retain returns the same buffer');
     assert.equal(frames.buffer(i), buffer);
     assert.equal(frames.end(i) - frames.start(i), buffer.length);
     retained.push(buffer);
@@ -182,7 +182,7 @@ test('retained frames outlive the call, small ones as copies and large ones with
   sent.forEach((bytes, i) => assert.ok(bytes.equals(retained[i] as Buffer), `frame ${i}`));
 });
 
-test('a length prefix makes nobody allocate more than has arrived and a bound', { skip }, async (t) => {
+test('memory grows with the bytes received, not with the size prefix', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port, limits } = listening(t, binding);
   recorder.whenOpen = (connection) => network.setCredits(connection, 10);
@@ -191,22 +191,24 @@ test('a length prefix makes nobody allocate more than has arrived and a bound', 
   prefix.writeInt32BE(90 << 20);
   client.socket.write(Buffer.concat([prefix, Buffer.alloc(100)]));
   await until(() => limits.budget.usedBytes > 0, 'the first bytes');
-  assert.ok(limits.budget.usedBytes <= 1024, `${limits.budget.usedBytes} bytes for 100`);
+  assert.ok(limits.budget.usedBytes <= 1024, `${limits.budget.usedBytes} bytes allocated for 100 received`);
   for (let arrived = 100; arrived < 4 << 20; ) {
     client.socket.write(Buffer.alloc(300_000));
     arrived += 300_000;
     await until(() => limits.budget.usedBytes >= arrived, 'the next bytes');
     await sleep(1);
     const { usedBytes } = limits.budget;
-    assert.ok(usedBytes <= 2 * arrived + (1 << 20), `${usedBytes} bytes for ${arrived}`);
+    assert.ok(usedBytes <= 2 * arrived + (1 << 20), `${usedBytes} bytes allocated for ${arrived} received`);
   }
   client.socket.destroy();
-  await until(() => recorder.closed.length === 1, 'the close');
+  await until(() => recorder.closed.length === 1, 'the connection to close');
   assert.equal(limits.budget.usedBytes, 0);
 });
 
 for (const size of [-1, -2147483648, 1_000_001, 2147483647]) {
-  test(`a size prefix of ${size} ends the connection, after the frames before it`, { skip }, async (t) => {
+  test(`a size prefix of ${size} closes the connection after earlier frames are delivered`, {
+    skip,
+  }, async (t) => {
     assert.ok(binding);
     const { network, recorder, port } = listening(t, binding, { maxFrameBytes: 1_000_000 });
     recorder.whenOpen = (connection) => network.setCredits(connection, 10);
@@ -214,15 +216,20 @@ for (const size of [-1, -2147483648, 1_000_001, 2147483647]) {
     const prefix = Buffer.alloc(4);
     prefix.writeInt32BE(size);
     client.socket.write(Buffer.concat([framed('good'), prefix, Buffer.from('more')]));
-    await until(() => recorder.closed.length === 1, 'the close');
+    await until(() => recorder.closed.length === 1, 'the connection to close');
     assert.equal(recorder.frames.length, 1);
     assert.equal(recorder.closed[0]?.reason, 'frame-size');
-    assert.match(recorder.closed[0]?.detail ?? '', new RegExp(`${size} bytes, allowed are 0 to 1000000`));
+    assert.match(
+      recorder.closed[0]?.detail ?? '',
+      new RegExp(`size ${size} is outside the allowed range of 0 to 1000000 bytes`),
+    );
     await until(() => client.ended, 'the end of the stream');
   });
 }
 
-test('past the shared budget one connection goes on at a time, and all come through', { skip }, async (t) => {
+test('when the budget is exhausted, one connection proceeds at a time until all frames arrive', {
+  skip,
+}, async (t) => {
   assert.ok(binding);
   const budget = { maxBytes: 3 << 20, usedBytes: 0 };
   const { network, recorder, port } = listening(t, binding, { budget });
@@ -243,7 +250,7 @@ test('past the shared budget one connection goes on at a time, and all come thro
   assert.equal(budget.usedBytes, 0);
 });
 
-test('whoever waits for the budget gets its turn, though the one before it has lost its credits', {
+test('a connection waiting for the budget proceeds when the one ahead of it runs out of credits', {
   skip,
 }, async (t) => {
   assert.ok(binding);
@@ -254,7 +261,7 @@ test('whoever waits for the budget gets its turn, though the one before it has l
   const clients = await Promise.all(Array.from({ length: 20 }, () => connectClient(t, port)));
   await until(() => recorder.opened.length === 20, 'the connections');
   for (const { socket } of clients) socket.write(frame.subarray(0, 80_000));
-  await until(() => budget.usedBytes > 40_000, 'the budget to be used up');
+  await until(() => budget.usedBytes > 40_000, 'the budget to be exhausted');
   for (let round = 0; round < 5; round++) {
     for (const connection of recorder.opened) network.setCredits(connection, (connection + round) % 2);
     for (const { socket } of clients)
@@ -267,7 +274,7 @@ test('whoever waits for the budget gets its turn, though the one before it has l
   assert.equal(budget.usedBytes, 0);
 });
 
-test('a connection that its socket wakes before its turn for the budget does not wait on for that turn', {
+test('a connection that is woken by its socket while waiting for the budget leaves the wait queue', {
   skip,
 }, async (t) => {
   assert.ok(binding);
@@ -279,7 +286,7 @@ test('a connection that its socket wakes before its turn for the budget does not
   const [muted, first, second, third] = clients as [net.Socket, net.Socket, net.Socket, net.Socket];
   const small = framed(pattern(3000));
   muted.write(Buffer.concat([small, small]));
-  await until(() => budget.usedBytes > 1000, 'the budget to be used up for good');
+  await until(() => budget.usedBytes > 1000, 'the muted connection to exhaust the budget');
   const frame = framed(pattern(100_000));
   for (const socket of [first, second, third]) {
     socket.write(frame.subarray(0, 100));
@@ -289,12 +296,12 @@ test('a connection that its socket wakes before its turn for the budget does not
   }
   first.write(frame.subarray(200));
   third.end(Buffer.concat([frame.subarray(200), frame.subarray(0, 50)]));
-  await until(() => recorder.closed.length === 1, 'the end of the third');
+  await until(() => recorder.closed.length === 1, 'the third connection to close');
   second.write(frame.subarray(200));
-  await until(() => recorder.frames.length === 4, 'the frame of the second');
+  await until(() => recorder.frames.length === 4, "the second connection's frame");
 });
 
-test('frames up to 64 KiB get through at once beside unfinished ones that use up the budget', {
+test('frames up to 64 KiB are not delayed when partial frames exhaust the budget', {
   skip,
 }, async (t) => {
   assert.ok(binding);
@@ -306,7 +313,7 @@ test('frames up to 64 KiB get through at once beside unfinished ones that use up
   for (const { socket } of slow) socket.write(large.subarray(0, 20_000));
   await sleep(10);
   for (const { socket } of slow) socket.write(large.subarray(20_000, 200_000));
-  await until(() => budget.usedBytes >= budget.maxBytes, 'the budget to be used up');
+  await until(() => budget.usedBytes >= budget.maxBytes, 'the budget to be exhausted');
   const quick = await connectClient(t, port);
   for (const [i, size] of [0, 1, 512, 65_535, 65_536].entries()) {
     const began = performance.now();
@@ -315,14 +322,14 @@ test('frames up to 64 KiB get through at once beside unfinished ones that use up
     await sleep(2);
     quick.socket.write(frame.subarray(3 + size / 2));
     await until(() => recorder.frames.length === i + 1, `a frame of ${size} bytes`);
-    assert.ok(performance.now() - began < 1000, `a frame of ${size} bytes waited`);
+    assert.ok(performance.now() - began < 1000, `a frame of ${size} bytes was delayed`);
   }
   for (const { socket } of slow) socket.write(large.subarray(200_000));
   await until(() => recorder.frames.length === 45, 'the large frames');
   assert.equal(budget.usedBytes, 0);
 });
 
-test('unfinished frames that get on are never closed, others only while somebody waits for their memory', {
+test('closes a connection with a partial frame only if it stalls while others are waiting for memory', {
   skip,
 }, async (t) => {
   assert.ok(binding);
@@ -337,7 +344,7 @@ test('unfinished frames that get on are never closed, others only while somebody
   ];
   idle.socket.write(frame.subarray(0, 300_000));
   await sleep(1500);
-  assert.equal(recorder.closed.length, 0, 'nobody waits');
+  assert.equal(recorder.closed.length, 0, 'no connection is waiting for memory');
   waiting.socket.write(frame.subarray(0, 100));
   for (let at = 0; at < frame.length; at += 40_000) {
     steady.socket.write(frame.subarray(at, at + 40_000));
@@ -352,7 +359,7 @@ test('unfinished frames that get on are never closed, others only while somebody
   assert.equal(budget.usedBytes, 0);
 });
 
-test('a muted connection that holds bytes of the budget does not stop the others', { skip }, async (t) => {
+test('a muted connection that holds budget memory does not block other connections', { skip }, async (t) => {
   assert.ok(binding);
   const budget = { maxBytes: 50_000, usedBytes: 0 };
   const { network, recorder, port } = listening(t, binding, { budget });
@@ -362,19 +369,19 @@ test('a muted connection that holds bytes of the budget does not stop the others
   await until(() => recorder.frames.length === 1 && budget.usedBytes >= 50_000, 'a backlog');
   const other = await connectClient(t, port);
   other.socket.write(framed(pattern(200_000)));
-  await until(() => recorder.frames.length === 2, 'the frame of the other');
+  await until(() => recorder.frames.length === 2, "the other connection's frame");
   network.setCredits(recorder.opened[0] as number, 100);
   await until(() => recorder.frames.length === 11, 'the backlog');
   assert.equal(budget.usedBytes, 0);
 });
 
-test('a large frame that comes in many pieces is received in a few calls, and the small one behind it at once', {
+test('a large frame sent in many chunks takes few reads and does not delay the small frame after it', {
   skip,
 }, (t) => {
   if (!hasStrace(t)) return;
   const told = straced('network-pieces.strace.ts', '-e', 'trace=recvfrom,readv');
   const calls = told.split('\n').filter((line) => /(recvfrom|readv)\(.*= [1-9]/.test(line)).length;
-  assert.ok(calls > 0 && calls <= 24, `${calls} calls received something`);
+  assert.ok(calls > 0 && calls <= 24, `${calls} reads returned data`);
 });
 
 test('the number of receive budgets is not limited', { skip }, async (t) => {

@@ -48,14 +48,14 @@ function readOnlyRange(bytes: Buffer, released: { count: number }, failAt = Infi
   };
 }
 
-test('bytes and file ranges of all sizes leave as one stream, in order', { skip }, async (t) => {
+test('sends buffers and file ranges of all sizes in order', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = listening(t, binding);
   const content = pattern(3_000_000, 5);
   const file = await fileOf(t, content);
   const random = new Random(21);
   const client = await connectClient(t, port);
-  await until(() => recorder.opened.length === 1, 'the connection');
+  await until(() => recorder.opened.length === 1, 'the connection to open');
   const [connection] = recorder.opened as [number];
   const released = { count: 0 };
   const expected: Buffer[] = [];
@@ -84,14 +84,16 @@ test('bytes and file ranges of all sizes leave as one stream, in order', { skip 
   assert.equal(network.unsentBytes(connection), 0);
 });
 
-test('a slow reader gets all of it; unsent bytes are told, then the drain', { skip }, async (t) => {
+test('a slow reader receives everything, with unsent bytes reported and onDrain called once', {
+  skip,
+}, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = listening(t, binding);
   const content = pattern(8 << 20, 1);
   const file = await fileOf(t, content);
   const client = await connectClient(t, port);
   client.socket.pause();
-  await until(() => recorder.opened.length === 1, 'the connection');
+  await until(() => recorder.opened.length === 1, 'the connection to open');
   const [connection] = recorder.opened as [number];
   const released = { count: 0 };
   const header = Buffer.from('header');
@@ -99,7 +101,7 @@ test('a slow reader gets all of it; unsent bytes are told, then the drain', { sk
   let unsent = 0;
   for (let i = 0; i < 4; i++)
     unsent = network.send(connection, [header, watched(file.lease(0, content.length), released), large]);
-  assert.ok(unsent > 8 << 20, `${unsent} bytes are told as unsent`);
+  assert.ok(unsent > 8 << 20, `only ${unsent} bytes were reported as unsent`);
   await sleep(30);
   assert.ok(network.unsentBytes(connection) > 8 << 20);
   assert.equal(recorder.drained.length, 0);
@@ -108,16 +110,16 @@ test('a slow reader gets all of it; unsent bytes are told, then the drain', { sk
   const expected = Buffer.concat(Array.from({ length: 4 }, () => [header, content, large]).flat());
   await until(() => client.receivedBytes === expected.length, 'all bytes');
   assert.ok(client.received.equals(expected));
-  await until(() => recorder.drained.length === 1, 'the drain');
+  await until(() => recorder.drained.length === 1, 'onDrain');
   assert.equal(released.count, 4);
   assert.equal(network.unsentBytes(connection), 0);
   network.send(connection, [Buffer.from('small')]);
   await until(() => client.receivedBytes === expected.length + 5, 'the last bytes');
   await sleep(5);
-  assert.equal(recorder.drained.length, 1, 'a send that leaves nothing unsent is no reason for a drain');
+  assert.equal(recorder.drained.length, 1, 'a send that completes immediately does not trigger onDrain');
 });
 
-test('one reader of a long range does not hold up the answers to others', { skip }, async (t) => {
+test('sending a long range does not delay responses on other connections', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = listening(t, binding);
   const file = await fileOf(t, pattern(16 << 20));
@@ -131,13 +133,13 @@ test('one reader of a long range does not hold up the answers to others', { skip
   while (greedy.receivedBytes < 8 * (16 << 20)) {
     modest.socket.write(framed('question'));
     answers++;
-    await until(() => modest.receivedBytes === answers * 10, 'an answer');
+    await until(() => modest.receivedBytes === answers * 10, 'a response');
     await sleep(0);
   }
-  assert.ok(answers >= 10, `only ${answers} questions were answered meanwhile`);
+  assert.ok(answers >= 10, `only ${answers} responses were sent during the transfer`);
 });
 
-test('what all connections send in one turn is bounded, but small answers always leave', {
+test('limits the bytes sent per event loop iteration, but always sends small responses', {
   skip,
 }, async (t) => {
   assert.ok(binding);
@@ -148,32 +150,34 @@ test('what all connections send in one turn is bounded, but small answers always
   const readers = recorder.opened.slice(0, 30);
   for (const connection of readers) network.send(connection, [file.lease(0, 1_000_000)]);
   const unsent = readers.reduce((bytes, connection) => bytes + network.unsentBytes(connection), 0);
-  assert.ok(unsent >= 20_000_000, `only ${unsent} bytes were left for later turns`);
+  assert.ok(unsent >= 20_000_000, `only ${unsent} bytes were deferred to later iterations`);
   const small = recorder.opened[30] as number;
   network.send(small, [pattern(60_000), pattern(10_000)]);
-  assert.ok(network.unsentBytes(small) <= 10_000, 'the small answer did not wait');
+  assert.ok(network.unsentBytes(small) <= 10_000, 'the small response is not deferred');
   await until(
     () => clients.reduce((bytes, client) => bytes + client.receivedBytes, 0) === 30_070_000,
     'all bytes',
   );
 });
 
-test('a range that ends short closes the connection, with reason range', { skip }, async (t) => {
+test('a range that extends past the end of its file closes the connection with reason range', {
+  skip,
+}, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = listening(t, binding);
   const file = await fileOf(t, pattern(1 << 20));
   await connectClient(t, port);
-  await until(() => recorder.opened.length === 1, 'the connection');
+  await until(() => recorder.opened.length === 1, 'the connection to open');
   const released = { count: 0 };
   const range = watched(file.lease(0, 1 << 20), released);
   fs.truncateSync(file.path, 500_000); // bypasses NodeDisk
   network.send(recorder.opened[0] as number, [Buffer.from('header'), range]);
-  await until(() => recorder.closed.length === 1, 'the close');
+  await until(() => recorder.closed.length === 1, 'the connection to close');
   assert.equal(recorder.closed[0]?.reason, 'range');
   assert.equal(released.count, 1);
 });
 
-test('truncation under a lease that is being sent cuts the connection before the file shrinks', {
+test('truncating a range that is being sent resets the connection before the file shrinks', {
   skip,
 }, async (t) => {
   assert.ok(binding);
@@ -181,14 +185,14 @@ test('truncation under a lease that is being sent cuts the connection before the
   const file = await fileOf(t, pattern(16 << 20));
   const client = await connectClient(t, port);
   client.socket.pause();
-  await until(() => recorder.opened.length === 1, 'the connection');
+  await until(() => recorder.opened.length === 1, 'the connection to open');
   const [connection] = recorder.opened as [number];
   const released = { count: 0 };
   network.send(connection, [watched(file.lease(0, 16 << 20), released), Buffer.from('trailer')]);
   await sleep(10);
   file.truncate(100);
-  assert.equal(network.send(connection, [Buffer.from('more')]), 0, 'nothing is sent any more');
-  await until(() => recorder.closed.length === 1, 'the close');
+  assert.equal(network.send(connection, [Buffer.from('more')]), 0, 'further sends are dropped');
+  await until(() => recorder.closed.length === 1, 'the connection to close');
   assert.equal(recorder.closed[0]?.reason, 'range');
   assert.equal(released.count, 1);
   client.socket.resume();
@@ -196,23 +200,23 @@ test('truncation under a lease that is being sent cuts the connection before the
   assert.equal(client.error, 'ECONNRESET');
 });
 
-test('a range that is revoked already is not sent', { skip }, async (t) => {
+test('does not send a range that is already revoked', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = listening(t, binding);
   const file = await fileOf(t, pattern(1000));
   const client = await connectClient(t, port);
-  await until(() => recorder.opened.length === 1, 'the connection');
+  await until(() => recorder.opened.length === 1, 'the connection to open');
   const released = { count: 0 };
   const [revoked, good] = [watched(file.lease(500, 500), released), watched(file.lease(0, 100), released)];
   file.truncate(600);
   network.send(recorder.opened[0] as number, [Buffer.from('header'), revoked, good]);
-  await until(() => recorder.closed.length === 1, 'the close');
+  await until(() => recorder.closed.length === 1, 'the connection to close');
   assert.equal(recorder.closed[0]?.reason, 'range');
   assert.equal(released.count, 2);
   assert.equal(client.receivedBytes, 0);
 });
 
-test('ranges without a descriptor are read piece by piece, and what follows keeps its place', {
+test('ranges without a descriptor are read in chunks, and later parts stay in order', {
   skip,
 }, async (t) => {
   assert.ok(binding);
@@ -221,7 +225,7 @@ test('ranges without a descriptor are read piece by piece, and what follows keep
   const file = await fileOf(t, content);
   const client = await connectClient(t, port);
   client.socket.pause();
-  await until(() => recorder.opened.length === 1, 'the connection');
+  await until(() => recorder.opened.length === 1, 'the connection to open');
   const [connection] = recorder.opened as [number];
   const released = { count: 0 };
   const parts = [
@@ -243,44 +247,44 @@ test('ranges without a descriptor are read piece by piece, and what follows keep
     content,
     Buffer.from('end'),
   ]);
-  await until(() => client.ended, 'the end');
+  await until(() => client.ended, 'the end of the stream');
   assert.ok(client.received.equals(expected));
   assert.equal(released.count, 3);
   assert.equal(recorder.closed[0]?.reason, 'local');
 });
 
-test('a range without a descriptor that cannot be read closes the connection', { skip }, async (t) => {
+test('an unreadable range without a descriptor closes the connection', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = listening(t, binding);
   await connectClient(t, port);
-  await until(() => recorder.opened.length === 1, 'the connection');
+  await until(() => recorder.opened.length === 1, 'the connection to open');
   const released = { count: 0 };
   network.send(recorder.opened[0] as number, [readOnlyRange(pattern(1_000_000), released, 400_000)]);
-  await until(() => recorder.closed.length === 1, 'the close');
+  await until(() => recorder.closed.length === 1, 'the connection to close');
   assert.equal(recorder.closed[0]?.reason, 'range');
   assert.equal(released.count, 1);
 });
 
-test('ranges are released when their connection ends, and when it had ended before', { skip }, async (t) => {
+test('releases ranges when their connection closes or is already closed', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = listening(t, binding);
   const file = await fileOf(t, pattern(16 << 20));
   const client = await connectClient(t, port);
   client.socket.pause();
-  await until(() => recorder.opened.length === 1, 'the connection');
+  await until(() => recorder.opened.length === 1, 'the connection to open');
   const [connection] = recorder.opened as [number];
   const released = { count: 0 };
   for (let i = 0; i < 3; i++) network.send(connection, [watched(file.lease(0, 16 << 20), released)]);
   await sleep(5);
   client.socket.resetAndDestroy();
-  await until(() => recorder.closed.length === 1, 'the close');
+  await until(() => recorder.closed.length === 1, 'the connection to close');
   assert.equal(recorder.closed[0]?.reason, 'reset');
   assert.equal(released.count, 3);
   assert.equal(network.send(connection, [watched(file.lease(0, 10), released)]), 0);
   assert.equal(released.count, 4);
 });
 
-test('a file that is not in memory is read by a thread and sent whole', { skip }, async (t) => {
+test('a file that is not in the page cache is loaded by a thread and sent in full', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = listening(t, binding);
   const content = pattern(6_000_000, 2);
@@ -289,17 +293,16 @@ test('a file that is not in memory is read by a thread and sent whole', { skip }
   const dropped = spawnSync('dd', [`if=${file.path}`, 'iflag=nocache', 'count=0', 'status=none']);
   const range = file.lease(0, content.length);
   const cold = binding.fileWarmth(range.acquireDescriptor(), 0, content.length, false);
-  if (dropped.status !== 0 || cold !== 0)
-    t.diagnostic('the page cache could not be emptied: the file was warm');
+  if (dropped.status !== 0 || cold !== 0) t.diagnostic('could not drop the file from the page cache');
   const client = await connectClient(t, port);
-  await until(() => recorder.opened.length === 1, 'the connection');
+  await until(() => recorder.opened.length === 1, 'the connection to open');
   network.send(recorder.opened[0] as number, [Buffer.from('header'), range]);
   await until(() => client.receivedBytes === content.length + 6, 'all bytes');
   assert.ok(client.received.subarray(6).equals(content));
   assert.equal(binding.fileWarmth(file.lease(0, 1).acquireDescriptor(), 0, content.length, false), 1);
 });
 
-test('the open file in which a thread reads for a connection is closed soon, so that it keeps no room of a deleted one', {
+test('descriptors opened for read-ahead are closed promptly, so that they do not pin deleted files', {
   skip,
 }, async (t) => {
   assert.ok(binding);
@@ -308,14 +311,14 @@ test('the open file in which a thread reads for a connection is closed soon, so 
   await new Promise<void>((done) => file.flush(() => done()));
   spawnSync('dd', [`if=${file.path}`, 'iflag=nocache', 'count=0', 'status=none']);
   const client = await connectClient(t, port);
-  await until(() => recorder.opened.length === 1, 'the connection');
+  await until(() => recorder.opened.length === 1, 'the connection to open');
   network.send(recorder.opened[0] as number, [file.lease(0, 6_000_000)]);
   await until(() => client.receivedBytes === 6_000_000, 'all bytes');
   // The file's own descriptor stays open.
-  await until(() => descriptorsOf(file.path).length <= 1, 'the end of the others');
+  await until(() => descriptorsOf(file.path).length <= 1, 'the read-ahead descriptors to close');
 });
 
-test('a connection that ends while a thread reads for it does no harm', { skip }, async (t) => {
+test('a connection can close while a thread is reading ahead for it', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = listening(t, binding);
   const file = await fileOf(t, pattern(6_000_000, 2));
@@ -323,16 +326,16 @@ test('a connection that ends while a thread reads for it does no harm', { skip }
   for (let i = 0; i < 5; i++) {
     spawnSync('dd', [`if=${file.path}`, 'iflag=nocache', 'count=0', 'status=none']);
     const client = await connectClient(t, port);
-    await until(() => recorder.opened.length === i + 1, 'the connection');
+    await until(() => recorder.opened.length === i + 1, 'the connection to open');
     network.send(recorder.opened[i] as number, [file.lease(0, 6_000_000)]);
     if (i % 2 === 0) network.close(recorder.opened[i] as number, 'now');
     else client.socket.destroy();
-    await until(() => recorder.closed.length === i + 1, 'the close');
+    await until(() => recorder.closed.length === i + 1, 'the connection to close');
   }
   await sleep(20);
 });
 
-test('a small answer leaves before a large one that was given before it, and nothing is read ahead on the loop', {
+test('a small response overtakes a large one queued earlier, and kernel read-ahead is disabled before sendfile', {
   skip,
 }, (t) => {
   if (!hasStrace(t)) return;
@@ -340,12 +343,15 @@ test('a small answer leaves before a large one that was given before it, and not
   const calls = told.split('\n');
   const small = calls.findIndex((line) => line.includes('sendto') && line.includes('done'));
   const large = calls.findIndex((line) => line.includes('sendfile'));
-  assert.ok(small >= 0 && small < large, `the small answer is call ${small}, the large one ${large}`);
+  assert.ok(
+    small >= 0 && small < large,
+    `the small response is call ${small}, the large one is call ${large}`,
+  );
   const advised = calls.findIndex((line) => line.includes('POSIX_FADV_RANDOM'));
-  assert.ok(advised >= 0 && advised < large, `the advice is call ${advised}`);
+  assert.ok(advised >= 0 && advised < large, `fadvise is call ${advised}`);
 });
 
-test('while others ask, a large range leaves in small pieces, and they are answered between them', {
+test('while other clients are active, a large range is sent in small chunks interleaved with their responses', {
   skip,
 }, (t) => {
   if (!hasStrace(t)) return;
@@ -353,14 +359,14 @@ test('while others ask, a large range leaves in small pieces, and they are answe
   const calls = told.split('\n');
   // Extracts `bytes` from `sendfile(to, from, [position] => [position], bytes) = sent`.
   const pieces = calls.flatMap((line) => /sendfile\(.*, (\d+)\)/.exec(line)?.[1] ?? []).map(Number);
-  assert.ok(Math.max(...pieces) <= 96 * 1024, `a piece of ${Math.max(...pieces)} bytes was sent at once`);
+  assert.ok(Math.max(...pieces) <= 96 * 1024, `a single call sent ${Math.max(...pieces)} bytes`);
   const isLarge = (line: string): boolean => line.includes('sendfile(');
   const between = calls.slice(calls.findIndex(isLarge), calls.findLastIndex(isLarge));
   const answers = between.filter((line) => line.includes('sendto') && line.includes('done')).length;
-  assert.ok(answers >= 4, `${answers} answers left between ${pieces.length} pieces`);
+  assert.ok(answers >= 4, `only ${answers} responses were sent between ${pieces.length} chunks`);
 });
 
-test('what follows a range leaves with its end, by one push, and a small answer after that is not held back', {
+test('the bytes after a range are pushed together with it, and a later small response is not left corked', {
   skip,
 }, (t) => {
   if (!hasStrace(t)) return;
@@ -372,7 +378,7 @@ test('what follows a range leaves with its end, by one push, and a small answer 
   assert.deepEqual(calls.slice(first + 1), [...answer, ...answer, ...answer, 'done"', 'TCP_CORK, \\[0\\]']);
 });
 
-test('ranges leave by sendfile, small ones as a copy', { skip }, async (t) => {
+test('sends large ranges with sendfile and copies small ones', { skip }, async (t) => {
   assert.ok(binding);
   if (!hasStrace(t)) return;
   const told = straced('network-send.strace.ts', '-c', '-e', 'trace=sendfile,sendmsg,sendto,preadv2');
@@ -382,7 +388,7 @@ test('ranges leave by sendfile, small ones as a copy', { skip }, async (t) => {
   assert.ok(calls('sendfile') >= 4, `sendfile was called ${calls('sendfile')} times`);
   assert.ok(calls('preadv2') >= 10, `preadv2 was called ${calls('preadv2')} times`);
   const sends = calls('sendmsg') + calls('sendto');
-  assert.ok(sends <= 40, `${sends} calls sent bytes`);
+  assert.ok(sends <= 40, `${sends} send calls were made`);
 });
 
 /** Returns this process's open descriptors for a file. */

@@ -57,7 +57,10 @@ test('after CPU stalls a large response never waits while its socket is empty', 
       await roundTrip();
       await roundTrip();
       if (isSocketEmpty)
-        assert.ok(network.unsentBytes(id) < unsentBytes, `response ${response} waits with an empty socket`);
+        assert.ok(
+          network.unsentBytes(id) < unsentBytes,
+          `response ${response} stalled although the socket was empty`,
+        );
     }
   }
 });
