@@ -6,7 +6,7 @@ import { BudgetGate, type BudgetUser } from './receive-budget.ts';
 
 const FRAME_BYTES = 100;
 
-/** A connection that reads ten bytes at a time as long as it may; a whole frame is consumed. */
+/** A connection that reads ten bytes at a time while allowed, and consumes each complete frame. */
 class Reader implements BudgetUser {
   wantsBytes = true;
   heldBytes = 0;

@@ -18,7 +18,10 @@ function isSegment(descriptor: number): boolean {
   return fs.readlinkSync(`/proc/self/fd/${descriptor}`).endsWith('.segment');
 }
 
-/** Starts flushes of `segments` data files, then waits for those of a log and a small file in `directory`. */
+/**
+ * Starts flushing `segments` data files, then waits for a log and a small file in a metadata directory to be
+ * flushed.
+ */
 async function flushBehindSegments(
   t: TestContext,
   operations: FileOperations,
@@ -44,7 +47,7 @@ async function flushBehindSegments(
   assert.equal(await new Promise((done) => disk.replaceFile(`${directory}/quorum-state`, state, done)), null);
 }
 
-/** The addon on a device where the fsync of a segment never returns, which blocks its thread. */
+/** Returns addon operations on a device where a segment's fsync blocks its thread forever. */
 function stuckAddon(): FileOperations {
   assert.ok(binding);
   const blockedThreads = new Set<number>();

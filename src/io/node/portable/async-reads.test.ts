@@ -1,4 +1,4 @@
-/** Sending file ranges without the addon, on a disk whose reads the test can suspend. */
+/** Tests sending file ranges without the addon, on a disk whose reads can be suspended. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -20,7 +20,7 @@ const CONTENT = pattern(1_000_000, 1);
 type AsyncRead = Parameters<PortableFileOperations['readAsync']>;
 
 class SlowOperations extends PortableFileOperations {
-  /** The next this many asynchronous reads wait for `resume`. */
+  /** Number of upcoming asynchronous reads to suspend until `resume`. */
   suspends = 0;
   readonly suspended: AsyncRead[] = [];
   maxReadBytes = Number.POSITIVE_INFINITY;

@@ -14,7 +14,7 @@ const { binding, skip } = addonOrSkip();
 
 type ReadArguments = Parameters<AddonFileOperations['read']>;
 
-/** A file of which only the prefix that `warm` has loaded is in the page cache. */
+/** Simulates a file whose only cached part is the prefix loaded by `warm`. */
 class ColdOperations extends AddonFileOperations {
   cachedBytes = 0;
   blockingReads = 0;

@@ -21,7 +21,7 @@ import { makeAuthority, makeCertificate } from './authority.ts';
 
 const HOST = '127.0.0.1';
 
-/** A listener over TLS with what it is told, and connections to it. */
+/** Starts a TLS listener and returns helpers to connect to it and inspect its events. */
 function listen(t: TestContext, settings: Partial<TlsServerSettings> = {}) {
   const { network } = createPorts();
   t.after(() => new Promise<void>((done) => network.shutdown(done)));

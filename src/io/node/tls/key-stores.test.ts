@@ -123,7 +123,7 @@ test('a key whose password would be hashed for minutes is refused at once', () =
     return readIdentity({ ...without, key, keyPassword: 'p' });
   };
   assert.throws(() => identity(sealed), /certificate/, 'the key alone is read');
-  // A number with two more bytes, which the salt before it gives.
+  // The new count is two bytes longer; shorten the preceding salt to keep the enclosing lengths valid.
   const count = Buffer.from([0x02, 0x04, 0x7f, 0xff, 0xff, 0xff]);
   const costly = Buffer.concat([sealed.subarray(0, at - 2), count, sealed.subarray(at + 4)]);
   const saltBytes = [8, 16].find((bytes) => sealed.readUInt16BE(at - bytes - 2) === 0x0400 + bytes) ?? 0;

@@ -8,7 +8,7 @@ import type { TlsServerSettings } from '../../tls.ts';
 import type { KeyPair } from './authority.ts';
 import { LiveContext } from './live-context.ts';
 
-/** A context over a file, in a time that passes only when the test says so. */
+/** Creates a context that loads from a file, under a mocked clock. */
 function following(t: TestContext, first: KeyPair, changes: Partial<TlsServerSettings> = {}) {
   t.mock.timers.enable({ apis: ['Date'], now: Date.now() });
   const directory = temporaryDirectory('live-context');

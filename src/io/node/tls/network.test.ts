@@ -1,4 +1,4 @@
-// A secured connection keeps all promises of the network port, beside the addon's own connections.
+// Runs the network conformance suites over TLS, on the same network as the addon's plaintext connections.
 import { networkFlowSuite } from '../../../../test/conformance/network-flow.ts';
 import { networkFramesSuite } from '../../../../test/conformance/network-frames.ts';
 import { networkLifeSuite } from '../../../../test/conformance/network-life.ts';

@@ -25,7 +25,7 @@ function newKey(): string {
 /** Generating keys is slow, so all peers share one. */
 const PEER_KEY = newKey();
 
-/** A certificate without key identifiers; self-signed without an issuer. */
+/** Issues a certificate without key identifiers. It is self-signed if `issuer` is null. */
 function issue(
   name: string,
   issuer: KeyPair | null,
@@ -56,7 +56,7 @@ function trusting(...pairs: readonly KeyPair[]): TlsStore {
   return { ...trustStore, certificates: pairs.map(({ certificate }) => certificate).join('') };
 }
 
-/** Connects once; `opened` is true if the given side told its handler of the connection. */
+/** Connects once and returns whether the side named by `by` reported the connection as open. */
 async function isAccepted(
   t: TestContext,
   by: 'server' | 'client',
