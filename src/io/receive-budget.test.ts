@@ -48,7 +48,7 @@ class Reader implements BudgetUser {
   }
 }
 
-test('however connections read and are muted, the budget holds but for one of them, and somebody can always go on', () => {
+test('memory stays bounded and some connection can always proceed, for any order of reads and mutes', () => {
   const step = fc.record({ who: fc.nat(5), kind: fc.constantFrom('read', 'read', 'read', 'mute', 'unmute') });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 300 }), (steps) => {
@@ -65,29 +65,29 @@ test('however connections read and are muted, the budget holds but for one of th
         );
         assert.ok(budget.usedBytes <= budget.maxBytes + readers.length * FRAME_BYTES);
         const wanting = readers.filter((one) => one.wantsBytes);
-        assert.ok(wanting.length === 0 || wanting.some((one) => one.reading), 'nobody can go on');
+        assert.ok(wanting.length === 0 || wanting.some((one) => one.reading), 'all connections are blocked');
       }
       for (const reader of readers) reader.mute(false);
       for (let round = 0; round < 200; round++) for (const one of readers) if (one.reading) one.read();
-      for (const reader of readers) assert.ok(reader.frames > 0, 'everybody gets through');
+      for (const reader of readers) assert.ok(reader.frames > 0, 'every connection completes a frame');
     }),
   );
 });
 
-test('who holds memory and does not get on is closed only while others wait for it', () => {
+test('a stalled connection that holds memory is closed only while others are waiting for it', () => {
   const clock = new ManualClock();
   const gate = new BudgetGate({ maxBytes: 15, usedBytes: 0, stallMs: 1000 }, clock);
   const [stalled, favoured, waiting] = [new Reader(gate), new Reader(gate), new Reader(gate)];
   stalled.read();
   stalled.progressMs = clock.monotonicMs();
   clock.advance(5000);
-  assert.equal(stalled.isStalled, false, 'nobody waits');
+  assert.equal(stalled.isStalled, false, 'no connection is waiting');
   stalled.progressMs = clock.monotonicMs();
   favoured.read();
   waiting.read();
   assert.deepEqual([favoured.reading, waiting.reading], [true, false]);
   clock.advance(900);
-  assert.equal(stalled.isStalled, false, 'it still has time');
+  assert.equal(stalled.isStalled, false, 'the stall timeout has not elapsed');
   clock.advance(400);
   assert.equal(stalled.isStalled, true);
 });

@@ -69,7 +69,7 @@ test('the addon does not queue a flush behind a slow one while a thread is free'
   flushBehindSegments(t, stuckAddon(), { segments: 1, isPrioritized: false }),
 );
 
-test("portable flushes and reads together leave a thread of libuv's pool free", (t) => {
+test('portable flushes and reads together leave one libuv pool thread free', (t) => {
   const started: string[] = [];
   t.mock.method(fs, 'fdatasync', () => void started.push('sync'));
   t.mock.method(fs, 'read', () => void started.push('read'));
@@ -79,7 +79,7 @@ test("portable flushes and reads together leave a thread of libuv's pool free", 
   assert.deepEqual(started, ['sync', 'sync', 'read']);
 });
 
-test("portable flushes leave a thread of libuv's pool to a prioritized directory", { skip }, (t) => {
+test('portable flushes reserve one libuv pool thread for a prioritized directory', { skip }, (t) => {
   const { fdatasync } = fs;
   let blockedThreads = 0;
   t.mock.method(fs, 'fdatasync', (descriptor: number, done: fs.NoParamCallback) => {

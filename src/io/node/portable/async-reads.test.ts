@@ -87,7 +87,7 @@ function worldOf(t: TestContext, transport: 'plaintext' | 'TLS'): World {
     const { port } = network.listen({ host: '127.0.0.1', port: 0, limits: limits(), handler: server });
     client.whenOpen = (connection) => network.setCredits(connection, 10);
     network.connect({ host: '127.0.0.1', port, limits: limits(), handler: client });
-    await until(() => server.opened.length === 1, 'the connection');
+    await until(() => server.opened.length === 1, 'the connection to open');
     const id = server.opened[0] as ConnectionId;
     const prefix = Buffer.alloc(4);
     prefix.writeInt32BE(parts.reduce((sum, p) => sum + (Buffer.isBuffer(p) ? p.length : p.lengthBytes), 0));
@@ -111,7 +111,7 @@ async function assertAborted({ server, client }: Link, detail: RegExp): Promise<
 
 for (const transport of ['plaintext', 'TLS'] as const) {
   suite(`portable sends over ${transport}`, () => {
-    test('keep ranges and buffers in order without a blocking read, also after short reads', async (t) => {
+    test('keep ranges and buffers in order without blocking reads, even after short reads', async (t) => {
       const { operations, file, send } = worldOf(t, transport);
       operations.maxReadBytes = 70_001;
       const lengths = [1, 700_000, 5, READ_AHEAD_BYTES, ...Array.from({ length: 100 }, (_, i) => 3000 + i)];
@@ -121,7 +121,7 @@ for (const transport of ['plaintext', 'TLS'] as const) {
       assert.equal(operations.blockingReads, 0);
     });
 
-    test('delay only their own connection during a slow read, and read one window ahead', async (t) => {
+    test('delay only the affected connection during a slow read, and read one window ahead', async (t) => {
       const { operations, file, network, send } = worldOf(t, transport);
       operations.suspends = 1;
       const slow = await send(file.lease(0, CONTENT.length), file.lease(0, 10));
@@ -159,7 +159,7 @@ for (const transport of ['plaintext', 'TLS'] as const) {
       assert.ok(isReleased(range));
     });
 
-    test('keep the descriptor open for a read that outlives its connection, and start no other', async (t) => {
+    test('keep the descriptor open for a read that outlives its connection, and start no further reads', async (t) => {
       const { operations, disk, file, network, send } = worldOf(t, transport);
       operations.suspends = 1;
       const { id, server } = await send(file.lease(0, 1000), file.lease(1000, 1000));

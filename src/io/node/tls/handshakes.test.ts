@@ -57,14 +57,14 @@ async function refusal(client: Recorder): Promise<string> {
   return [...client.closed.values()][0]?.detail ?? '';
 }
 
-test('a certificate that the listener asks for names the client as Java does', async (t) => {
+test("a client certificate's subject is formatted as in Java", async (t) => {
   const { connect, peers } = listen(t, { clientAuth: 'required' });
   connect({ keyStore: keyStoreOf(certificateFor('anna, of the lab')) });
   await until(() => peers().length === 1);
   assert.equal(peers()[0]?.subject, 'CN=anna\\, of the lab');
 });
 
-test('without a certificate a client is let in only where none is required', async (t) => {
+test('a client without a certificate is accepted only if none is required', async (t) => {
   const requested = listen(t, { clientAuth: 'requested' });
   requested.connect();
   await until(() => requested.peers().length === 1);
@@ -77,7 +77,7 @@ test('without a certificate a client is let in only where none is required', asy
   assert.equal(required.peers().length, 0);
 });
 
-test('a certificate of a stranger is refused, also where none is required', async (t) => {
+test('a certificate from an untrusted CA is rejected even if none is required', async (t) => {
   const stranger = makeCertificate({ name: 'anna', days: 1, hosts: [] }, makeAuthority('stranger', 1));
   for (const clientAuth of ['requested', 'required'] as const) {
     const { connect, peers, problems } = listen(t, { clientAuth });
@@ -88,7 +88,7 @@ test('a certificate of a stranger is refused, also where none is required', asyn
   }
 });
 
-test('an expired certificate is refused on both sides', async (t) => {
+test('both sides reject an expired certificate', async (t) => {
   const expired = keyStoreOf(certificateFor('old', [HOST], -0.01));
   const required = listen(t, { clientAuth: 'required' });
   await refusal(required.connect({ keyStore: expired }));
@@ -97,21 +97,21 @@ test('an expired certificate is refused on both sides', async (t) => {
   assert.match(await refusal(listen(t, { keyStore: expired }).connect()), /certificate has expired/);
 });
 
-test('a revoked certificate is refused on both sides, and others of the authority are not', async (t) => {
+test('both sides reject a revoked certificate, but accept others from the same CA', async (t) => {
   const [revoked, good] = [certificateFor('lost'), certificateFor('anna')];
   const certificates = authority.certificate + revocationList(authority, [revoked]);
   const lists = { trustStore: { ...trustStore, certificates } };
   const required = listen(t, { ...lists, clientAuth: 'required' });
   await refusal(required.connect({ keyStore: keyStoreOf(revoked) }));
   await until(() => required.problems().length === 1);
-  assert.deepEqual(required.problems(), ['its certificate was revoked']);
+  assert.deepEqual(required.problems(), ["the peer's certificate has been revoked"]);
   required.connect({ keyStore: keyStoreOf(good) });
   await until(() => required.peers().length === 1);
   const server = listen(t, { keyStore: keyStoreOf(revoked) });
   assert.match(await refusal(server.connect(lists)), /certificate was revoked/);
 });
 
-test('where the list of revoked certificates has expired nobody is let in', async (t) => {
+test('all clients are rejected if the revocation list has expired', async (t) => {
   const certificates = authority.certificate + revocationList(authority, [], -1);
   const lists = { trustStore: { ...trustStore, certificates } };
   const { connect, peers, problems } = listen(t, { ...lists, clientAuth: 'required' });
@@ -121,23 +121,23 @@ test('where the list of revoked certificates has expired nobody is let in', asyn
   assert.equal(peers().length, 0);
 });
 
-test('a certificate for another host is refused unless names are not checked', async (t) => {
+test('a certificate for another host is rejected unless host name verification is disabled', async (t) => {
   const { connect, peers } = listen(t, { keyStore: keyStoreOf(certificateFor('node', ['other.example'])) });
   assert.match(await refusal(connect()), /does not match certificate's altnames/);
   assert.equal(connect({ checksHostName: false }).closed.size, 0);
   await until(() => peers().length === 1);
 });
 
-test('a client without TLS is closed at once with one line', async (t) => {
+test('a plaintext client is disconnected immediately, with one log message', async (t) => {
   const { port, problems } = listen(t);
   const socket = net.connect(port, HOST);
   socket.on('error', () => undefined);
   socket.write(Buffer.from('0000001a00120004000000010005', 'hex'));
   await new Promise((closed) => socket.on('close', closed));
-  assert.deepEqual(problems(), ['it speaks no TLS; the client needs security.protocol=SSL or SASL_SSL']);
+  assert.deepEqual(problems(), ['the client is not using TLS; it needs security.protocol=SSL or SASL_SSL']);
 });
 
-test('a look whether the port is open is not reported', async (t) => {
+test('a port probe is not logged', async (t) => {
   const { port, connect, peers, problems } = listen(t);
   await new Promise((closed) =>
     net.connect(port, HOST).on('connect', function end(this: net.Socket) {
@@ -150,7 +150,7 @@ test('a look whether the port is open is not reported', async (t) => {
   assert.deepEqual(problems(), []);
 });
 
-test('versions and cipher suites are those that both sides allow', async (t) => {
+test('negotiates only versions and cipher suites that both sides allow', async (t) => {
   const { port, connect, peers } = listen(t, {
     protocols: ['TLSv1.2'],
     cipherSuites: ['TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384', 'TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256'],
@@ -164,7 +164,7 @@ test('versions and cipher suites are those that both sides allow', async (t) => 
   socket.destroy();
 });
 
-test('a peer that begins the handshake again gets none', async (t) => {
+test('rejects renegotiation', async (t) => {
   const { port } = listen(t, { protocols: ['TLSv1.2'] });
   const socket = tls.connect({ port, host: HOST, rejectUnauthorized: false });
   await new Promise((secured) => socket.on('secureConnect', secured));
@@ -176,7 +176,7 @@ test('a peer that begins the handshake again gets none', async (t) => {
   socket.destroy();
 });
 
-test('a connection names the host that it wants', async (t) => {
+test('an outgoing connection sends the host name via SNI', async (t) => {
   const names: string[] = [];
   const { key, certificate } = certificateFor('node');
   const server = tls.createServer({
@@ -200,7 +200,7 @@ test('a connection names the host that it wants', async (t) => {
   assert.deepEqual(names, ['localhost']);
 });
 
-test('handshakes that do not get on end, the oldest first where there are too many', async (t) => {
+test('stalled handshakes time out, and the oldest is dropped when too many are pending', async (t) => {
   const reported: Reported[] = [];
   const bounds = { timeoutMs: 150, maxCount: 2 };
   const acceptor = new TlsAcceptor(tlsServer({}, reported), () => undefined, bounds);
@@ -220,9 +220,9 @@ test('handshakes that do not get on end, the oldest first where there are too ma
   assert.deepEqual(
     reported.map(({ details }) => details['problem']),
     [
-      'more than 2 handshakes are unfinished, and this was the oldest',
-      'it did not complete it in time',
-      'it did not complete it in time',
+      'more than 2 handshakes were pending, so the oldest was dropped',
+      'the handshake timed out',
+      'the handshake timed out',
     ],
   );
 });

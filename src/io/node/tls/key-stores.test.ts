@@ -24,7 +24,7 @@ const store = (name: StoreName, password: string | null = 'secret1', keyPassword
   keyPassword,
 });
 
-test('stores of keytool and of old tools give the key with its certificate', () => {
+test('reads the key and certificate from keytool and legacy stores', () => {
   const subject = (name: StoreName, keyPassword: string | null = null) => {
     const { key, chain } = readIdentity(store(name, 'secret1', keyPassword));
     const [certificate] = chain;
@@ -38,15 +38,15 @@ test('stores of keytool and of old tools give the key with its certificate', () 
   assert.equal(subject('ec.jks', 'secret2'), 'ec CN=anna,O=x');
 });
 
-test('stores for trust give their certificates, those with keys the certificate of the key', () => {
+test('a truststore yields its certificates, and a keystore used as one yields its leaf certificate', () => {
   const names = (name: StoreName, password?: string | null) =>
     readTrusted(store(name, password)).map(({ raw }) => subjectOf(raw).slice(0, 7));
   for (const name of ['trust.p12', 'trust.jks', 'ec.p12', 'ec.jks'] as const)
     assert.deepEqual(names(name), ['CN=anna'], name);
-  assert.deepEqual(names('trust.jks', null), ['CN=anna'], 'Java needs no password for it either');
+  assert.deepEqual(names('trust.jks', null), ['CN=anna'], 'as in Java, no password is needed');
 });
 
-test('what cannot be used is told with the setting and the file', () => {
+test('errors name the config and the file', () => {
   const problem = (read: () => unknown): string => {
     try {
       read();
@@ -55,28 +55,31 @@ test('what cannot be used is told with the setting and the file', () => {
       assert.equal(code, 'TLS_INVALID');
       return message.replaceAll(`${directory.path}/`, '');
     }
-    return assert.fail('nothing was refused');
+    return assert.fail('expected an error');
   };
   const identity = (...given: Parameters<typeof store>) => problem(() => readIdentity(store(...given)));
-  assert.equal(identity('ec.p12', 'x'), 'ssl.keystore.password does not open ec.p12 (ssl.keystore.location)');
+  assert.equal(
+    identity('ec.p12', 'x'),
+    'ssl.keystore.password is incorrect for ec.p12 (ssl.keystore.location)',
+  );
   assert.equal(
     identity('ec.jks'),
-    'ssl.keystore.password does not open ec.jks (ssl.keystore.location)',
-    'its key has a password of its own',
+    'ssl.keystore.password is incorrect for ec.jks (ssl.keystore.location)',
+    'the key has a different password',
   );
   assert.equal(
     identity('ec.p12', null),
-    'ssl.keystore.password is not set; ec.p12 (ssl.keystore.location) takes one',
+    'ssl.keystore.password is not set, but ec.p12 (ssl.keystore.location) requires a password',
   );
-  assert.equal(identity('trust.p12'), 'trust.p12 (ssl.keystore.location) has no private key');
+  assert.equal(identity('trust.p12'), 'trust.p12 (ssl.keystore.location) contains no private key');
   assert.equal(
     problem(() => readIdentity({ ...store('ec.p12'), path: join(directory.path, 'none') })),
-    'ssl.keystore.location = none cannot be read: there is no such file',
+    'Cannot read none (ssl.keystore.location): no such file',
   );
   const [node, other] = [certificateFor('node'), certificateFor('other')];
   assert.equal(
     problem(() => readIdentity(keyStoreOf({ key: node.key, certificate: other.certificate }))),
-    'The private key in ssl.keystore.key does not fit its certificate (CN=other)',
+    'The private key in ssl.keystore.key does not match its certificate (CN=other)',
   );
   writeFileSync(join(directory.path, 'cut.p12'), Buffer.from(STORES['ec.p12'], 'base64').subarray(0, 500));
   assert.match(
@@ -85,7 +88,7 @@ test('what cannot be used is told with the setting and the file', () => {
   );
 });
 
-test('a damaged store is refused, or gives the same key where the damage does not matter', () => {
+test('a corrupt store is either rejected or yields the original key', () => {
   for (const name of ['ec.p12', 'ec.jks'] as const) {
     const whole = Buffer.from(STORES[name], 'base64');
     const damaged = { ...store(name, 'secret1', 'secret2'), path: join(directory.path, `damaged-${name}`) };
@@ -102,27 +105,27 @@ test('a damaged store is refused, or gives the same key where the damage does no
         refused++;
       }
     }
-    assert.ok(refused > whole.length / 37 / 2, `${refused} refused`);
+    assert.ok(refused > whole.length / 37 / 2, `only ${refused} corrupt stores were rejected`);
   }
 });
 
-test('subjects are written as Java writes them', () => {
+test('formats subjects as Java does', () => {
   for (const [subject, certificate] of SUBJECTS)
     assert.equal(subjectOf(Buffer.from(certificate, 'base64')), subject);
 });
 
-test('a key whose password would be hashed for minutes is refused at once', () => {
+test('rejects a key with an excessive iteration count without deriving it', () => {
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const sealed = privateKey.export({ type: 'pkcs8', format: 'der', cipher: 'aes-256-cbc', passphrase: 'p' });
   const at = sealed.indexOf(Buffer.from([0x02, 0x02, 0x08, 0x00]));
-  assert.ok(at > 0, 'the password is hashed 2048 times');
+  assert.ok(at > 0, 'the iteration count is 2048');
   const identity = (der: Buffer) => {
     const lines = ['-----BEGIN ENCRYPTED PRIVATE KEY-----', der.toString('base64')];
     const key = [...lines, '-----END ENCRYPTED PRIVATE KEY-----'].join('\n');
     const without = { type: 'PEM', path: null, password: null, certificates: null };
     return readIdentity({ ...without, key, keyPassword: 'p' });
   };
-  assert.throws(() => identity(sealed), /certificate/, 'the key alone is read');
+  assert.throws(() => identity(sealed), /certificate/, 'the key itself is readable');
   // The new count is two bytes longer; shorten the preceding salt to keep the enclosing lengths valid.
   const count = Buffer.from([0x02, 0x04, 0x7f, 0xff, 0xff, 0xff]);
   const costly = Buffer.concat([sealed.subarray(0, at - 2), count, sealed.subarray(at + 4)]);

@@ -23,7 +23,7 @@ function following(t: TestContext, first: KeyPair, changes: Partial<TlsServerSet
   return { path, write, reported, serial, pass: () => t.mock.timers.tick(1000) };
 }
 
-test('a renewed file holds for the next connection, and is looked at once a second', (t) => {
+test('checks the file once per second and uses a renewed certificate for the next connection', (t) => {
   const { write, serial, pass, reported } = following(t, certificateFor('node'));
   const before = serial();
   write(certificateFor('node'));
@@ -36,7 +36,7 @@ test('a renewed file holds for the next connection, and is looked at once a seco
   );
 });
 
-test('a file that is not whole yet changes nothing until it is', (t) => {
+test('keeps the previous certificate while the file is incomplete', (t) => {
   const { path, write, serial, pass, reported } = following(t, certificateFor('node'));
   const before = serial();
   writeFileSync(path, certificateFor('node').key);
@@ -44,14 +44,14 @@ test('a file that is not whole yet changes nothing until it is', (t) => {
   assert.equal(serial(), before);
   pass();
   assert.equal(serial(), before);
-  assert.equal(reported.length, 1, 'told once');
+  assert.equal(reported.length, 1, 'logged once');
   assert.match(String(reported[0]?.details['problem']), /node\.pem has no certificate for its private key$/);
   write(certificateFor('node'));
   pass();
   assert.notEqual(serial(), before);
 });
 
-test('a certificate for another subject or fewer names is taken only where that is allowed', (t) => {
+test('rejects a certificate with a different subject or fewer names unless that is allowed', (t) => {
   const strict = following(t, certificateFor('node', ['a.example', 'b.example']));
   const before = strict.serial();
   strict.write(certificateFor('other', ['a.example', 'b.example']));
@@ -70,13 +70,13 @@ test('a certificate for another subject or fewer names is taken only where that 
   assert.notEqual(strict.serial(), before);
 });
 
-test('a certificate that has expired is told of, and used', (t) => {
+test('logs a warning for an expired certificate but still uses it', (t) => {
   const { serial, reported } = following(t, certificateFor('node', ['a.example'], -0.01));
   assert.notEqual(serial(), undefined);
   assert.equal(reported[0]?.details['event'], 'tls.certificate_expired');
 });
 
-test('whatever path is named while the node runs, the former certificate stays and the reason is told', () => {
+test('keeps the previous certificate and logs the reason when reconfigured with an invalid path', () => {
   const reported: Reported[] = [];
   const first = tlsServer({}, reported);
   let settings = first.settings();
@@ -91,7 +91,7 @@ test('whatever path is named while the node runs, the former certificate stays a
   assert.equal(reported.length, paths.length);
 });
 
-test('cipher suites and protocols that only Java has are skipped, as long as one remains', () => {
+test('skips Java-only cipher suites and protocols as long as one remains', () => {
   const reported: Reported[] = [];
   const cipherSuites = ['TLS_AES_256_GCM_SHA384', 'TLS_EMPTY_RENEGOTIATION_INFO_SCSV', 'TLS_NO_SUCH_SUITE'];
   const { options } = new LiveContext(

@@ -74,7 +74,7 @@ async function isAccepted(
     handler: sides.client,
     tls: tlsClient(settings.client),
   });
-  await eventually('the handshake ends', () => sides[by].opened.size + sides.client.closed.size > 0, {
+  await eventually('the handshake to finish', () => sides[by].opened.size + sides.client.closed.size > 0, {
     timeoutMs: 20_000,
     intervalMs: 2,
   });
@@ -88,13 +88,13 @@ function acceptsClient(t: TestContext, store: TlsStore, client: KeyPair | null):
   });
 }
 
-test('an issuing CA is trusted without its root, and its siblings are not', async (t) => {
+test("an intermediate CA is trusted without its root, but the root's other certificates are not", async (t) => {
   const issuing = issue('issuing', authority, { key: oldCa.key, extensions: CA });
   assert.equal(await acceptsClient(t, trusting(issuing), issue('anna', issuing)), true);
   assert.equal(await acceptsClient(t, trusting(issuing), issue('ben', authority)), false);
 });
 
-test("a client's own certificate in the truststore admits that client only", async (t) => {
+test('a client certificate in the truststore admits only that client', async (t) => {
   const [anna, expired] = [issue('anna', authority), issue('old', authority, { days: -1 })];
   const store = trusting(anna, expired);
   assert.equal(await acceptsClient(t, store, anna), true);
@@ -102,7 +102,7 @@ test("a client's own certificate in the truststore admits that client only", asy
     assert.equal(await acceptsClient(t, store, other), false);
 });
 
-test('clients of two CAs with one name are accepted, and all other checks still apply', async (t) => {
+test('accepts clients of two CAs with the same name, and still applies all other checks', async (t) => {
   const store = trusting(oldCa, newCa);
   const untrustedCa = issue('clients', null, { extensions: CA });
   assert.equal(await acceptsClient(t, store, issue('app', untrustedCa)), false);
@@ -124,7 +124,7 @@ test('clients of two CAs with one name are accepted, and all other checks still 
   }
 });
 
-test('servers of two CAs with one name are accepted under their host name only', async (t) => {
+test('accepts servers of two CAs with the same name only if the host name matches', async (t) => {
   const accepts = (server: KeyPair) =>
     isAccepted(t, 'client', {
       server: { keyStore: keyStoreOf(server) },
