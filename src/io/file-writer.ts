@@ -19,7 +19,7 @@ export interface WriteTarget {
   ): void;
   /** Makes all previous writes durable. */
   sync(done: (code: string | null) => void): void;
-  /** Returns the error code, or null on success. */
+  /** Truncates the file after a failed append. Returns the error code, or null on success. */
   cut(sizeBytes: number): string | null;
 }
 

@@ -63,9 +63,9 @@ test('a frame can be retained only once and is inaccessible after the batch is c
   const shared = Buffer.from('abcdef');
   batch.add(1, shared, 0, 3, false);
   const kept = batch.retain(0);
-  assert.throws(() => batch.retain(0), /once/);
+  assert.throws(() => batch.retain(0), /already retained/);
   batch.clear();
   shared.fill(0);
   assert.equal(kept.toString(), 'abc');
-  assert.throws(() => batch.buffer(0), /inside onFrames/);
+  assert.throws(() => batch.buffer(0), /outside onFrames/);
 });

@@ -16,7 +16,7 @@ export interface LeasedFile {
 }
 
 /**
- * The `FileRange` that the disks share: reference count, revocation, age.
+ * The `FileRange` implementation shared by all disks. Handles reference counting, revocation and expiration.
  *
  *     live ── truncate / max age ──> revoked ── last release ──> ended
  *       └──────────────────────── last release ─────────────────────┘

@@ -1,8 +1,8 @@
 import { assert } from '../../base/assert.ts';
 
 /**
- * What the cache manages: one file that can be opened again at any time. A pinned one (a lease lives, a call
- * is in flight) stays open.
+ * A file whose descriptor the cache may close and reopen at any time, unless it is pinned by a lease or an
+ * in-flight call.
  *
  *     closed ── acquire ──> open, in the list ── pin ──> open, pinned
  *        └─── eviction, drop ───┘    └─────── last unpin ────┘

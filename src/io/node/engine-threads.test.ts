@@ -16,7 +16,7 @@ const PROGRAM = `
   const lowered = lowerEngineThreads();
   const threads = process.platform === 'linux' ? readdirSync('/proc/self/task') : [];
   const name = (thread) => Number(thread) === process.pid ? 'loop' : readFileSync('/proc/self/task/' + thread + '/comm', 'utf8').trim();
-  // The policy is the 41st field; what is before the third may hold blanks.
+  // The policy is the 41st field; the name before the third field may contain spaces.
   const policy = (thread) => Number(readFileSync('/proc/self/task/' + thread + '/stat', 'utf8').split(') ').at(-1).split(' ')[38]);
   console.log(JSON.stringify({ lowered, threads: threads.map((thread) => [name(thread), getPriority(Number(thread)), policy(thread)]) }));
 `;

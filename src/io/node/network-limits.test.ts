@@ -45,7 +45,7 @@ for (const [name, factory] of Object.entries(FACTORIES)) {
       server.outside(() => world.server.setLimits?.(serverId, limits(SMALL)));
       world.client.send(clientId, [sizePrefix(1001)]);
       await world.until(() => server.closed.size === 1, 'the connection to close');
-      assert.match(server.closed.get(serverId)?.detail ?? '', /1001 bytes, allowed are 0 to 1000/);
+      assert.match(server.closed.get(serverId)?.detail ?? '', /size 1001 .* range of 0 to 1000 bytes/);
       assert.equal(server.closed.get(serverId)?.reason, 'frame-size');
     }));
 

@@ -16,12 +16,13 @@ export function isSendable(range: FileRange): range is SendableRange {
 }
 
 /**
- * One connection as the JS side knows it.
+ * The JavaScript-side state of one connection.
  *
  *     opening ── established ──> open ── closing ──> closed
  *        └───────── failed, closing ─────────────────┘
  *
- * `closed` is set as soon as nothing more may be sent or handed over; the handler is told in a later turn.
+ * The state becomes `closed` as soon as nothing more may be sent or delivered. The handler is notified
+ * asynchronously.
  */
 export class Connection {
   readonly id: ConnectionId;

@@ -109,7 +109,7 @@ test('a lane with slow writes switches to its thread without affecting other lan
   const operations = new AddonFileOperations({
     ...real,
     fileWrite: (_, data) => {
-      for (const until = performance.now() + (slow ? 5 : 0); performance.now() < until; );
+      for (const endMs = performance.now() + (slow ? 5 : 0); performance.now() < endMs; );
       return data.length;
     },
     fileThreadsOpen: () => ({}) as ReturnType<typeof real.fileThreadsOpen>,
@@ -226,7 +226,7 @@ test('a lock is released when its process is killed', { skip }, async (t) => {
     import { loadAddon } from ${JSON.stringify(join(import.meta.dirname, 'loader.ts'))};
     import { AddonFileOperations } from ${JSON.stringify(join(import.meta.dirname, 'file-operations.ts'))};
     const lock = new AddonFileOperations(loadAddon().binding).lock(process.argv[1]);
-    console.log(lock === null ? 'refused' : 'locked');
+    console.log(lock === null ? 'busy' : 'locked');
     if (lock !== null) setInterval(() => {}, 1000);`;
   const args = ['--input-type=module-typescript', '-e', script, path];
   const holder = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
@@ -239,7 +239,7 @@ test('a lock is released when its process is killed', { skip }, async (t) => {
   assert.ok(lock !== null);
   // Opening and closing another descriptor for the file must not drop the lock.
   fs.closeSync(fs.openSync(path, 'r'));
-  assert.equal(spawnSync(process.execPath, args, { encoding: 'utf8' }).stdout.trim(), 'refused');
+  assert.equal(spawnSync(process.execPath, args, { encoding: 'utf8' }).stdout.trim(), 'busy');
   lock.release();
 });
 

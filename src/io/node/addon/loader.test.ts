@@ -29,8 +29,8 @@ function loadedWith(setting: string): { path: string | null; reason: string | nu
 
 test('the addon can be disabled, and load failures are reported', () => {
   assert.deepEqual(loadedWith('off'), { path: null, reason: 'disabled by ODRADEK_ADDON=off' });
-  assert.match(loadedWith('/nowhere/addon.node').reason ?? '', /^\/nowhere\/addon\.node cannot be loaded: /);
-  assert.match(loadedWith(import.meta.filename).reason ?? '', /cannot be loaded: /);
+  assert.match(loadedWith('/nowhere/addon.node').reason ?? '', /^cannot load \/nowhere\/addon\.node: /);
+  assert.match(loadedWith(import.meta.filename).reason ?? '', /^cannot load .*: /);
 });
 
 test('finds the addon in a checkout', { skip }, () => {

@@ -9,7 +9,7 @@ import { xxhash32 } from './xxhash32.ts';
 // The LZ4 frame format, version 1.6.
 //
 //     magic 0x184D2204 LE | FLG | BD | [content size: 8] | HC | blocks … | end mark 0 | [content checksum: 4]
-//     block := size LE, top bit set: stored as it is | bytes | [block checksum: 4]
+//     block := size LE, top bit set if uncompressed | bytes | [block checksum: 4]
 //     FLG: version 01 (bits 7-6), independent blocks (5), block checksum (4), content size (3), content checksum (2), dictionary (0)
 //     BD:  maximum block size 4..7 (bits 6-4): 64 KiB, 256 KiB, 1 MiB, 4 MiB
 

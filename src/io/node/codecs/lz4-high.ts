@@ -1,8 +1,9 @@
-// The slower, denser compression of one LZ4 block (the LZ4 block format), for the levels that Apache Kafka
-// hands to its library's "high" compressor. No package of prebuilt code has these levels.
+// High-compression LZ4 block encoder, for the levels at which Apache Kafka uses its library's "high"
+// compressor. No prebuilt npm package supports these levels.
 //
 //     block := sequences; sequence := token | [literal length] | literals | offset LE16 | [match length]
-//     token: literal length (bits 7-4), match length - 4 (bits 3-0); 15 means that bytes to add follow, of which 255 means one more
+//     token: literal length (bits 7-4), match length - 4 (bits 3-0)
+//     A length of 15 is followed by bytes to add to it; a byte of 255 means that another one follows.
 //     The last sequence is literals only; the last 5 bytes are literals; no match begins in the last 12 bytes.
 
 import type { CodecSteps } from './steps.ts';

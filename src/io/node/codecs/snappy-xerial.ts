@@ -4,11 +4,11 @@ import { loadPackage } from './load-package.ts';
 import { Pieces } from './pieces.ts';
 import { asComputeError, joined, STEP_BYTES, type CodecSteps, tooLarge } from './steps.ts';
 
-// The stream of snappy-java ("xerial"), which Kafka's clients write; some clients send one raw block instead.
+// The snappy-java ("xerial") stream format used by Kafka clients. Some send a single raw block instead.
 //
 //     magic 82 53 4e 41 50 50 59 00 | version int32 | compatible version int32 | blocks …
-//     block := length int32 | raw snappy block (uvarint: plain length | elements …)
-//     The 16 bytes of the head may come again between blocks, where streams were joined.
+//     block := length int32 | raw snappy block (uvarint: uncompressed length | elements …)
+//     The 16-byte header may repeat between blocks if streams were concatenated.
 
 const HEAD = Buffer.from('82534e41505059000000000100000001', 'hex');
 const MAGIC_BYTES = 8;

@@ -4,9 +4,8 @@ const MAX_VARINT_BYTES = 5;
 const MAX_VARLONG_BYTES = 10;
 
 /**
- * The walk over uncompressed records, magic 2, in JavaScript. Every length is checked against what is there
- * before it is believed; bits of a varint beyond its type are dropped and negative lengths are null, as Kafka
- * has it.
+ * Validates uncompressed records (magic 2) in JavaScript. Every length is bounds-checked before use. As in
+ * Kafka, excess bits of a varint are dropped and a negative length means null.
  *
  *     record := length varint, attributes int8, timestampDelta varlong, offsetDelta varint,
  *               keyLength varint, key, valueLength varint, value, headerCount varint, headers

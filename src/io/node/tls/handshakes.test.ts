@@ -73,7 +73,7 @@ test('a client without a certificate is accepted only if none is required', asyn
   const required = listen(t, { clientAuth: 'required' });
   await refusal(required.connect());
   await until(() => required.problems().length === 1);
-  assert.match(required.problems()[0] ?? '', /has shown no certificate, and ssl\.client\.auth=required/);
+  assert.match(required.problems()[0] ?? '', /presented no certificate, but ssl\.client\.auth=required/);
   assert.equal(required.peers().length, 0);
 });
 
@@ -83,7 +83,7 @@ test('a certificate from an untrusted CA is rejected even if none is required', 
     const { connect, peers, problems } = listen(t, { clientAuth });
     await refusal(connect({ keyStore: keyStoreOf(stranger) }));
     await until(() => problems().length === 1);
-    assert.match(problems()[0] ?? '', /signed by nobody in ssl\.truststore\.location/);
+    assert.match(problems()[0] ?? '', /not signed by any CA in ssl\.truststore\.location/);
     assert.equal(peers().length, 0);
   }
 });
@@ -108,7 +108,7 @@ test('both sides reject a revoked certificate, but accept others from the same C
   required.connect({ keyStore: keyStoreOf(good) });
   await until(() => required.peers().length === 1);
   const server = listen(t, { keyStore: keyStoreOf(revoked) });
-  assert.match(await refusal(server.connect(lists)), /certificate was revoked/);
+  assert.match(await refusal(server.connect(lists)), /certificate has been revoked/);
 });
 
 test('all clients are rejected if the revocation list has expired', async (t) => {
@@ -117,7 +117,7 @@ test('all clients are rejected if the revocation list has expired', async (t) =>
   const { connect, peers, problems } = listen(t, { ...lists, clientAuth: 'required' });
   await refusal(connect({ keyStore: keyStoreOf(certificateFor('anna')) }));
   await until(() => problems().length === 1);
-  assert.match(problems()[0] ?? '', /revocation list of its authority .* has expired/);
+  assert.match(problems()[0] ?? '', /revocation list for the peer's CA .* has expired/);
   assert.equal(peers().length, 0);
 });
 

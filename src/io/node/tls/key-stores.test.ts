@@ -84,7 +84,7 @@ test('errors name the config and the file', () => {
   writeFileSync(join(directory.path, 'cut.p12'), Buffer.from(STORES['ec.p12'], 'base64').subarray(0, 500));
   assert.match(
     problem(() => readIdentity({ ...store('ec.p12'), path: join(directory.path, 'cut.p12') })),
-    /^cut\.p12 \(ssl\.keystore\.location\) is no PKCS12 store that can be read; allowed: PEM, PKCS12, JKS/,
+    /^cut\.p12 \(ssl\.keystore\.location\) is not a valid PKCS12 store; supported types are PEM, PKCS12 and JKS/,
   );
 });
 
@@ -133,7 +133,7 @@ test('rejects a key with an excessive iteration count without deriving it', () =
   costly.writeUInt8(saltBytes - 2, at - saltBytes - 1);
   assert.throws(
     () => identity(costly),
-    ({ cause }: Error) => /hashed between 1 and/.test(String(cause)),
+    ({ cause }: Error) => /iteration count must be between 1 and/.test(String(cause)),
   );
 });
 

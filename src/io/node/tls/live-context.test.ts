@@ -45,7 +45,10 @@ test('keeps the previous certificate while the file is incomplete', (t) => {
   pass();
   assert.equal(serial(), before);
   assert.equal(reported.length, 1, 'logged once');
-  assert.match(String(reported[0]?.details['problem']), /node\.pem has no certificate for its private key$/);
+  assert.match(
+    String(reported[0]?.details['problem']),
+    /node\.pem contains no certificate for its private key$/,
+  );
   write(certificateFor('node'));
   pass();
   assert.notEqual(serial(), before);
@@ -59,12 +62,15 @@ test('rejects a certificate with a different subject or fewer names unless that 
   assert.equal(strict.serial(), before);
   assert.match(
     String(strict.reported.at(-1)?.details['problem']),
-    /CN=other.*CN=node; ssl\.allow\.dn\.changes/,
+    /CN=node to CN=other; set ssl\.allow\.dn\.changes/,
   );
   strict.write(certificateFor('node', ['b.example']));
   strict.pass();
   assert.equal(strict.serial(), before);
-  assert.match(String(strict.reported.at(-1)?.details['problem']), /lacks DNS:a\.example; ssl\.allow\.san/);
+  assert.match(
+    String(strict.reported.at(-1)?.details['problem']),
+    /missing DNS:a\.example; set ssl\.allow\.san/,
+  );
   strict.write(certificateFor('node', ['b.example', 'a.example', 'c.example']));
   strict.pass();
   assert.notEqual(strict.serial(), before);
