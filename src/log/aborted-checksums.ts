@@ -3,14 +3,13 @@ import type { Segment } from './segment.ts';
 import type { AbortedChecksum } from './transaction-index.ts';
 
 /**
- * A file of this broker's own in the directory of a partition that has aborted transactions, in the form of
- * Kafka's checkpoints: `baseOffset entries checksum` of each `.txnindex`. That format has no checksum, and an
- * entry that is wrong or missing would have readers take aborted records for committed ones. Apache Kafka
- * passes the file by.
+ * File in a partition directory that holds `baseOffset entries checksum` for each `.txnindex`, in Kafka's
+ * checkpoint format. The index format has no checksum, and a wrong or missing entry would expose aborted
+ * records as committed. Apache Kafka ignores this file.
  */
 export const ABORTED_CHECKSUM_FILE = 'aborted-transactions-checksum';
 
-/** The text of the file for these segments; empty if none has aborted transactions. */
+/** Returns the file contents, or an empty string if no segment has aborted transactions. */
 export function formatAbortedChecksums(segments: readonly Segment[]): string {
   const lines = segments
     .filter(({ txnIndex }) => txnIndex.count > 0)
@@ -19,8 +18,8 @@ export function formatAbortedChecksums(segments: readonly Segment[]): string {
 }
 
 /**
- * By base offset; nothing if the text cannot be read: then the indexes are believed, as those that Kafka
- * wrote are.
+ * Returns the checksums by base offset. Malformed text yields an empty map, so the indexes are trusted like
+ * those written by Apache Kafka.
  */
 export function parseAbortedChecksums(text: string): ReadonlyMap<number, AbortedChecksum> {
   try {

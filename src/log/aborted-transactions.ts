@@ -6,7 +6,6 @@ import type { Segment } from './segment.ts';
 import type { SegmentList } from './segment-list.ts';
 import type { AbortedTransaction } from './transaction-index.ts';
 
-/** What was read, and by whom. */
 interface Reading {
   readonly fetchOffset: number;
   readonly range: FileRange;
@@ -14,7 +13,7 @@ interface Reading {
   readonly withoutWaiting: boolean;
 }
 
-/** See `PartitionLog.abortedTransactions`. */
+/** Implements `PartitionLog.abortedTransactions`. */
 export function findAborted(core: LogCore, reading: Reading): AbortedTransaction[] | ColdRead | null {
   const { fetchOffset, range, upperBoundOffset, withoutWaiting } = reading;
   const look = () => abortedTransactionsIn(core, fetchOffset, range, upperBoundOffset);
@@ -29,9 +28,9 @@ export function findAborted(core: LogCore, reading: Reading): AbortedTransaction
 }
 
 /**
- * The aborted transactions that reach into a range that was just read at `fetchOffset` (formats §11): with
- * them a READ_COMMITTED reader knows which of the batches to leave out. There may be some that only begin
- * after the range: its end is known as well as the offset index tells.
+ * Returns the aborted transactions that overlap a range just read at `fetchOffset`, so that a READ_COMMITTED
+ * consumer can skip their batches (docs/formats.md §11). The end of the range is estimated from the offset
+ * index, so the result may include transactions that start after it.
  * @throws DiskError
  */
 function abortedTransactionsIn(
@@ -61,9 +60,9 @@ function hasAborted(segments: SegmentList, first: number): boolean {
 }
 
 /**
- * An offset that no record of the range reaches, the least that is known without reading them. An index entry
- * counts if the batch that it names is there: one that said too little would have a reader take aborted
- * records for committed ones. @throws DiskError
+ * Returns an exclusive upper bound for the offsets in the range, without reading its records. The index entry
+ * is validated first, because a bound that is too low would expose aborted records as committed.
+ * @throws DiskError
  */
 function endOffsetOf(core: LogCore, i: number, range: FileRange): number {
   const segment = core.segments.at(i) as Segment;

@@ -14,19 +14,20 @@ import { highHalf, lowHalf } from '../records/int64.ts';
 import { isLegacyCrcValid, legacyEntryAt } from '../records/legacy.ts';
 import type { LaneEntry } from './lane-entry.ts';
 
-/** A message of magic 0 without key and value. */
+/** Size of a magic 0 message with no key or value. */
 const MIN_ENTRY_BYTES = MIN_LEGACY_LENGTH + BATCH_OVERHEAD_BYTES;
 
-/** Why replicated bytes cannot be appended. */
+/** The reason why replicated batches were rejected. */
 export interface ReplicationProblem {
   readonly code: ErrorCode;
   readonly message: string;
 }
 
 /**
- * Checks batches copied from a leader and sets the entry's offsets, end and largest timestamp; null if they
- * may be appended at `logEndOffset`. A batch cut short at the end (fetch answers have such) is left out. Gaps
- * are right: compaction leaves them.
+ * Validates batches fetched from the leader and sets the entry's offsets, end position and max timestamp. A
+ * partial batch at the end of the fetch response is dropped. Offset gaps are legal, since compaction creates
+ * them.
+ * @returns null if the batches can be appended at `logEndOffset`
  */
 export function checkReplicated(
   entry: LaneEntry,
@@ -89,21 +90,21 @@ function checkFormat(view: BatchView, compute: Compute): ReplicationProblem | nu
 }
 
 /**
- * A deposed leader that is slow to send a response may truncate and refill its log meanwhile. Those batches
- * need not continue this log (KAFKA-18723).
+ * A deposed leader may truncate and rewrite its log while a slow response is being sent. The rewritten
+ * batches may diverge from this log (KAFKA-18723).
  */
 function isFromLaterEpoch(view: BatchView, fetchEpoch: number): boolean {
   return fetchEpoch >= 0 && view.partitionLeaderEpoch > fetchEpoch;
 }
 
-/** Size of the batch at `start` if it is there whole, else 0. */
+/** Returns the size of the batch at `start`, or 0 if it is incomplete. */
 function wholeBatchAt(buffer: Buffer, start: number, end: number): number {
   if (end - start < MIN_ENTRY_BYTES) return 0;
   const sizeBytes = buffer.readInt32BE(start + BatchField.batchLength) + BATCH_OVERHEAD_BYTES;
   return sizeBytes > 0 && sizeBytes <= end - start ? sizeBytes : 0;
 }
 
-/** Makes the batch one of LogAppendTime. */
+/** Sets the batch's timestamp type to LogAppendTime and its timestamp to `nowMs`. */
 export function stampAppendTime(compute: Compute, view: BatchView, nowMs: number): void {
   assignMaxTimestamp(compute, view, { logAppendTime: true, high: highHalf(nowMs), low: lowHalf(nowMs) });
 }

@@ -1,14 +1,13 @@
 import { assert } from '../base/assert.ts';
 
-/** A lane, as the gate sees it. */
 export interface GatedLane {
-  /** Writes what has been reserved. */
+  /** Called when the pipeline may write its reserved appends. */
   release(): void;
 }
 
 /**
- * Holds the writes of all lanes back while the frames of one wake-up are handled, so that several appends to
- * one log become one write. Shared by the logs of a manager.
+ * Defers the writes of all logs while the requests of one network poll are handled, so that several appends
+ * to a log are coalesced into one write. Shared by all logs of a `LogManager`.
  */
 export class AppendGate {
   #depth = 0;
@@ -18,12 +17,12 @@ export class AppendGate {
     return this.#depth > 0;
   }
 
-  /** From now on writes wait. Calls nest. */
+  /** Defers writes until the matching `uncork`. Calls may nest. */
   cork(): void {
     this.#depth++;
   }
 
-  /** Ends the innermost `cork`; the last one lets the lanes write, in the order in which they were held. */
+  /** Undoes one `cork`. The outermost call resumes the pipelines in the order in which they were enqueued. */
   uncork(): void {
     assert(this.#depth > 0, 'uncork follows a cork');
     if (--this.#depth > 0) return;
@@ -32,7 +31,7 @@ export class AppendGate {
     for (const lane of lanes) lane.release();
   }
 
-  /** `lane` has something to write; it is released once. The lane sees to it that it does not ask twice. */
+  /** Registers a pipeline to be notified once, on uncork. The caller must not enqueue it twice. */
   hold(lane: GatedLane): void {
     this.#lanes.push(lane);
   }

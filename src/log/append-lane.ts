@@ -12,74 +12,71 @@ import type { ProducerState } from './producer-state.ts';
 import type { Segment } from './segment.ts';
 
 /**
- * The one way into a log. An append passes three steps, and no append overtakes another in any of them:
+ * All appends to a log go through this pipeline. It has three stages, and appends keep their order in each:
  *
  * ```
  * waiting ──admit──▶ reserved ──write──▶ in flight ──publish──▶ in the log
  *    │                  │                    │
- *    └── refused        └──── a failed write undoes everything reserved or in flight
+ *    └── rejected       └──── a failed write rolls back everything reserved or in flight
  * ```
  *
- * - admit: the batch is checked (bytes, records, sequence), its offsets and epoch are patched in place, and
- *   the end of the log as later appends see it is moved.
- *   A check that leaves the thread holds this lane only.
- * - write: what is reserved goes to the segment file, several appends in one write when they queue up. At
- *   most one write is in flight.
- * - publish: log end, producer state and indexes move; then the owner is told, then the callers.
+ * - admit: validates the batch, assigns its offsets and epoch in place, and advances the reserved end offset.
+ *   Asynchronous validation blocks only this log.
+ * - write: appends reserved batches to the segment file, coalescing those that have queued up. At most one
+ *   write is in flight.
+ * - publish: updates the log end offset, producer state and indexes, then notifies the log's owner, then
+ *   completes the appends.
  */
 
-/** Most bytes that go into one write. */
 const MAX_WRITE_BYTES = 8 * 1024 * 1024;
-/** Most appends that go into one write. */
 const MAX_WRITE_APPENDS = 256;
 /**
- * Most bytes of rebuilt batches that wait for one log's disk: while there are more, nothing is admitted, so
- * that a slow disk does not take what others need.
+ * Admission pauses while rebuilt batches above this size wait to be written to one log, so that a slow disk
+ * cannot exhaust the shared memory budget.
  */
 const MAX_REBUILT_BYTES = 8 * 1024 * 1024;
-/** Most appends that may queue up before one log; further ones are refused. */
+/** Appends beyond this limit are rejected. Applies per log. */
 const MAX_QUEUED_APPENDS = 65_536;
 
-/** What the lane asks of its log. */
+/** The operations that the pipeline needs from its log. */
 export interface LaneHost {
   readonly offline: boolean;
   readonly logStartOffset: number;
   readonly logEndOffset: number;
   readonly rules: ProduceRules;
-  /** Of the records in the log, -1 without any. */
+  /** The log's latest leader epoch, or -1 if it has none. */
   readonly latestEpoch: number;
-  /** The segment that takes `entry` next; begins a new one if it must. @throws DiskError */
+  /** Returns the segment to write `entry` to, rolling a new one if necessary. @throws DiskError */
   segmentFor(entry: LaneEntry): Segment;
-  /** True if `entry` may go into `segment` after `pendingBytes` more bytes. */
+  /** Whether `entry` still fits into `segment` after another `pendingBytes` have been written. */
   hasRoom(segment: Segment, pendingBytes: number, entry: LaneEntry): boolean;
   /**
-   * Takes in a batch that has been written: indexes, epochs, producers, tail, log end. @param reserved true
-   * unless its offsets are another leader's
+   * Applies a written batch to the indexes, leader epochs, producer state, tail cache and log end offset.
+   * @param reserved false for replicated batches, which have no producer state reservation
    */
   publishBatch(segment: Segment, batch: BatchView, reserved: boolean): void;
-  /** A group was published. */
+  /** Called after a group of appends has been published. */
   published(): void;
-  /** The log's state is not what it should be: it goes offline. */
+  /** Called when the in-memory state of the log may be inconsistent. */
   broken(error: Error): void;
-  /** A write failed; nothing of it is in the file, unless the error is `ECUT`. */
+  /** Called after a failed write. The write has been rolled back unless the error code is `ECUT`. */
   writeFailed(error: DiskError): void;
 }
 
-/** The lane of one log. */
 export class AppendLane implements GatedLane {
-  /** End of the log once everything reserved is published: where the next batch goes. */
+  /** The log end offset after all reserved appends are published, which is the next offset to assign. */
   reservedEndOffset: number;
   readonly #host: LaneHost;
   readonly #validation: ValidationResources;
   readonly #producers: ProducerState<LaneEntry>;
   readonly #gate: AppendGate;
-  /** Made for the first produced batch. */
+  /** Created lazily for the first client batch. */
   #validator: ProduceValidator | null = null;
   readonly #view = new BatchView();
   #waiting: LaneEntry[] = [];
   #admitting: LaneEntry | null = null;
   #reserved: LaneEntry[] = [];
-  /** Of what is reserved. */
+  /** Total size of the rebuilt batches in `#reserved`. */
   #rebuiltBytes = 0;
   #inFlight: LaneEntry[] = [];
   #running = false;
@@ -100,7 +97,6 @@ export class AppendLane implements GatedLane {
     this.reservedEndOffset = host.logEndOffset;
   }
 
-  /** True if no append is anywhere in the lane. */
   get isIdle(): boolean {
     return (
       this.#waiting.length === 0 &&
@@ -121,7 +117,7 @@ export class AppendLane implements GatedLane {
     return this.#run();
   }
 
-  /** Calls `done` when the lane is idle: at once, or later. */
+  /** Calls `done`, possibly synchronously, once the pipeline is idle. */
   whenIdle(done: () => void): void {
     if (this.isIdle && !this.#running) return done();
     this.#whenIdle.push(done);
@@ -129,7 +125,8 @@ export class AppendLane implements GatedLane {
   }
 
   /**
-   * The log went offline: all that waits or is reserved fails now, what is in flight when the disk answers.
+   * Fails all waiting and reserved appends because the log is offline. In-flight appends fail when their
+   * write completes.
    */
   shut(): void {
     const entries = [...this.#reserved.splice(0), ...this.#waiting.splice(0)];
@@ -140,7 +137,7 @@ export class AppendLane implements GatedLane {
     for (const entry of entries) this.#refuse(entry, ErrorCode.KAFKA_STORAGE_ERROR, 'The log is offline');
   }
 
-  /** Nothing is admitted or written until as many `letGo`. */
+  /** Stops admitting and writing until the matching `resume`. Calls may nest. */
   hold(): void {
     this.#holds++;
   }
@@ -150,7 +147,7 @@ export class AppendLane implements GatedLane {
     if (--this.#holds === 0) this.#run();
   }
 
-  /** What is held back is refused, because nobody knows for how long it would be. */
+  /** Rejects the waiting appends if the pipeline is paused. Used when the pause may last indefinitely. */
   refuseHeld(message: string): void {
     if (this.#holds === 0) return;
     for (const entry of this.#waiting.splice(0)) {
@@ -170,8 +167,8 @@ export class AppendLane implements GatedLane {
   }
 
   /**
-   * Does all that can be done now. Callbacks made meanwhile may append again: that is taken up by the loop,
-   * not by recursion.
+   * Advances the pipeline as far as possible. Appends made from callbacks are picked up by the loop instead
+   * of recursing.
    */
   #run(): void {
     if (this.#running) return;
@@ -187,7 +184,7 @@ export class AppendLane implements GatedLane {
         }
       }
     } finally {
-      // Also after a bug in a caller's callback: the lane itself is consistent when it calls.
+      // The pipeline is consistent whenever it invokes a callback, so it can continue if one throws.
       this.#running = false;
     }
     if (this.#whenIdle.length > 0 && this.isIdle) for (const done of this.#whenIdle.splice(0)) done();
@@ -206,13 +203,13 @@ export class AppendLane implements GatedLane {
     return true;
   }
 
-  // Admit.
+  // Admit stage.
 
   #admit(entry: LaneEntry): void {
     this.#admitting = entry;
     const { request } = entry;
     if (request.origin !== 'replica' && request.leaderEpoch < this.#host.latestEpoch) {
-      // Epochs in a log never go back: recovery takes records that do for leftovers.
+      // Leader epochs must not decrease: recovery would discard such a batch as stale.
       this.#admitting = null;
       return this.#refuse(
         entry,
@@ -251,7 +248,10 @@ export class AppendLane implements GatedLane {
     this.#run();
   };
 
-  /** Asks the producer state; answers the entry itself unless the batch is accepted. */
+  /**
+   * Returns true if the producer state accepts the batch. Otherwise completes the entry, or attaches it to
+   * the original append if it is a retry.
+   */
   #judge(entry: LaneEntry, view: BatchView, checkSequence: boolean): boolean {
     if (!view.hasProducerId) return true;
     const marker = markerOf(view);
@@ -281,7 +281,7 @@ export class AppendLane implements GatedLane {
     this.#reserve(entry);
   }
 
-  /** Gives the batch under the view the next offsets. */
+  /** Assigns the next offsets to the batch in `view`. */
   #reserveBatch(entry: LaneEntry, view: BatchView): void {
     assignOffsetAndEpoch(view.buffer, view.start, this.reservedEndOffset, entry.request.leaderEpoch);
     this.reservedEndOffset = view.endOffset;
@@ -294,7 +294,7 @@ export class AppendLane implements GatedLane {
     this.#reserved.push(entry);
   }
 
-  /** Batches of this very broker: their form is its own responsibility, so that a wrong one is a bug. */
+  /** Admits batches built by this broker. They are not validated, since a malformed one is a bug. */
   #admitTrusted(entry: LaneEntry): void {
     const { buffer, start, end, request } = entry;
     const view = this.#view;
@@ -318,7 +318,9 @@ export class AppendLane implements GatedLane {
     this.#reserve(entry);
   }
 
-  /** Batches of the leader: offsets and epochs are given, and must go on from ours. */
+  /**
+   * Admits batches from the leader, which already have offsets and epochs and must follow the local log end.
+   */
   #admitReplicated(entry: LaneEntry): void {
     const problem = checkReplicated(entry, this.#view, this.reservedEndOffset, this.#validation.compute);
     if (problem !== null) return this.#refuse(entry, problem.code, problem.message);
@@ -332,7 +334,7 @@ export class AppendLane implements GatedLane {
     return undefined;
   }
 
-  // Write.
+  // Write stage.
 
   #write(): void {
     const first = this.#reserved[0] as LaneEntry;
@@ -343,8 +345,8 @@ export class AppendLane implements GatedLane {
       if (!(error instanceof DiskError)) throw error;
       return this.#failWrite(error);
     }
-    // A roll begins a flush, and one that fails at once has taken the log offline and failed all that was
-    // reserved.
+    // A roll starts a flush. If that fails synchronously, the log is offline and all reserved appends have
+    // already failed.
     if (this.#reserved[0] !== first) return undefined;
     const group = this.#takeGroup(segment);
     this.#inFlight = group;
@@ -358,7 +360,7 @@ export class AppendLane implements GatedLane {
     });
   }
 
-  /** Removes from the queue what goes into one write to `segment`; at least one entry. */
+  /** Dequeues the appends for one write to `segment`. Returns at least one. */
   #takeGroup(segment: Segment): LaneEntry[] {
     let sizeBytes = (this.#reserved[0] as LaneEntry).sizeBytes;
     let count = 1;
@@ -374,11 +376,11 @@ export class AppendLane implements GatedLane {
     return group;
   }
 
-  // Publish.
+  // Publish stage.
 
   /**
-   * A bug met half way through publishing leaves a log whose state nobody knows: it goes offline, and what
-   * was in flight fails.
+   * An exception during publish leaves the log in an unknown state, so the log goes offline and the in-flight
+   * appends fail.
    */
   #publishOrBreak(segment: Segment): void {
     const group = this.#inFlight;
@@ -408,9 +410,9 @@ export class AppendLane implements GatedLane {
     for (const entry of group) entry.succeed(this.#host.logStartOffset);
   }
 
-  // Fail.
+  // Failure handling.
 
-  /** Nothing in flight or reserved is in the log, and the place of all of it is free again. */
+  /** Fails all in-flight and reserved appends and releases their offsets. */
   #failWrite(error: DiskError): void {
     const entries = [...this.#inFlight, ...this.#reserved];
     this.#inFlight = [];
@@ -422,7 +424,7 @@ export class AppendLane implements GatedLane {
     for (const entry of entries) this.#refuse(entry, ErrorCode.KAFKA_STORAGE_ERROR, message);
   }
 
-  /** The log went offline while a write was in flight. */
+  /** Called when the log went offline while a write was in flight. */
   #failInFlight(): void {
     const entries = this.#inFlight;
     this.#inFlight = [];
@@ -439,14 +441,13 @@ export class AppendLane implements GatedLane {
     entry.fail(errorCode, message, this.#host.logStartOffset);
   }
 
-  /** The log was cut or emptied while the lane was idle. */
+  /** Resets the reserved end offset after a truncation. No append may be reserved or in flight. */
   reset(): void {
     const isEmpty = this.#admitting === null && this.#reserved.length + this.#inFlight.length === 0;
     assert(isEmpty, 'a log is cut when nothing is on its way into it');
     this.#undoReservations();
   }
 
-  /** Asserts what must hold between two events. */
   checkInvariants(): void {
     let offset = this.#host.logEndOffset;
     for (const entry of [...this.#inFlight, ...this.#reserved]) {

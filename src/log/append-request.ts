@@ -3,29 +3,25 @@ import type { RecordError } from '../records/record-error.ts';
 import type { VerificationGuard } from './verification-guard.ts';
 
 /**
- * Who made the batches.
- * - `client`: a Produce request. One batch, everything is checked (formats §9, §29).
- * - `coordinator`: a coordinator of this broker. Batches are ours; control batches are allowed, epochs of
- *   producers are checked.
- * - `raft`: the leader of the metadata log. Batches are ours and trusted; offsets and epoch are assigned by
- *   the lane.
- * - `replica`: a follower copying its leader. Offsets and epochs are the leader's; only CRC and order are
- *   checked.
+ * The source of an append, which determines how it is validated.
+ * - `client`: a Produce request with one batch, fully validated (docs/formats.md §9, §29).
+ * - `coordinator`: a local coordinator. Control batches are allowed, and producer epochs are checked.
+ * - `raft`: the metadata log leader. Batches are trusted; the pipeline assigns offsets and the epoch.
+ * - `replica`: a follower. Offsets and epochs come from the leader; only CRCs and order are checked.
  */
 export type AppendOrigin = 'client' | 'coordinator' | 'raft' | 'replica';
 
-/** One append. */
 export interface AppendRequest {
   /**
-   * Batches lie in `[start, end)`. The bytes belong to the log until `done`: offsets, epoch and timestamps
-   * are patched in place.
+   * Holds the batches in `[start, end)`. The log owns these bytes until the callback runs, and patches
+   * offsets, epoch and timestamps in place.
    */
   readonly buffer: Buffer;
   readonly start: number;
   readonly end: number;
   /**
-   * Leader epoch written into the batches. For `replica` the epoch of the fetch: batches are appended up to
-   * the first with a higher one; -1 for no limit.
+   * The leader epoch to write into the batches. For `replica`, the epoch of the fetch: the append stops
+   * before the first batch with a higher epoch, and -1 means no limit.
    */
   readonly leaderEpoch: number;
   readonly origin: AppendOrigin;
@@ -34,39 +30,37 @@ export interface AppendRequest {
   /** Wall clock, ms since the epoch. */
   readonly nowMs: number;
   /**
-   * `transaction.version` that the markers in it are written under, 0 when left out; from 2 on their epoch
-   * must be a new one (KIP-890). For `coordinator` only.
+   * The `transaction.version` for the markers in this append; defaults to 0. From version 2 on, a marker must
+   * bump the producer epoch (KIP-890). Only for `coordinator`.
    */
   readonly transactionVersion?: number;
-  /** For a transactional batch of a `client`; left out where verification is disabled. */
+  /** Set for a transactional `client` batch, unless verification is disabled. */
   readonly guard?: VerificationGuard | undefined;
 }
 
-/** What became of an append. */
 export interface AppendOutcome {
-  /** `NONE` when the records are in the log (in the page cache, not necessarily on the device). */
+  /** `NONE` if the records are in the log. They are in the page cache, but not necessarily flushed. */
   readonly errorCode: ErrorCode;
-  /** For the response and the log; null when there is nothing to add to the code. */
+  /** Details for the response and the broker log, or null if the error code is sufficient. */
   readonly errorMessage: string | null;
-  /** Records that were the reason, by their index in the batch; empty in general. */
+  /** The records that caused the rejection, by index in the batch. Usually empty. */
   readonly recordErrors: readonly RecordError[];
   /** Offset of the first record, -1 on error. */
   readonly baseOffset: number;
   /**
-   * Offset after the last record (exclusive), -1 on error: acknowledged by all once the high watermark has
-   * reached it.
+   * Offset after the last record, -1 on error. The append is committed once the high watermark reaches it.
    */
   readonly endOffset: number;
   /**
-   * Time written into the batch on a LogAppendTime topic, else -1. For a duplicate the first append's
-   * timestamp.
+   * The assigned timestamp on a LogAppendTime topic, otherwise -1. For a duplicate, the timestamp of the
+   * original batch.
    */
   readonly logAppendTimeMs: number;
-  /** The log's start when the outcome was made. */
+  /** The log start offset when the append completed. */
   readonly logStartOffset: number;
-  /** True if the batch was in the log already (a retry); offsets are the first append's. */
+  /** Whether the batch was a retry that is already in the log. The offsets are then those of the original. */
   readonly duplicate: boolean;
 }
 
-/** Called exactly once per append, before `append` returns or in a later turn. */
+/** Called exactly once per append, either synchronously or in a later event loop iteration. */
 export type AppendCallback = (outcome: AppendOutcome) => void;

@@ -2,8 +2,8 @@ import { assert } from '../base/assert.ts';
 import type { DiskCallback, DiskError } from '../io/disk.ts';
 
 /**
- * Counts what a log has under way beside its appends: flushes, and writes of indexes and snapshots. Files
- * must not be cut or closed under them.
+ * Counts a log's in-flight background I/O: flushes, index writes and snapshot writes. Files must not be
+ * truncated or closed while any is running.
  */
 export class BackgroundWork {
   #running = 0;
@@ -13,12 +13,12 @@ export class BackgroundWork {
     return this.#running === 0;
   }
 
-  /** True while somebody waits for the end of what is under way. */
+  /** Whether a `whenIdle` callback is waiting. */
   get isAwaited(): boolean {
     return this.#waiting.length > 0;
   }
 
-  /** Starts a write that may fail without harm; `failed` hears of it. */
+  /** Starts a write whose failure is not fatal. Errors are passed to `onError`. */
   run(start: (done: DiskCallback) => void, failed: (error: DiskError) => void): void {
     this.begin();
     start((error) => {
@@ -41,7 +41,7 @@ export class BackgroundWork {
     }
   }
 
-  /** Calls back once nothing is under way: at once, or later. */
+  /** Calls `callback`, possibly synchronously, once no work is in flight. */
   whenQuiet(callback: () => void): void {
     if (this.isQuiet) callback();
     else this.#waiting.push(callback);

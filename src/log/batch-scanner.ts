@@ -12,55 +12,50 @@ import {
 import { highHalf, lowHalf, readInt64 } from '../records/int64.ts';
 import { isLegacyCrcValid, legacyEntryAt } from '../records/legacy.ts';
 
-/** Least bytes of anything that can stand in a log: an entry of magic 0 without key and value. */
+/** The smallest possible log entry: a magic 0 message with no key or value. */
 const MIN_ENTRY_BYTES = MIN_LEGACY_LENGTH + BATCH_OVERHEAD_BYTES;
 
 /**
- * Walks the batches of a segment file by their headers, reading in chunks into a buffer that is used again
- * and again. Fields hold the current batch until the next move. Entries of the old magics 0 and 1 are stepped
- * over like batches without producer and epoch.
+ * Iterates over the batch headers of a segment file, reading it in chunks into a reused buffer. The fields
+ * describe the current batch until the scanner moves. Magic 0 and 1 entries are treated as batches with no
+ * producer or leader epoch.
  */
 export class BatchScanner {
-  /** First byte of the current batch in the file. */
+  /** File position of the current batch. */
   position = 0;
-  /** Bytes of the current batch. */
   sizeBytes = 0;
   magic = CURRENT_MAGIC;
-  /** The header, if `magic` is 2. */
+  /** The batch header. Valid only if `magic` is 2. */
   readonly view = new BatchView();
-  /** For magic 0 and 1 the same as `lastOffset`. */
+  /** Equal to `lastOffset` for magic 0 and 1. */
   baseOffset = 0;
   lastOffset = 0;
   maxTimestampHigh = 0;
   maxTimestampLow = 0;
-  /** -1 with magic 0 and 1. */
+  /** -1 for magic 0 and 1. */
   leaderEpoch = -1;
-  /** Why `next` answered false: the end was reached, or what stands there is no whole batch. */
+  /** Why `next` returned false: it reached the end, or the next batch is incomplete or malformed. */
   stopped: 'end' | 'malformed' = 'end';
 
   readonly #chunk: Buffer;
-  /** Holds the header that `following` reads where the chunk ends before it: `view` still reads the chunk. */
+  /** Buffer for `peekNext` when the next header is outside the chunk, which `view` is still using. */
   readonly #ahead = Buffer.alloc(MIN_ENTRY_BYTES);
   #file: DiskFile | null = null;
   #end = 0;
-  /** `[chunkStart, chunkEnd)` of the file is in the chunk. */
+  /** The chunk holds the file range `[chunkStart, chunkEnd)`. */
   #chunkStart = 0;
   #chunkEnd = 0;
   #following = 0;
   #readBytes = 0;
 
   /**
-   * @param chunk the buffer to read into, at least 64 bytes; shared by scanners that are not used at the same
-   * time
+   * @param chunk read buffer of at least 64 bytes; may be shared by scanners that are not used concurrently
    */
   constructor(chunk: Buffer) {
     this.#chunk = chunk;
   }
 
-  /**
-   * Begins before the batch at `position`; scans up to `end`. One read brings `readBytes` (as much as the
-   * chunk holds when left out).
-   */
+  /** Positions the scanner before the batch at `position`, to scan up to `end` in reads of `readBytes`. */
   over(file: DiskFile, position: number, end: number, readBytes = this.#chunk.length): this {
     this.#file = file;
     this.#end = end;
@@ -71,7 +66,6 @@ export class BatchScanner {
     return this;
   }
 
-  /** From now on one read brings so many bytes. */
   readAtOnce(readBytes: number): void {
     this.#readBytes = Math.min(Math.max(readBytes, BATCH_HEADER_BYTES), this.#chunk.length);
   }
@@ -81,7 +75,7 @@ export class BatchScanner {
     return this.position + this.sizeBytes;
   }
 
-  /** Moves to the next batch; false at the end or where no whole batch stands. @throws DiskError */
+  /** Moves to the next batch. Returns false at the end or at an incomplete batch. @throws DiskError */
   next(): boolean {
     const position = this.#following;
     const available = this.#end - position;
@@ -104,8 +98,8 @@ export class BatchScanner {
   }
 
   /**
-   * Base offset and leader epoch of the next batch, null if there is none of this format. The current batch
-   * stays in place. @throws DiskError
+   * Returns the base offset and leader epoch of the next batch without moving, or null if no magic 2 batch
+   * follows. @throws DiskError
    */
   following(): { readonly baseOffset: number; readonly leaderEpoch: number } | null {
     const position = this.#following;
@@ -123,8 +117,7 @@ export class BatchScanner {
   }
 
   /**
-   * Position of the current batch in the returned chunk if it is there whole (it is read again from its start
-   * if need be); -1 if it is larger than the chunk.
+   * Loads the entire current batch into the chunk and returns its position there, or -1 if it does not fit.
    * @throws DiskError
    */
   whole(): number {
@@ -134,13 +127,14 @@ export class BatchScanner {
     return at;
   }
 
-  /** The buffer that positions speak of. */
+  /** The buffer that the result of `loadBatch` points into. */
   get chunk(): Buffer {
     return this.#chunk;
   }
 
   /**
-   * The whole current batch, in the chunk or, if it is too large for that, in a new buffer. @throws DiskError
+   * Returns the entire current batch, in the chunk if it fits and otherwise in a new buffer. @throws
+   * DiskError
    */
   readWhole(): { readonly buffer: Buffer; readonly start: number } | null {
     const start = this.whole();
@@ -151,8 +145,8 @@ export class BatchScanner {
   }
 
   /**
-   * True if the crc of the current batch fits. A batch larger than the chunk is read in pieces; the header is
-   * then read again. @throws DiskError
+   * Whether the current batch has a valid CRC. A batch larger than the chunk is read incrementally, and its
+   * header is reloaded afterwards. @throws DiskError
    */
   isValid(compute: Compute): boolean {
     const at = this.whole();
@@ -200,14 +194,14 @@ export class BatchScanner {
   }
 
   /**
-   * Has `[position, position + lengthBytes)` in the chunk; returns where, or -1 if the file does not have so
-   * much.
+   * Ensures that `[position, position + lengthBytes)` is in the chunk. Returns its position in the chunk, or
+   * -1 if the file is too short.
    */
   #bring(position: number, lengthBytes: number): number {
     if (position < this.#chunkStart || position + lengthBytes > this.#chunkEnd) {
       const wanted = Math.min(Math.max(this.#readBytes, lengthBytes), this.#end - position);
       this.#chunkStart = position;
-      // Nothing counts as read while the read may throw.
+      // Mark the chunk as empty first, in case the read throws.
       this.#chunkEnd = position;
       this.#chunkEnd += (this.#file as DiskFile).read(position, this.#chunk, 0, wanted);
       if (this.#chunkEnd < position + lengthBytes) return -1;

@@ -1,26 +1,22 @@
 import { type Disk, type DiskCallback, DiskError } from '../io/disk.ts';
 
 /**
- * A file of this broker's own in a log directory: the boot of the system (`Disk.bootId`) under which its logs
- * are written. After a crash it tells whether the page cache may have been lost. It is there from the start
- * of a broker to its clean stop, so that a directory that Apache Kafka has used since has none. Apache Kafka
- * passes it by.
+ * File in a log directory that holds the operating system's boot ID (`Disk.bootId`). After a crash it shows
+ * whether the page cache may have been lost. It is removed on clean shutdown, so it cannot go stale while
+ * Apache Kafka, which ignores it, uses the directory.
  */
 export const BOOT_FILE = 'boot-id';
 
 /**
- * True if logs were written here under another boot than the present one: what was not flushed may be
- * missing. @throws DiskError
+ * Whether the system has rebooted since logs were last written here, so that unflushed writes may be lost.
+ * @throws DiskError
  */
 export function mayLackWrites(disk: Disk, directory: string): boolean {
   const recorded = readBoot(disk, directory);
   return recorded !== null && recorded !== disk.bootId;
 }
 
-/**
- * Has the directory name the present boot; `done` when that is durable. Nothing is written where the boot is
- * not known.
- */
+/** Durably records the current boot ID. Writes nothing if the boot ID is unknown. */
 export function recordBoot(disk: Disk, directory: string, done: DiskCallback): void {
   try {
     if (disk.bootId === '' || readBoot(disk, directory) === disk.bootId) return done(null);
@@ -31,7 +27,7 @@ export function recordBoot(disk: Disk, directory: string, done: DiskCallback): v
   return disk.replaceFile(`${directory}/${BOOT_FILE}`, Buffer.from(`${disk.bootId}\n`), done);
 }
 
-/** Takes the record away; the next flush of the directory makes that durable. @throws DiskError */
+/** Removes the file. The removal becomes durable with the next flush of the directory. @throws DiskError */
 export function forgetBoot(disk: Disk, directory: string): void {
   const path = `${directory}/${BOOT_FILE}`;
   if (disk.exists(path)) disk.remove(path);

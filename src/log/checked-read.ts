@@ -5,7 +5,9 @@ import { guardRead, readLog, STORAGE_ERROR } from './log-reader.ts';
 import { CHUNK_BYTES } from './log-resources.ts';
 import type { Segment } from './segment.ts';
 
-/** See `PartitionLog.read`. A disk error is reported to the log and returned as KAFKA_STORAGE_ERROR. */
+/**
+ * Implements `PartitionLog.read`. A disk error is reported to the log and returned as KAFKA_STORAGE_ERROR.
+ */
 export function checkedRead(core: LogCore, offset: number, options: ReadOptions): LogRead {
   if (core.offline) return STORAGE_ERROR;
   const { disk } = core.resources.environment;
@@ -20,8 +22,8 @@ export function checkedRead(core: LogCore, offset: number, options: ReadOptions)
 }
 
 /**
- * A read error during `sendfile` closes the connection and stalls every partition on it. In a segment that
- * has had one, the bytes are therefore read first, so that only this partition fails.
+ * A read error during `sendfile` closes the connection and stalls every partition on it. After a read error
+ * in a segment, its bytes are therefore test-read first, so that only this partition fails.
  * @throws DiskError, ColdRead
  */
 function readProbed(core: LogCore, offset: number, options: ReadOptions): LogRead {
@@ -32,7 +34,7 @@ function readProbed(core: LogCore, offset: number, options: ReadOptions): LogRea
     );
   } catch (error) {
     if (!(error instanceof DiskError) || !options.minOneBatch) throw error;
-    // The first batch may lie before the unreadable bytes.
+    // The first batch may still be readable.
     return probed(core, readLog(core, offset, { ...options, maxBytes: 1 }));
   }
 }

@@ -1,16 +1,16 @@
 /**
- * Kafka's text checkpoints (formats §13): line 1 the version `0`, line 2 the number of entries, then one
- * entry per line, a newline after every line. An empty file has no entries.
+ * Kafka's text checkpoint format (docs/formats.md §13): the version `0`, the entry count, and then the
+ * entries, each on a newline-terminated line. An empty file has no entries.
  */
 
-/** A checkpoint or another small file does not have the form it should. */
+/** Thrown when a checkpoint or another small metadata file is malformed. */
 export class CheckpointFormatError extends Error {
   override readonly name = 'CheckpointFormatError';
 }
 
 const VERSION = '0';
 
-/** An offset of one partition, in the checkpoints of a log directory. */
+/** An entry in one of the offset checkpoints of a log directory. */
 export interface OffsetEntry {
   readonly topic: string;
   readonly partition: number;
@@ -23,7 +23,6 @@ export interface EpochEntry {
   readonly startOffset: number;
 }
 
-/** The text of an offset checkpoint. */
 export function formatOffsetCheckpoint(entries: readonly OffsetEntry[]): string {
   return format(entries.map(({ topic, partition, offset }) => `${topic} ${partition} ${offset}`));
 }
@@ -37,12 +36,11 @@ export function parseOffsetCheckpoint(text: string): OffsetEntry[] {
   }));
 }
 
-/** The text of a leader epoch checkpoint. */
 export function formatEpochCheckpoint(entries: readonly EpochEntry[]): string {
   return format(entries.map(({ epoch, startOffset }) => `${epoch} ${startOffset}`));
 }
 
-/** @throws CheckpointFormatError, also if epochs or offsets do not increase */
+/** @throws CheckpointFormatError if the text is malformed, or epochs or offsets do not increase */
 export function parseEpochCheckpoint(text: string): EpochEntry[] {
   const entries = parse(text, 2).map(([epoch = '', startOffset = '']) => ({
     epoch: integer(epoch),
@@ -60,7 +58,7 @@ export function parseEpochCheckpoint(text: string): EpochEntry[] {
   return entries;
 }
 
-/** A text of the same form whose lines are numbers. */
+/** Formats a checkpoint whose entries are lists of integers. */
 export function formatNumbers(entries: readonly (readonly number[])[]): string {
   return format(entries.map((numbers) => numbers.join(' ')));
 }

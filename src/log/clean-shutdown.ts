@@ -1,10 +1,11 @@
-/** The text of `.kafka_cleanshutdown`: the broker's epoch when it stopped. */
+/** Returns the contents of `.kafka_cleanshutdown`, which records the broker epoch at shutdown. */
 export function formatCleanShutdown(brokerEpoch: number): string {
   return JSON.stringify({ version: 0, brokerEpoch });
 }
 
 /**
- * The broker epoch in the marker, -1 when it cannot be told: the marker itself says that the stop was clean.
+ * Returns the broker epoch in the marker, or -1 if it is malformed. Even a malformed marker proves a clean
+ * shutdown.
  */
 export function parseCleanShutdown(text: string): number {
   try {

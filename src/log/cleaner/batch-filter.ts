@@ -15,34 +15,35 @@ import { RecordCursor } from '../../records/record-cursor.ts';
 import type { Steps } from '../../base/steps.ts';
 import { UncleanableLog } from './cleaning-error.ts';
 
-/** Records that are looked at between two interruptible points. */
+/** Records processed between yields. */
 const RECORDS_PER_STEP = 64;
 const NO_BLOCK = Buffer.alloc(0);
 
-/** What is to become of one batch. */
+/** Batch-level decisions, made before the records are examined. */
 export interface BatchFate {
-  /** All its records go, without being looked at. */
+  /** Whether to drop all records without examining them. */
   readonly discards: boolean;
-  /** Without records it stays as a header: its offsets or its producer's sequence are still needed. */
+  /**
+   * Whether to keep the header if no record remains, because its offsets or producer sequence are still
+   * needed.
+   */
   readonly staysEmpty: boolean;
-  /** A marker of which the transaction has gone: it goes as well once its horizon has passed. */
+  /** Whether this is a marker whose transaction has no data left. It is removed after its delete horizon. */
   readonly isMarkerOfNothing: boolean;
 }
 
-/** What the cleaner knows beside the batch. */
 export interface FilterRules {
   /**
-   * True if the record under the cursor stays. @param horizonMs after which tombstones of the batch go, null
-   * if none is set yet
+   * Whether to retain the record at the cursor.
+   * @param horizonMs the batch's delete horizon, or null if it has none yet
    */
   keeps(cursor: RecordCursor, offset: number, horizonMs: number | null): boolean;
-  /** What a horizon that is set now says, ms. */
+  /** The delete horizon to assign to batches in this pass. */
   readonly newHorizonMs: number;
 }
 
-/** What came of a batch. */
 export interface FilteredBatch {
-  /** `kept`: as it is; `gone`; or `replaced` by `bytes`, which have the same offsets. */
+  /** `kept` unchanged, `dropped`, or `replaced` by `bytes`, a batch with the same offsets. */
   readonly kind: 'kept' | 'gone' | 'replaced';
   readonly bytes: Buffer;
   readonly recordsRead: number;
@@ -50,16 +51,16 @@ export interface FilteredBatch {
 }
 
 /**
- * The moment after which the tombstones or markers of a batch go, ms; null if none is set (KIP-534:
- * `baseTimestamp` where attribute bit 6 is set).
+ * Returns the time after which the batch's tombstones or markers may be removed, or null if unset. KIP-534
+ * stores it in `baseTimestamp` and sets attribute bit 6.
  */
 export function deleteHorizonOf(batch: BatchView): number | null {
   return (batch.attributes & BatchAttribute.deleteHorizon) === 0 ? null : batch.baseTimestamp;
 }
 
 /**
- * The records of a batch as they would stand uncompressed: `[start, end)` of `buffer`. @throws UncleanableLog
- * if the batch is not sound
+ * Returns the uncompressed records of a batch as `[start, end)` of `buffer`.
+ * @throws UncleanableLogError if the batch is corrupt
  */
 export function* openBlock(
   batch: BatchView,
@@ -79,8 +80,8 @@ export function* openBlock(
 }
 
 /**
- * Drops what a cleaner drops of one batch of magic 2. The bytes under the view must stay until it returns.
- * @throws UncleanableLog
+ * Removes obsolete records from a magic 2 batch. The batch's bytes must stay valid until this returns.
+ * @throws UncleanableLogError
  */
 export function* filterBatch(
   batch: BatchView,
@@ -122,11 +123,11 @@ export function* filterBatch(
 }
 
 interface KeptRecords {
-  /** Their bytes, neighbours in one. */
+  /** The bytes of the retained records, with adjacent records merged into one slice. */
   readonly parts: Buffer[];
   readonly count: number;
   readonly hasTombstone: boolean;
-  /** Null if it could not be told. */
+  /** Null if unknown. */
   readonly maxTimestamp: bigint | null;
 }
 
@@ -168,7 +169,7 @@ function* keptRecords(batch: BatchView, rules: FilterRules, compute: Compute): S
   };
 }
 
-/** The header alone, which still says offsets, producer and sequence; as Kafka writes it. */
+/** Builds a header-only batch that preserves the offsets, producer and sequence, as Kafka does. */
 function emptyBatch(batch: BatchView, compute: Compute): Buffer {
   const header = Buffer.from(batch.buffer.subarray(batch.start, batch.start + BATCH_HEADER_BYTES));
   header.writeInt32BE(0, BatchField.recordCount);
@@ -177,10 +178,7 @@ function emptyBatch(batch: BatchView, compute: Compute): Buffer {
   return replaceBlock(header, 0, NO_BLOCK, 0, compute);
 }
 
-/**
- * The records with `shift` added to their timestamp deltas, so that another base timestamp gives the same
- * times.
- */
+/** Adds `shift` to each record's timestamp delta, to compensate for a changed base timestamp. */
 function* shiftTimestamps(block: Buffer, shift: bigint): Steps<Buffer<ArrayBuffer>> {
   const out = Buffer.allocUnsafeSlow(block.length + countRoom(block));
   const cursor = new RecordCursor().over(block, 0, block.length);
@@ -202,13 +200,13 @@ function* shiftTimestamps(block: Buffer, shift: bigint): Steps<Buffer<ArrayBuffe
   return out.subarray(0, position);
 }
 
-/** The attributes of the current record, which stand after its length. */
+/** Returns the attributes byte of the current record, which follows its length. */
 function attributesOf(cursor: RecordCursor): number {
   readVarint(cursor.buffer, cursor.recordStart, cursor.recordEnd);
   return cursor.buffer[varintEnd()] as number;
 }
 
-/** Room for longer deltas and lengths. */
+/** Returns an upper bound on how much the block can grow when its timestamp deltas are rewritten. */
 function countRoom(block: Buffer): number {
   // The shortest record takes 7 bytes; a delta grows by at most 9, a length by at most 4.
   return Math.ceil(block.length / 7) * 13;
@@ -218,7 +216,7 @@ function isSafe(value: bigint): boolean {
   return value >= BigInt(Number.MIN_SAFE_INTEGER) && value <= BigInt(Number.MAX_SAFE_INTEGER);
 }
 
-/** Waits for work on bytes. @returns what came of it, or why nothing did */
+/** Waits for an asynchronous compression or decompression, and returns its output or error. */
 export function* awaitBytes(
   start: (done: (error: ComputeError | null, output: Buffer | null) => void) => void,
 ): Steps<Buffer | ComputeError> {

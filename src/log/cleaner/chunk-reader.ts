@@ -11,18 +11,21 @@ import {
 import type { Steps } from '../../base/steps.ts';
 import { UncleanableLog } from './cleaning-error.ts';
 
-/** How often bytes may have left memory again before they were read. */
+/**
+ * How often to retry a read whose pages were evicted again after read-ahead, before falling back to a
+ * blocking read.
+ */
 const MAX_COLD_READS = 16;
 
 /**
- * Reads the batches of a file chunk after chunk without ever waiting for the device on the thread. What it
- * gives is valid until the next `fill`.
+ * Reads the batches of a file in chunks without blocking the event loop on the disk. The exposed bytes are
+ * valid until the next `fill`.
  */
 export class ChunkReader {
-  /** The current batch, if it is of magic 2. */
+  /** The current batch. Valid only if `magic` is 2. */
   readonly view = new BatchView();
   buffer: Buffer;
-  /** First byte of the current batch in `buffer`, its size, and its magic. */
+  /** Position of the current batch in `buffer`. */
   start = 0;
   sizeBytes = 0;
   magic = CURRENT_MAGIC;
@@ -36,8 +39,8 @@ export class ChunkReader {
   #filled = 0;
 
   /**
-   * @param bufferBytes of a chunk; a larger batch is read alone
-   * @param check called before the file is touched; throws if that may no longer be done
+   * @param bufferBytes the chunk size; a larger batch is read into a separate buffer
+   * @param check called before each file access; throws if the file must no longer be used
    */
   constructor(disk: Disk, bufferBytes: number, check: () => void) {
     this.#disk = disk;
@@ -46,7 +49,7 @@ export class ChunkReader {
     this.#check = check;
   }
 
-  /** Goes on with the batches in `[position, end)` of `file`; a batch begins at `position`. */
+  /** Starts reading `[position, end)` of `file`. `position` must be a batch boundary. */
   over(file: DiskFile, position: number, end: number): void {
     this.#file = file;
     this.#position = position;
@@ -55,14 +58,14 @@ export class ChunkReader {
     this.#filled = 0;
   }
 
-  /** Bytes that the last `fill` brought. */
+  /** Bytes read by the last `fill`. */
   get filledBytes(): number {
     return this.#filled;
   }
 
   /**
-   * Brings the next whole batches, one at least. False at the end. @throws DiskError, UncleanableLog, and
-   * what `check` throws
+   * Reads the next chunk, which holds at least one complete batch. Returns false at the end.
+   * @throws DiskError, UncleanableLogError, or any error from `check`
    */
   *fill(): Steps<boolean> {
     this.#position += this.#next;
@@ -83,8 +86,8 @@ export class ChunkReader {
   }
 
   /**
-   * Moves to the next batch that the last `fill` brought whole; false if there is none. @throws
-   * UncleanableLog
+   * Moves to the next complete batch in the chunk. Returns false if there is none. @throws
+   * UncleanableLogError
    */
   next(): boolean {
     const start = this.#next;
@@ -100,7 +103,7 @@ export class ChunkReader {
     return true;
   }
 
-  /** Bytes of the batch at `start`, 0 if it cannot be one. */
+  /** Returns the size of the batch at `start`, or 0 if its header is invalid. */
   #sizeAt(start: number): number {
     const length = this.buffer.readInt32BE(start + BatchField.batchLength);
     const magic = this.buffer.readInt8(start + BatchField.magic);

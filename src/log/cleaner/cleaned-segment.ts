@@ -15,7 +15,7 @@ import { type Steps } from '../../base/steps.ts';
 import { TimeIndex } from '../time-index.ts';
 import { TransactionIndex } from '../transaction-index.ts';
 
-/** What a cleaner leaves of some segments, in files whose names end in `.cleaned`. */
+/** The output segment for one group of source segments, written to files with the `.cleaned` suffix. */
 export class CleanedSegment {
   readonly segment: Segment;
   readonly #indexIntervalBytes: number;
@@ -23,7 +23,7 @@ export class CleanedSegment {
   #parts: Buffer[] = [];
   #partsBytes = 0;
 
-  /** Makes the files, in place of what an earlier pass left. @throws DiskError */
+  /** Creates the files, overwriting any left by an earlier pass. @throws DiskError */
   constructor(core: LogCore, sources: readonly [Segment, ...Segment[]]) {
     const { disk } = core.resources.environment;
     const { baseOffset } = sources[0];
@@ -40,7 +40,7 @@ export class CleanedSegment {
     this.#indexIntervalBytes = core.config.indexIntervalBytes;
   }
 
-  /** Takes the batch at `start` of `buffer`; the bytes must stay until `write` has returned. */
+  /** Queues the batch at `start` of `buffer`. The bytes must stay valid until `write` returns. */
   take(buffer: Buffer, start: number, sizeBytes: number): void {
     const view = this.#view.at(buffer, start);
     this.segment.add(
@@ -54,7 +54,7 @@ export class CleanedSegment {
       this.#indexIntervalBytes,
     );
     const last = this.#parts.at(-1);
-    // Neighbours in the chunk are written as one.
+    // Merge batches that are adjacent in the chunk into one slice.
     if (
       last !== undefined &&
       last.buffer === buffer.buffer &&
@@ -69,7 +69,7 @@ export class CleanedSegment {
     this.#partsBytes += sizeBytes;
   }
 
-  /** Takes bytes that are no sound batch, in the place of the batches up to `lastOffset`. */
+  /** Queues corrupt bytes unchanged, as a placeholder for the batches up to `lastOffset`. */
   keep(bytes: Buffer, lastOffset: number): void {
     if (bytes.length === 0) return;
     const { sizeBytes: position } = this.segment;
@@ -79,7 +79,7 @@ export class CleanedSegment {
     this.#partsBytes += bytes.length;
   }
 
-  /** Writes what was taken since the last call. @returns its bytes @throws DiskError */
+  /** Writes the queued batches and returns the number of bytes written. @throws DiskError */
   *write(): Steps<number> {
     const parts = this.#parts;
     const bytes = this.#partsBytes;
@@ -91,7 +91,7 @@ export class CleanedSegment {
     return bytes;
   }
 
-  /** Everything is written: makes the files durable. @throws DiskError */
+  /** Seals the segment and flushes its files. Call after the last `write`. @throws DiskError */
   *finish(): Steps<void> {
     this.segment.seal();
     const error = yield* awaitDisk((done) => this.segment.flush(true, done));

@@ -4,16 +4,19 @@ import type { AbortedTransaction } from '../transaction-index.ts';
 
 interface OpenAborted {
   readonly aborted: AbortedTransaction;
-  /** True once a batch of it was met: its marker is still needed. */
+  /** Whether a batch of the transaction has been seen, in which case its marker is still needed. */
   isSeen: boolean;
 }
 
 /**
- * Follows the transactions while a cleaner goes through a log: tells which batches were aborted, and which
- * markers end a transaction of which nothing is left. Batches are given in the order of the log.
+ * Tracks transactions during a cleaning pass, to identify aborted batches and markers whose transaction has
+ * no data left. Batches must be passed in log order.
  */
 export class CleanedTransactions {
-  /** Aborted transactions that begin above what was read, by first offset. */
+  /**
+   * The current segment's aborted transactions, sorted by first offset. Those from `#next` on have not
+   * started yet.
+   */
   #ahead: AbortedTransaction[] = [];
   #next = 0;
   readonly #aborted = new Map<number, OpenAborted>();
@@ -21,23 +24,20 @@ export class CleanedTransactions {
   readonly #retained: (aborted: AbortedTransaction) => void;
 
   /**
-   * @param retained told of each aborted transaction whose marker must stay findable, in the order of the
-   * markers
+   * @param onRetained called, in marker order, for each aborted transaction that must stay in the transaction
+   * index
    */
   constructor(retained: (aborted: AbortedTransaction) => void) {
     this.#retained = retained;
   }
 
-  /**
-   * The next batches are those of another segment; `aborted` are the transactions that reach into it, in any
-   * order.
-   */
+  /** Starts a new segment. `aborted` lists the aborted transactions that overlap it, in any order. */
   enterSegment(aborted: readonly AbortedTransaction[]): void {
     this.#ahead = aborted.toSorted((a, b) => a.firstOffset - b.firstOffset);
     this.#next = 0;
   }
 
-  /** Takes in a batch of records. @returns true if it belongs to a transaction that was aborted */
+  /** Records a data batch and returns whether it belongs to an aborted transaction. */
   isAborted(batch: BatchView): boolean {
     this.#reach(batch.lastOffset);
     if (!batch.isTransactional) return false;
@@ -52,12 +52,12 @@ export class CleanedTransactions {
   }
 
   /**
-   * Takes in a control batch, which lies whole under the view. @returns true if nothing is left of the
-   * transaction that it ends
+   * Records a control batch, which must be fully loaded, and returns whether its transaction has no data
+   * left.
    */
   isMarkerOfNothing(batch: BatchView): boolean {
     this.#reach(batch.lastOffset);
-    // The record of a marker that was kept for its producer alone is gone.
+    // An earlier pass removed the marker's record and kept the header only for the producer state.
     if (batch.recordCount === 0) return true;
     const marker = markerOf(batch);
     if (marker === null) return false;

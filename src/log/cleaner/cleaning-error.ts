@@ -1,14 +1,14 @@
 /**
- * A pass was given up for a reason that says nothing of the log: it was cut, closed, moved, or is no longer
- * to be compacted.
+ * Thrown when a pass is abandoned because the log was truncated, closed or moved, or is no longer compacted.
+ * It does not indicate corruption.
  */
 export class CleaningAborted extends Error {
   override readonly name = 'CleaningAborted';
 }
 
 /**
- * What stands in the log cannot be cleaned: bytes that are no whole batch, a wrong checksum, a block that
- * cannot be opened.
+ * Thrown when corruption prevents cleaning: an incomplete batch, an invalid CRC, or records that cannot be
+ * decompressed.
  */
 export class UncleanableLog extends Error {
   override readonly name = 'UncleanableLog';
