@@ -44,7 +44,7 @@ function abortedTransactionsIn(
   let first = Math.max(segments.floor(fetchOffset), 0);
   if (!hasAborted(segments, first)) return found;
   while (first < segments.count && segments.at(first)?.file.path !== range.path) first++;
-  assert(first < segments.count, 'what was just read lies in a segment');
+  assert(first < segments.count, 'the fetched range must belong to a segment');
   const endOffset = Math.min(upperBoundOffset, endOffsetOf(core, first, range));
   for (let i = first; i < segments.count; i++) {
     if ((segments.at(i) as Segment).txnIndex.collect(fetchOffset, endOffset, found)) break;

@@ -60,7 +60,9 @@ export function checkReplicated(
     if (baseOffset < expected || lastOffset < baseOffset) {
       return {
         code: ErrorCode.OFFSET_OUT_OF_RANGE,
-        message: `A replicated batch has offsets ${baseOffset}..${lastOffset}, the log goes on at ${expected}`,
+        message:
+          `Replicated batch has offsets ${baseOffset}..${lastOffset}, but the next expected offset is ` +
+          `${expected}`,
       };
     }
     if (at === entry.start) entry.baseOffset = baseOffset;
@@ -80,12 +82,12 @@ function checkFormat(view: BatchView, compute: Compute): ReplicationProblem | nu
   if ((!isLegacy && magic !== CURRENT_MAGIC) || sizeBytes < (isLegacy ? MIN_ENTRY_BYTES : BATCH_HEADER_BYTES))
     return {
       code: ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT,
-      message: `A replicated batch has magic ${magic}`,
+      message: `Replicated batch has an unsupported magic or an invalid size (magic ${magic})`,
     };
   if (isLegacy ? isLegacyCrcValid(buffer, start) : isCrcValid(compute, buffer, start, sizeBytes)) return null;
   return {
     code: ErrorCode.CORRUPT_MESSAGE,
-    message: `The replicated batch at offset ${view.baseOffset} has a wrong CRC`,
+    message: `Replicated batch at offset ${view.baseOffset} has an invalid CRC`,
   };
 }
 

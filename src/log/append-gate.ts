@@ -24,7 +24,7 @@ export class AppendGate {
 
   /** Undoes one `cork`. The outermost call resumes the pipelines in the order in which they were enqueued. */
   uncork(): void {
-    assert(this.#depth > 0, 'uncork follows a cork');
+    assert(this.#depth > 0, 'uncork requires a matching cork');
     if (--this.#depth > 0) return;
     const lanes = this.#lanes;
     this.#lanes = [];

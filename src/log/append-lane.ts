@@ -143,7 +143,7 @@ export class AppendLane implements GatedLane {
   }
 
   letGo(): void {
-    assert(this.#holds > 0, 'what was held is let go');
+    assert(this.#holds > 0, 'resume requires a matching pause');
     if (--this.#holds === 0) this.#run();
   }
 
@@ -214,7 +214,7 @@ export class AppendLane implements GatedLane {
       return this.#refuse(
         entry,
         ErrorCode.NOT_LEADER_OR_FOLLOWER,
-        `Leader epoch ${request.leaderEpoch} is over`,
+        `Leader epoch ${request.leaderEpoch} is stale`,
       );
     }
     if (request.origin === 'client') {
@@ -290,7 +290,7 @@ export class AppendLane implements GatedLane {
 
   #reserve(entry: LaneEntry): void {
     entry.endOffset = this.reservedEndOffset;
-    assert(entry.endOffset > entry.baseOffset, 'an append takes at least one offset');
+    assert(entry.endOffset > entry.baseOffset, 'an append must take at least one offset');
     this.#reserved.push(entry);
   }
 
@@ -310,7 +310,10 @@ export class AppendLane implements GatedLane {
     let at = start;
     while (at < end) {
       view.at(buffer, at);
-      assert(view.magic === 2 && at + view.sizeBytes <= end, 'our own batches are whole');
+      assert(
+        view.magic === 2 && at + view.sizeBytes <= end,
+        'internal batches must be complete and use magic 2',
+      );
       entry.maxTimestampMs = Math.max(entry.maxTimestampMs, view.maxTimestamp);
       this.#reserveBatch(entry, view);
       at += view.sizeBytes;
@@ -351,7 +354,10 @@ export class AppendLane implements GatedLane {
     const group = this.#takeGroup(segment);
     this.#inFlight = group;
     const parts = group.length === 1 ? [first.part] : group.map((entry) => entry.part);
-    assert(segment.file.sizeBytes === segment.sizeBytes, 'nothing but published batches is in the file');
+    assert(
+      segment.file.sizeBytes === segment.sizeBytes,
+      'the segment file must contain only published batches',
+    );
     return segment.file.append(parts, (error) => {
       if (error !== null) this.#failWrite(error);
       else if (this.#host.offline) this.#failInFlight();
@@ -402,7 +408,7 @@ export class AppendLane implements GatedLane {
       for (let at = entry.start; at < entry.end; at += view.sizeBytes) {
         this.#host.publishBatch(segment, view.at(entry.buffer, at), reserved);
       }
-      assert(this.#host.logEndOffset === entry.endOffset, 'an append ends where its place was reserved');
+      assert(this.#host.logEndOffset === entry.endOffset, 'an append must end at its reserved end offset');
       view.release();
     }
     this.#inFlight = [];
@@ -420,7 +426,7 @@ export class AppendLane implements GatedLane {
     this.#rebuiltBytes = 0;
     this.#undoReservations();
     this.#host.writeFailed(error);
-    const message = error.code === 'ENOSPC' ? 'The disk is full' : `The disk failed: ${error.code}`;
+    const message = error.code === 'ENOSPC' ? 'The disk is full' : `Disk write failed: ${error.code}`;
     for (const entry of entries) this.#refuse(entry, ErrorCode.KAFKA_STORAGE_ERROR, message);
   }
 
@@ -444,19 +450,22 @@ export class AppendLane implements GatedLane {
   /** Resets the reserved end offset after a truncation. No append may be reserved or in flight. */
   reset(): void {
     const isEmpty = this.#admitting === null && this.#reserved.length + this.#inFlight.length === 0;
-    assert(isEmpty, 'a log is cut when nothing is on its way into it');
+    assert(isEmpty, 'no append may be in progress during a truncation');
     this.#undoReservations();
   }
 
   checkInvariants(): void {
     let offset = this.#host.logEndOffset;
     for (const entry of [...this.#inFlight, ...this.#reserved]) {
-      assert(entry.baseOffset >= offset && entry.endOffset > entry.baseOffset, 'reservations do not overlap');
+      assert(
+        entry.baseOffset >= offset && entry.endOffset > entry.baseOffset,
+        'reservations must not overlap',
+      );
       offset = entry.endOffset;
     }
-    assert(this.reservedEndOffset === offset, 'the reserved end is that of the last reservation');
+    assert(this.reservedEndOffset === offset, 'the reserved end offset must match the last reservation');
     if (this.#inFlight.length === 0 && this.#reserved.length === 0) {
-      assert(this.#producers.isSettled, 'sequences are reserved only with their batches');
+      assert(this.#producers.isSettled, 'producer state must have no reservations without pending batches');
     }
   }
 }

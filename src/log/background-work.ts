@@ -32,7 +32,7 @@ export class BackgroundWork {
   }
 
   end(): void {
-    assert(this.#running > 0, 'work ends once');
+    assert(this.#running > 0, 'end requires a matching begin');
     this.#running--;
     while (this.#running === 0) {
       const callback = this.#waiting.shift();

@@ -81,7 +81,7 @@ function parse(text: string, fields: number): string[][] {
   const [version = '', count = '', ...entries] = lines;
   if (version !== VERSION) throw new CheckpointFormatError(`unknown version ${JSON.stringify(version)}`);
   if (integer(count) !== entries.length) {
-    throw new CheckpointFormatError(`${entries.length} entries instead of ${count}`);
+    throw new CheckpointFormatError(`expected ${count} entries, found ${entries.length}`);
   }
   return entries.map((line) => {
     const parts = line.split(/[ \t]+/);

@@ -69,9 +69,9 @@ export function* openBlock(
   const { buffer, start, codec, sizeBytes } = batch;
   const from = start + BATCH_HEADER_BYTES;
   const end = start + sizeBytes;
-  if (!isCrcValid(compute, buffer, start, sizeBytes)) throw unsound(batch, 'its checksum does not fit');
+  if (!isCrcValid(compute, buffer, start, sizeBytes)) throw unsound(batch, 'invalid CRC');
   if (codec === 0) return { buffer, start: from, end };
-  if (!isKnownCodec(codec)) throw unsound(batch, `codec ${codec} is unknown`);
+  if (!isKnownCodec(codec)) throw unsound(batch, `unknown compression codec ${codec}`);
   const block = yield* awaitBytes((done) =>
     compute.decompress(codec, buffer, from, end, MAX_BLOCK_BYTES_HELD, done),
   );
@@ -158,7 +158,7 @@ function* keptRecords(batch: BatchView, rules: FilterRules, compute: Compute): S
     }
     if (++read % RECORDS_PER_STEP === 0) yield;
   }
-  if (cursor.corrupt || read !== recordCount) throw unsound(batch, 'its records are malformed');
+  if (cursor.corrupt || read !== recordCount) throw unsound(batch, 'malformed records');
   if (from >= 0) parts.push(block.buffer.subarray(from, to));
   const base = batch.buffer.readBigInt64BE(batch.start + BatchField.baseTimestamp);
   return {
@@ -231,5 +231,5 @@ export function* awaitBytes(
 }
 
 function unsound(batch: BatchView, why: string): UncleanableLog {
-  return new UncleanableLog(`The batch at offset ${batch.baseOffset} cannot be cleaned: ${why}`);
+  return new UncleanableLog(`Cannot clean the batch at offset ${batch.baseOffset}: ${why}`);
 }

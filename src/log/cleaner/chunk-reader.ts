@@ -128,6 +128,6 @@ export class ChunkReader {
 
   #unsound(): UncleanableLog {
     const position = this.#position + this.#next;
-    return new UncleanableLog(`${this.#file?.path} holds no whole batch at position ${position}`);
+    return new UncleanableLog(`Incomplete or malformed batch at position ${position} of ${this.#file?.path}`);
   }
 }
