@@ -19,12 +19,11 @@ import type { SleepingLog } from './sleeping-logs.ts';
 import { awaitDisk } from '../io/disk-steps.ts';
 import { runSteps, type Steps } from '../base/steps.ts';
 
-/** Logs whose entries are collected between two interruptible points. */
+/** Logs processed between yields. */
 const LOGS_PER_STEP = 500;
-/** How soon checkpoints that had to be taken back and could not be are tried again. */
+/** Delay before retrying a failed checkpoint reset. */
 const RETRY_MS = 1000;
 
-/** One checkpoint file. */
 interface CheckpointKind {
   readonly file: string;
   readonly field: keyof CheckpointedOffsets;
@@ -44,15 +43,15 @@ const KINDS = {
 
 interface Job {
   readonly files: readonly CheckpointKind[];
-  /** True for the one job that serves those who wait for their log to be settled. */
+  /** Whether this job completes the pending `reset` calls. At most one such job is queued. */
   readonly settles: boolean;
   readonly done: (error: DiskError | null) => void;
 }
 
 /**
- * Writes the checkpoints of one log directory, one file at a time; a file is replaced only if its text has
- * changed. Each log remembers the most that the files may say of it, so that a cut, or a new log under an old
- * name, can wait until they say no more than is true.
+ * Writes the checkpoint files of one log directory, one at a time, skipping files whose contents are
+ * unchanged. Each log tracks the highest offsets that the files may hold for it. A truncation, or a new log
+ * that reuses a name, can thus wait until the checkpoints are no longer ahead of the log.
  */
 export class DirectoryCheckpoints {
   readonly directory: LogDirectory;
@@ -60,19 +59,19 @@ export class DirectoryCheckpoints {
   readonly #logs: () => readonly PartitionLog[];
   readonly #sleeping: () => Iterable<SleepingLog>;
   readonly #texts = new Map<string, string>();
-  /** Names in the files that no log here has: of deleted logs, mostly. */
+  /** Partitions that appear in the files but have no log here, usually because it was deleted. */
   #orphans = new Set<string>();
-  /** Orphans that the writing in progress leaves out: until it has ended the files may still name them. */
+  /** Orphans omitted by the write in progress. The files may list them until it completes. */
   #leaving: ReadonlySet<string> = new Set();
   #running = false;
   #queue: Job[] = [];
-  /** Who waits for the next writing of the log starts. */
+  /** Callbacks waiting for the next write of the log start offsets. */
   #startWaiters: DiskCallback[] = [];
   #settling: { readonly log: PartitionLog; readonly done: DiskCallback }[] = [];
 
   /**
-   * @param logs the logs of this directory at the moment of the call
-   * @param sleeping those of any directory that are not open yet
+   * @param logs returns the open logs of this directory
+   * @param lazyLogs returns the unloaded logs of all directories
    */
   constructor(
     environment: LogEnvironment,
@@ -86,15 +85,12 @@ export class DirectoryCheckpoints {
     this.#sleeping = sleeping;
   }
 
-  /** Writes one of the checkpoints; `done` in any case. */
+  /** Writes one checkpoint file. Calls `done` whether or not the write succeeds. */
   save(what: keyof typeof KINDS, done: () => void): void {
     this.#enqueue({ files: [KINDS[what]], settles: false, done });
   }
 
-  /**
-   * Writes the log starts; `done` once they are durable, or could not be made so. Calls that come before the
-   * writing begins share it.
-   */
+  /** Durably writes the log start offsets. Calls made before the write starts share it. */
   saveLogStarts(done: DiskCallback): void {
     if (this.#startWaiters.push(done) > 1) return;
     this.#environment.clock.defer(() => {
@@ -107,19 +103,22 @@ export class DirectoryCheckpoints {
     });
   }
 
-  /** The files may speak of a log of this name, and there is none: it was deleted. */
+  /** Records that the files may still have entries for a deleted log. */
   addOrphan(name: string): void {
     this.#orphans.add(name);
   }
 
-  /** True if the files say no more of `log` than is true. */
+  /**
+   * Whether the files have no entry for `log` that is ahead of it or belongs to an earlier log with its name.
+   */
   isSettled(log: PartitionLog): boolean {
     const name = partitionDirectoryName(log.topic, log.partition);
     return log.offsets.isSettled && !this.#orphans.has(name) && !this.#leaving.has(name);
   }
 
   /**
-   * Has the files say no more of `log` than is true; inline if they do not. Several logs share one writing.
+   * Rewrites the files so that they are consistent with `log`, or completes synchronously if they already
+   * are. Concurrent calls share one write.
    */
   settle(log: PartitionLog, done: DiskCallback): void {
     if (this.isSettled(log)) return done(null);
@@ -129,8 +128,9 @@ export class DirectoryCheckpoints {
   }
 
   /**
-   * `settle` for a log that must not be written before: tried until it works, or the directory is offline.
-   * @param failed called after each attempt in vain
+   * Retries `reset` until it succeeds or the log goes offline. Used when the log must not be written before
+   * then.
+   * @param onError called after each failed attempt
    */
   settleSurely(log: PartitionLog, done: () => void, failed: (error: DiskError) => void): void {
     this.settle(log, (error) => {
@@ -141,7 +141,10 @@ export class DirectoryCheckpoints {
     });
   }
 
-  /** All logs are closed: writes every checkpoint, and then the clean marker unless `brokerEpoch` is null. */
+  /**
+   * Writes all checkpoints, then the clean shutdown marker unless `brokerEpoch` is null. All logs must be
+   * closed.
+   */
   finish(brokerEpoch: number | null, done: () => void): void {
     this.#enqueue({
       files: ALL,
@@ -151,7 +154,8 @@ export class DirectoryCheckpoints {
         const { disk, logger } = this.#environment;
         const path = `${this.directory.path}/${CLEAN_SHUTDOWN_FILE}`;
         try {
-          // Nothing can be lost any more, and the next broker on the directory may be another.
+          // Everything is flushed, and the next broker to use the directory may not maintain the boot ID
+          // file.
           forgetBoot(disk, this.directory.path);
         } catch (failure) {
           logger.warn('Failed to delete the boot ID file', {
@@ -232,10 +236,7 @@ export class DirectoryCheckpoints {
     return error;
   }
 
-  /**
-   * Of logs that sleep the files go on saying what they said. One that wakes while they are written says the
-   * same.
-   */
+  /** Lazy logs keep their checkpointed offsets, which remain valid if a log is loaded during the write. */
   #sleepingEntries(field: CheckpointKind['field']): OffsetEntry[] {
     const entries: OffsetEntry[] = [];
     for (const { topic, partition, directory, checkpointed } of this.#sleeping()) {
@@ -262,7 +263,7 @@ export class DirectoryCheckpoints {
 }
 
 /**
- * Log starts that the name of the first segment tells are left out, and logs of which nothing was cleaned.
+ * Omits a cleaner offset of 0, and a log start offset that the first segment's base offset already implies.
  */
 function isTold(log: PartitionLog, field: CheckpointKind['field'], offset: number): boolean {
   if (field === 'cleaned') return offset > 0;

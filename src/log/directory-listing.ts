@@ -2,9 +2,8 @@ import type { Disk, DirectoryEntry, ListedDirectories } from '../io/disk.ts';
 import type { Steps } from '../base/steps.ts';
 
 /**
- * What a log directory and those in it hold, listed by a thread while the start does something else. It is
- * for the first load alone, before which this process changes nothing in the directories of partitions but
- * what `settleFutures` does: that one says so by `changed`.
+ * A listing of a log directory and its subdirectories, prefetched by a worker thread during startup. It is
+ * valid only for the initial load. Code that changes the directory before then must call `invalidate`.
  */
 export class DirectoryListing {
   readonly #disk: Disk;
@@ -13,7 +12,7 @@ export class DirectoryListing {
   #entries: readonly DirectoryEntry[] | null = null;
   #onFound: (() => void) | null = null;
 
-  /** Begins. @param path of the log directory */
+  /** Starts listing the log directory at `path`. */
   constructor(disk: Disk, path: string) {
     this.#disk = disk;
     this.#path = path;
@@ -23,13 +22,13 @@ export class DirectoryListing {
     });
   }
 
-  /** Forgets everything: something was renamed or removed since. */
+  /** Discards the prefetched listing after a rename or removal. */
   changed(): void {
     this.#entries = null;
     this.#found = NOTHING;
   }
 
-  /** Waits for the thread. */
+  /** Waits until the prefetch has completed. */
   *ready(): Steps<void> {
     if (this.#found !== null) return;
     yield (resume) => {
@@ -37,16 +36,20 @@ export class DirectoryListing {
     };
   }
 
-  /** Entries of the log directory itself; listed now where the thread could not say. @throws DiskError */
+  /**
+   * Returns the entries of the log directory, listing it synchronously if they were not prefetched. @throws
+   * DiskError
+   */
   entries(): readonly DirectoryEntry[] {
     const found = this.#entries ?? this.#found?.('') ?? null;
-    // Asked for twice at a start.
+    // Cached because startup reads them more than once.
     this.#entries = found;
     return found ?? this.#disk.list(this.#path);
   }
 
   /**
-   * Entries of the directory of that name in it; listed now where the thread could not say. @throws DiskError
+   * Returns the entries of a subdirectory, listing it synchronously if they were not prefetched. @throws
+   * DiskError
    */
   entriesOf(name: string): DirectoryEntry[] {
     return this.#found?.(name) ?? this.#disk.list(`${this.#path}/${name}`);

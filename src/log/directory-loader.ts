@@ -21,42 +21,40 @@ import type { StepRunner } from '../base/step-runner.ts';
 import type { Steps } from '../base/steps.ts';
 import { suspectBytes } from './suspect-segments.ts';
 
-/** Most logs of a directory in progress at the same time: each has a buffer to read into. */
+/** Maximum logs loaded concurrently per directory. Each needs a read buffer. */
 const MAX_PARALLEL = 64;
 
-/** What was found in a log directory. */
 export interface LoadedDirectory {
   readonly logs: PartitionLog[];
-  /** Logs that were left as they are, to be loaded when they are wanted. */
+  /** Logs that will be loaded on first use. */
   readonly sleeping: readonly SleepingLog[];
-  /** Directories of deleted logs that are still there. */
+  /** Paths of deleted logs that have not been removed yet. */
   readonly deleted: string[];
-  /** Names in the checkpoints that no log here has. */
+  /** Partitions that appear in the checkpoints but have no log here. */
   readonly orphans: Set<string>;
-  /** Logs of `logs` that recovery kept whole over a gap between segments. */
+  /** The logs in which recovery kept segments after an offset gap. */
   readonly gapped: readonly PartitionLog[];
 }
 
-/** How the logs of a directory are loaded. */
 export interface DirectoryLoading {
   readonly configOf: (topic: string) => LogConfig;
-  /** True for a topic whose logs must not be loaded: that would discard the epochs of remote segments. */
+  /** Whether a topic uses tiered storage. Loading its logs would discard the epochs of remote segments. */
   readonly isTiered: (topic: string) => boolean;
-  /** True if logs that a clean stop left are only to be found, not to be loaded. */
+  /** Whether to defer loading the logs after a clean shutdown. */
   readonly leavesSleeping: boolean;
   /**
-   * Logs that are in progress at the same time (`num.recovery.threads.per.data.dir`): while the rebuilt files
-   * of one are made durable, another is read.
+   * Logs loaded concurrently (`num.recovery.threads.per.data.dir`). One log can be read while another flushes
+   * its rebuilt files.
    */
   readonly parallel: number;
-  /** Runs what is in progress. */
   readonly runner: StepRunner;
   readonly progress: LoadProgress;
 }
 
 /**
- * Loads every log of a directory, unless it may leave them sleeping; after a crash those with the most bytes
- * to be checked come first. @throws DiskError; no log stays open then
+ * Loads the logs of a directory, except those that can be loaded lazily. After a crash, the logs with the
+ * most bytes to recover are loaded first.
+ * @throws DiskError after closing all logs that were opened
  */
 export function* loadDirectory(
   resources: LogResources,
@@ -103,8 +101,8 @@ export function* loadDirectory(
 }
 
 /**
- * What there is in a directory, and what is known of its logs, those with the most bytes to be checked first;
- * nothing is changed.
+ * Scans a directory and its checkpoints without modifying them. Logs are sorted by bytes to recover, largest
+ * first.
  */
 function* findLogs(
   resources: LogResources,
@@ -165,7 +163,10 @@ function* findLogs(
   return { sleeping: logs.map(({ log }) => log), deleted, orphans };
 }
 
-/** Offsets by partition directory name; none if the file is missing or cannot be read. @throws DiskError */
+/**
+ * Returns the offsets by partition directory name, or none if the file is missing or malformed. @throws
+ * DiskError
+ */
 function readCheckpoint(resources: LogResources, directory: LogDirectory, file: string): Map<string, number> {
   const { disk, logger } = resources.environment;
   const path = `${directory.path}/${file}`;

@@ -12,11 +12,11 @@ import {
 } from './file-names.ts';
 import { type MetaProperties, parseMetaProperties } from './meta-properties.ts';
 
-/** Whose a log directory is, and who uses it: what a start and a format ask before they touch it. */
+/** Locking and ownership checks that startup and formatting run before they modify a log directory. */
 
 /**
- * Makes a directory and the missing ones above it, durably: what is flushed inside it later would else be
- * lost with it. @throws DiskError
+ * Durably creates a directory and its missing parents. Otherwise a crash could lose the directory along with
+ * files flushed inside it. @throws DiskError
  */
 export function* makeDirectory(disk: Disk, path: string): Steps<void> {
   const parents: string[] = [];
@@ -32,7 +32,7 @@ function parentOf(path: string): string {
   return path.slice(0, Math.max(1, path.lastIndexOf('/')));
 }
 
-/** Takes the lock of a directory. @throws BrokerError `DIRECTORY_LOCKED`; DiskError */
+/** @throws BrokerError `DIRECTORY_LOCKED`, DiskError */
 export function lockDirectory(disk: Disk, path: string): DiskLock {
   try {
     return disk.lock(`${path}/${LOCK_FILE}`);
@@ -47,8 +47,8 @@ export function lockDirectory(disk: Disk, path: string): DiskLock {
 }
 
 /**
- * What `meta.properties` of a directory says, null where there is none.
- * @throws BrokerError `DIRECTORY_UNREADABLE` for a damaged one; DiskError
+ * Returns the directory's `meta.properties`, or null if there is none.
+ * @throws BrokerError `DIRECTORY_UNREADABLE` if the file is corrupt, DiskError
  */
 export function readMeta(disk: Disk, path: string): MetaProperties | null {
   const file = `${path}/${META_PROPERTIES_FILE}`;
@@ -62,10 +62,10 @@ export function readMeta(disk: Disk, path: string): MetaProperties | null {
 }
 
 /**
- * Checks that all directories are this node's and of one cluster, and none a copy of another.
- * @param metas by path; null for a blank directory.
- * @param expected null takes the cluster id of the first directory that has one.
- * @returns the cluster id, null where it was neither expected nor found.
+ * Checks that all directories belong to this node and to one cluster, and that none is a copy of another.
+ * @param metas the properties by path; null for an unformatted directory
+ * @param expected a null `clusterId` adopts the ID of the first directory that has one
+ * @returns the cluster ID, or null if none was expected or found
  * @throws BrokerError `DIRECTORY_MISMATCH`
  */
 export function checkOwner(
@@ -89,7 +89,7 @@ export function checkOwner(
   return clusterId;
 }
 
-/** A directory that was copied has the id of the other: the controller could not tell them apart. */
+/** A copied directory has the same ID as the original, so the controller could not distinguish them. */
 function checkDirectoryIds(metas: ReadonlyMap<string, MetaProperties | null>): void {
   const paths = new Map<string, string>();
   for (const [path, meta] of metas) {
@@ -104,8 +104,8 @@ function checkDirectoryIds(metas: ReadonlyMap<string, MetaProperties | null>): v
 }
 
 /**
- * True if there are logs in a directory. A metadata log without segments is none: an interrupted format
- * leaves it behind. @throws DiskError
+ * Whether the directory contains logs. Ignores a metadata log without segments, which an interrupted format
+ * leaves behind. @throws DiskError
  */
 export function holdsLogs(disk: Disk, path: string): boolean {
   return disk.list(path).some(({ kind, name }) => {
@@ -115,7 +115,6 @@ export function holdsLogs(disk: Disk, path: string): boolean {
   });
 }
 
-/** The error of a directory with logs of which nobody knows whose they are. */
 export function lacksMeta(path: string): BrokerError {
   return new BrokerError(
     'DIRECTORY_NOT_EMPTY',
@@ -123,7 +122,6 @@ export function lacksMeta(path: string): BrokerError {
   );
 }
 
-/** The error of a directory that is damaged or whose disk fails. */
 export function unreadable(path: string, cause: Error): BrokerError {
   return new BrokerError('DIRECTORY_UNREADABLE', `${path} cannot be used: ${cause.message}`, { cause });
 }

@@ -21,30 +21,27 @@ import { OffsetMap, SLOT_BYTES } from './offset-map.ts';
 import { groupSegments } from './segment-groups.ts';
 import { swapSegments } from './segment-swap.ts';
 
-/** Least bytes of a map. */
 const MIN_MAP_BYTES = 64 * SLOT_BYTES;
 const RECORDS_PER_STEP = 64;
 
-/** What a pass is given beside the log. */
 export interface CleaningTools {
-  /** Largest map of keys, bytes. */
+  /** Maximum size of the offset map. */
   readonly mapBytes: number;
-  /** Share of its slots that may be taken. */
+  /** Fraction of the offset map's slots that may be used. */
   readonly loadFactor: number;
-  /** Bytes of the buffer that is read into. */
+  /** Size of the read buffer. */
   readonly bufferBytes: number;
   readonly throttle: IoThrottle;
-  /** Counts what is done. */
   readonly stats: CleaningStats;
-  /** True once the pass must end: the broker stops, or the log is to be left alone. */
+  /** Whether the pass must abort, because the broker is shutting down or the log may no longer be cleaned. */
   readonly isStopped: () => boolean;
 }
 
 /**
- * Cleans one log (KIP-58, KIP-354, KIP-534; the algorithm is Kafka's): notes the last offset of each key in
- * the dirty part, as far as the map holds them, then writes the segments up to there anew without the records
- * that are not the last of their key, tombstones and markers whose horizon has passed, and what was aborted.
- * Offsets stay. Each group of segments is swapped in as soon as it is written.
+ * Compacts one log with Kafka's algorithm (KIP-58, KIP-354, KIP-534). It first maps each key in the dirty
+ * section to its latest offset, until the map is full. It then rewrites the segments up to that point,
+ * dropping superseded records, aborted records, and tombstones and markers past their delete horizon. Offsets
+ * are preserved. Each group of segments is swapped in as soon as it is written.
  */
 export class CleaningPass {
   readonly #core: LogCore;
@@ -55,13 +52,13 @@ export class CleaningPass {
   readonly #cuts: number;
   readonly #map: OffsetMap;
   readonly #reader: ChunkReader;
-  /** The batch that is looked at. */
+  /** The current batch. */
   readonly #view = new BatchView();
   readonly #rules: FilterRules;
-  /** The next batch begins at or above the first and ends at or below the second. */
+  /** The next batch must lie within `[#nextOffset, #endOffset)`. */
   #nextOffset = 0;
   #endOffset = 0;
-  /** The segment that is read. */
+  /** The segment being read. */
   #source: Segment | null = null;
   #sources: readonly Segment[] = [];
 
@@ -83,9 +80,7 @@ export class CleaningPass {
     };
   }
 
-  /**
-   * @returns the offset below which the log is clean now @throws DiskError, CleaningAborted, UncleanableLog
-   */
+  /** Returns the new first dirty offset. @throws DiskError, CleaningAbortedError, UncleanableLogError */
   *run(): Steps<number> {
     if (this.#core.isRepairing) throw new CleaningAborted('it is being repaired');
     this.#core.isBeingCleaned = true;
@@ -125,7 +120,7 @@ export class CleaningPass {
     return endOffset;
   }
 
-  // The map.
+  // Phase 1: build the offset map.
 
   *#buildMap(): Steps<void> {
     const { firstDirtyOffset, firstUncleanableOffset } = this.#range;
@@ -159,8 +154,8 @@ export class CleaningPass {
   }
 
   /**
-   * The batches of the current entry, each in turn under the view: itself, or what an old format is converted
-   * to. @param take false ends it
+   * Points the view at each batch of the current log entry and calls `visit`, until it returns false. A
+   * legacy entry is first converted to magic 2 batches.
    */
   *#eachBatch(take: () => Steps<boolean>): Steps<boolean> {
     const { magic, buffer, start } = this.#reader;
@@ -175,7 +170,10 @@ export class CleaningPass {
     return true;
   }
 
-  /** Offsets are outside of a batch's checksum. @throws UncleanableLog if they cannot be right */
+  /**
+   * Moves the view to a batch and validates its offsets, which the CRC does not cover. @throws
+   * UncleanableLogError
+   */
   #moveTo(buffer: Buffer, start: number): void {
     const { baseOffset, endOffset } = this.#view.at(buffer, start);
     if (baseOffset < this.#nextOffset || endOffset > this.#endOffset || endOffset <= baseOffset)
@@ -191,7 +189,7 @@ export class CleaningPass {
     this.#reader.over(segment.file, position, segment.sizeBytes);
   }
 
-  /** False if the map is full: what it holds up to `latestOffset` counts. */
+  /** Returns false if the map is full. The map is then complete up to its `latestOffset`. */
   *#mapBatch(transactions: CleanedTransactions): Steps<boolean> {
     const view = this.#view;
     const { firstDirtyOffset } = this.#range;
@@ -215,7 +213,7 @@ export class CleaningPass {
     return true;
   }
 
-  /** The aborted transactions that reach into `[start, end)`. @throws DiskError */
+  /** Returns the aborted transactions that overlap `[start, end)`. @throws DiskError */
   #abortedIn(start: number, end: number): AbortedTransaction[] {
     const { segments } = this.#core;
     const found: AbortedTransaction[] = [];
@@ -225,7 +223,7 @@ export class CleaningPass {
     return found;
   }
 
-  // The segments.
+  // Phase 2: rewrite the segments.
 
   *#cleanGroup(
     group: readonly Segment[],
@@ -282,15 +280,15 @@ export class CleaningPass {
     const discards = view.isControl
       ? isMarkerOfNothing && this.#hasExpired(horizonMs)
       : transactions.isAborted(view);
-    // The last batch of a segment stays at least as a header: the end of a segment is where the next one
-    // begins, cleaned or not.
+    // Keep at least the header of the last batch, so that a cleaned segment still ends where the next one
+    // begins.
     const staysEmpty = this.#isLastOfProducer() || view.endOffset === endOffset;
     return { discards, staysEmpty, isMarkerOfNothing };
   }
 
   /**
-   * True if the batch says the last sequence of a producer that is remembered, or of one without batches its
-   * epoch.
+   * Whether the batch holds the last sequence of an active producer, or the epoch of a producer that has no
+   * data batches.
    */
   #isLastOfProducer(): boolean {
     const view = this.#view;
@@ -322,7 +320,7 @@ export class CleaningPass {
     return horizonMs !== null && horizonMs <= this.#nowMs && resources.isFullyReplicated(topic, partition);
   }
 
-  /** @throws CleaningAborted if the log is not what it was when the pass began, or the pass must end */
+  /** @throws CleaningAbortedError if the pass was stopped or the log has changed since it started */
   #check(): void {
     const core = this.#core;
     const isGone = (segment: Segment): boolean =>
@@ -336,7 +334,10 @@ export class CleaningPass {
     if (this.#sources.some(isGone)) throw new CleaningAborted('segments were deleted');
   }
 
-  /** Takes back what is no part of the log. What cannot be removed is left to the next start. */
+  /**
+   * Deletes an output segment unless it was swapped in. Files that cannot be deleted are cleaned up at the
+   * next startup.
+   */
   #discard(segment: Segment): void {
     if (this.#core.segments.all().includes(segment)) return;
     try {

@@ -1,33 +1,33 @@
 import type { LogCore } from '../log-core.ts';
 import type { Segment } from '../segment.ts';
 
-/** What could be cleaned of a log, and how badly it wants to be. */
+/** The cleanable section of a log, and the figures that decide whether it needs cleaning. */
 export interface CleaningRange {
-  /** What lies below has been cleaned. */
+  /** Everything below this offset has been cleaned. */
   readonly firstDirtyOffset: number;
-  /** Base offset of the first segment that must stay as it is. */
+  /** Base offset of the first segment that must not be cleaned. */
   readonly firstUncleanableOffset: number;
-  /** Bytes of what was cleaned, and of what may be. */
+  /** Size of the section that has already been cleaned. */
   readonly cleanBytes: number;
   readonly cleanableBytes: number;
-  /** How long the oldest dirty record has waited beyond `max.compaction.lag.ms`, ms; 0 if it has not. */
+  /** How far the oldest dirty record is past `max.compaction.lag.ms`, or 0 if it is not. */
   readonly overdueMs: number;
 }
 
-/** Share of the bytes that may be cleaned, 0 to 1. */
+/** Returns the cleanable bytes as a fraction of the clean and cleanable bytes. */
 export function dirtyRatio({ cleanBytes, cleanableBytes }: CleaningRange): number {
   return cleanableBytes === 0 ? 0 : cleanableBytes / (cleanBytes + cleanableBytes);
 }
 
-/** True if the log is to be cleaned now (`min.cleanable.dirty.ratio`, `max.compaction.lag.ms`). */
+/** Whether the log is due for cleaning under `min.cleanable.dirty.ratio` or `max.compaction.lag.ms`. */
 export function isFilthy(range: CleaningRange, minRatio: number): boolean {
   return range.cleanableBytes > 0 && (range.overdueMs > 0 || dirtyRatio(range) > minRatio);
 }
 
 /**
- * What may be cleaned, as in Kafka: whole segments below the last stable offset, never the active one, none
- * with a record younger than `min.compaction.lag.ms`. Where the cleaned part is out of bounds all counts as
- * dirty. @throws DiskError
+ * Computes the cleanable range as Kafka does: sealed segments that are entirely below the last stable offset
+ * and have no record newer than `min.compaction.lag.ms`. If the checkpointed offset is out of range, the
+ * whole log is dirty. @throws DiskError
  */
 export function cleaningRange(core: LogCore, nowMs: number): CleaningRange {
   const { segments, offsets, config, lastStableOffset } = core;

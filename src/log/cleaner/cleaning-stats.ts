@@ -1,7 +1,7 @@
-/** What one pass of a cleaner did. */
+/** Statistics for one cleaning pass. */
 export class CleaningStats {
   readonly startedMs: number;
-  /** When the map was complete, on the same clock. */
+  /** Monotonic time at which the offset map was complete. */
   mappedMs: number;
   mapBytesRead = 0;
   mapRecordsRead = 0;
@@ -9,12 +9,12 @@ export class CleaningStats {
   bytesWritten = 0;
   recordsRead = 0;
   recordsWritten = 0;
-  /** Records without a key, which a compacted log should not have; they are dropped. */
+  /** Records without a key. They are invalid in a compacted log and are dropped. */
   invalidRecords = 0;
-  /** Share of the map that was taken. */
+  /** Fraction of the offset map that was used. */
   utilization = 0;
 
-  /** @param nowMs monotonic */
+  /** @param nowMs monotonic time */
   constructor(nowMs: number) {
     this.startedMs = nowMs;
     this.mappedMs = nowMs;
@@ -50,7 +50,7 @@ export class CleaningStats {
     this.invalidRecords++;
   }
 
-  /** Share of what was read that was written again, 0 to 1. */
+  /** Bytes written as a fraction of bytes read. */
   get recopyRatio(): number {
     return this.bytesRead === 0 ? 0 : this.bytesWritten / this.bytesRead;
   }

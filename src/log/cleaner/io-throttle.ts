@@ -1,14 +1,14 @@
 import type { Clock } from '../../io/clock.ts';
 import type { Steps } from '../../base/steps.ts';
 
-/** After so long whoever waits looks whether the rate is another by now. */
+/** A throttled caller wakes up at least this often, in case the rate has changed. */
 const MAX_WAIT_MS = 1_000;
 
-/** Bounds what all cleaners together read and write per second (`log.cleaner.io.max.bytes.per.second`). */
+/** Limits the combined read and write rate of all cleaners (`log.cleaner.io.max.bytes.per.second`). */
 export class IoThrottle {
   readonly #clock: Clock;
   #bytesPerSecond: number;
-  /** All bytes let through so far, and how many of them time has paid for. */
+  /** Total bytes requested so far, and how many of them the rate has allowed. */
   #usedBytes = 0;
   #paidBytes = 0;
   #paidAtMs: number;
@@ -19,13 +19,13 @@ export class IoThrottle {
     this.#paidAtMs = clock.monotonicMs();
   }
 
-  /** Changes the rate, also for those who wait. */
+  /** Changes the rate, including for callers that are already waiting. */
   changeRate(bytesPerSecond: number): void {
     this.#pay();
     this.#bytesPerSecond = bytesPerSecond;
   }
 
-  /** Waits until `bytes` more are due. */
+  /** Waits until the rate allows another `bytes`. */
   *pass(bytes: number): Steps<void> {
     this.#pay();
     this.#usedBytes += bytes;
@@ -40,7 +40,7 @@ export class IoThrottle {
     yield;
   }
 
-  /** Time that nobody used is not saved up. */
+  /** Credits the elapsed time. Idle time does not accumulate credit. */
   #pay(): void {
     const nowMs = this.#clock.monotonicMs();
     const dueBytes = ((nowMs - this.#paidAtMs) / 1000) * this.#bytesPerSecond;

@@ -1,10 +1,10 @@
 /**
- * SipHash-2-4 with an output of 128 bits (Aumasson and Bernstein, "SipHash: a fast short-input PRF"). Its key
- * is secret and drawn for each map, so that nobody can make two record keys that are taken for one; 64-bit
- * words are pairs of 32-bit ones, low first.
+ * SipHash-2-4 with 128-bit output (Aumasson and Bernstein, "SipHash: a fast short-input PRF"). Each offset
+ * map uses a random secret key, so clients cannot craft colliding record keys. 64-bit words are stored as
+ * pairs of 32-bit words, low word first.
  */
 export class KeyHash {
-  /** The hash of the last call, four words. */
+  /** The result of the last `hash` call. */
   readonly out = new Int32Array(4);
   readonly #key: Int32Array;
   readonly #v = new Int32Array(8);
@@ -68,7 +68,7 @@ function wordAt(bytes: Uint8Array, at: number): number {
   );
 }
 
-/** The word at `at`, zeros from `end` on. */
+/** Returns the word at `at`, zero-padded from `end` on. */
 function tailWord(bytes: Uint8Array, at: number, end: number): number {
   let word = 0;
   for (let i = Math.min(end - at, 4) - 1; i >= 0; i--) word = (word << 8) | (bytes[at + i] as number);

@@ -8,21 +8,21 @@ import type { Steps } from '../../base/steps.ts';
 import { awaitBytes } from './batch-filter.ts';
 import { UncleanableLog } from './cleaning-error.ts';
 
-/** Messages that are looked at between two interruptible points. */
+/** Messages processed between yields. */
 const MESSAGES_PER_STEP = 64;
-/** Bytes before the key of a message of magic 0 and of magic 1. */
+/** Position of the key within a message, indexed by magic. */
 const KEY_POSITION = [18, 26] as const;
 
 interface Message {
-  /** Of a message in a wrapper of magic 1: counted from the first. */
+  /** Relative to the first message inside a magic 1 wrapper. */
   readonly offset: number;
   readonly record: RecordInput;
 }
 
 /**
- * The messages of an entry of magic 0 or 1 (formats §6) as batches of magic 2 with the same offsets, one for
- * each run of offsets without a gap; as Kafka's cleaner writes them. @throws UncleanableLog if the entry is
- * not sound
+ * Converts a magic 0 or 1 entry (docs/formats.md §6) to magic 2 batches with the same offsets, one batch per
+ * contiguous run of offsets, as Kafka's cleaner does.
+ * @throws UncleanableLogError if the entry is corrupt
  */
 export function* convertLegacy(buffer: Buffer, start: number, compute: Compute): Steps<Buffer[]> {
   if (!isLegacyCrcValid(buffer, start)) throw unsound(buffer, start, 'its checksum does not fit');
@@ -75,7 +75,7 @@ function* innerMessages(
   }
   const last = messages.at(-1);
   if (last === undefined) throw unsound(buffer, start, 'it holds no messages');
-  // With magic 1 offsets inside are relative, and the wrapper has that of the last one.
+  // With magic 1, inner offsets are relative and the wrapper has the absolute offset of the last message.
   const shift = buffer.readInt8(start + 16) === 0 ? 0 : offset - last.offset;
   return messages.map((one) => ({ ...one, offset: one.offset + shift }));
 }
@@ -89,7 +89,7 @@ function messageAt(buffer: Buffer, start: number): Message {
   return { offset: readInt64(buffer, start), record: { key: key.bytes, value: value.bytes, timestampMs } };
 }
 
-/** Bytes after their length, -1 for null; all of it must lie before `limit`. */
+/** Reads a length-prefixed byte array that must end by `limit`. A length of -1 means null. */
 function bytesAt(buffer: Buffer, position: number, limit: number): { bytes: Buffer | null; end: number } {
   const length = position + 4 <= limit ? buffer.readInt32BE(position) : Number.POSITIVE_INFINITY;
   const end = position + 4 + Math.max(length, 0);

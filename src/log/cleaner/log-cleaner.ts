@@ -11,29 +11,28 @@ import { type CleaningRange, dirtyRatio, isFilthy } from './cleaning-range.ts';
 import { CleaningStats } from './cleaning-stats.ts';
 import { IoThrottle } from './io-throttle.ts';
 
-/** Logs that are looked at between two interruptible points. */
+/** Logs examined between yields. */
 const LOGS_PER_STEP = 64;
-/** How often it is looked whether another cleaner has finished a log. */
+/** How often to check whether another cleaner has finished with a log. */
 const IN_PROGRESS_MS = 5;
-/** Largest buffer that a cleaner reads into, bytes. */
+/** Maximum size of a cleaner's read buffer. */
 const MAX_BUFFER_BYTES = 1024 * 1024;
 
 /** Maximum backoff for a log whose passes keep failing, unless `log.cleaner.backoff.ms` is higher. */
 const MAX_RETRY_BACKOFF_MS = 300_000;
 
-/** How cleaners work. */
 export interface CleanerSettings {
-  /** `log.cleaner.threads`: logs that are cleaned at the same time, all on the one thread. */
+  /** `log.cleaner.threads`: logs cleaned concurrently, all on the main thread. */
   readonly threads: number;
-  /** `log.cleaner.dedupe.buffer.size`: bytes for the maps of all of them. */
+  /** `log.cleaner.dedupe.buffer.size`: total size of the offset maps of all cleaners. */
   readonly dedupeBufferBytes: number;
-  /** `log.cleaner.io.buffer.load.factor`: share of a map's slots that may be taken. */
+  /** `log.cleaner.io.buffer.load.factor`: fraction of an offset map's slots that may be used. */
   readonly loadFactor: number;
-  /** `log.cleaner.io.buffer.size`: bytes for reading and writing, over all of them. */
+  /** `log.cleaner.io.buffer.size`: total size of the I/O buffers of all cleaners. */
   readonly ioBufferBytes: number;
   /** `log.cleaner.io.max.bytes.per.second`. */
   readonly maxBytesPerSecond: number;
-  /** `log.cleaner.backoff.ms`: rest of one that found nothing to clean. */
+  /** `log.cleaner.backoff.ms`: how long a cleaner sleeps when there is nothing to clean. */
   readonly backoffMs: number;
 }
 
@@ -47,19 +46,16 @@ export const DEFAULT_CLEANER_SETTINGS: CleanerSettings = {
   backoffMs: 15_000,
 };
 
-/** The logs of a node, as cleaners see them. */
+/** The cleaner's view of the log manager. */
 export interface CleanableLogs {
   all(): Iterable<PartitionLog>;
-  /** False while the log must be left alone: it is being copied to another directory. */
+  /** Returns false if the log must be skipped, such as while it is being moved to another directory. */
   mayClean(log: PartitionLog): boolean;
-  /** What was cleaned is to be checkpointed. */
+  /** Called after a pass, to checkpoint its progress. */
   cleaned(log: PartitionLog): void;
 }
 
-/**
- * What is known of the cleaners' work, for metrics; names are those of Kafka's `LogCleaner` and
- * `LogCleanerManager`.
- */
+/** Cleaner metrics, named after those of Kafka's `LogCleaner` and `LogCleanerManager`. */
 export interface CleanerGauges {
   readonly maxDirtyPercent: number;
   readonly timeSinceLastRunMs: number;
@@ -71,7 +67,7 @@ export interface CleanerGauges {
   readonly uncleanableBytes: number;
 }
 
-/** What a node without cleaners says. */
+/** The metrics of a node whose cleaner is disabled. */
 export const NO_CLEANING: CleanerGauges = {
   maxDirtyPercent: 0,
   timeSinceLastRunMs: 0,
@@ -88,14 +84,16 @@ interface Candidate {
   readonly range: CleaningRange;
 }
 
-/** The cleaners of a node: each takes the dirtiest log that is due, cleans it, and looks for the next one. */
+/** Runs the node's cleaners. Each one repeatedly compacts the dirtiest log that is due for cleaning. */
 export class LogCleaner {
   readonly #environment: LogEnvironment;
   #settings: CleanerSettings;
   readonly #logs: CleanableLogs;
   readonly #throttle: IoThrottle;
   readonly #inProgress = new Set<PartitionLog>();
-  /** Logs that could not be cleaned, until the next start or repair; with the number of repairs before. */
+  /**
+   * Logs that are skipped until a restart or repair, each with its repair count at the time of the failure.
+   */
   readonly #uncleanable = new Map<PartitionLog, number>();
   /** Logs whose last pass failed or made no progress. */
   readonly #retries = new WeakMap<PartitionLog, { readonly atMs: number; readonly backoffMs: number }>();
@@ -117,15 +115,15 @@ export class LogCleaner {
     this.#lastRunMs = environment.clock.monotonicMs();
   }
 
-  /** Begins the rest before the first look. */
+  /** Starts the cleaners. The first pass runs after one backoff period. */
   start(): void {
     this.#isStarted = true;
     this.#rest();
   }
 
   /**
-   * Goes on with other settings: cleaners that rest begin their rest anew, a pass that is under way ends as
-   * it began, but for its share of the disk.
+   * Applies new settings. Idle cleaners restart their backoff. A running pass keeps its old settings, except
+   * for the I/O rate.
    */
   reconfigure(settings: CleanerSettings): void {
     const before = this.#settings;
@@ -144,13 +142,13 @@ export class LogCleaner {
     this.#rest();
   }
 
-  /** There are as many cleaners as there are to be, at work or at rest. */
+  /** Schedules cleaners until the configured number are running or backing off. */
   #rest(): void {
     while (this.#isStarted && !this.#isStopped && this.#running + this.#timers.size < this.#settings.threads)
       this.#later();
   }
 
-  /** No pass begins any more, one that is under way is given up; `done` once no file is touched by one. */
+  /** Aborts running passes and starts no new ones. Calls `done` once no pass is using any files. */
   stop(done: () => void): void {
     this.#isStopped = true;
     for (const timer of this.#timers) this.#environment.clock.cancel(timer);
@@ -200,8 +198,8 @@ export class LogCleaner {
   }
 
   /**
-   * Cleans logs at once and as far as possible, also what was written last, however little that is.
-   * `done` gets the error of the first one that cannot be cleaned.
+   * Fully compacts the logs now, including their active segments, regardless of the dirty ratio. `done`
+   * receives the error of the first log that cannot be cleaned.
    */
   cleanNow(logs: readonly PartitionLog[], done: (error: unknown) => void): void {
     this.#run(this.#cleanWholly(logs), done);

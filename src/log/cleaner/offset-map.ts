@@ -2,24 +2,22 @@ import { assert } from '../../base/assert.ts';
 import { KeyHash } from './key-hash.ts';
 
 /**
- * Bytes of a slot, as in Kafka: 16 of the key's hash, then the offset plus 1 as a double; 0 stands for an
- * empty slot.
+ * As in Kafka, a slot holds a 16-byte key hash and an offset. The offset is stored plus 1, as a double, so
+ * that 0 marks an empty slot.
  */
 export const SLOT_BYTES = 24;
 const SLOT_WORDS = 6;
 const SLOT_DOUBLES = 3;
 
 /**
- * The last offset of each key in the part of a log that is to be cleaned. Keys themselves are not kept: 128
- * bits of a keyed hash stand for them. All of it is one buffer that never grows, open addressing with linear
- * probing.
+ * Maps each key in the dirty section of a log to its latest offset. Keys are represented by a 128-bit keyed
+ * hash. The table is one fixed-size buffer that uses open addressing with linear probing.
  */
 export class OffsetMap {
-  /** Keys it takes at most. */
+  /** Maximum number of keys. */
   readonly capacity: number;
-  /** Keys in it. */
   size = 0;
-  /** Every record up to this offset (inclusive) is in the map; -1 for none. */
+  /** The map covers every record up to and including this offset. -1 if it covers none. */
   latestOffset = -1;
   readonly #slots: number;
   readonly #words: Int32Array;
@@ -27,28 +25,28 @@ export class OffsetMap {
   readonly #hash: KeyHash;
 
   /**
-   * @param bytes of the buffer
-   * @param loadFactor share of the slots that may be taken, above 0 and below 1
+   * @param bytes size of the table
+   * @param loadFactor fraction of the slots that may be used, strictly between 0 and 1
    * @param secret 16 random bytes
    */
   constructor(bytes: number, loadFactor: number, secret: Uint8Array) {
     this.#slots = Math.max(Math.floor(bytes / SLOT_BYTES), 2);
     this.capacity = Math.max(Math.min(Math.floor(this.#slots * loadFactor), this.#slots - 1), 1);
-    // Zeros that the system hands out page by page as they are touched: nothing is filled here.
+    // The operating system zeroes pages lazily, so a large table costs nothing until it is used.
     const buffer = new ArrayBuffer(this.#slots * SLOT_BYTES);
     this.#words = new Int32Array(buffer);
     this.#offsets = new Float64Array(buffer);
     this.#hash = new KeyHash(secret);
   }
 
-  /** Share of the slots that are taken. */
+  /** Fraction of the slots in use. */
   get utilization(): number {
     return this.size / this.#slots;
   }
 
   /**
-   * Notes that the key `[start, end)` of `bytes` has a record at `offset`, above those noted before; false if
-   * the map is full.
+   * Maps the key `[start, end)` of `bytes` to `offset`, which must exceed its previous offset. Returns false
+   * if the map is full.
    */
   put(bytes: Uint8Array, start: number, end: number, offset: number): boolean {
     const slot = this.#find(bytes, start, end);
@@ -63,12 +61,12 @@ export class OffsetMap {
     return true;
   }
 
-  /** The last offset of the key `[start, end)` of `bytes`, -1 if it is not in the map. */
+  /** Returns the latest offset of the key `[start, end)` of `bytes`, or -1 if it is absent. */
   get(bytes: Uint8Array, start: number, end: number): number {
     return (this.#offsets[this.#find(bytes, start, end) * SLOT_DOUBLES + 2] as number) - 1;
   }
 
-  /** The slot that holds the key, or the empty one where it belongs. There is always an empty one. */
+  /** Returns the key's slot, or the empty slot where it belongs. At least one slot is always empty. */
   #find(bytes: Uint8Array, start: number, end: number): number {
     this.#hash.hash(bytes, start, end);
     const { out } = this.#hash;

@@ -3,7 +3,7 @@ import { MAX_RELATIVE } from '../roll.ts';
 import type { Segment } from '../segment.ts';
 import { TIME_ENTRY_BYTES } from '../time-index.ts';
 
-/** How large what comes of a group may get. */
+/** Size limits for the segment that a group is merged into. */
 export interface GroupLimits {
   readonly segmentBytes: number;
   readonly indexBytes: number;
@@ -11,7 +11,7 @@ export interface GroupLimits {
   readonly endOffset: number;
 }
 
-/** Puts neighbours together that fit into one segment, whatever is left of them. */
+/** Groups adjacent segments that would fit into one segment even if cleaning removed nothing. */
 export function groupSegments(segments: readonly Segment[], limits: GroupLimits): Segment[][] {
   const groups: Segment[][] = [];
   let group: Segment[] = [];

@@ -8,19 +8,19 @@ import { awaitDisk } from '../../io/disk-steps.ts';
 import { type Steps } from '../../base/steps.ts';
 
 /**
- * Puts a cleaned segment, whose files are durable, in the place of those it was made of. By file names, each
- * step durable before the next one:
+ * Replaces the source segments with a flushed, cleaned segment. Each step is durable before the next starts:
  *
- * ```
- * indexes .cleaned -> .swap | log .cleaned -> .swap | sources -> .deleted | log .swap -> name | indexes .swap
- * -> names
- * ```
+ * 1. Rename the new indexes from `.cleaned` to `.swap`.
+ * 2. Rename the new log file from `.cleaned` to `.swap`.
+ * 3. Rename the source files to `.deleted`.
+ * 4. Remove the `.swap` suffix from the log file.
+ * 5. Remove the `.swap` suffix from the indexes.
  *
- * So a `.log.swap` is whole and has its indexes beside it, and what stands under its final names meanwhile is
- * of the sources (`leftovers.ts` finishes the rest). Readers go on throughout: they are given the cleaned
- * segment from the third step on, and leases into the sources stay good.
- *
- * @param check throws if the sources are no longer what they were @throws DiskError
+ * A `.log.swap` file is therefore always complete and indexed, and while it exists, files with the final
+ * names belong to the sources. `completeInterruptedOperations` finishes the swap after a crash. Reads use the
+ * cleaned segment from step 3 on, and leases on the sources stay valid.
+ * @param check throws if the sources have changed
+ * @throws DiskError
  */
 export function* swapSegments(
   core: LogCore,
@@ -29,8 +29,7 @@ export function* swapSegments(
 ): Steps<void> {
   const { background } = core;
   const { sources, cleaned, check } = swap;
-  // Nothing else may touch the files of the log from here on: cuts, the end of the log, rebuilt indexes all
-  // wait.
+  // The swap needs exclusive access to the log's files: truncation, close and index rebuilds wait for it.
   while (!background.isQuiet) yield (resume) => background.whenQuiet(resume);
   background.begin();
   try {
@@ -55,8 +54,8 @@ function* settle(core: LogCore, deleter: SegmentDeleter, cleaned: Segment): Step
     yield* rename(core, () => cleaned.indexes.rename(SWAP_SUFFIX, ''));
     core.snapshots.removeStrays(new Set(core.segments.all().map(({ baseOffset }) => baseOffset)));
   } catch (error) {
-    // The log serves what it did; the next start finishes what is begun. Nothing more is to be done on such a
-    // device.
+    // The log stays readable and the next startup completes the swap, but the disk must not be written to
+    // again.
     if (error instanceof DiskError && !core.closed && !isShortage(error)) core.directory.fail(error);
     throw error;
   }
@@ -67,7 +66,7 @@ function* rename(core: LogCore, act: () => void): Steps<void> {
   yield* flushNames(core);
 }
 
-/** The directory may have another name by now. */
+/** Looks up the path on each call, because the directory may have been renamed. */
 function* flushNames(core: LogCore): Steps<void> {
   const { disk } = core.resources.environment;
   const error = yield* awaitDisk((done) => disk.flushDirectory(core.place.path, done));
