@@ -40,7 +40,8 @@ export function lockDirectory(disk: Disk, path: string): DiskLock {
     if (!(error instanceof DiskError) || error.code !== 'ELOCKED') throw error;
     throw new BrokerError(
       'DIRECTORY_LOCKED',
-      `${path} is in use by another broker (${error.message}): stop that one, or give this one a directory of its own`,
+      `${path} is in use by another broker (${error.message}): stop that broker or use a different ` +
+        'directory',
       { cause: error },
     );
   }
@@ -77,12 +78,14 @@ export function checkOwner(
     if (meta === null) continue;
     if (meta.nodeId !== expected.nodeId)
       throw mismatch(
-        `${path} belongs to node ${meta.nodeId} by its ${META_PROPERTIES_FILE}, this is node ${expected.nodeId}: set node.id to ${meta.nodeId} or point log.dirs elsewhere`,
+        `${path} belongs to node ${meta.nodeId} according to its ${META_PROPERTIES_FILE}, but this is ` +
+          `node ${expected.nodeId}: set node.id to ${meta.nodeId} or point log.dirs elsewhere`,
       );
     clusterId ??= meta.clusterId;
     if (meta.clusterId !== null && meta.clusterId !== clusterId)
       throw mismatch(
-        `${path} belongs to cluster ${meta.clusterId} by its ${META_PROPERTIES_FILE}, not ${clusterId}: point log.dirs elsewhere, or remove the directory if its data is not needed`,
+        `${path} belongs to cluster ${meta.clusterId} according to its ${META_PROPERTIES_FILE}, not ` +
+          `${clusterId}: point log.dirs elsewhere, or remove the directory if its data is not needed`,
       );
   }
   checkDirectoryIds(metas);
@@ -97,7 +100,8 @@ function checkDirectoryIds(metas: ReadonlyMap<string, MetaProperties | null>): v
     const other = paths.get(meta.directoryId);
     if (other !== undefined)
       throw mismatch(
-        `${other} and ${path} have the same directory id ${meta.directoryId} in ${META_PROPERTIES_FILE}, one is a copy of the other: take one of them out of log.dirs`,
+        `${other} and ${path} have the same directory id ${meta.directoryId} in ` +
+          `${META_PROPERTIES_FILE}, so one is a copy of the other: remove one of them from log.dirs`,
       );
     paths.set(meta.directoryId, path);
   }
@@ -118,7 +122,7 @@ export function holdsLogs(disk: Disk, path: string): boolean {
 export function lacksMeta(path: string): BrokerError {
   return new BrokerError(
     'DIRECTORY_NOT_EMPTY',
-    `${path} holds logs but no meta.properties: restore that file, or point log.dirs elsewhere`,
+    `${path} contains logs but no meta.properties: restore that file, or point log.dirs elsewhere`,
   );
 }
 

@@ -82,7 +82,7 @@ export class CleaningPass {
 
   /** Returns the new first dirty offset. @throws DiskError, CleaningAbortedError, UncleanableLogError */
   *run(): Steps<number> {
-    if (this.#core.isRepairing) throw new CleaningAborted('it is being repaired');
+    if (this.#core.isRepairing) throw new CleaningAborted('the log is being repaired');
     this.#core.isBeingCleaned = true;
     try {
       return yield* this.#clean();
@@ -178,7 +178,8 @@ export class CleaningPass {
     const { baseOffset, endOffset } = this.#view.at(buffer, start);
     if (baseOffset < this.#nextOffset || endOffset > this.#endOffset || endOffset <= baseOffset)
       throw new UncleanableLog(
-        `A batch at offset ${baseOffset} stands where ${this.#nextOffset} to ${this.#endOffset} belong`,
+        `Batch at offset ${baseOffset} is outside the expected offset range ${this.#nextOffset} to ` +
+          `${this.#endOffset}`,
       );
     this.#nextOffset = endOffset;
   }
@@ -326,10 +327,10 @@ export class CleaningPass {
     const isGone = (segment: Segment): boolean =>
       core.segments.at(core.segments.floor(segment.baseOffset)) !== segment;
     if (this.#tools.isStopped() || core.offline) throw new CleaningAborted('the log is closed');
-    if (core.cuts !== this.#cuts) throw new CleaningAborted('the log was cut');
-    if (core.isRepairing) throw new CleaningAborted('it is to be repaired');
+    if (core.cuts !== this.#cuts) throw new CleaningAborted('the log was truncated');
+    if (core.isRepairing) throw new CleaningAborted('the log is being repaired');
     if (!core.config.cleanupPolicy.includes('compact'))
-      throw new CleaningAborted('it is not compacted any more');
+      throw new CleaningAborted('the topic is no longer compacted');
     if (this.#source !== null && isGone(this.#source)) throw new CleaningAborted('segments were deleted');
     if (this.#sources.some(isGone)) throw new CleaningAborted('segments were deleted');
   }

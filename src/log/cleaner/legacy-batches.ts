@@ -25,7 +25,7 @@ interface Message {
  * @throws UncleanableLogError if the entry is corrupt
  */
 export function* convertLegacy(buffer: Buffer, start: number, compute: Compute): Steps<Buffer[]> {
-  if (!isLegacyCrcValid(buffer, start)) throw unsound(buffer, start, 'its checksum does not fit');
+  if (!isLegacyCrcValid(buffer, start)) throw unsound(buffer, start, 'invalid CRC');
   const attributes = buffer.readInt8(start + 17);
   const codec = (attributes & BatchAttribute.codecMask) as CompressionCodec;
   const { offset, record } = messageAt(buffer, start);
@@ -58,7 +58,7 @@ function* innerMessages(
 ): Steps<Message[]> {
   const { offset, record } = messageAt(buffer, start);
   const { value } = record;
-  if (value === null) throw unsound(buffer, start, 'it is compressed and has no value');
+  if (value === null) throw unsound(buffer, start, 'the compressed wrapper has no value');
   const block = yield* awaitBytes((done) =>
     compute.decompress(codec, value, 0, value.length, MAX_BLOCK_BYTES_HELD, done),
   );
@@ -68,13 +68,13 @@ function* innerMessages(
     const sizeBytes =
       at + BATCH_OVERHEAD_BYTES <= block.length ? block.readInt32BE(at + 8) + BATCH_OVERHEAD_BYTES : 0;
     if (sizeBytes < 26 || at + sizeBytes > block.length)
-      throw unsound(buffer, start, 'its messages are malformed');
+      throw unsound(buffer, start, 'malformed inner messages');
     messages.push(messageAt(block, at));
     at += sizeBytes;
     if (messages.length % MESSAGES_PER_STEP === 0) yield;
   }
   const last = messages.at(-1);
-  if (last === undefined) throw unsound(buffer, start, 'it holds no messages');
+  if (last === undefined) throw unsound(buffer, start, 'the compressed wrapper is empty');
   // With magic 1, inner offsets are relative and the wrapper has the absolute offset of the last message.
   const shift = buffer.readInt8(start + 16) === 0 ? 0 : offset - last.offset;
   return messages.map((one) => ({ ...one, offset: one.offset + shift }));
@@ -93,12 +93,10 @@ function messageAt(buffer: Buffer, start: number): Message {
 function bytesAt(buffer: Buffer, position: number, limit: number): { bytes: Buffer | null; end: number } {
   const length = position + 4 <= limit ? buffer.readInt32BE(position) : Number.POSITIVE_INFINITY;
   const end = position + 4 + Math.max(length, 0);
-  if (end > limit) throw new UncleanableLog(`A message of an old format is malformed at byte ${position}`);
+  if (end > limit) throw new UncleanableLog(`Malformed legacy message at position ${position}`);
   return { bytes: length < 0 ? null : buffer.subarray(position + 4, end), end };
 }
 
 function unsound(buffer: Buffer, start: number, why: string): UncleanableLog {
-  return new UncleanableLog(
-    `The message set at offset ${readInt64(buffer, start)} cannot be cleaned: ${why}`,
-  );
+  return new UncleanableLog(`Cannot clean the message set at offset ${readInt64(buffer, start)}: ${why}`);
 }

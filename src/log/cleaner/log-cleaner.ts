@@ -220,7 +220,7 @@ export class LogCleaner {
           if (range.firstDirtyOffset > firstDirtyOffset) continue;
           throw new BrokerError(
             'CLEANING_FAILED',
-            `${log.path} could not be cleaned; the broker's log says why`,
+            `Failed to clean ${log.path}; see the broker log for the cause`,
           );
         }
       } finally {

@@ -56,7 +56,7 @@ export class OffsetMap {
       this.size++;
       this.#words.set(this.#hash.out, slot * SLOT_WORDS);
     }
-    assert((this.#offsets[at] as number) <= offset, 'offsets of a key increase');
+    assert((this.#offsets[at] as number) <= offset, 'the offsets of a key must increase');
     this.#offsets[at] = offset + 1;
     return true;
   }
