@@ -2,71 +2,69 @@ import { assert } from '../base/assert.ts';
 import { type Disk, type DiskCallback, DiskError, type DiskFile } from '../io/disk.ts';
 import type { IndexMemory, MemoryHolder } from './index-memory.ts';
 
-/** Room for so many entries is made for the first. */
+/** Initial capacity of the tail, in entries. */
 const FIRST_CAPACITY = 16;
-/** Entries that a table of a log keeps in memory before it writes them unasked. */
+/** An attached table spills its tail to the file once it holds this many entries. */
 const MAX_TAIL_ENTRIES = 1024;
 /**
- * Entries of a file that one read brings in. The last ones read are kept: a reader that goes on finds the
- * next ones there.
+ * Entries per page read from the file. Pages are cached, since a sequential reader needs the following
+ * entries next.
  */
 const NEAR_ENTRIES = 512;
-/** Pages of so many entries that a table keeps: readers at other places of one segment take turns. */
+/** Pages cached per table, for consumers that read different parts of one segment. */
 const MAX_PAGES = 16;
 const NOTHING: Buffer = Buffer.alloc(0);
 
-/** Entries `[first, end)` as they are in the file. */
+/** A cached copy of the file's entries `[first, end)`. */
 interface Page {
   readonly bytes: Buffer;
   first: number;
   end: number;
 }
 
-/** The log of a table: its files must not be cut or closed while entries are written. */
+/** The log that owns a table. It must not truncate or close its files during a spill. */
 export interface IndexOwner {
-  /** Entries begin to be written that nobody asked for. */
+  /** Called when the table starts writing entries to free memory. */
   spillBegan(): void;
-  /** They are in the file now, or could not be written: then they stay in memory. */
+  /** Called when the spill ends. On error, the entries stay in memory. */
   spillEnded(error: DiskError | null): void;
 }
 
 /**
- * The entries of an index file, all of one size. Those from some entry on, the tail, are in memory; the ones
- * before it are in the file, from where a page is read when one is looked for. What is in the tail is
- * appended to the file when asked (`persist`). Of a table of a log (`attach`) the tail is bounded: when it is
- * long, or all tables together hold too much, it is written unasked and the memory given back, but for the
- * last entry, so that growing never reads. All of it can be given back (`release`) when the segment is
- * sealed.
+ * The fixed-size entries of an index file. The newest entries, the tail, are held in memory and appended to
+ * the file by `persist`. Older entries are read from the file in pages.
  *
- * The file may lag behind the entries, or hold more than them (after a cut), until the next `persist` is
- * done.
+ * Once a table is attached to a log, its tail is bounded: it is spilled to the file when it grows too long or
+ * all tables together use too much memory. The last entry stays in memory, so appends never read from disk.
+ * `release` frees all memory after the segment is sealed.
+ *
+ * Until the next `persist` completes, the file may have fewer entries than the table, or more after a
+ * truncation.
  */
 export class EntryTable implements MemoryHolder {
-  /** Entries there are. */
   count = 0;
-  /** Of the file; follows `moveTo`. */
   path: string;
   readonly entryBytes: number;
   readonly #disk: Disk;
-  /** Entries from `#first` on; null if none was ever in memory or it was given back. */
+  /** The entries from `#first` on. Null if the tail was never loaded or has been released. */
   #tail: Buffer | null;
-  /** At most `#persisted`. */
+  /** Index of the first entry in the tail. Never exceeds `#persisted`. */
   #first = 0;
   #file: DiskFile | null = null;
-  /** The first so many entries are in the file as they should be. */
+  /** Number of leading entries that are up to date in the file. */
   #persisted = 0;
   #persisting = false;
-  /** Bytes of the tail that is to be given back once it is written, 0 if none is. */
+  /** Size of the tail being spilled, or 0 if no spill is in progress. */
   #spillingBytes = 0;
   #waiting: DiskCallback[] = [];
-  /** Changes with every cut: what a write in flight brought is judged by it. */
+  /** Lets an in-flight write detect that the table was truncated in the meantime. */
   #cuts = 0;
-  /** The page that was looked at last, one of `#pages`. */
+  /** The most recently used element of `#pages`. */
   #near: Page | null = null;
-  /** In the order in which they were read, round and round from `#nextPage` on. */
+  /** A ring buffer in load order. `#nextPage` is the next slot to fill. */
   #pages: Page[] = [];
   #nextPage = 0;
-  /** What the last `locate` or `grow` speaks of. */
+  /** The buffer that the result of the last `locate` or `grow` points into. */
   #located: Buffer = NOTHING;
   #memory: IndexMemory | null = null;
   #owner: IndexOwner | null = null;
@@ -78,7 +76,7 @@ export class EntryTable implements MemoryHolder {
     this.#tail = tail;
   }
 
-  /** An empty table that replaces whatever the file holds. @throws DiskError */
+  /** Creates an empty table and an empty file, discarding any existing contents. @throws DiskError */
   static create(disk: Disk, path: string, entryBytes: number): EntryTable {
     const table = new EntryTable(disk, path, entryBytes, NOTHING);
     const file = disk.open(path, 'open-or-create');
@@ -90,14 +88,16 @@ export class EntryTable implements MemoryHolder {
     return table;
   }
 
-  /** An empty table to be filled anew; the file keeps what it holds until `persist` or `replace`. */
+  /** Creates an empty table for a rebuild. The file is untouched until `persist` or `replace`. */
   static rebuilt(disk: Disk, path: string, entryBytes: number): EntryTable {
     const table = new EntryTable(disk, path, entryBytes, NOTHING);
     table.#cuts = 1;
     return table;
   }
 
-  /** The table of a file that is right, its size a multiple of the entry's; nothing is read yet. */
+  /**
+   * Opens a table over an existing file without reading it. `sizeBytes` must be a multiple of `entryBytes`.
+   */
   static existing(disk: Disk, path: string, entryBytes: number, sizeBytes: number): EntryTable {
     const table = new EntryTable(disk, path, entryBytes, null);
     assert(sizeBytes % entryBytes === 0, `${path} holds whole entries`);
@@ -107,7 +107,7 @@ export class EntryTable implements MemoryHolder {
     return table;
   }
 
-  /** From now on what it holds is counted in `memory` and bounded. */
+  /** Starts charging the table's memory to `memory`, which may make it spill. */
   attach(memory: IndexMemory, owner: IndexOwner): void {
     assert(this.#memory === null || this.#memory === memory, 'a table belongs to one log manager');
     this.#owner = owner;
@@ -117,7 +117,7 @@ export class EntryTable implements MemoryHolder {
     if (this.#pages.length > 0) memory.pageRead(this, this.#pageBytes);
   }
 
-  /** Its segment is on its way out: nothing is written unasked any more. A write that has begun goes on. */
+  /** Stops memory accounting and spilling when the segment leaves the log. An in-flight write continues. */
   detach(): void {
     this.#memory?.pageDropped(this);
     this.#memory?.spilled(this.#spillingBytes);
@@ -127,14 +127,14 @@ export class EntryTable implements MemoryHolder {
     this.#owner = null;
   }
 
-  /** The file is in another directory now. */
+  /** Updates the path after the directory has been renamed. */
   moveTo(directory: string): void {
     this.path = directory + this.path.slice(this.path.lastIndexOf('/'));
   }
 
   /**
-   * Gives the file another name in its directory; nothing may be in flight. @throws DiskError with nothing
-   * changed
+   * Renames the file within its directory. No write may be in flight. @throws DiskError, leaving the table
+   * unchanged
    */
   renameTo(path: string): void {
     assert(!this.#persisting, 'an index is renamed when it is written');
@@ -143,17 +143,19 @@ export class EntryTable implements MemoryHolder {
     this.path = path;
   }
 
-  /** True while all entries are in memory. */
+  /** Whether all entries are in memory. */
   get inMemory(): boolean {
     return this.#tail !== null && this.#first === 0;
   }
 
-  /** True if every entry is in the file. */
+  /** Whether all entries have been written to the file. */
   get isPersisted(): boolean {
     return this.#persisted === this.count && !this.#persisting;
   }
 
-  /** Where entry `index` lies in `bytes()`: call this, then that. @throws DiskError */
+  /**
+   * Returns the position of entry `index` in `bytes()`, which must be called afterwards. @throws DiskError
+   */
   locate(index: number): number {
     assert(index >= 0 && index < this.count, 'an index entry exists');
     if (index >= this.#first) {
@@ -166,27 +168,27 @@ export class EntryTable implements MemoryHolder {
     return (index - near.first) * this.entryBytes;
   }
 
-  /** The first entry of the tail; all from it on are at hand without a read. */
+  /** Index of the first entry in the tail. Entries from here on need no disk read. */
   get tailFirst(): number {
     return this.#first;
   }
 
-  /** First entry of those before the tail that are at hand without a read. */
+  /** Index of the first entry in the current page. */
   get nearFirst(): number {
     return this.#near?.first ?? 0;
   }
 
-  /** The end of those, exclusive; not above `nearFirst` if there are none. */
+  /** Exclusive end of the current page. At most `pageFirst` if the page is empty. */
   get nearEnd(): number {
     return this.#near === null ? 0 : Math.min(this.#near.end, this.#first);
   }
 
-  /** The buffer that the last `locate` or `grow` speaks of. */
+  /** Returns the buffer that the result of the last `locate` or `grow` points into. */
   bytes(): Buffer {
     return this.#located;
   }
 
-  /** Makes room for one more entry and returns its position in `bytes()`; the caller fills it at once. */
+  /** Adds an entry and returns its position in `bytes()`. The caller must fill it in immediately. */
   grow(): number {
     if ((this.count - this.#first) * this.entryBytes === (this.#tail?.length ?? 0)) this.#makeRoom();
     const tail = this.#tail as Buffer;
@@ -203,16 +205,16 @@ export class EntryTable implements MemoryHolder {
       if (this.count - this.#first >= MAX_TAIL_ENTRIES) this.spill();
       memory.makeRoom(Math.max(length, FIRST_CAPACITY * this.entryBytes));
     }
-    // Either may have emptied this tail.
+    // Either call above may have spilled this tail.
     const used = (this.count - this.#first) * this.entryBytes;
     if (used === (this.#tail?.length ?? 0)) this.#resize(this.#first, Math.max(used * 2, 1));
   }
 
-  /** The tail begins at `first` now and has room for so many bytes at least. */
+  /** Reallocates the tail to start at entry `first`, with a capacity of at least `bytes`. */
   #resize(first: number, bytes: number): void {
     let length = FIRST_CAPACITY * this.entryBytes;
     while (length < bytes) length *= 2;
-    // Not from Node's pool, of which a small buffer holds a large piece.
+    // Avoid Node's buffer pool, where a small buffer pins a whole slab.
     const resized = Buffer.allocUnsafeSlow(length);
     const start = (first - this.#first) * this.entryBytes;
     this.#tail?.copy(resized, 0, start, (this.count - this.#first) * this.entryBytes);
@@ -233,17 +235,17 @@ export class EntryTable implements MemoryHolder {
   }
 
   /**
-   * Drops the entries from `count` on; the file follows at the next `persist`. @throws DiskError with nothing
-   * changed
+   * Drops the entries from `count` on. The file is truncated by the next `persist`.
+   * @throws DiskError, leaving the table unchanged
    */
   cut(count: number): void {
     if (count >= this.count) return;
     if (count <= this.#first && this.#first > 0) {
-      // What grows next is compared with the last one.
+      // Keep the last entry in memory, because the next append is compared with it.
       const last = count === 0 ? null : this.#copyOf(count - 1);
       this.#setTail(Math.max(count - 1, 0), last ?? (this.#tail === null ? null : NOTHING));
     } else if (this.#persisting) {
-      // The disk still reads what is cut off.
+      // The in-flight write still uses the old buffer.
       const copy = Buffer.allocUnsafeSlow((this.#tail as Buffer).length);
       this.#tail?.copy(copy);
       this.#tail = copy;
@@ -262,7 +264,7 @@ export class EntryTable implements MemoryHolder {
   }
 
   /**
-   * Brings the last entry into memory: the segment is to grow, and an entry is compared with the one before.
+   * Loads the last entry into memory, because the next append is compared with it.
    * @throws DiskError
    */
   holdLast(): void {
@@ -270,7 +272,7 @@ export class EntryTable implements MemoryHolder {
     this.#setTail(this.count - 1, this.#copyOf(this.count - 1));
   }
 
-  /** Gives the memory back, if the file has everything. */
+  /** Frees the tail and the cached pages if all entries are persisted. */
   release(): void {
     if (!this.isPersisted) return;
     this.#setTail(this.count, null);
@@ -290,7 +292,7 @@ export class EntryTable implements MemoryHolder {
     });
   }
 
-  /** What could not be written is tried again when the tail has grown. */
+  /** A failed spill is retried when the tail next grows. */
   #endSpill(error: DiskError | null): void {
     const bytes = this.#spillingBytes;
     if (bytes === 0) return;
@@ -299,12 +301,12 @@ export class EntryTable implements MemoryHolder {
     if (error === null) this.#dropFront();
   }
 
-  /** Drops what the file has from the front of the tail, all but the last entry. */
+  /** Drops the persisted entries from the tail, except for the last entry. */
   #dropFront(): void {
     if (this.#tail === null) return;
     const first = Math.max(Math.min(this.#persisted, this.count - 1), this.#first);
     const bytes = (this.count - first) * this.entryBytes;
-    // Nothing to be had now: it may be asked again.
+    // If nothing can be freed yet, register the tail as a spill candidate again.
     if (this.#persisting || bytes > this.#tail.length / 2) this.#count(this.#tail.length, this.#tail.length);
     else this.#resize(first, bytes);
   }
@@ -317,9 +319,7 @@ export class EntryTable implements MemoryHolder {
     this.#memory?.pageDropped(this);
   }
 
-  /**
-   * Writes the entries that the file lacks; `done` once all that are there now are written, or could not be.
-   */
+  /** Writes the unpersisted entries. Calls `done` once all current entries are written, or on error. */
   persist(done: DiskCallback): void {
     this.#waiting.push(done);
     if (this.#persisting) return;
@@ -332,7 +332,7 @@ export class EntryTable implements MemoryHolder {
     }
   }
 
-  /** `persist`, then makes the file durable. */
+  /** Persists the entries and fsyncs the file. */
   flush(done: DiskCallback): void {
     this.persist((error) => {
       if (error !== null) return done(error);
@@ -348,8 +348,7 @@ export class EntryTable implements MemoryHolder {
   }
 
   /**
-   * Puts all entries into the file in one step, durably, whatever it held: for a table that was rebuilt and
-   * is no log's yet.
+   * Atomically and durably replaces the file with all entries. For a rebuilt table that is not attached yet.
    */
   replace(done: DiskCallback): void {
     assert(!this.#persisting && this.inMemory, 'a rebuilt index is in memory');
@@ -367,7 +366,7 @@ export class EntryTable implements MemoryHolder {
     });
   }
 
-  /** Closes the file; nothing may be in flight. */
+  /** Closes the file. No write may be in flight. */
   close(): void {
     assert(!this.#persisting, 'an index is closed when it is written');
     this.detach();
@@ -376,7 +375,7 @@ export class EntryTable implements MemoryHolder {
     this.dropPage();
   }
 
-  /** Unlinks the file, if it is there; nothing may be in flight. @throws DiskError */
+  /** Deletes the file if it exists. No write may be in flight. @throws DiskError */
   remove(): void {
     this.close();
     if (this.#disk.exists(this.path)) this.#disk.remove(this.path);
@@ -386,7 +385,7 @@ export class EntryTable implements MemoryHolder {
     return this.#cuts === 0 || this.#open('open-or-create').sizeBytes === this.count * this.entryBytes;
   }
 
-  /** @throws DiskError when the file cannot be opened or cut */
+  /** @throws DiskError if the file cannot be opened or truncated */
   #write(): void {
     const file = this.#open('open-or-create');
     const end = this.count;
@@ -395,18 +394,17 @@ export class EntryTable implements MemoryHolder {
     if (file.sizeBytes !== sizeBytes) file.truncate(sizeBytes);
     if (end === this.#persisted) return this.#answer(null);
     const start = (this.#persisted - this.#first) * this.entryBytes;
-    // Not copied: entries that are there change only by a cut, which takes another buffer.
+    // No copy is needed: only a truncation modifies existing entries, and it switches to a new buffer.
     const part = (this.#tail as Buffer).subarray(start, (end - this.#first) * this.entryBytes);
     this.#persisting = true;
     return file.append([part], (error) => {
       this.#persisting = false;
       if (error !== null) {
-        // That handle writes no more; another one cuts the file first.
+        // This handle is now unusable. The next write reopens and truncates the file.
         if (error.code === 'ECUT') this.#closeFile();
         return this.#answer(error);
       }
-      // A cut during the write leaves entries in the file that are none any more; they go with the next
-      // write.
+      // A truncation during the write leaves stale entries in the file, which the next write removes.
       if (this.#cuts === cuts) this.#persisted = end;
       if (this.#persisted === this.count && this.#cuts === cuts) return this.#answer(null);
       return this.persist(() => {});
@@ -422,12 +420,12 @@ export class EntryTable implements MemoryHolder {
     for (const done of this.#waiting.splice(0)) done(error);
   }
 
-  /** Has the page of an entry at hand. @throws DiskError */
+  /** Makes the page with entry `index` current, reading it if it is not cached. @throws DiskError */
   #bringNear(index: number): Page {
     for (const page of this.#pages) {
       if (index >= page.first && index < page.end) return (this.#near = page);
     }
-    // A new page, or the one that was read longest ago.
+    // Allocate a page or reuse the oldest one.
     const near = (this.#pages[this.#nextPage] ??= {
       bytes: Buffer.allocUnsafeSlow(NEAR_ENTRIES * this.entryBytes),
       first: 0,
@@ -443,7 +441,7 @@ export class EntryTable implements MemoryHolder {
     const first = index - (index % NEAR_ENTRIES);
     const end = Math.min(first + NEAR_ENTRIES, this.#first);
     const wanted = (end - first) * this.entryBytes;
-    // A read that fails leaves who knows what.
+    // Invalidate the page first, in case the read fails.
     page.end = 0;
     const read = this.#open('read-write').read(first * this.entryBytes, page.bytes, 0, wanted);
     assert(read === wanted, `${this.path} is as long as it was`);

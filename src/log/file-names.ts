@@ -1,61 +1,57 @@
 import type { Random } from '../base/random.ts';
 
-/** Names of files and directories of a log directory (formats §10). */
+/** File and directory names within a log directory (docs/formats.md §10). */
 
-/** Empty file in a log directory, locked while a broker runs on it. */
+/** Empty file that is locked while a broker uses the log directory. */
 export const LOCK_FILE = '.lock';
-/** Whose directory it is. */
+/** Identifies the cluster, node and directory. */
 export const META_PROPERTIES_FILE = 'meta.properties';
-/** How a new cluster begins; written by a format, or by the first leader that a start has formatted. */
+/**
+ * The initial metadata of a new cluster. Written by `format`, or by the first leader if startup formatted the
+ * directory.
+ */
 export const BOOTSTRAP_FILE = 'bootstrap.checkpoint';
-/** Marker of a clean stop. */
 export const CLEAN_SHUTDOWN_FILE = '.kafka_cleanshutdown';
-/** Offsets up to which the logs of a directory are flushed. */
+/** The offset up to which each log has been flushed. */
 export const RECOVERY_POINT_FILE = 'recovery-point-offset-checkpoint';
-/** First offsets of logs that begin within a segment. */
+/** The start offset of each log that starts in the middle of a segment. */
 export const LOG_START_FILE = 'log-start-offset-checkpoint';
-/** High watermarks. */
 export const HIGH_WATERMARK_FILE = 'replication-offset-checkpoint';
 
-/** Offsets below which the compacted logs of a directory are clean. */
+/** The first dirty offset of each compacted log. */
 export const CLEANER_FILE = 'cleaner-offset-checkpoint';
 
-/** In a partition's directory: where its leader epochs begin. */
+/** Per partition: the start offset of each leader epoch. */
 export const LEADER_EPOCH_FILE = 'leader-epoch-checkpoint';
-/** In a partition's directory: its topic id. */
+/** Per partition: the topic ID. */
 export const PARTITION_METADATA_FILE = 'partition.metadata';
 
-/** Record batches of a segment. */
 export const LOG_SUFFIX = '.log';
-/** Offset index of a segment. */
 export const OFFSET_INDEX_SUFFIX = '.index';
-/** Time index of a segment. */
 export const TIME_INDEX_SUFFIX = '.timeindex';
-/** Index of aborted transactions of a segment. */
+/** Index of a segment's aborted transactions. */
 export const TXN_INDEX_SUFFIX = '.txnindex';
-/** Producer state before an offset. */
+/** Producer state as of the offset in the file name. */
 export const SNAPSHOT_SUFFIX = '.snapshot';
-/** Added to a file that is to be unlinked. */
+/** Appended to files that are scheduled for deletion. */
 export const DELETED_SUFFIX = '.deleted';
-/** Added to the output of a cleaner while it is written. */
+/** Appended to cleaner output while it is being written. */
 export const CLEANED_SUFFIX = '.cleaned';
-/** Added to the output of a cleaner once it is whole. */
+/** Appended to cleaner output once it is complete. */
 export const SWAP_SUFFIX = '.swap';
 
-/** The metadata log's topic. */
 export const METADATA_TOPIC = '__cluster_metadata';
-/** The directory of its only partition. */
 export const METADATA_LOG_DIRECTORY = '__cluster_metadata-0';
 
 const OFFSET_DIGITS = 20;
 const MAX_NAME_LENGTH = 255;
 
-/** `00000000000000000042` + suffix. */
+/** Returns a name such as `00000000000000000042.log`. */
 export function offsetFileName(offset: number, suffix: string): string {
   return String(offset).padStart(OFFSET_DIGITS, '0') + suffix;
 }
 
-/** The offset in a name of 20 digits and `suffix`, null if it is none. */
+/** Returns the offset in a name that consists of 20 digits and `suffix`, or null for any other name. */
 export function offsetOfFileName(name: string, suffix: string): number | null {
   if (!name.endsWith(suffix) || name.length !== OFFSET_DIGITS + suffix.length) return null;
   const digits = name.slice(0, OFFSET_DIGITS);
@@ -64,44 +60,43 @@ export function offsetOfFileName(name: string, suffix: string): number | null {
   return Number.isSafeInteger(offset) ? offset : null;
 }
 
-/** What a directory inside a log directory is. */
+/** The parsed name of a partition directory. */
 export interface PartitionDirectory {
   readonly topic: string;
   readonly partition: number;
-  /** `live`: the replica's log; the others are on their way out or in. */
+  /** `live` for the replica's current log; otherwise the suffix of the directory name. */
   readonly state: 'live' | 'delete' | 'stray' | 'future';
 }
 
-/** `topic-partition`. */
 export function partitionDirectoryName(topic: string, partition: number): string {
   return `${topic}-${partition}`;
 }
 
 /**
- * Name for a log that is being deleted; the topic is cut if the name would get too long for a file system.
+ * Returns the name for a log that is being deleted. The topic is shortened to fit the file name length limit.
  */
 export function deletedDirectoryName(topic: string, partition: number, random: Random): string {
   const suffix = `-${partition}.${random.bytes(16).toString('hex')}-delete`;
   return topic.slice(0, MAX_NAME_LENGTH - suffix.length) + suffix;
 }
 
-/** Name for a log that no topic of the cluster claims; like `deletedDirectoryName`. */
+/** Like `deletedDirectoryName`, for a log that belongs to no topic in the cluster. */
 export function strayDirectoryName(topic: string, partition: number, random: Random): string {
   const suffix = `-${partition}.${random.bytes(16).toString('hex')}-stray`;
   return topic.slice(0, MAX_NAME_LENGTH - suffix.length) + suffix;
 }
 
 /**
- * Name for a copy of a log that is to take its place from another directory (KIP-113). Not cut: a name above
- * 255 bytes is the caller's to refuse.
+ * Returns the name for a future log (KIP-113). It is never shortened: the caller must reject names over 255
+ * bytes.
  */
 export function futureDirectoryName(topic: string, partition: number, random: Random): string {
   return `${topic}-${partition}.${random.bytes(16).toString('hex')}-future`;
 }
 
-/** Null if the name is not that of a partition's directory. */
+/** Returns null if `name` is not a partition directory name. */
 export function parsePartitionDirectory(name: string): PartitionDirectory | null {
-  // Most names end with the partition's number.
+  // Fast path: most names end with the partition number.
   const marked = /\d$/.test(name) ? null : /^(.+)\.[0-9a-f]{32}-(delete|stray|future)$/.exec(name);
   const plain = marked?.[1] ?? name;
   const dash = plain.lastIndexOf('-');

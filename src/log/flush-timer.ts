@@ -1,12 +1,11 @@
 import type { Clock, TimerHandle } from '../io/clock.ts';
 
-/** A log that wants to be flushed later. */
 export interface TimedFlush {
-  /** Flushes it; called once per `schedule`. */
+  /** Called once when the scheduled deadline passes. */
   flushNow(): void;
 }
 
-/** One timer for the `flush.ms` of all logs. */
+/** A single timer that enforces `flush.ms` for all logs. */
 export class FlushTimer {
   readonly #clock: Clock;
   readonly #deadlines = new Map<TimedFlush, number>();
@@ -17,7 +16,7 @@ export class FlushTimer {
     this.#clock = clock;
   }
 
-  /** Has `log` flushed after `delayMs`, or at its earlier deadline if it has one. */
+  /** Schedules a flush of `log` after `delayMs`, unless one is due earlier. */
   schedule(log: TimedFlush, delayMs: number): void {
     const deadlineMs = this.#clock.monotonicMs() + delayMs;
     if ((this.#deadlines.get(log) ?? Number.POSITIVE_INFINITY) <= deadlineMs) return;
@@ -25,7 +24,6 @@ export class FlushTimer {
     if (deadlineMs < this.#timerMs) this.#arm(deadlineMs);
   }
 
-  /** Forgets `log`. */
   cancel(log: TimedFlush): void {
     this.#deadlines.delete(log);
     if (this.#deadlines.size === 0) this.#disarm();

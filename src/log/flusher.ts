@@ -2,35 +2,43 @@ import type { DiskCallback, DiskError } from '../io/disk.ts';
 import { isShortage } from './shortage.ts';
 import type { Segment } from './segment.ts';
 
-/** What the flusher asks of its log. */
+/** The operations that `GroupFlusher` needs from its log. */
 export interface FlushHost {
   readonly logEndOffset: number;
-  /** Segments that hold something that is not durable; the active one last, if it is among them. */
+  /** Returns the segments with unflushed changes, in offset order. */
   unflushed(): Segment[];
   isSealed(segment: Segment): boolean;
-  /** Makes durable what lies beside the segments: directory entries and the epoch checkpoint. */
+  /**
+   * Flushes everything except the segments: directory entries and small files such as the epoch checkpoint.
+   */
   flushBeside(done: DiskCallback): void;
-  /** All below `endOffset` is durable. */
+  /** Called when everything below `endOffset` is durable. */
   flushed(endOffset: number): void;
-  /** A flush begins after there was none. */
+  /** Called when a flush starts on an idle flusher. */
   started(): void;
-  /** None is under way any more, and those who asked were told. */
+  /** Called when no flush is in flight any more and all callbacks have run. */
   settled(): void;
-  /** There was no room for a file beside the segments; nothing is lost, and a later flush may do it. */
+  /**
+   * Called when an auxiliary file could not be written for lack of resources. No data is lost, and the flush
+   * may be retried.
+   */
   flushPostponed(error: DiskError): void;
-  /** A flush failed: whether the bytes are on the device cannot be known, now or later. */
+  /** Called when a flush fails. It is then impossible to know whether the data reached the disk. */
   flushFailed(error: DiskError): void;
 }
 
-/** Groups flushes: one at a time; whoever asks meanwhile shares the next one. */
+/**
+ * Implements group commit: one flush runs at a time, and all requests that arrive meanwhile share the next
+ * one.
+ */
 export class Flusher {
   readonly #host: FlushHost;
   #waiting: DiskCallback[] = [];
   #inFlight = false;
   #pumping = false;
-  /** From the first flush until nobody waits for another. */
+  /** True from the start of a flush until no further flush is requested. */
   #busy = false;
-  /** First failure; no flush is tried after it. */
+  /** The first fatal error. No flush is attempted after it. */
   #failure: DiskError | null = null;
 
   constructor(host: FlushHost) {
@@ -45,8 +53,8 @@ export class Flusher {
   }
 
   /**
-   * Begins a flush if someone waits and none is under way. A flush that ends inline is followed by the loop,
-   * not by recursion.
+   * Starts a flush if one is requested and none is in flight. Loops instead of recursing when a flush
+   * completes synchronously.
    */
   #pump(): void {
     if (this.#pumping) return;
@@ -94,7 +102,7 @@ export class Flusher {
     try {
       for (const done of served) done(error);
     } finally {
-      // A bug of one who is told does not keep later flushes from being done.
+      // A callback that throws must not block later flushes.
       this.#inFlight = false;
       this.#pump();
     }

@@ -1,12 +1,11 @@
-/** A damaged batch that was met. */
 export interface FoundDamage {
   readonly topic: string;
   readonly partition: number;
-  /** The batch lies here or behind, in the same segment. */
+  /** The corrupt batch is at or after this offset, in the same segment. */
   readonly offset: number;
-  /** What is wrong, for the user. */
+  /** A description for the operator. */
   readonly what: string;
 }
 
-/** Is told of damaged batches; the same one may be told of again. */
+/** Called when a corrupt batch is found, possibly more than once for the same batch. */
 export type DamageListener = (damage: FoundDamage) => void;

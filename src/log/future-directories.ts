@@ -3,24 +3,24 @@ import { parsePartitionDirectory, partitionDirectoryName } from './file-names.ts
 import type { LogDirectory } from './log-directory.ts';
 import type { LogEnvironment } from './log-environment.ts';
 
-/** End of the name of a copy's directory. */
 const FUTURE = '-future';
 
-/** A replica that was on its way into a directory when the broker stopped. */
+/** A replica move between log directories that was in progress when the broker stopped. */
 export interface UnfinishedMove {
   readonly topic: string;
   readonly partition: number;
-  /** Where it was to go. */
+  /** The destination directory. */
   readonly directory: LogDirectory;
 }
 
 /**
- * Looks after the copies (`-future`) that a stop of the broker left, before logs are loaded. A copy whose
- * original has been renamed to `-delete` was complete and durable: it takes the original's name, which was
- * the next step. All others are removed, to be begun anew: the original has everything. Nothing is touched if
- * a directory cannot be read, for the original may be there. A directory whose disk fails meanwhile goes
- * offline: without it a replica that is whole there would be made again, empty.
- * @returns the moves to be begun anew
+ * Resolves the future logs left by the previous run, before any log is loaded. If the current log was already
+ * renamed to `-delete`, the future log is complete and durable, and is promoted. Otherwise the current log
+ * has all the data, so the future log is deleted and the move starts over.
+ *
+ * Nothing is changed if any directory is offline, because it may hold the current log. A directory that fails
+ * here is taken offline, so that a replica stored in it is not recreated empty.
+ * @returns the moves to restart
  */
 export function settleFutures(
   environment: LogEnvironment,

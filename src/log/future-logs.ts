@@ -10,19 +10,18 @@ import type { PartitionLog } from './partition-log.ts';
 import { isShortage } from './shortage.ts';
 import type { TreeRemover } from './tree-remover.ts';
 
-/** The logs in whose place copies are put: those of the log manager. */
+/** The log manager's current logs, which future logs replace. */
 export interface CurrentLogs {
-  /** The log that is in service under this name, null without one. */
+  /** Returns the partition's current log, or null if there is none. */
   get(topic: string, partition: number): PartitionLog | null;
   checkpointsOf(directory: LogDirectory): DirectoryCheckpoints;
-  /** Takes `log` out of service, if it still is in it, and puts `future` into service under its name. */
+  /** Unregisters `log`, if it is still registered, and makes `future` the partition's current log. */
   exchange(log: PartitionLog, future: PartitionLog): void;
 }
 
-/** How soon names are flushed again that could not be for want of descriptors. */
+/** Delay before retrying a directory flush that failed for lack of resources. */
 const RETRY_MS = 1000;
 
-/** What copies are made, put in place and removed with. */
 export interface FutureLogsOptions {
   readonly environment: LogEnvironment;
   readonly maker: LogMaker;
@@ -31,47 +30,43 @@ export interface FutureLogsOptions {
 }
 
 /**
- * Copies of logs in other directories of this node (`-future`), each to take the place of its original. Who
- * fills a copy does not matter here: it is there, it may be dropped, and it may be put in place, which
- * survives a crash at any moment.
+ * Manages future logs: the copies that are built in another log directory during a replica move (KIP-113).
+ * This class creates, drops and promotes them, and the caller fills them. Promotion is crash-safe at every
+ * step.
  */
 export class FutureLogs {
   readonly #options: FutureLogsOptions;
-  /** By the name of the original. */
+  /** Keyed by the directory name of the current log. */
   readonly #byName = new Map<string, PartitionLog>();
-  /**
-   * Copies of which the checkpoints of their directory speak already, since they are about to take their
-   * place.
-   */
+  /** Future logs that are being promoted, and so already appear in their directory's checkpoints. */
   readonly #arriving = new Set<PartitionLog>();
-  /** Copies that the last stop interrupted; for the owner to begin anew. */
+  /** Moves interrupted by the last shutdown, for the caller to restart. */
   unfinishedMoves: readonly UnfinishedMove[] = [];
 
   constructor(options: FutureLogsOptions) {
     this.#options = options;
   }
 
-  /** Looks after what the last stop left, before logs are loaded. */
+  /** Resolves the future logs left by the previous run. Call before loading logs. */
   settle(directories: readonly LogDirectory[]): void {
     this.unfinishedMoves = settleFutures(this.#options.environment, directories);
   }
 
-  /** The copy that is to take a log's place, null without one. */
+  /** Returns the partition's future log, or null if there is none. */
   get(topic: string, partition: number): PartitionLog | null {
     return this.#byName.get(partitionDirectoryName(topic, partition)) ?? null;
   }
 
-  /** Every copy, in no particular order. */
   all(): IterableIterator<PartitionLog> {
     return this.#byName.values();
   }
 
-  /** The copies that the checkpoints of their directory have to name beside the logs that are in service. */
+  /** Returns the future logs that the checkpoints must list in addition to the current logs. */
   arriving(): Iterable<PartitionLog> {
     return this.#arriving;
   }
 
-  /** Makes an empty copy of a log in another directory, that begins at `baseOffset`. @throws DiskError */
+  /** Creates an empty future log for `log` that starts at `baseOffset`. @throws DiskError */
   create(log: PartitionLog, directory: LogDirectory, baseOffset: number): PartitionLog {
     assert(this.get(log.topic, log.partition) === null, 'a log has one copy at most');
     const made = this.#options.maker.makeFuture(log, directory, baseOffset);
@@ -79,7 +74,9 @@ export class FutureLogs {
     return made;
   }
 
-  /** Takes a copy out of service; `remove` deletes it, else the next start finds it. */
+  /**
+   * Closes a future log. Its files are deleted if `remove` is set, and otherwise left for the next startup.
+   */
   drop(future: PartitionLog, remove: boolean): void {
     this.#byName.delete(partitionDirectoryName(future.topic, future.partition));
     future.abandon(() => {
@@ -88,10 +85,12 @@ export class FutureLogs {
   }
 
   /**
-   * Puts a copy in its log's place; both are durable, idle and equal, and nothing is appended meanwhile. The
-   * original is renamed first and durably: a start that finds it gone and the copy there finishes what was
-   * begun (`settleFutures`). Before that the checkpoints of the copy's directory must say of the name what is
-   * true of the copy: they may know it from a log that was there before. On failure the original stays.
+   * Replaces `log` with `future`. Both must be flushed, idle and identical, and must receive no appends
+   * meanwhile. On failure, `log` remains the current log.
+   *
+   * The destination's checkpoints are updated first, since they may describe an earlier log with this name.
+   * Then `log` is durably renamed to `-delete`, from which point `recoverInterruptedMoves` completes the
+   * promotion after a crash.
    */
   replaceCurrent(log: PartitionLog, future: PartitionLog, done: DiskCallback): void {
     const { current } = this.#options;
@@ -131,14 +130,15 @@ export class FutureLogs {
       if (moveError !== null) {
         if (attempt(log.directory, () => disk.rename(target, former)) !== null) return done(moveError);
         log.moved(former);
-        // The copy is removed then, and a start would remove what is named as a deleted log.
+        // Make the rollback durable: the future log is about to be deleted, and startup would also delete a
+        // `-delete` directory.
         return this.#flushNames(log, () => done(moveError));
       }
       future.moved(place);
       this.#exchange(log, future);
       return this.#flushNames(future, (syncError) => {
         const { remover } = this.#options;
-        // A start that finds the copy under its former name needs the original's.
+        // Until the rename is durable, startup needs the `-delete` directory to recognize the promotion.
         const remove = (): void => remover.later(target, log.config.fileDeleteDelayMs);
         log.abandon(syncError === null ? remove : () => undefined);
         done(syncError);
@@ -146,7 +146,10 @@ export class FutureLogs {
     });
   }
 
-  /** Makes the new name of a log durable. There is no way back from it, so that a shortage is waited out. */
+  /**
+   * Makes the rename of a log durable. It cannot be rolled back, so resource exhaustion is retried
+   * indefinitely.
+   */
   #flushNames(log: PartitionLog, done: DiskCallback): void {
     const { clock, disk, logger } = this.#options.environment;
     const { directory } = log;
@@ -173,7 +176,10 @@ export class FutureLogs {
   }
 }
 
-/** Does something to the files of a directory, which goes offline if its disk fails. */
+/**
+ * Runs a file operation and returns its error. Any disk error but resource exhaustion takes the directory
+ * offline.
+ */
 function attempt(directory: LogDirectory, act: () => void): DiskError | null {
   try {
     act();

@@ -1,36 +1,36 @@
 import { assert } from '../base/assert.ts';
 
-/** Bytes that the indexes of all logs of a manager hold in memory together. */
+/** Default memory budget for the indexes of all logs. */
 export const MAX_INDEX_BYTES = 64 * 1024 * 1024;
-/** The share of it for pages that were read for look-ups; what grows has the rest. */
+/** Fraction of the budget for cached pages. The rest is for index tails. */
 const PAGE_SHARE = 1 / 4;
-/** Classes of size by power of two. */
+/** Tails are bucketed by size, one bucket per power of two. */
 const CLASSES = 32;
 
-/** A table of which a part is in memory. */
+/** An index table that holds some of its entries in memory. */
 export interface MemoryHolder {
   /**
-   * Begins to write what only memory holds, and gives it back when that is done, at once or later: `spilled`
-   * tells.
+   * Starts writing the tail to disk so that it can be freed. Reports completion, possibly synchronously,
+   * through `onSpillFinished`.
    */
   spill(): void;
-  /** Forgets the page that was read last; nothing is lost. */
+  /** Evicts the table's cached pages. */
   dropPage(): void;
 }
 
 /**
- * Counts what index tables hold in memory, and keeps it within a maximum: of pages that were read the oldest
- * goes, of entries that grow the largest tails are written first. What is being written, or cannot be, may go
- * beyond it: each entry stands for some kilobytes that the same disk had to take.
+ * Keeps the memory used by index tables within a budget, by evicting the oldest cached pages and spilling the
+ * largest tails. Tails that are being written, or cannot be, may exceed the budget. The excess is small,
+ * because each entry corresponds to kilobytes of log written to the same disk.
  */
 export class IndexMemory {
   readonly maxBytes: number;
   #tailBytes = 0;
   #leavingBytes = 0;
   #pageBytes = 0;
-  /** Those that may be asked to spill, by the power of two of their size; in each class the oldest first. */
+  /** Spill candidates by size class, oldest first within each class. */
   readonly #tails: readonly Set<MemoryHolder>[] = Array.from({ length: CLASSES }, () => new Set());
-  /** Holders of a page and its bytes, the one that read last at the end. */
+  /** Size of each table's cached pages, ordered from the least to the most recent page load. */
   readonly #pages = new Map<MemoryHolder, number>();
   #lastReader: MemoryHolder | null = null;
 
@@ -38,19 +38,18 @@ export class IndexMemory {
     this.maxBytes = maxBytes;
   }
 
-  /** All that is held now. */
   get heldBytes(): number {
     return this.#tailBytes + this.#pageBytes;
   }
 
-  /** Bytes of `heldBytes` that are given back as soon as they are written. */
+  /** The part of `usedBytes` that will be freed when in-flight spills complete. */
   get leavingBytes(): number {
     return this.#leavingBytes;
   }
 
   /**
-   * The tail of `holder` has another size now; `canSpill` if that would give anything back. Nobody is asked
-   * for anything here: see `makeRoom`.
+   * Records a change in the size of a tail. Never triggers a spill; see `makeRoom`.
+   * @param canSpill whether spilling the tail would free any memory
    */
   resized(holder: MemoryHolder, formerBytes: number, bytes: number, canSpill: boolean): void {
     this.#tailBytes += bytes - formerBytes;
@@ -58,10 +57,7 @@ export class IndexMemory {
     if (canSpill) this.#classOf(bytes).add(holder);
   }
 
-  /**
-   * Asks the largest tails to spill until `wantedBytes` more have room. Every entry of every table must be
-   * filled.
-   */
+  /** Spills the largest tails until another `requiredBytes` fit. No table may have an unfilled entry. */
   makeRoom(wantedBytes: number): void {
     const limit = this.maxBytes * (1 - PAGE_SHARE) - wantedBytes;
     for (let c = CLASSES - 1; c >= 0; c--) {
@@ -69,29 +65,31 @@ export class IndexMemory {
       let left = tails.size;
       for (const holder of tails) {
         if (this.#tailBytes - this.#leavingBytes <= limit) return;
-        // One that could not spill may stand at the end again.
+        // A table that fails to spill may be re-added to the set during this iteration.
         if (left-- === 0) break;
         holder.spill();
       }
     }
   }
 
-  /** `holder` writes a tail of so many bytes; it is not asked again until `spilled` or another size. */
+  /**
+   * Records the start of a spill. The table is not asked to spill again until its tail size is next reported.
+   */
   spilling(holder: MemoryHolder, bytes: number): void {
     this.#classOf(bytes).delete(holder);
     this.#leavingBytes += bytes;
   }
 
-  /** The end of `spilling`, with the same number of bytes, whatever came of it. */
+  /** Records the end of a spill, successful or not. `bytes` must match the `onSpillStarted` call. */
   spilled(bytes: number): void {
     this.#leavingBytes -= bytes;
     assert(this.#leavingBytes >= 0, 'a spill ends once');
   }
 
-  /** `holder` has read a page; older ones go if there are too many. */
+  /** Records a page load and evicts the pages of other tables if the cache is over budget. */
   pageRead(holder: MemoryHolder, bytes: number): void {
-    // Taken out and put back for each read, it would leave a chain of tables behind that outlives the young
-    // generation.
+    // Deleting and re-adding the key on every read would leave a chain of old Map tables that survives
+    // young-generation GC.
     if (holder === this.#lastReader && this.#pages.get(holder) === bytes) return;
     this.pageDropped(holder);
     this.#lastReader = holder;
@@ -103,7 +101,6 @@ export class IndexMemory {
     }
   }
 
-  /** `holder` has no page any more. */
   pageDropped(holder: MemoryHolder): void {
     if (holder === this.#lastReader) this.#lastReader = null;
     this.#pageBytes -= this.#pages.get(holder) ?? 0;

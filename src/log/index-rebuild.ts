@@ -5,7 +5,7 @@ import type { Segment } from './segment.ts';
 import { awaitDisk } from '../io/disk-steps.ts';
 import { type Steps } from '../base/steps.ts';
 
-/** A batch that gets an entry in the offset index, with what the time index says there. */
+/** The offset index entry and time index entry for one batch. */
 interface IndexPoint {
   readonly lastOffset: number;
   readonly position: number;
@@ -15,10 +15,9 @@ interface IndexPoint {
 }
 
 /**
- * Puts entries made from the batches themselves in the place of indexes that were found wrong, while the
- * segment is read and written. False if the batches do not follow on to the segment's end: then nothing is
- * changed.
- * @param onEntriesPastEnd called before the old entries are dropped, if some lie at or above the end offset
+ * Rebuilds a segment's offset and time indexes from its batches, while reads and appends continue.
+ * @param onEntriesPastEnd called before the old entries are dropped, if any is at or above the end offset
+ * @returns false, with the indexes unchanged, if the batches are malformed or out of order
  * @throws DiskError
  */
 export function* rebuildIndexes(
@@ -33,12 +32,12 @@ export function* rebuildIndexes(
   let bytesSinceEntry = 0;
   let position = 0;
   let nextOffset = segment.baseOffset;
-  // What is appended meanwhile is gone through as well; between the last look and the end nothing can come.
+  // The loop also covers concurrent appends. Nothing yields between its last check and the index update.
   while (position < segment.sizeBytes) {
     scanner.over(segment.file, position, segment.sizeBytes);
     while (scanner.next()) {
       const { maxTimestampHigh, maxTimestampLow, baseOffset, lastOffset, sizeBytes } = scanner;
-      // A batch with a damaged header claims the offsets of those behind it: no index can be made of that.
+      // A batch with a corrupt header overlaps the following offsets, so no valid index can be built.
       if (baseOffset < nextOffset || lastOffset < baseOffset) return false;
       nextOffset = lastOffset + 1;
       if (compareHalves(maxTimestampHigh, maxTimestampLow, max.high, max.low) > 0)

@@ -1,11 +1,11 @@
-/** In a partition's directory: one `Irregularity` per line. Apache Kafka ignores the file. */
+/** File in a partition directory with one `Irregularity` per line. Apache Kafka ignores it. */
 export const IRREGULARITIES_FILE = 'irregularities-checkpoint';
 
 /**
- * - `epoch-decrease`: batches were imported with a higher leader epoch than later ones have.
+ * - `epoch-decrease`: imported batches have a higher leader epoch than later batches.
  * - `offset-gap`: the log has offset gaps although its topic is not compacted.
- * - `gap-after N`: the segment with base offset N ends early, by truncation or like the leader's.
- * - `lost-after N`: records after that segment were lost; the indexes that showed it are gone.
+ * - `gap-after N`: the gap after segment N is legal; it stems from a truncation or matches the leader's log.
+ * - `lost-after N`: records after segment N were lost, and the indexes that proved it no longer exist.
  */
 export type Irregularity = 'epoch-decrease' | 'offset-gap' | `${'gap' | 'lost'}-after ${number}`;
 
@@ -25,7 +25,7 @@ export class Irregularities {
     this.#loadedCount = this.#lines.size;
   }
 
-  /** True if something was added since the file was read. */
+  /** Whether an irregularity was added since the file was read. */
   get hasChanged(): boolean {
     return this.#lines.size > this.#loadedCount;
   }

@@ -5,23 +5,22 @@ import type { AppendCallback, AppendOutcome, AppendRequest } from './append-requ
 
 const NO_RECORD_ERRORS: readonly RecordError[] = [];
 
-/** One append on its way through the lane. */
+/** An append that is passing through the `AppendPipeline`. */
 export class LaneEntry {
   readonly request: AppendRequest;
   readonly #done: AppendCallback;
-  /** Retries of this very batch that came while it was on its way; they get its outcome. */
+  /** Callbacks of retries of this batch that arrived while it was pending. They share its result. */
   #followers: AppendCallback[] | null = null;
-  /** Where the batches lie: the request's bytes, or a rebuilt batch. */
+  /** Holds the batches in `[start, end)`: either the request's buffer or a rebuilt batch. */
   buffer: Buffer;
   start: number;
   end: number;
-  /** Set when the place is reserved. */
+  /** Set when the offsets are reserved. */
   baseOffset = -1;
   endOffset = -1;
-  /** Largest timestamp of the batches, ms. */
   maxTimestampMs = -1;
   logAppendTimeMs = -1;
-  /** Bytes of the budget that a rebuilt batch holds until the entry has its outcome. */
+  /** Memory budget held by a rebuilt batch until the append completes. */
   heldBytes = 0;
   #budget: BlockBudget | null = null;
 
@@ -37,7 +36,7 @@ export class LaneEntry {
     return this.end - this.start;
   }
 
-  /** The bytes to be written. */
+  /** The bytes to write. */
   get part(): Buffer {
     if (this.start === 0 && this.end === this.buffer.length) return this.buffer;
     return this.buffer.subarray(this.start, this.end);
@@ -59,13 +58,12 @@ export class LaneEntry {
     this.#followers.push(done);
   }
 
-  /** Hands the fate of this entry over to `leader`, whose batch it repeats. */
+  /** Completes this append with the result of `original`, a pending append of the same batch. */
   follows(leader: LaneEntry): void {
     this.#letGo();
     leader.follow(this.#done);
   }
 
-  /** The batches are in the log. */
   succeed(logStartOffset: number): void {
     this.#letGo();
     const outcome = {
@@ -82,7 +80,7 @@ export class LaneEntry {
     if (this.#followers !== null) for (const done of this.#followers) done({ ...outcome, duplicate: true });
   }
 
-  /** The batch was in the log before. */
+  /** Completes a retry of a batch that is already in the log, using the offsets of the original. */
   repeat(
     first: { baseOffset: number; endOffset: number; timestampMs: number },
     logStartOffset: number,
@@ -100,7 +98,7 @@ export class LaneEntry {
     });
   }
 
-  /** Nothing of it is in the log. */
+  /** Completes the append with an error. None of its records are in the log. */
   fail(
     errorCode: ErrorCode,
     errorMessage: string | null,

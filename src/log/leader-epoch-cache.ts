@@ -3,11 +3,11 @@ import type { EpochEntry } from './checkpoint-file.ts';
 import type { EpochEnd } from './log-read.ts';
 
 /**
- * Where each leader epoch begins (KIP-101, formats §13, §25). Epochs and start offsets increase strictly.
- * `onChange` is called after every change, so that the checkpoint follows.
+ * Maps each leader epoch to its start offset (KIP-101; docs/formats.md §13, §25). Both epochs and start
+ * offsets are strictly increasing.
  */
 export class LeaderEpochCache {
-  /** Called when an epoch begins after records of a higher one, as in an imported log. */
+  /** Called when an epoch starts after records with a higher epoch, as can happen in an imported log. */
   onDecrease: (() => void) | null = null;
   readonly #entries: EpochEntry[] = [];
   #onChange: () => void = () => {};
@@ -17,7 +17,7 @@ export class LeaderEpochCache {
     this.checkInvariants();
   }
 
-  /** Sets who is told of changes. */
+  /** Sets the listener that is called after every change. */
   onChange(listener: () => void): void {
     this.#onChange = listener;
   }
@@ -26,15 +26,14 @@ export class LeaderEpochCache {
     return this.#entries;
   }
 
-  /** -1 when there is none. */
+  /** -1 if the cache is empty. */
   get latestEpoch(): number {
     return this.#entries.at(-1)?.epoch ?? -1;
   }
 
   /**
-   * Notes that the record at `startOffset`, the end of the log, is of `epoch`. What would then be out of
-   * order is dropped: an epoch in which this broker led without a record leaves no trace, and one that goes
-   * on keeps its start.
+   * Records that `epoch` starts at `startOffset`, the log end offset. Conflicting entries are removed,
+   * including epochs without records. Reassigning the current epoch keeps its original start offset.
    */
   assign(epoch: number, startOffset: number): void {
     if (epoch < 0) return;
@@ -53,9 +52,9 @@ export class LeaderEpochCache {
   }
 
   /**
-   * Notes the epoch of a batch at `baseOffset` that recovery has read; the batch before it ends at
-   * `previousEndOffset`. Compaction may have removed the offsets in between: epochs begin there where
-   * `checkpointed` says so, unless it has another epoch at `baseOffset`. Then it is from before a truncation.
+   * Records the epoch of a batch read during recovery. Compaction may have removed the offsets between
+   * `previousEndOffset` and `baseOffset`, so epochs that start there are copied from `checkpointed`. That is
+   * skipped if the checkpoint disagrees with the batch, because it then predates a truncation.
    */
   recover(
     epoch: number,
@@ -73,14 +72,17 @@ export class LeaderEpochCache {
     this.assign(epoch, baseOffset);
   }
 
-  /** The log was cut: epochs that begin at or after `endOffset` are gone. */
+  /** Removes the epochs that start at or after `endOffset`. */
   truncateFromEnd(endOffset: number): void {
     const before = this.#entries.length;
     while ((this.#entries.at(-1)?.startOffset ?? -1) >= endOffset) this.#entries.pop();
     if (this.#entries.length !== before) this.#onChange();
   }
 
-  /** The log now begins at `startOffset`: older epochs are gone, the one that holds it begins there. */
+  /**
+   * Removes the epochs that end at or before `startOffset`, and moves the start of the epoch containing it to
+   * `startOffset`.
+   */
   truncateFromStart(startOffset: number): void {
     const holding = this.#floorOfOffset(startOffset);
     const entry = this.#entries[holding];
@@ -89,22 +91,21 @@ export class LeaderEpochCache {
     this.#onChange();
   }
 
-  /** Forgets all. */
   clear(): void {
     if (this.#entries.length === 0) return;
     this.#entries.length = 0;
     this.#onChange();
   }
 
-  /** Epoch of the record at `offset`, -1 when it lies before the first known epoch. */
+  /** Returns the epoch of the record at `offset`, or -1 if it precedes the first known epoch. */
   epochOf(offset: number): number {
     return this.#entries[this.#floorOfOffset(offset)]?.epoch ?? -1;
   }
 
   /**
-   * The largest known epoch <= `epoch` and where the next one begins (or the log ends). For an epoch before
-   * all known ones: that epoch, and the start of the first. Null when the cache is empty or `epoch` is above
-   * all known ones.
+   * Returns the largest known epoch <= `epoch` and its end offset. If `epoch` precedes all known epochs,
+   * returns it with the start offset of the first one. Returns null if the cache is empty or `epoch` is above
+   * all known epochs.
    */
   endOffsetFor(epoch: number, logEndOffset: number): EpochEnd | null {
     if (epoch < 0 || epoch > this.latestEpoch) return null;
@@ -125,7 +126,6 @@ export class LeaderEpochCache {
     return low;
   }
 
-  /** Asserts that epochs and offsets increase. */
   checkInvariants(): void {
     this.#entries.reduce(
       (former, entry) => {

@@ -15,17 +15,18 @@ import type { LogEnvironment } from './log-environment.ts';
 import { awaitDisk } from '../io/disk-steps.ts';
 import { type Steps } from '../base/steps.ts';
 
-/** Files of a segment beside its log. */
 const INDEX_SUFFIXES = [OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX, TXN_INDEX_SUFFIX] as const;
 const SEGMENT_SUFFIXES = [LOG_SUFFIX, ...INDEX_SUFFIXES] as const;
-/** Names of files that were on their way in or out. */
+/** Matches the temporary files of an interrupted write, deletion or compaction. */
 const UNFINISHED = /\.(deleted|tmp|cleaned|swap)$/;
 
 /**
- * Finishes or undoes what was under way in a partition's directory when its broker stopped (formats §14,
- * steps 1 to 3), and returns what is there then, by name. Only deletions that were decided on and
- * replacements that were complete are carried out. @param entries what is in the directory now @throws
- * DiskError
+ * Completes or rolls back the file operations that were in progress in a partition directory when the broker
+ * stopped (docs/formats.md §14, steps 1 to 3). Only committed deletions and fully written swaps are
+ * completed.
+ * @param entries the current directory listing
+ * @returns the remaining entries by name
+ * @throws DiskError
  */
 export function* clearLeftovers(
   { disk, compute, logger }: Pick<LogEnvironment, 'disk' | 'compute' | 'logger'>,
@@ -46,7 +47,8 @@ export function* clearLeftovers(
   const swaps = disk.list(path).filter((entry) => entry.name.endsWith(SWAP_SUFFIX));
   if (swaps.length > 0) {
     const range = yield* replacedRange({ disk, compute }, path, scanner, swaps);
-    // What retention deleted lies below.
+    // The swap has begun if a source segment is marked as deleted. Segments deleted by retention are below
+    // the range.
     const isBegun = names.some(
       (name) => (offsetOfFileName(name, LOG_SUFFIX + DELETED_SUFFIX) ?? -1) >= range.start,
     );
@@ -62,7 +64,7 @@ export function* clearLeftovers(
   return withoutOrphans(disk, path, disk.list(path));
 }
 
-/** Base offsets of the time indexes that have no segment file, under any suffix. */
+/** Returns the base offsets of the time indexes that have no segment file, under any suffix. */
 export function orphanedBases(entries: readonly DirectoryEntry[]): number[] {
   const names = new Set(entries.map(({ name }) => name.replace(UNFINISHED, '')));
   return entries
@@ -70,7 +72,7 @@ export function orphanedBases(entries: readonly DirectoryEntry[]): number[] {
     .filter((base): base is number => base !== null && !names.has(offsetFileName(base, LOG_SUFFIX)));
 }
 
-/** Removes indexes without their log, and returns what else there is. */
+/** Deletes the indexes that have no segment file and returns the remaining entries. */
 function withoutOrphans(
   disk: Disk,
   path: string,
@@ -86,7 +88,7 @@ function withoutOrphans(
   return left;
 }
 
-/** Output of a cleaner that did not come to its end, with what was built on it. */
+/** Deletes incomplete cleaner output, and any `.swap` files at or after its offset. */
 function removeUnfinished(disk: Disk, path: string, names: readonly string[]): void {
   let least = Number.POSITIVE_INFINITY;
   for (const name of names) {
@@ -100,11 +102,11 @@ function removeUnfinished(disk: Disk, path: string, names: readonly string[]): v
   }
 }
 
-/** Offsets that replacements stand for. */
+/** The offsets covered by the `.swap` segments. */
 interface ReplacedRange {
   readonly start: number;
   readonly end: number;
-  /** False if a batch is damaged: what follows it does not count, for its header may say anything. */
+  /** False if a batch is corrupt. The range then ends before that batch, whose header cannot be trusted. */
   readonly isSound: boolean;
 }
 
@@ -137,7 +139,7 @@ function* replacedRange(
   return { start, end, isSound };
 }
 
-/** Puts complete replacements in the place of the segments they stand for. */
+/** Replaces the segments in the range with the `.swap` segments. */
 function* finishSwaps(
   disk: Disk,
   path: string,
@@ -149,8 +151,8 @@ function* finishSwaps(
     if (offset !== null && offset >= start && offset < end) disk.remove(`${path}/${name}`);
   }
   yield* flushNames(disk, path);
-  // The log first, as the cleaner does: while it has its old name, what stands in its place is taken for that
-  // of the segments it replaces.
+  // Rename the log files first, as the cleaner does: while a `.log.swap` exists, files with the final names
+  // are assumed to belong to the source segments.
   const isLog = (name: string): boolean => name.endsWith(LOG_SUFFIX + SWAP_SUFFIX);
   for (const logs of [true, false]) {
     for (const { name } of swaps.filter((swap) => isLog(swap.name) === logs))
@@ -164,7 +166,7 @@ function* flushNames(disk: Disk, path: string): Steps<void> {
   if (error !== null) throw error;
 }
 
-/** Base offset in the name of any file of a segment, null if it is none. */
+/** Returns the base offset in the name of a segment's log or index file, or null for any other name. */
 function segmentOffset(name: string): number | null {
   for (const suffix of SEGMENT_SUFFIXES) {
     const offset = offsetOfFileName(name, suffix);

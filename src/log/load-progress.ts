@@ -1,12 +1,9 @@
 import type { LogEnvironment } from './log-environment.ts';
 
-/** Shortest time between two lines, ms. */
+/** Minimum interval between progress messages. */
 const LINE_MS = 5_000;
 
-/**
- * How far the loading of a node's logs has come, for people who wait: a line every few seconds, and one at
- * the end.
- */
+/** Logs the progress of log loading every few seconds, and a summary at the end. */
 export class LoadProgress {
   readonly #environment: LogEnvironment;
   readonly #startMs: number;
@@ -22,25 +19,23 @@ export class LoadProgress {
     this.#lineMs = this.#startMs + LINE_MS;
   }
 
-  /** A log was found of which `bytes` are to be checked. */
+  /** Registers a log that has `bytes` to recover. */
   found(bytes: number): void {
     this.#logs++;
     this.#bytes += bytes;
   }
 
-  /** So many bytes more have been checked. */
   checked(bytes: number): void {
     this.#bytesChecked += bytes;
     this.#maybeTell();
   }
 
-  /** A log is open. */
   loaded(): void {
     this.#logsLoaded++;
     this.#maybeTell();
   }
 
-  /** All logs are open. Says so if bytes had to be checked, or if it took long. */
+  /** Logs a summary if any bytes were recovered or loading was slow. */
   finished(): void {
     const { clock, logger } = this.#environment;
     const tookMs = Math.round(clock.monotonicMs() - this.#startMs);

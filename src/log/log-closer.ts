@@ -4,12 +4,12 @@ import type { DiskError } from '../io/disk.ts';
 import type { PartitionLog } from './partition-log.ts';
 import { STEP_BUDGET_MS } from '../base/steps.ts';
 
-/** Logs that are closed at the same time. */
+/** Maximum logs closed concurrently. */
 const MAX_CLOSING = 32;
 
 /**
- * Closes many logs, a bounded number at a time. Most logs of a large broker have nothing to be written and
- * close at once: after a few milliseconds of that the loop gets its turn.
+ * Closes many logs with bounded concurrency. Most logs on a large broker have nothing to flush and close
+ * synchronously, so the closer yields to the event loop every few milliseconds.
  */
 export class LogCloser {
   readonly #clock: Clock;
@@ -20,7 +20,10 @@ export class LogCloser {
   #open = 0;
   #pumping = false;
 
-  /** @param closed called for each log @param done called once, after the last */
+  /**
+   * @param onClosed called for each log
+   * @param done called once, after the last log
+   */
   constructor(
     clock: Clock,
     logs: readonly PartitionLog[],
@@ -33,7 +36,6 @@ export class LogCloser {
     this.#done = done;
   }
 
-  /** Begins; to be called once. */
   start(): void {
     assert(this.#next === 0, 'logs are closed once');
     this.#pump();

@@ -1,8 +1,8 @@
 import type { ResolvedTopicConfig } from '../config/topic-config.ts';
 
 /**
- * What the log needs to know of a topic's configuration, as plain data; a change gives a new object to
- * `PartitionLog.updateConfig`. Values that Kafka gives as 9223372036854775807 ("never") may be 2^63.
+ * The topic configs that a log uses. Changes are applied by passing a new object to
+ * `PartitionLog.updateConfig`. Kafka's 9223372036854775807 ("never") may be represented as 2^63.
  */
 export type LogConfig = Omit<ResolvedTopicConfig, 'minInsyncReplicas'>;
 
