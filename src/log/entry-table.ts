@@ -100,7 +100,7 @@ export class EntryTable implements MemoryHolder {
    */
   static existing(disk: Disk, path: string, entryBytes: number, sizeBytes: number): EntryTable {
     const table = new EntryTable(disk, path, entryBytes, null);
-    assert(sizeBytes % entryBytes === 0, `${path} holds whole entries`);
+    assert(sizeBytes % entryBytes === 0, `the size of ${path} must be a multiple of the entry size`);
     table.count = sizeBytes / entryBytes;
     table.#persisted = table.count;
     table.#first = table.count;
@@ -109,7 +109,7 @@ export class EntryTable implements MemoryHolder {
 
   /** Starts charging the table's memory to `memory`, which may make it spill. */
   attach(memory: IndexMemory, owner: IndexOwner): void {
-    assert(this.#memory === null || this.#memory === memory, 'a table belongs to one log manager');
+    assert(this.#memory === null || this.#memory === memory, 'a table must belong to a single log manager');
     this.#owner = owner;
     if (this.#memory !== null) return;
     this.#memory = memory;
@@ -137,7 +137,7 @@ export class EntryTable implements MemoryHolder {
    * unchanged
    */
   renameTo(path: string): void {
-    assert(!this.#persisting, 'an index is renamed when it is written');
+    assert(!this.#persisting, 'an index must not be renamed during a write');
     if (this.#file === null) this.#disk.rename(this.path, path);
     else this.#file.renameTo(path);
     this.path = path;
@@ -157,7 +157,7 @@ export class EntryTable implements MemoryHolder {
    * Returns the position of entry `index` in `bytes()`, which must be called afterwards. @throws DiskError
    */
   locate(index: number): number {
-    assert(index >= 0 && index < this.count, 'an index entry exists');
+    assert(index >= 0 && index < this.count, 'the entry index must be in range');
     if (index >= this.#first) {
       this.#located = this.#tail as Buffer;
       return (index - this.#first) * this.entryBytes;
@@ -351,7 +351,7 @@ export class EntryTable implements MemoryHolder {
    * Atomically and durably replaces the file with all entries. For a rebuilt table that is not attached yet.
    */
   replace(done: DiskCallback): void {
-    assert(!this.#persisting && this.inMemory, 'a rebuilt index is in memory');
+    assert(!this.#persisting && this.inMemory, 'a rebuilt index must be in memory and idle');
     this.#closeFile();
     const { count } = this;
     const bytes = Buffer.from((this.#tail as Buffer).subarray(0, count * this.entryBytes));
@@ -359,7 +359,7 @@ export class EntryTable implements MemoryHolder {
     this.#disk.replaceFile(this.path, bytes, (error) => {
       this.#persisting = false;
       if (error === null) {
-        assert(this.count === count, 'an index does not change while it is replaced');
+        assert(this.count === count, 'an index must not change while its file is replaced');
         this.#persisted = count;
       }
       done(error);
@@ -368,7 +368,7 @@ export class EntryTable implements MemoryHolder {
 
   /** Closes the file. No write may be in flight. */
   close(): void {
-    assert(!this.#persisting, 'an index is closed when it is written');
+    assert(!this.#persisting, 'an index must not be closed during a write');
     this.detach();
     this.#closeFile();
     this.#tail = null;
@@ -444,7 +444,7 @@ export class EntryTable implements MemoryHolder {
     // Invalidate the page first, in case the read fails.
     page.end = 0;
     const read = this.#open('read-write').read(first * this.entryBytes, page.bytes, 0, wanted);
-    assert(read === wanted, `${this.path} is as long as it was`);
+    assert(read === wanted, `${this.path} must not shrink while it is open`);
     page.first = first;
     page.end = end;
   }

@@ -68,7 +68,7 @@ export class FutureLogs {
 
   /** Creates an empty future log for `log` that starts at `baseOffset`. @throws DiskError */
   create(log: PartitionLog, directory: LogDirectory, baseOffset: number): PartitionLog {
-    assert(this.get(log.topic, log.partition) === null, 'a log has one copy at most');
+    assert(this.get(log.topic, log.partition) === null, 'a partition must have at most one future log');
     const made = this.#options.maker.makeFuture(log, directory, baseOffset);
     this.#byName.set(partitionDirectoryName(log.topic, log.partition), made);
     return made;

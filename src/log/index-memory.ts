@@ -83,7 +83,7 @@ export class IndexMemory {
   /** Records the end of a spill, successful or not. `bytes` must match the `onSpillStarted` call. */
   spilled(bytes: number): void {
     this.#leavingBytes -= bytes;
-    assert(this.#leavingBytes >= 0, 'a spill ends once');
+    assert(this.#leavingBytes >= 0, 'a spill must finish only once');
   }
 
   /** Records a page load and evicts the pages of other tables if the cache is over budget. */

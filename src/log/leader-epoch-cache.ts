@@ -131,7 +131,7 @@ export class LeaderEpochCache {
       (former, entry) => {
         assert(
           entry.epoch > former.epoch && entry.startOffset > former.startOffset,
-          'leader epochs increase',
+          'leader epochs and their start offsets must increase',
         );
         return entry;
       },

@@ -37,7 +37,7 @@ export class LogCloser {
   }
 
   start(): void {
-    assert(this.#next === 0, 'logs are closed once');
+    assert(this.#next === 0, 'start must be called only once');
     this.#pump();
   }
 
