@@ -22,7 +22,7 @@ import type { Segment } from './segment.ts';
 import { runSteps } from '../base/steps.ts';
 import { TailPositions } from './tail-positions.ts';
 
-/** What the loader found in a partition's directory, or the manager made there. */
+/** The initial state of a log, built by `loadLog` or `LogFactory`. */
 export interface LogParts {
   readonly topic: string;
   readonly partition: number;
@@ -36,22 +36,26 @@ export interface LogParts {
   readonly producers: ProducerState<LaneEntry>;
   readonly snapshots: SnapshotStore;
   readonly offsets: LogOffsets;
-  /** True if the leader epoch checkpoint does not say what `epochs` says. */
+  /** Whether the leader epoch checkpoint differs from `epochs`. */
   readonly epochsDirty: boolean;
-  /** The same of the checksums of the indexes of aborted transactions. */
+  /** Whether the checksum file differs from the transaction indexes. */
   readonly abortedDirty: boolean;
-  /** True if `partition.metadata` is to be written. */
+  /** Whether `partition.metadata` still has to be written. */
   readonly writeMetadata: boolean;
-  /** True if directory entries of the log, and of its directory, may not be durable yet. */
+  /**
+   * Whether the directory entries of the log's files, and of the partition directory, may not be durable yet.
+   */
   readonly entriesDirty: boolean;
   /**
-   * True if records at its end are gone that were there at the last stop, which was clean. After any other
-   * one the controller expects that.
+   * Whether records are missing from the end of the log despite a clean shutdown. After an unclean shutdown
+   * the controller already assumes that they may be.
    */
   readonly lacksRecords: boolean;
 }
 
-/** The state of one log, shared by the parts that work on it: `PartitionLog` owns it. */
+/**
+ * The mutable state of one log. It is owned by `PartitionLog` and shared by the components that implement it.
+ */
 export class LogCore implements IndexOwner {
   readonly topic: string;
   readonly partition: number;
@@ -68,33 +72,33 @@ export class LogCore implements IndexOwner {
   readonly snapshots: SnapshotStore;
   readonly offsets: LogOffsets;
   readonly background = new BackgroundWork();
-  /** Segments whose indexes are being rebuilt, or could not be. */
+  /** Segments whose indexes are being rebuilt, or whose rebuild failed. */
   readonly #rebuilding = new WeakSet<Segment>();
-  /** Segments that were found to end too early. */
+  /** Segments for which missing records have already been reported. */
   readonly #holed = new WeakSet<Segment>();
   config: LogConfig;
   rules: ProduceRules;
-  /** Entries of the partition's directory, or its own entry, are not durable. */
+  /** Whether the partition directory and its parent need an fsync. */
   directoryDirty = false;
   parentDirty = false;
   #isUnnamed: boolean;
   /** The log end offset when the partition directory was last seen to exist. */
   #checkedEndOffset = 0;
-  /** Grows with each cut: who works on the files over many turns sees by it that they are others. */
+  /** Lets work that spans event loop iterations detect that the log was truncated. */
   cuts = 0;
-  /** Where the records begin that were cut off since somebody asked; see `PartitionLog.takeCut`. */
+  /** The lowest truncation offset since the last call to `PartitionLog.takeTruncationOffset`. */
   cutFrom = Number.POSITIVE_INFINITY;
-  /** The files are not what they should be, or are closed. */
+  /** Whether the log was taken offline because its files may be inconsistent. */
   broken = false;
   closed = false;
-  /** Segments are being written again, by a cleaner or by a repair: never by both. */
+  /** The cleaner and a repair both rewrite segments, and must never do so at the same time. */
   isBeingCleaned = false;
   isRepairing = false;
-  /** See `LogParts`; until others may lead, or have repaired it. */
+  /** See `LogParts.hasLostRecords`. Cleared by `LogCorruption.acceptLogEnd`. */
   lacksRecords: boolean;
-  /** Segments in which damaged batches were replaced. */
+  /** Number of segments repaired since the log was loaded. */
   repairs = 0;
-  /** Segments that had a read error; null before the first. */
+  /** Segments that have had a read error. Created lazily. */
   unreadable: WeakSet<Segment> | null = null;
 
   constructor(resources: LogResources, parts: LogParts) {
@@ -121,7 +125,7 @@ export class LogCore implements IndexOwner {
   }
 
   /**
-   * Of a log that never had a record nothing is lost with its names: they begin to count with the first one.
+   * Requests the deferred directory fsyncs once the log has records. An empty log loses nothing without them.
    */
   takeName(): void {
     if (!this.#isUnnamed || this.offsets.end === 0) return;
@@ -130,7 +134,7 @@ export class LogCore implements IndexOwner {
     this.parentDirty = true;
   }
 
-  /** The segment is the log's now. */
+  /** Prepares a segment that has become part of the log. */
   adopt(segment: Segment): void {
     segment.indexes.attach(this.resources.indexMemory, this);
     if (this.irregularities.has(`gap-after ${segment.baseOffset}`)) segment.mayEndEarly = true;
@@ -147,14 +151,15 @@ export class LogCore implements IndexOwner {
     this.background.end();
   }
 
-  /** Made for the first line. */
+  /** Created lazily. */
   get logger(): Logger {
     const { logger } = this.resources.environment;
     return (this.#logger ??= logger.child({ topic: this.topic, partition: this.partition }));
   }
 
   /**
-   * For what every request may say while a disk fails: the same sentence only now and then, over all logs.
+   * A rate-limited logger for errors that every request may hit while a disk is failing. The limit is shared
+   * by all logs.
    */
   get failures(): Logger {
     return this.resources.failures.logger.child({ topic: this.topic, partition: this.partition });
@@ -164,13 +169,16 @@ export class LogCore implements IndexOwner {
     return this.broken || this.closed || this.directory.offline;
   }
 
-  /** Notifies the replica that a write failed or that the log went offline, so that it can step aside. */
+  /** Notifies the replica that a write failed or the log went offline, so that it can give up leadership. */
   reportFailure(error: Error): void {
     const { topic, partition, place } = this;
     if (!this.closed) this.resources.logFailure.listener?.({ topic, partition, path: place.path, error });
   }
 
-  /** True if the partition directory is gone. Checks only if something was written since the last call. */
+  /**
+   * Whether the partition directory has disappeared. Checks only if something was written since the last
+   * call.
+   */
   hasLostDirectory(): boolean {
     if (this.offline || this.offsets.end === this.#checkedEndOffset) return false;
     this.#checkedEndOffset = this.offsets.end;
@@ -189,7 +197,7 @@ export class LogCore implements IndexOwner {
     this.reportFailure(cause);
   }
 
-  // What readers ask for.
+  // Callbacks for the read path.
 
   recordsMissing(segment: Segment, offset: number): void {
     const isCleaned = this.config.cleanupPolicy.includes('compact') || this.offsets.cleaned > 0;
@@ -213,19 +221,22 @@ export class LogCore implements IndexOwner {
     });
   }
 
-  /** A read at `offset` failed. Unless resources ran out, that is corruption, which a replica can repair. */
+  /**
+   * Handles a failed read. Any error but resource exhaustion is reported as corruption, which another replica
+   * can repair.
+   */
   readFailed(offset: number, error: DiskError): void {
     if (this.offline) return;
     this.failures.error('Failed to read from log', { event: 'log.read_failed', offset, error });
     if (isShortage(error)) return this.reportFailure(error);
     const { segments } = this;
     (this.unreadable ??= new WeakSet()).add(segments.at(Math.max(segments.floor(offset), 0)) as Segment);
-    // The whole partition directory may be gone.
+    // Force a check for a missing partition directory.
     this.#checkedEndOffset = -1;
     return this.damaged(offset, `read error ${error.code}`);
   }
 
-  /** A damaged batch was met at `offset`, or behind it in the same segment. */
+  /** Reports a corrupt batch at or after `offset`, in the same segment. */
   damaged(offset: number, what: string): void {
     const { topic, partition } = this;
     this.resources.damage.listener?.({ topic, partition, offset, what });
@@ -241,7 +252,7 @@ export class LogCore implements IndexOwner {
       this.#recordLostEnd(segment, endOffset),
     );
     runSteps(clock, steps, (error, isRebuilt) => {
-      // A segment that could not be gone through stays among them: it is told of and tried once.
+      // A segment that cannot be rebuilt stays in the set, so that it is attempted and logged only once.
       if (error === null && isRebuilt === true) {
         this.#rebuilding.delete(segment);
         this.logger.warn('Rebuilt an index that did not match its segment', {
@@ -266,7 +277,10 @@ export class LogCore implements IndexOwner {
     });
   }
 
-  /** Keeps the evidence that the indexes had entries in a gap from `endOffset` to the next segment. */
+  /**
+   * Records that the old indexes had entries in the gap after `endOffset`, which proves that records were
+   * lost.
+   */
   #recordLostEnd(segment: Segment, endOffset: number): void {
     const next = this.segments.at(this.segments.floor(segment.baseOffset) + 1);
     if (next === undefined || endOffset >= next.baseOffset) return;
@@ -290,7 +304,7 @@ export class LogCore implements IndexOwner {
     return this.offsets.end;
   }
 
-  /** Below it every transaction is decided, on all replicas. */
+  /** Every transaction that starts below this offset has a fully replicated marker. */
   get lastStableOffset(): number {
     const { highWatermark, start } = this.offsets;
     const unstable = this.producers.transactions.firstUnstableOffset;

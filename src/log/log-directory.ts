@@ -2,40 +2,37 @@ import type { Uuid } from '../base/uuid.ts';
 import type { DiskLock } from '../io/disk.ts';
 import type { DirectoryListing } from './directory-listing.ts';
 
-/** What a directory's small files said when it was opened. */
+/** The state read from a log directory's files when it is opened. */
 export interface DirectoryFacts {
   readonly path: string;
   readonly directoryId: Uuid;
   readonly clusterId: string;
   readonly wasClean: boolean;
   readonly markerBrokerEpoch: number;
-  /**
-   * True if the system went down since logs were last written here, and no clean stop came before: what was
-   * not flushed may be missing.
-   */
+  /** Whether the system rebooted without a clean broker shutdown, so that unflushed writes may be lost. */
   readonly mayLackWrites: boolean;
 }
 
 /**
- * A log directory, locked. Its state is shared by all logs in it: one that sees the disk fail takes them all
+ * A locked log directory. Its state is shared by all logs in it: a disk failure in one log takes them all
  * offline.
  */
 export class LogDirectory {
-  /** Absolute. */
+  /** Absolute path. */
   readonly path: string;
   readonly directoryId: Uuid;
   readonly clusterId: string;
-  /** True if the last stop left the clean marker (it has been removed since, durably). */
+  /** Whether the clean shutdown marker was present at startup. It has since been durably removed. */
   readonly wasClean: boolean;
-  /** Broker epoch in the marker, -1 without one. */
+  /** The broker epoch in the clean shutdown marker, or -1 if there was none. */
   readonly markerBrokerEpoch: number;
-  /** See `DirectoryFacts`. */
+  /** See `DirectoryProperties`. */
   readonly mayLackWrites: boolean;
-  /** What a thread lists from the moment the directory is open; the first load takes it. */
+  /** The listing prefetched when the directory was opened. The initial load consumes it. */
   listing: DirectoryListing | null = null;
   /**
-   * True once a log in it has gone offline on its own. The shutdown then counts as unclean, so that the log
-   * is recovered and the controller does not rely on it having every committed record.
+   * Whether an individual log has gone offline. The shutdown is then treated as unclean, so that the log is
+   * recovered and the controller does not assume that it has every committed record.
    */
   hasBrokenLog = false;
   readonly #lock: DiskLock;
@@ -52,30 +49,29 @@ export class LogDirectory {
     this.#lock = lock;
   }
 
-  /** True after a disk error that cannot be survived; it stays so until the broker is started anew. */
+  /** Whether a fatal disk error has occurred. The directory stays offline until the broker restarts. */
   get offline(): boolean {
     return this.#offlineCause !== null;
   }
 
-  /** Why it is offline; null while it is not. */
   get offlineCause(): Error | null {
     return this.#offlineCause;
   }
 
-  /** Takes the directory offline; only the first call counts. */
+  /** Takes the directory offline. Later calls have no effect. */
   fail(cause: Error): void {
     if (this.#offlineCause !== null) return;
     this.#offlineCause = cause;
     for (const listener of this.#listeners) listener(cause);
   }
 
-  /** Has `listener` called when the directory goes offline. @returns a function that takes it back */
+  /** Registers a listener for the directory going offline, and returns a function that removes it. */
   onOffline(listener: (cause: Error) => void): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);
   }
 
-  /** Leaves the lock; last act of a stop, after every log in it is closed. */
+  /** Releases the lock. Call last during shutdown, after all logs are closed. */
   release(): void {
     this.#lock.release();
   }

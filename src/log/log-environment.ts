@@ -4,7 +4,7 @@ import type { Clock } from '../io/clock.ts';
 import type { Compute } from '../io/compute.ts';
 import type { Disk } from '../io/disk.ts';
 
-/** What every part of the room is given: the ports, a logger and a seeded generator. */
+/** The dependencies of the log module: the I/O ports, a logger and a seeded random number generator. */
 export interface LogEnvironment {
   readonly clock: Clock;
   readonly disk: Disk;

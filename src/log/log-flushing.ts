@@ -9,28 +9,28 @@ import { formatPartitionMetadata } from './partition-metadata.ts';
 import type { Segment } from './segment.ts';
 import { SmallFileWriter } from './small-file-writer.ts';
 
-/** How soon a flush that lacked room is tried again. */
+/** Delay before retrying a flush that failed for lack of resources. */
 const FLUSH_RETRY_MS = 1000;
 
-/** Makes a log durable: its segments, the small files beside them, and their directory entries. */
+/** Makes a log durable: its segments, its small metadata files, and their directory entries. */
 export class LogFlushing implements FlushHost {
   readonly #core: LogCore;
   readonly #flusher: Flusher;
   readonly #epochFile: SmallFileWriter;
   readonly #metadataFile: SmallFileWriter;
-  /** The identity is to be written, and nobody has asked for that yet. */
+  /** Whether `partition.metadata` needs a write that has not been requested yet. */
   #metadataDirty: boolean;
-  /** What the leader epoch checkpoint says, or will once it is written; null when that is not known. */
+  /** The contents last passed to the leader epoch checkpoint, or null if the file's contents are unknown. */
   #epochText: string | null;
   readonly #abortedFile: SmallFileWriter;
-  /** The same of the checksums of the indexes of aborted transactions. */
+  /** Like `#epochText`, for the transaction index checksums. */
   #abortedText: string | null;
   readonly #irregularitiesFile: SmallFileWriter;
   #isClosing = false;
-  /** Called when the durable end has grown. */
+  /** Called when the flushed end offset advances. */
   onFlushed: (() => void) | null = null;
 
-  /** @param dirty which small files are to be written anew */
+  /** @param dirty the small files that need to be rewritten */
   constructor(
     core: LogCore,
     dirty: { readonly epochs: boolean; readonly aborted: boolean; readonly metadata: boolean },
@@ -61,7 +61,7 @@ export class LogFlushing implements FlushHost {
       () => `${core.place.path}/${IRREGULARITIES_FILE}`,
       () => core.irregularities.text,
     );
-    // Not left to the next flush: the operating system writes the batches back long before that.
+    // Save immediately: the operating system may write the batches back long before the next flush.
     core.irregularities.onChange = () => this.#irregularitiesFile.save();
     if (core.irregularities.hasChanged) this.#irregularitiesFile.save();
   }
@@ -71,30 +71,35 @@ export class LogFlushing implements FlushHost {
     this.#flusher.flush(done);
   }
 
-  /** For `FlushTimer`, and after a roll: whoever needs to know of a failure hears of it otherwise. */
+  /** Starts a flush without waiting for it. Failures are reported through the log or its directory. */
   flushNow(): void {
     if (!this.#core.offline) this.#flusher.flush(() => {});
   }
 
-  /** Something was published: flushes now or later, as configured. */
+  /** Flushes now or schedules a flush, according to `flush.messages` and `flush.ms`. */
   published(): void {
     const { config, offsets, resources } = this.#core;
     if (offsets.end - offsets.flushedEnd >= config.flushMessages) this.flushNow();
     else if (config.flushMs < Number.MAX_SAFE_INTEGER) resources.flushTimer.schedule(this, config.flushMs);
   }
 
-  /** The configuration is another: what is not flushed yet goes by it, too. */
+  /** Applies a changed flush policy to the records that are not flushed yet. */
   configChanged(): void {
     const { offsets, offline } = this.#core;
     if (!offline && offsets.end > offsets.flushedEnd) this.published();
   }
 
-  /** The log's topic id has changed: `whenMetadataSaved` writes it, or a flush once there are records. */
+  /**
+   * Marks `partition.metadata` as dirty. It is written by `whenMetadataSaved`, or by a flush once the log has
+   * records.
+   */
   metadataChanged(): void {
     this.#metadataDirty = true;
   }
 
-  /** `partition.metadata` is not written before `letNameGo`, and nobody waits for it. */
+  /**
+   * Defers writes of `partition.metadata` until `resumeMetadataWrites`. Flushes do not wait for it meanwhile.
+   */
   holdName(): void {
     this.#metadataFile.hold();
   }
@@ -110,15 +115,15 @@ export class LogFlushing implements FlushHost {
   }
 
   /**
-   * Has `partition.metadata` written, and calls `done` when it is durable, or could not be made so: the next
-   * call, or flush, tries again.
+   * Writes `partition.metadata` and calls `done` once it is durable. After an error, the next call or flush
+   * retries.
    */
   whenMetadataSaved(done: DiskCallback): void {
     this.#saveMetadata();
     this.#metadataFile.whenSaved(done);
   }
 
-  /** No small file is written any more, no timer runs. */
+  /** Cancels the flush timer and stops writing the small files. */
   close(): void {
     this.cancelTimer();
     this.#epochFile.close();
@@ -127,7 +132,7 @@ export class LogFlushing implements FlushHost {
     this.#metadataFile.close();
   }
 
-  /** Nothing is appended any more: the active segment will be found as the next flush leaves it. */
+  /** Called after the last append. From now on, flushes treat the active segment as final. */
   closing(): void {
     this.#isClosing = true;
   }
@@ -136,7 +141,7 @@ export class LogFlushing implements FlushHost {
     this.#core.resources.flushTimer.cancel(this);
   }
 
-  // What the flusher asks for.
+  // FlushHost implementation.
 
   get logEndOffset(): number {
     return this.#core.offsets.end;
@@ -179,7 +184,7 @@ export class LogFlushing implements FlushHost {
         one(error);
       });
     }
-    // Apache Kafka takes a log without an identity for a stray one, also if it is empty.
+    // Apache Kafka treats a log without a topic ID as a stray, even if it is empty.
     if (core.offsets.end > 0 || this.#isClosing) this.#saveMetadata();
     this.#saveEpochs();
     this.#epochFile.whenSaved(one);
@@ -190,9 +195,9 @@ export class LogFlushing implements FlushHost {
   }
 
   /**
-   * An epoch without records leaves no trace (a start drops it), so that leading ten thousand idle partitions
-   * writes nothing; and one whose records are not durable is found in them again by recovery. So the
-   * checkpoint is looked at when a flush begins, not when an epoch does.
+   * The checkpoint is written on flush rather than when an epoch starts, and omits epochs without records.
+   * Becoming leader of many idle partitions therefore writes nothing. Recovery restores the epochs of
+   * unflushed records from their batches.
    */
   #saveEpochs(): void {
     const text = this.#epochContent();
@@ -201,7 +206,7 @@ export class LogFlushing implements FlushHost {
     this.#epochFile.save();
   }
 
-  /** Has the checksums of the indexes of aborted transactions written, if they are others. */
+  /** Writes the transaction index checksums if they have changed. */
   saveAborted(): void {
     const text = this.#abortedContent();
     if (text === this.#abortedText) return;
@@ -209,7 +214,7 @@ export class LogFlushing implements FlushHost {
     this.#abortedFile.save();
   }
 
-  /** The active segment is recovered after a crash, whatever is said of it. */
+  /** Omits the active segment until the log closes, because a crash rebuilds its index anyway. */
   #abortedContent(): string {
     const all = this.#core.segments.all();
     return formatAbortedChecksums(this.#isClosing ? all : all.slice(0, -1));
@@ -234,8 +239,8 @@ export class LogFlushing implements FlushHost {
   }
 
   flushFailed(error: DiskError): void {
-    // The files of a log that is being deleted move away under its last flush, which says nothing of the
-    // device; nobody counts on them any more.
+    // A deleted log's files may be renamed during its last flush. That error does not indicate a disk
+    // failure.
     if (!this.#core.closed) this.#core.directory.fail(error);
   }
 }

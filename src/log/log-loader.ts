@@ -38,10 +38,10 @@ import {
 } from './trusted-segments.ts';
 
 /**
- * Opens the log in a directory (formats §14). After a clean stop indexes are trusted and little is read;
- * otherwise everything from the recovery point on is checked, cut at the first bad byte, and what hangs on it
- * is rebuilt. `scanner` must not be used by others meanwhile.
- * @throws DiskError with everything closed again
+ * Opens the log in a partition directory (docs/formats.md §14). After a clean shutdown, the indexes are
+ * trusted and little is read. Otherwise the log is validated from the recovery point on and truncated at the
+ * first invalid batch, and its derived state is rebuilt. Needs exclusive use of `scanner`.
+ * @throws DiskError after closing all files
  */
 export function* loadLog(
   resources: LogResources,
@@ -65,8 +65,8 @@ function* load(loading: Loading): Steps<PartitionLog> {
   let { segments, logEndOffset } = found;
   const { checkpointed } = request;
   const { topicId, isWritten } = readTopicId(loading);
-  // Whose start a log begins at that has neither identity nor records up to there: that of a deleted one of
-  // its name.
+  // If a log has no topic ID and ends below the checkpointed start offset, that offset belongs to a deleted
+  // log with the same name.
   const isInherited = topicId === ZERO_UUID && loading.logStartOffset > logEndOffset;
   const logStartOffset = Math.max(isInherited ? 0 : loading.logStartOffset, segments[0]?.baseOffset ?? 0);
   const promised = Math.max(checkpointed.recoveryPoint, checkpointed.highWatermark, loading.logStartOffset);
@@ -108,7 +108,7 @@ function* load(loading: Loading): Steps<PartitionLog> {
       {
         start: logStartOffset,
         end: logEndOffset,
-        // Nobody waits for what is below the start to be flushed: the high watermark is never below it.
+        // Offsets below the log start count as flushed, since the high watermark is never below it.
         flushedEnd: request.trusted
           ? logEndOffset
           : Math.max(Math.min(checkpointed.recoveryPoint, logEndOffset), logStartOffset),
@@ -124,7 +124,10 @@ function* load(loading: Loading): Steps<PartitionLog> {
   });
 }
 
-/** A checkpoint leaves out the start of a log whose first segment is named by it. @throws DiskError */
+/**
+ * The checkpoint omits a log start offset that equals the first segment's base offset, so the file name must
+ * be durable. @throws DiskError
+ */
 function* makeNamesDurable({ resources, path }: Loading): Steps<void> {
   const error = yield* awaitDisk((done) => resources.environment.disk.flushDirectory(path, done));
   if (error !== null) throw error;
@@ -149,8 +152,8 @@ function* prepare(resources: LogResources, scanner: BatchScanner, request: LoadR
   const checkpointedEpochs = readEpochs(epochText, logOf);
   const epochs = usableEpochs(checkpointedEpochs, { request, bases, files });
   const logStartOffset = logStartOf(request, epochs, logOf);
-  // Segments below the log start were on their way out: some may have gone, and what is left of them is no
-  // log.
+  // Finish deleting segments below the log start offset. Some may already be gone, so the rest need not be
+  // contiguous.
   while (bases[1] !== undefined && bases[1] <= logStartOffset) {
     logOf.info('Deleting segment below the log start offset', {
       event: 'log.segment_below_start_deleted',
@@ -160,7 +163,8 @@ function* prepare(resources: LogResources, scanner: BatchScanner, request: LoadR
     removeSegmentFiles(disk, path, bases.shift() as number);
   }
   const irregularities = new Irregularities(textOf(IRREGULARITIES_FILE) ?? '');
-  // A crash during a roll or a truncation also leaves such indexes, but only after the last segment.
+  // An orphaned index before the last segment indicates a lost segment. A crash during a roll or truncation
+  // leaves orphans only after the last segment.
   for (const orphan of orphanedBases(entries)) {
     const next = bases.findIndex((base) => base > orphan);
     if (next > 0) irregularities.add(`lost-after ${bases[next - 1] as number}`);
@@ -189,8 +193,8 @@ function* prepare(resources: LogResources, scanner: BatchScanner, request: LoadR
 }
 
 /**
- * Where the log begins, by the checkpoint of log starts. After a clean stop the leader epochs begin there,
- * too: a checkpoint that says more is damaged, and would take away what is sound.
+ * Returns the checkpointed log start offset. After a clean shutdown, the first leader epoch starts there too.
+ * A higher checkpoint is corrupt, and is ignored because it would delete valid records.
  */
 function logStartOf(request: LoadRequest, epochs: LeaderEpochCache | null, logger: Logger): number {
   const { logStartOffset } = request.checkpointed;
@@ -208,7 +212,7 @@ function logStartOf(request: LoadRequest, epochs: LeaderEpochCache | null, logge
   return first;
 }
 
-/** What the checkpoint says, null if it is missing or cannot be read. */
+/** Returns the checkpointed epochs, or null if the file is missing or malformed. */
 function readEpochs(text: string | null, logger: Logger): LeaderEpochCache | null {
   if (text === null) return null;
   try {
@@ -224,8 +228,8 @@ function readEpochs(text: string | null, logger: Logger): LeaderEpochCache | nul
 }
 
 /**
- * The epochs to begin with. Null if they must be rebuilt from the batches: there is no checkpoint, or after a
- * crash it begins later than the log (which then has back what was deleted at its start).
+ * Returns the initial epoch cache, or null if it must be rebuilt from the batches. That is the case if the
+ * checkpoint is missing, or starts later than the log because a crash undid a segment deletion.
  */
 function usableEpochs(
   checkpointed: LeaderEpochCache | null,
@@ -238,7 +242,7 @@ function usableEpochs(
   return isShort ? null : new LeaderEpochCache(checkpointed.entries);
 }
 
-/** The id in `partition.metadata`, or the one that is written there anew. */
+/** Returns the topic ID in `partition.metadata`, or the default if the file is missing or corrupt. */
 function readTopicId(loading: Loading): { readonly topicId: Uuid; readonly isWritten: boolean } {
   const { files, path, logger, request, resources } = loading;
   const otherwise = { topicId: request.defaultTopicId ?? ZERO_UUID, isWritten: false };
@@ -253,7 +257,10 @@ function readTopicId(loading: Loading): { readonly topicId: Uuid; readonly isWri
   }
 }
 
-/** Opens what may be trusted, recovers the rest, and brings epochs and producers up to the end. */
+/**
+ * Opens the trusted segments, recovers the rest, and rebuilds the epochs and producer state up to the log
+ * end.
+ */
 function* loadSegments(loading: Loading): Steps<Found> {
   const { request, epochsLost, bases } = loading;
   const segments: Segment[] = [];
@@ -263,13 +270,13 @@ function* loadSegments(loading: Loading): Steps<Found> {
   let endOffset = bases[0] ?? 0;
   for (let i = 0; i < firstSuspect; i++) {
     const segment = openSegment(loading, bases[i] as number);
-    // The next segment's base is the end of this one as far as anyone can tell without reading it.
+    // Unless a segment is scanned, it is assumed to end at the next segment's base offset.
     const isLast = i === bases.length - 1;
     const needsEnd = segment === null || segment.sizeBytes === 0 || epochsLost;
     const indexedOffset = needsEnd && !isLast ? storedIndexedOffset(loading, bases[i] as number) : -1;
     const end = needsEnd || isLast ? yield* openWhole(loading, i, segment, endOffset) : null;
     if (end !== null && end.torn) {
-      // Not what a clean stop leaves behind.
+      // A clean shutdown never leaves a segment in this state.
       loading.logger.warn(
         'Segment is inconsistent despite a clean shutdown; truncating at the first invalid batch, if any',
         {
@@ -294,7 +301,7 @@ function* loadSegments(loading: Loading): Steps<Found> {
   return yield* recoverFrom(loading, bases, firstSuspect, { segments, logEndOffset: endOffset });
 }
 
-/** Checks the last segment from its start; what lies before is trusted still. */
+/** Recovers the last segment from its start, while still trusting the earlier segments. */
 function* recoverLast(loading: Loading, bases: readonly number[], before: Found): Steps<Found> {
   const recoveryPoint = Math.min(loading.request.checkpointed.recoveryPoint, before.logEndOffset);
   const request = { ...loading.request, checkpointed: { ...loading.request.checkpointed, recoveryPoint } };

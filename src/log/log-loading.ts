@@ -27,77 +27,75 @@ import { type Steps } from '../base/steps.ts';
 import { TimeIndex } from './time-index.ts';
 import type { AbortedChecksum, TransactionIndex } from './transaction-index.ts';
 
-/** Which log is to be loaded, and what is known of it. */
+/** Identifies a log to load, and carries the state known before its files are read. */
 export interface LoadRequest {
   readonly topic: string;
   readonly partition: number;
   readonly directory: LogDirectory;
-  /** The partition's directory; it exists. */
+  /** The partition directory, which must exist. */
   readonly place: LogPlace;
   readonly config: LogConfig;
-  /** True if the last stop was clean: everything in the files is as it was left. */
+  /** Whether the last shutdown was clean, so that the files need no recovery. */
   readonly trusted: boolean;
-  /** From the checkpoints, 0 where they do not name the log. */
+  /** The checkpointed offsets, each 0 if its checkpoint has no entry for the log. */
   readonly checkpointed: CheckpointedOffsets;
-  /**
-   * True if the log must be whole: what is damaged is refused and left as it is, where it would else be cut.
-   */
+  /** Whether corruption fails the load and leaves the files unchanged, instead of truncating the log. */
   readonly refusesDamage?: boolean;
   /**
-   * Which segments recovery keeps behind a gap in the offsets: all (nothing that was written can be lost, so
-   * a cleaner left the gap), or those only that a compaction explains, as a loss of power may have taken the
-   * end of the segment before. None if left out.
+   * Which segments recovery keeps after an offset gap; none by default. Use `all` if no write can have been
+   * lost, so that any gap is due to compaction. Use `compacted` after a possible power loss, to keep them
+   * only if there is evidence of compaction.
    */
   readonly keepsBehindGaps?: 'all' | 'compacted';
-  /** Told when segments were kept behind a gap. */
+  /** Called when segments after a gap are kept. */
   readonly onGap?: () => void;
-  /** Topic id if `partition.metadata` is missing. */
+  /** The topic ID to use if `partition.metadata` is missing. */
   readonly defaultTopicId?: Uuid;
-  /** What is in the partition's directory, if it has been listed. @throws DiskError */
+  /** Returns a prefetched listing of the partition directory. @throws DiskError */
   readonly entries?: () => readonly DirectoryEntry[];
-  /** Told of bytes that were checked. */
+  /** Called with the size of each recovered segment. */
   readonly onChecked?: (bytes: number) => void;
 }
 
-/** A file, an index or a segment. Closing it twice does no harm. */
+/** A file, index or segment. `close` is idempotent. */
 export interface Closable {
   close(): void;
 }
 
-/** Work on one directory. */
+/** The state shared by the steps that load one log. */
 export interface Loading {
   readonly resources: LogResources;
   readonly request: LoadRequest;
   readonly path: string;
   readonly scanner: BatchScanner;
-  /** What was opened so far, to be closed if the log cannot be loaded. */
+  /** Everything opened so far, to be closed if the load fails. */
   readonly opened: Closable[];
   readonly logger: Logger;
   readonly files: Map<string, DirectoryEntry>;
   /** Base offsets of the segments, ascending. */
   readonly bases: readonly number[];
-  /** As far as the checkpoints can be believed. */
+  /** The checkpointed log start offset, after validation against the leader epochs. */
   readonly logStartOffset: number;
   readonly epochs: LeaderEpochCache;
-  /** The epochs as the checkpoint has them; none if it cannot be read. */
+  /** The epochs in the checkpoint. Empty if it is missing or malformed. */
   readonly checkpointedEpochs: LeaderEpochCache;
   readonly producers: ProducerState<LaneEntry>;
   readonly snapshots: SnapshotStore;
-  /** Base offsets of trusted segments whose transaction index cannot be right. */
+  /** Base offsets of the trusted segments whose transaction index must be rebuilt. */
   readonly lostTransactions: Set<number>;
-  /** What the transaction indexes should be, by base offset, and the text that says it. */
+  /** The expected transaction index checksums by base offset, and the file contents they were parsed from. */
   readonly abortedChecksums: ReadonlyMap<number, AbortedChecksum>;
   readonly abortedText: string;
-  /** The text of the leader epoch checkpoint; that of none when it is missing. */
+  /** The contents of the leader epoch checkpoint, or an empty checkpoint if the file is missing. */
   readonly epochText: string;
-  /** True if the epochs must be found by going through all headers. */
+  /** Whether the epochs must be rebuilt by scanning all batch headers. */
   readonly epochsLost: boolean;
   readonly irregularities: Irregularities;
 }
 
-/** What a log is made of, as far as it has been gone through. */
+/** The segments loaded so far. */
 export interface Found {
-  /** Open, oldest first. */
+  /** Open segments, oldest first. */
   readonly segments: Segment[];
   readonly logEndOffset: number;
 }
@@ -118,7 +116,7 @@ function staleFromOffset({ request, irregularities }: Loading): number {
   return keepsAll ? Number.POSITIVE_INFINITY : request.checkpointed.recoveryPoint;
 }
 
-/** How segment `i` is gone through, where the last batch before it ends at `previousEndOffset`. */
+/** Returns the recovery parameters for segment `i`. The preceding batch ends at `previousEndOffset`. */
 export function contextOf(loading: Loading, i: number, previousEndOffset: number) {
   return {
     previousEndOffset,
@@ -134,12 +132,11 @@ export function contextOf(loading: Loading, i: number, previousEndOffset: number
   };
 }
 
-/** The files of the log, for those that open some of them. */
 export function filesOf({ resources, path, files }: Loading) {
   return { disk: resources.environment.disk, path, files };
 }
 
-/** The segment with empty indexes of batches, to be gone through. @throws DiskError */
+/** Opens a segment with empty offset and time indexes, which recovery then fills. @throws DiskError */
 export function openUnindexed(loading: Loading, baseOffset: number, txnIndex: TransactionIndex): Segment {
   const { path, files, resources, opened } = loading;
   const { disk } = resources.environment;
@@ -148,7 +145,8 @@ export function openUnindexed(loading: Loading, baseOffset: number, txnIndex: Tr
   const segment = new Segment({
     baseOffset,
     file: disk.open(`${path}/${logName}`, 'read-write'),
-    // The file is not emptied now: an empty index would be trusted if the log has to be loaded again.
+    // Do not truncate the index files yet: if the load is interrupted, the next one would trust an empty
+    // index.
     offsetIndex: OffsetIndex.rebuilt(
       disk,
       `${path}/${offsetFileName(baseOffset, OFFSET_INDEX_SUFFIX)}`,
@@ -164,13 +162,13 @@ export function openUnindexed(loading: Loading, baseOffset: number, txnIndex: Tr
   });
   opened.push(segment);
   const timeName = offsetFileName(baseOffset, TIME_INDEX_SUFFIX);
-  // After a crash an empty file may have been cut by a start that did not live to make that durable.
+  // After a crash, an empty file may be the result of a truncation that an earlier startup never flushed.
   const isEmpty = segment.file.sizeBytes === 0 && files.get(timeName)?.sizeBytes === 0;
   if (isEmpty && loading.request.trusted) segment.markFlushed();
   return segment;
 }
 
-/** Writes the rebuilt indexes of a sealed segment, so that they need not stay in memory. */
+/** Seals a segment and writes its rebuilt indexes, so that they need not stay in memory. */
 export function* replaceIndexes(loading: Loading, segment: Segment): Steps<void> {
   segment.seal();
   const error = yield* awaitDisk((done) => segment.replaceIndexes(done));

@@ -58,7 +58,9 @@ export class LogMaintenance {
     for (const checkpoints of this.#registry.allCheckpoints()) checkpoints.save(kind, () => {});
   }
 
-  /** Detects log and partition directories that were unmounted or removed, unless an append did so first. */
+  /**
+   * Detects log and partition directories that were unmounted or removed, in case no append has noticed yet.
+   */
   #checkDirectoriesExist(): void {
     for (const { directory } of this.#registry.allCheckpoints()) {
       if (directory.offline || this.#environment.disk.exists(directory.path)) continue;

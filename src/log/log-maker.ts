@@ -16,22 +16,21 @@ import { SegmentList } from './segment-list.ts';
 import { isShortage } from './shortage.ts';
 import { SnapshotStore } from './snapshot-store.ts';
 
-/** What a log is made for. */
 export interface LogIdentity {
   readonly topic: string;
   readonly partition: number;
   readonly topicId: Uuid;
 }
 
-/** Makes empty logs, and decides in which directory. */
+/** Creates empty logs and chooses their log directory. */
 export class LogMaker {
   readonly #resources: LogResources;
   readonly #directories: readonly LogDirectory[];
-  /** Logs that a directory has. */
+  /** Returns the number of logs in a directory. */
   readonly #countIn: (directory: LogDirectory) => number;
-  /** Where logs that are not there yet are to be made, by name. */
+  /** The preferred directory for logs that do not exist yet, by partition directory name. */
   readonly #preferred = new Map<string, LogDirectory>();
-  /** Whose directories have been made, or are being made, for logs that are not there yet; by name. */
+  /** The log directory in which `prepare` has created, or is creating, each partition directory. */
   readonly #prepared = new Map<string, LogDirectory>();
 
   constructor(
@@ -44,21 +43,21 @@ export class LogMaker {
     this.#countIn = countIn;
   }
 
-  /** A log that is made later goes into this directory. */
+  /** Sets the directory in which the partition's log will be created. */
   prefer(topic: string, partition: number, directory: LogDirectory): void {
     this.#preferred.set(partitionDirectoryName(topic, partition), directory);
   }
 
   /**
-   * Has the directory of a log that is about to be made (`make`) made by a thread: on a busy disk that may
-   * take a tenth of a second. `done` in any case: what is wrong shows when the log is made. Where nothing
-   * comes of the log, `forget` is to be called.
+   * Creates the partition directory on a worker thread ahead of `create`, since that can take 100 ms on a
+   * busy disk. Errors are ignored here and surface in `create`. Call `cancelPrepare` if the log is not
+   * created after all.
    */
   prepare(topic: string, partition: number, directoryId: Uuid | undefined, done: () => void): void {
     const { disk } = this.#resources.environment;
     const name = partitionDirectoryName(topic, partition);
     const directory = this.#choose(name, directoryId);
-    // What stands there already is looked at when the log is made.
+    // An existing partition directory is dealt with in `create`.
     if (directory === null || this.#prepared.has(name) || disk.exists(`${directory.path}/${name}`))
       return done();
     this.#prepared.set(name, directory);
@@ -68,7 +67,7 @@ export class LogMaker {
     });
   }
 
-  /** Takes away what was prepared for a log that is not to be made after all. */
+  /** Removes the directory that `prepare` created. */
   forget(topic: string, partition: number): void {
     const name = partitionDirectoryName(topic, partition);
     const directory = this.#prepared.get(name);
@@ -79,15 +78,14 @@ export class LogMaker {
       this.#resources.environment.disk.removeTree(`${directory.path}/${name}`);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      // What stays is empty, and is removed when a log of that name is made.
+      // A leftover directory is empty, and is removed when a log with this name is created.
       if (!isShortage(error)) directory.fail(error);
     }
   }
 
   /**
-   * Makes an empty log in the online directory with the fewest logs (or in the named one).
-   * @throws BrokerError `LOG_DIRECTORY_OFFLINE` when no directory can take it, `DISK_FAILED` when the disk
-   * refuses.
+   * Creates an empty log in the given directory, or else in the online directory with the fewest logs.
+   * @throws BrokerError `LOG_DIRECTORY_OFFLINE` if no directory is available, `DISK_FAILED` on a disk error
    */
   make(id: LogIdentity, config: LogConfig, directoryId: Uuid | undefined): PartitionLog {
     const name = partitionDirectoryName(id.topic, id.partition);
@@ -110,7 +108,7 @@ export class LogMaker {
       if (!(error instanceof DiskError)) throw error;
       const isFailed = !isShortage(error);
       if (isFailed) directory.fail(error);
-      // Nothing of the log is in the directory that failed: there will not be two of it.
+      // Nothing was created in the failed directory, so retrying in another cannot produce a duplicate log.
       if (isFailed && !isMade && this.#choose(name, directoryId) !== null)
         return this.make(id, config, directoryId);
       throw new BrokerError('DISK_FAILED', `The log of ${name} cannot be made: ${error.message}`, {
@@ -119,7 +117,7 @@ export class LogMaker {
     }
   }
 
-  /** Makes an empty copy of a log in another directory, that begins at `baseOffset`. @throws DiskError */
+  /** Creates an empty future log for `log` that starts at `baseOffset`. @throws DiskError */
   makeFuture(log: PartitionLog, directory: LogDirectory, baseOffset: number): PartitionLog {
     const { topic, partition, topicId, config } = log;
     const name = futureDirectoryName(topic, partition, this.#resources.environment.random);
@@ -128,7 +126,10 @@ export class LogMaker {
     return this.#makeAt({ topic, partition, topicId }, directory, config, { place, baseOffset });
   }
 
-  /** The directory that was prepared or is preferred, else the one with the fewest logs; null without any. */
+  /**
+   * Returns the preferred or prepared directory, or else the one with the fewest logs. Null if none is
+   * available.
+   */
   #choose(name: string, directoryId: Uuid | undefined): LogDirectory | null {
     const fits = (directory: LogDirectory | undefined): directory is LogDirectory =>
       directory !== undefined &&
@@ -152,7 +153,7 @@ export class LogMaker {
   }
 
   /**
-   * A log directory that is gone is not made anew with the log: what was in it is lost, which must show.
+   * Never recreates a missing log directory, because that would hide the loss of its logs.
    * @throws DiskError
    */
   #makeDirectory(directory: LogDirectory, path: string): void {
@@ -162,7 +163,7 @@ export class LogMaker {
     disk.makeDirectory(path);
   }
 
-  /** What a failed attempt left under a log's name: nothing, or files without records. */
+  /** Removes a partition directory left by a failed attempt, provided that it contains no records. */
   #removeRemains(path: string): void {
     const { disk } = this.#resources.environment;
     const records = disk.list(path).find((entry) => entry.name.endsWith(LOG_SUFFIX) && entry.sizeBytes > 0);

@@ -20,27 +20,24 @@ import { LogStartup, type LogStartupOptions } from './log-startup.ts';
 import type { PartitionLog } from './partition-log.ts';
 import { TreeRemover } from './tree-remover.ts';
 
-/** How the manager is opened. */
 export interface LogManagerOptions extends LogStartupOptions, LogMaintenanceOptions {
   /**
-   * True if every assigned replica of the partition is known to be in sync. Otherwise the cleaner keeps
-   * tombstones and transaction markers. Always true if omitted.
+   * Whether every assigned replica of the partition is known to be in sync. If not, the cleaner keeps
+   * tombstones and transaction markers. Defaults to true.
    */
   readonly isFullyReplicated?: (topic: string, partition: number) => boolean;
   /** `producer.id.expiration.ms`. */
   readonly producerIdExpirationMs?: number;
-  /** Bytes that the indexes of all logs may hold in memory, `MAX_INDEX_BYTES` when left out. */
+  /** Memory budget for the indexes of all logs. Defaults to `MAX_INDEX_BYTES`. */
   readonly maxIndexBytes?: number;
-  /** How compacted logs are cleaned; they are not when left out (`log.cleaner.enable`). */
+  /** Omit to disable the cleaner (`log.cleaner.enable`). */
   readonly cleaner?: CleanerSettings;
-  /**
-   * Told when a directory went offline (a failed flush, a vanished directory): all its logs are offline too.
-   */
+  /** Called when a directory and all its logs go offline, for example after a failed flush. */
   readonly onDirectoryOffline?: (directory: LogDirectory, cause: Error) => void;
 }
 
 /**
- * The logs of a node: finding, making, deleting and closing them, and the checkpoints of their directories.
+ * Loads, creates, deletes and closes the logs of a node, and maintains the checkpoints of their directories.
  */
 export class LogManager {
   readonly directories: readonly LogDirectory[];
@@ -50,11 +47,9 @@ export class LogManager {
   readonly #registry: LogRegistry;
   readonly #maintenance: LogMaintenance;
   readonly #remover: TreeRemover;
-  /** Where new logs go, and having their directories made beforehand. */
   readonly maker: LogMaker;
-  /** Copies on their way to take the place of a log. */
   readonly futures: FutureLogs;
-  /** Null if logs are not cleaned. */
+  /** Null if the cleaner is disabled. */
   readonly cleaner: LogCleaner | null;
   #closing = false;
 
@@ -94,9 +89,11 @@ export class LogManager {
   }
 
   /**
-   * Loads every log of the directories, those of several side by side, and calls `done` once. A directory
-   * whose disk fails goes offline; only if none is left that is an error: `LOG_DIRECTORY_OFFLINE`. Two copies
-   * of one log are `LOG_DUPLICATED`. Without descriptors for a directory there is no start: `TOO_MANY_FILES`.
+   * Loads the logs of all directories concurrently and calls `done` once. A directory with a disk error is
+   * taken offline. Fails with:
+   * - `LOG_DIRECTORY_OFFLINE` if no directory is left online
+   * - `LOG_DUPLICATED` if a partition has two logs
+   * - `TOO_MANY_FILES` if file descriptors run out
    */
   static open(
     environment: LogEnvironment,
@@ -123,65 +120,64 @@ export class LogManager {
     });
   }
 
-  /** For BrokerRegistration.previousBrokerEpoch: the epoch that all clean markers agree on, else -1. */
+  /** For BrokerRegistration: the broker epoch in the clean shutdown markers, or -1 unless they all agree. */
   get previousBrokerEpoch(): number {
     const [first, ...others] = this.directories.map((directory) => directory.markerBrokerEpoch);
     return first !== undefined && others.every((epoch) => epoch === first) ? first : -1;
   }
 
   /**
-   * True if the node has such a log and it is not open yet: it must be woken before anybody asks for it, or
-   * makes one of that name.
+   * Whether the partition has a log that is not loaded yet. Call `load` before getting it or creating a log
+   * with its name.
    */
   isSleeping(topic: string, partition: number): boolean {
     return this.#registry.unloaded.get(partitionDirectoryName(topic, partition)) !== undefined;
   }
 
-  /** Which logs are not open yet. */
+  /** Returns the partitions whose logs are not loaded yet. */
   sleeping(): IterableIterator<{ readonly topic: string; readonly partition: number }> {
     return this.#registry.unloaded.all();
   }
 
   /**
-   * Opens a log that sleeps; `done` once `get` knows it, or its directory turned out to be offline. That is
-   * inline unless its files have to be mended.
+   * Loads a lazy log. Calls `done` once `get` returns it or its directory is offline, synchronously unless
+   * its files need recovery.
    */
   wake(topic: string, partition: number, done: () => void): void {
     this.#registry.unloaded.wake(partitionDirectoryName(topic, partition), done);
   }
 
-  /** Null if this node has no such log, or it sleeps. */
+  /** Returns null if the log does not exist or is not loaded yet. */
   get(topic: string, partition: number): PartitionLog | null {
     return this.#registry.get(topic, partition);
   }
 
-  /** Room on the file system of a directory, in bytes. @throws DiskError */
+  /** Returns the size and free space of the directory's file system. @throws DiskError */
   roomIn(directory: LogDirectory): { readonly totalBytes: number; readonly usableBytes: number } {
     const { disk } = this.#environment;
     return { totalBytes: disk.totalBytes(directory.path), usableBytes: disk.freeBytes(directory.path) };
   }
 
-  /** What the indexes of all logs hold in memory. */
   get indexMemory(): IndexMemory {
     return this.#resources.indexMemory;
   }
 
-  /** Has `listener` told of damaged batches that are met in any log. */
+  /** Sets the listener for corrupt batches found in any log. */
   onDamage(listener: DamageListener): void {
     this.#resources.damage.listener = listener;
   }
 
-  /** Has `listener` called when any log cannot be written or goes offline on its own. */
+  /** Sets the listener for individual logs that cannot be written or go offline. */
   onFailure(listener: LogFailureListener): void {
     this.#resources.logFailure.listener = listener;
   }
 
-  /** `producer.id.expiration.ms` from now on, for all logs. */
+  /** Updates `producer.id.expiration.ms` for all logs. */
   expireProducersAfter(durationMs: number): void {
     this.#resources.producerExpiration.afterMs = durationMs;
   }
 
-  /** Every log that is open, in no particular order. */
+  /** Returns the loaded logs, in no particular order. */
   all(): IterableIterator<PartitionLog> {
     return this.#registry.openLogs();
   }
@@ -191,9 +187,8 @@ export class LogManager {
   }
 
   /**
-   * Makes an empty log in the online directory with the fewest logs (or in the named one).
-   * @throws BrokerError `LOG_DIRECTORY_OFFLINE` when no directory can take it, `DISK_FAILED` when the disk
-   * refuses.
+   * Creates an empty log in the given directory, or else in the online directory with the fewest logs.
+   * @throws BrokerError `LOG_DIRECTORY_OFFLINE` if no directory is available, `DISK_FAILED` on a disk error
    */
   create(
     topic: string,
@@ -208,7 +203,7 @@ export class LogManager {
     return log;
   }
 
-  /** Takes the log out of service at once and deletes its files later (`file.delete.delay.ms`). */
+  /** Closes the log immediately and deletes its files after `file.delete.delay.ms`. */
   delete(topic: string, partition: number): void {
     const log = this.get(topic, partition);
     assert(log !== null, 'a log is deleted once');
@@ -217,8 +212,8 @@ export class LogManager {
   }
 
   /**
-   * Takes out of service a log that no topic of the cluster claims. Its files stay, under a name that says
-   * so: they may have been acknowledged somewhere.
+   * Closes a log that belongs to no topic in the cluster and renames it to `-stray`. Its files are kept,
+   * since they may hold acknowledged records.
    */
   setAside(log: PartitionLog): void {
     const { topic, partition, directory } = log;
@@ -232,14 +227,13 @@ export class LogManager {
   }
 
   /**
-   * Takes a log out of service and renames its directory; `done` if that could be done, once nothing uses the
-   * files.
+   * Unregisters a log, renames its directory and closes its files. Calls `done` only if the rename succeeded.
    */
   #takeOut(log: PartitionLog, target: string, done: () => void): void {
     this.#registry.remove(log);
     let renamed = false;
     try {
-      // A partition directory that is already gone says nothing about the log directory.
+      // A missing partition directory does not mean that the log directory has failed.
       if (!log.directory.offline && this.#environment.disk.exists(log.path)) {
         this.#environment.disk.rename(log.path, target);
         log.moved(target);
@@ -255,14 +249,13 @@ export class LogManager {
   }
 
   /**
-   * Appends made between `cork` and `uncork` are written together, one write per log; calls nest. For the
-   * frames of one wake-up.
+   * Coalesces the appends made until `uncork` into one write per log. Wraps the requests of one network poll.
+   * Calls may nest.
    */
   cork(): void {
     this.#resources.gate.cork();
   }
 
-  /** Ends the innermost `cork`. */
   uncork(): void {
     this.#resources.gate.uncork();
   }
@@ -277,9 +270,9 @@ export class LogManager {
   }
 
   /**
-   * Flushes and closes all logs and writes the checkpoints; with `clean`, a directory whose logs are all
-   * closed well gets the marker with `brokerEpoch`. The directories stay locked. `done` is called once,
-   * whatever the disks do.
+   * Flushes and closes all logs and writes the checkpoints. If `clean` is set, each directory whose logs all
+   * closed without error gets a clean shutdown marker. The directories stay locked. Calls `done` once, even
+   * after disk errors.
    */
   close(options: { readonly clean: boolean; readonly brokerEpoch: number }, done: () => void): void {
     assert(!this.#closing, 'a log manager is closed once');

@@ -1,30 +1,30 @@
 import { assert } from '../base/assert.ts';
 
-/** Offsets that checkpoints hold of a log. */
+/** The offsets of a log that are stored in its directory's checkpoint files. */
 export interface CheckpointedOffsets {
   recoveryPoint: number;
   logStartOffset: number;
   highWatermark: number;
-  /** What lies below has been cleaned (`cleaner-offset-checkpoint`). */
+  /** The first dirty offset (`cleaner-offset-checkpoint`). */
   cleaned: number;
 }
 
-/** The offsets that bound a log, and what its directory's checkpoints say of them. */
+/** The current offsets of a log, and their checkpointed values. */
 export class LogOffsets {
-  /** First offset that may be read. */
+  /** The first readable offset. */
   start: number;
   /** Offset after the last published record. */
   end: number;
-  /** Everything below is on the device. */
+  /** Everything below this offset is durable. */
   flushedEnd: number;
   highWatermark: number;
-  /** What lies below has been cleaned. */
+  /** Everything below this offset has been compacted. */
   cleaned: number;
-  /** A cut at this offset is about to happen: checkpoints must not promise anything above. */
+  /** The target of a pending truncation. Checkpoints must not exceed it. */
   cutAt = Number.POSITIVE_INFINITY;
   /**
-   * The most that a start of the broker may find in the checkpoints. A checkpoint that says more than is true
-   * would have bytes trusted that never came to the device.
+   * Upper bounds for the values that a restart may find in the checkpoints. A checkpoint that is ahead of the
+   * log would make recovery trust unflushed data.
    */
   readonly checkpointed: CheckpointedOffsets;
 
@@ -41,7 +41,7 @@ export class LogOffsets {
     this.checkInvariants();
   }
 
-  /** What checkpoints may say now. */
+  /** The offsets that are safe to checkpoint now. */
   get claims(): Readonly<CheckpointedOffsets> {
     const { cutAt } = this;
     return {
@@ -52,7 +52,7 @@ export class LogOffsets {
     };
   }
 
-  /** True if the checkpoints say no more than they may. */
+  /** Whether no checkpointed offset is ahead of its safe value. */
   get isSettled(): boolean {
     const { checkpointed, claims } = this;
     return (
@@ -63,7 +63,6 @@ export class LogOffsets {
     );
   }
 
-  /** The log ends at `offset` now. */
   cut(offset: number): void {
     this.end = offset;
     this.start = Math.min(this.start, offset);
@@ -73,7 +72,7 @@ export class LogOffsets {
     this.cutAt = Number.POSITIVE_INFINITY;
   }
 
-  /** The log is empty and begins at `offset` now. */
+  /** Resets the offsets for an empty log that starts at `offset`. */
   restartAt(offset: number): void {
     this.cut(offset);
     this.start = offset;
@@ -82,7 +81,6 @@ export class LogOffsets {
     this.highWatermark = offset;
   }
 
-  /** Asserts their order. */
   checkInvariants(): void {
     assert(this.start <= this.end, 'the log start is not above the log end');
     assert(this.flushedEnd <= this.end, 'only what is published counts as flushed');

@@ -1,8 +1,8 @@
 /**
- * Where a partition's directory is. One object shared by all that reach into it, so that a rename is known to
- * them at once.
+ * The path of a partition directory. All components of a log share one instance, so they all see a rename
+ * immediately.
  */
 export interface LogPlace {
-  /** Absolute. */
+  /** Absolute path. */
   path: string;
 }
