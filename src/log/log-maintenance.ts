@@ -64,7 +64,7 @@ export class LogMaintenance {
   #checkDirectoriesExist(): void {
     for (const { directory } of this.#registry.allCheckpoints()) {
       if (directory.offline || this.#environment.disk.exists(directory.path)) continue;
-      directory.fail(new DiskError('ENOENT', directory.path, 'look for'));
+      directory.fail(new DiskError('ENOENT', directory.path, 'access'));
     }
     this.#forEachLog((log) => log.lookAfter());
   }

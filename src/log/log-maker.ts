@@ -91,7 +91,7 @@ export class LogMaker {
     const name = partitionDirectoryName(id.topic, id.partition);
     const directory = this.#choose(name, directoryId);
     if (directory === null)
-      throw new BrokerError('LOG_DIRECTORY_OFFLINE', 'No log directory can take a new log');
+      throw new BrokerError('LOG_DIRECTORY_OFFLINE', 'No online log directory is available for a new log');
     const isPrepared = this.#prepared.get(name) === directory;
     if (isPrepared) this.#prepared.delete(name);
     else this.forget(id.topic, id.partition);
@@ -111,7 +111,7 @@ export class LogMaker {
       // Nothing was created in the failed directory, so retrying in another cannot produce a duplicate log.
       if (isFailed && !isMade && this.#choose(name, directoryId) !== null)
         return this.make(id, config, directoryId);
-      throw new BrokerError('DISK_FAILED', `The log of ${name} cannot be made: ${error.message}`, {
+      throw new BrokerError('DISK_FAILED', `Failed to create the log for ${name}: ${error.message}`, {
         cause: error,
       });
     }
@@ -158,7 +158,7 @@ export class LogMaker {
    */
   #makeDirectory(directory: LogDirectory, path: string): void {
     const { disk } = this.#resources.environment;
-    if (!disk.exists(directory.path)) throw new DiskError('ENOENT', directory.path, 'make directory');
+    if (!disk.exists(directory.path)) throw new DiskError('ENOENT', directory.path, 'create directory');
     if (disk.exists(path)) this.#removeRemains(path);
     disk.makeDirectory(path);
   }
@@ -170,7 +170,7 @@ export class LogMaker {
     if (records !== undefined) {
       throw new BrokerError(
         'DISK_FAILED',
-        `${path} holds records already, of a log that was not loaded: move it away`,
+        `${path} already contains records of a log that was not loaded: move it out of the log directory`,
       );
     }
     disk.removeTree(path);

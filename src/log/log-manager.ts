@@ -101,7 +101,7 @@ export class LogManager {
     done: (error: BrokerError | null, manager: LogManager | null) => void,
   ): void {
     const manager = new LogManager(environment, options);
-    assert(options.directories.length > 0, 'a log manager has a directory');
+    assert(options.directories.length > 0, 'a log manager must have at least one directory');
     manager.futures.settle(options.directories);
     new LogStartup(manager.#resources, manager.#registry, manager.#remover, options).run((error) => {
       if (error !== null) return manager.close({ clean: false, brokerEpoch: -1 }, () => done(error, null));
@@ -196,7 +196,10 @@ export class LogManager {
     topicId: Uuid,
     options: { readonly directoryId?: Uuid; readonly config?: LogConfig } = {},
   ): PartitionLog {
-    assert(this.get(topic, partition) === null && !this.isSleeping(topic, partition), 'a log is made once');
+    assert(
+      this.get(topic, partition) === null && !this.isSleeping(topic, partition),
+      'the log must not exist yet',
+    );
     const config = options.config ?? this.#options.configOf(topic);
     const log = this.maker.make({ topic, partition, topicId }, config, options.directoryId);
     this.#registry.add(log);
@@ -206,7 +209,7 @@ export class LogManager {
   /** Closes the log immediately and deletes its files after `file.delete.delay.ms`. */
   delete(topic: string, partition: number): void {
     const log = this.get(topic, partition);
-    assert(log !== null, 'a log is deleted once');
+    assert(log !== null, 'the log to delete must exist');
     const target = `${log.directory.path}/${deletedDirectoryName(topic, partition, this.#environment.random)}`;
     this.#takeOut(log, target, () => this.#remover.later(target, log.config.fileDeleteDelayMs));
   }
@@ -275,7 +278,7 @@ export class LogManager {
    * after disk errors.
    */
   close(options: { readonly clean: boolean; readonly brokerEpoch: number }, done: () => void): void {
-    assert(!this.#closing, 'a log manager is closed once');
+    assert(!this.#closing, 'a log manager must be closed only once');
     this.#closing = true;
     this.#maintenance.stop();
     this.#resources.failures.flush();

@@ -82,8 +82,8 @@ export class LogOffsets {
   }
 
   checkInvariants(): void {
-    assert(this.start <= this.end, 'the log start is not above the log end');
-    assert(this.flushedEnd <= this.end, 'only what is published counts as flushed');
-    assert(this.highWatermark <= this.end, 'the high watermark is not above the log end');
+    assert(this.start <= this.end, 'the log start offset must not exceed the log end offset');
+    assert(this.flushedEnd <= this.end, 'the flushed offset must not exceed the log end offset');
+    assert(this.highWatermark <= this.end, 'the high watermark must not exceed the log end offset');
   }
 }
