@@ -10,7 +10,7 @@ import type { Segment } from './segment.ts';
 import type { SegmentList } from './segment-list.ts';
 import type { TailPositions } from './tail-positions.ts';
 
-/** What reading needs of a log. */
+/** The log state and callbacks that the read path needs. */
 export interface ReadableLog extends CompactionFacts {
   readonly segments: SegmentList;
   readonly tail: TailPositions;
@@ -18,32 +18,31 @@ export interface ReadableLog extends CompactionFacts {
   readonly places: BatchPlaces;
   readonly logStartOffset: number;
   readonly logEndOffset: number;
-  /** An index of the segment is wrong: it is rebuilt beside the reads, which do without what it says. */
+  /** Rebuilds a corrupt index in the background. Reads bypass the bad entries meanwhile. */
   indexSuspect(segment: Segment): void;
-  /** The segment has nothing at `offset`, and compaction does not explain it. */
+  /** Called when the segment has no batch at `offset` and compaction does not explain the gap. */
   recordsMissing(segment: Segment, offset: number): void;
-  /** Offsets are missing between the segments, and nothing shows whether records were lost. */
+  /** Called for an offset gap between two segments when there is no evidence of data loss. */
   gapFound(segment: Segment, next: Segment): void;
   readFailed(offset: number, error: DiskError): void;
 }
 
 const EMPTY: LogRead = { errorCode: ErrorCode.NONE, range: null, lengthBytes: 0, cold: null };
 const OUT_OF_RANGE: LogRead = { ...EMPTY, errorCode: ErrorCode.OFFSET_OUT_OF_RANGE };
-/** The answer of a log that cannot be read. */
 export const STORAGE_ERROR: LogRead = { ...EMPTY, errorCode: ErrorCode.KAFKA_STORAGE_ERROR };
 
 /**
- * Where a batch lies, and whether that was known without a search. One object, overwritten by the next
- * search.
+ * The batch located by the last `findBatch` call, and whether it came from the position cache. Reused to
+ * avoid allocation.
  */
 const place = { position: 0, sizeBytes: 0, baseOffset: 0, isKnown: false };
 
-/** Zeros that end a Fetch answer of one partition: three empty sections of tagged fields. */
+/** A single-partition Fetch response ends with three zero bytes: three empty tagged field sections. */
 const ANSWER_END_BYTES = 3;
 const behind = Buffer.alloc(ANSWER_END_BYTES);
 
 /**
- * See `PartitionLog.read`. Touches the disk only when the batches asked for are not among the last few.
+ * Implements `PartitionLog.read`. Recently appended or read batches are located without disk access.
  * @throws DiskError
  */
 export function readLog(log: ReadableLog, fetchOffset: number, options: ReadOptions): LogRead {
@@ -51,7 +50,7 @@ export function readLog(log: ReadableLog, fetchOffset: number, options: ReadOpti
   if (fetchOffset < log.logStartOffset || fetchOffset > logEndOffset) return OUT_OF_RANGE;
   const upperBound = Math.min(options.upperBoundOffset, logEndOffset);
   if (fetchOffset >= upperBound) return EMPTY;
-  // A batch may have been compacted away at the end of a segment: the next one then has what follows.
+  // Compaction may have removed the end of a segment, in which case the read continues in the next one.
   for (let i = Math.max(segments.floor(fetchOffset), 0); i < segments.count; i++) {
     const segment = segments.at(i) as Segment;
     if (segment.baseOffset >= upperBound) return EMPTY;
@@ -93,7 +92,7 @@ function checkSegmentEnd(
   else if (!segment.mayEndEarly) log.gapFound(segment, next);
 }
 
-/** Reports a gap at `offset` inside a segment if a corrupt header causes it. */
+/** Reports a gap at `offset` within a segment if it is caused by a corrupt batch header. */
 function checkGap(log: ReadableLog, segment: Segment, offset: number): void {
   if (isCompacted(log)) return;
   const { segments, scanner } = log;
@@ -102,15 +101,15 @@ function checkGap(log: ReadableLog, segment: Segment, offset: number): void {
 }
 
 /**
- * True if `place` is the header without records that a cleaner leaves at the end of a segment. A reader who
- * gets nothing else may take it for the end of the log (Java's consumer answers a poll with nothing then), so
- * it is passed over where there is more.
+ * Whether `located` is the empty batch that the cleaner leaves at the end of a segment. It is skipped if more
+ * data follows, because a consumer may mistake it for the end of the log (the Java consumer returns an empty
+ * poll).
  */
 function isBareEnd(segment: Segment): boolean {
   return place.sizeBytes === BATCH_HEADER_BYTES && place.position + place.sizeBytes === segment.sizeBytes;
 }
 
-/** True if a batch below `upperBound` may stand in segment `from` or a later one. */
+/** Whether segment `from` or a later one may have a batch below `upperBound`. */
 function goesOn(segments: SegmentList, from: number, upperBound: number): boolean {
   for (let i = from; i < segments.count; i++) {
     const { baseOffset, sizeBytes } = segments.at(i) as Segment;
@@ -120,7 +119,7 @@ function goesOn(segments: SegmentList, from: number, upperBound: number): boolea
   return false;
 }
 
-/** Sets `place` to the first batch of the segment that ends above `offset`; false if it has none. */
+/** Sets `located` to the segment's first batch that ends above `offset`. Returns false if there is none. */
 function findBatch(log: ReadableLog, segment: Segment, offset: number): boolean {
   const { tail, scanner, places } = log;
   const row = places.find(segment, offset);
@@ -148,13 +147,13 @@ function findBatch(log: ReadableLog, segment: Segment, offset: number): boolean 
   place.position = scanner.position;
   place.sizeBytes = scanner.sizeBytes;
   place.baseOffset = scanner.baseOffset;
-  // Only what was asked for: of a damaged log another offset may lead elsewhere.
+  // Cache only exact matches: in a corrupt log, a search for the batch's own offset may find another batch.
   if (scanner.baseOffset === offset) places.note(segment, offset, scanner.position, scanner.sizeBytes);
   if (isApart) checkGap(log, segment, offset);
   return true;
 }
 
-/** Position after the last batch of segment `i` that lies wholly below `upperBound`. */
+/** Returns the position after the last batch in segment `i` that is entirely below `upperBound`. */
 function endPositionBelow(log: ReadableLog, i: number, upperBound: number): number {
   const segment = log.segments.at(i) as Segment;
   const next = log.segments.at(i + 1);
@@ -164,8 +163,8 @@ function endPositionBelow(log: ReadableLog, i: number, upperBound: number): numb
 }
 
 /**
- * How many bytes from the `first` batch on to give: whole batches where that is cheap to tell. 0 if not even
- * that one may be given.
+ * Returns the number of bytes to read from `first` on, ending at a batch boundary if one is cheap to find.
+ * Returns 0 if even the first batch must not be returned.
  */
 function chooseLength(
   log: ReadableLog,
@@ -191,9 +190,9 @@ function chooseLength(
 }
 
 /**
- * True if zeros follow what is given. They mostly do: a batch begins with its first offset, an int64. What
- * the broker has to send behind the records can then be taken from the file. Looked at once, for batches that
- * were appended or read before: those are in memory in general.
+ * Whether zero bytes follow the range in the file, so that the response trailer can be sent along with the
+ * records. They usually do, since the next batch starts with an int64 offset. Checked once per range, and
+ * only for cached batches, which are likely to be in the page cache.
  */
 function areZerosBehind(
   log: ReadableLog,
@@ -218,7 +217,7 @@ function areZerosBehind(
   }
 }
 
-/** Runs a lookup; a disk that fails under it is the answer's matter, not the caller's. */
+/** Runs a read, and converts a `ColdRead` or disk error into a result. */
 export function guardRead(read: () => LogRead, failed: (error: DiskError) => void): LogRead {
   try {
     return read();

@@ -18,7 +18,7 @@ import { type Steps } from '../base/steps.ts';
 import { recoveredTransactionIndex } from './transaction-index-loading.ts';
 import { checkSealedEnd, storedIndexedOffset } from './trusted-segments.ts';
 
-/** Checks segment `i` behind what ends at `logEndOffset`, and brings the producers up to its end. */
+/** Recovers segment `i`, which follows `logEndOffset`, and applies its batches to the producer state. */
 function* recoverOne(
   loading: Loading,
   i: number,
@@ -28,8 +28,8 @@ function* recoverOne(
   const baseOffset = bases[i] as number;
   const durableOffset = request.checkpointed.recoveryPoint;
   const expected = abortedChecksums.get(baseOffset);
-  // What a process had written is there after its end, though not after that of the system: a sealed index
-  // with the right checksum tells of markers that the segment has lost.
+  // Unflushed writes survive a process crash, though not a system crash. A sealed index with a matching
+  // checksum is then kept, as it may list markers that the segment has lost.
   const isKept = request.keepsBehindGaps === 'all' && i + 1 < bases.length;
   const indexedOffset = isKept ? (bases[i + 1] as number) : durableOffset;
   const txnIndex = recoveredTransactionIndex(filesOf(loading), baseOffset, expected, indexedOffset);
@@ -47,8 +47,8 @@ function* recoverOne(
 }
 
 /**
- * Checks the segments from `first` on, after the trusted ones in `before`, and cuts at the first bad byte.
- * Then producers and epochs are those of the end.
+ * Recovers the segments from index `first` on, which follow the trusted ones in `loaded`, and truncates the
+ * log at the first invalid batch. Brings the producer state and epochs up to the log end.
  */
 export function* recoverFrom(
   loading: Loading,
@@ -62,12 +62,11 @@ export function* recoverFrom(
   const source = { producers, snapshots, scanner, nowMs: clock.wallMs(), highWatermark };
   const segments = [...before.segments];
   let { logEndOffset } = before;
-  // Of a segment that is trusted nothing is known.
+  // A trusted segment is not scanned, so assume that it may have been compacted.
   let mayLackItsEnd = first > 0;
   let indexedOffset = -1;
   yield* replayProducers(source, segments, logEndOffset);
-  // The checkpoint may be newer or older than what the crash left of the log: the batches say which epoch
-  // they are of.
+  // The checkpoint may be newer or older than the log after a crash, so rebuild the epochs from the batches.
   if (first < bases.length) loading.epochs.truncateFromEnd(bases[first] as number);
   for (let i = first; i < bases.length; i++) {
     const baseOffset = bases[i] as number;
@@ -95,7 +94,7 @@ export function* recoverFrom(
     request.onChecked?.(segment.file.sizeBytes);
     if (tornBytes > 0) {
       truncateInvalidTail(loading, segment, logEndOffset, tornBytes);
-      // What was preallocated and not used leaves no gap.
+      // Unused preallocated space leaves no offset gap, so the later segments are kept in that case.
       if (bases[i + 1] !== logEndOffset) {
         removeSegments(loading, bases.slice(i + 1));
         break;
@@ -137,7 +136,7 @@ function truncateInvalidTail(
   segment.markChanged();
 }
 
-/** Segment `i` is kept although `previous` ends before it. */
+/** Accepts the offset gap between `previous` and segment `i`. */
 function keepGap(
   loading: Loading,
   previous: { readonly segment: Segment; readonly endOffset: number; readonly indexedOffset: number },
@@ -153,7 +152,7 @@ function keepGap(
   checkSealedEnd(loading, { ...previous, torn: false }, previous.indexedOffset, baseOffset);
 }
 
-/** @throws BrokerError `METADATA_CORRUPT` where the log must be whole */
+/** @throws BrokerError `METADATA_CORRUPT` if the request does not allow truncating the log */
 function refuse({ request, path }: Loading, baseOffset: number, what: string): void {
   if (request.refusesDamage !== true) return;
   throw new BrokerError(
@@ -164,11 +163,12 @@ function refuse({ request, path }: Loading, baseOffset: number, what: string): v
 }
 
 /**
- * True if a segment at `baseOffset` can stand after what ends at `logEndOffset`. One that overlaps is left
- * over from before a cut that a crash has taken back. A gap is right where Apache Kafka's cleaner left it
- * (this one leaves none between segments). After a loss of power it may also be the unflushed end of the
- * segment before: it is taken for compaction if the checkpoints know of what comes behind it, or if that
- * segment has gaps inside (`mayLackItsEnd`).
+ * Whether a segment at `baseOffset` may follow `logEndOffset`. An overlapping segment is left over from a
+ * truncation that a crash undid.
+ *
+ * A gap is legal if Apache Kafka's cleaner created it; this broker's cleaner leaves none between segments.
+ * After a power loss, a gap may instead be the unflushed tail of the previous segment. It is then accepted
+ * only if the checkpoints reach past it, or if `previousMayBeCompacted` is set.
  */
 function follows(
   baseOffset: number,
@@ -179,7 +179,7 @@ function follows(
   if (baseOffset <= logEndOffset) return baseOffset === logEndOffset;
   if (keepsBehindGaps !== 'compacted') return keepsBehindGaps === 'all';
   const { recoveryPoint, cleaned, highWatermark } = checkpointed;
-  // A high watermark may be above what is flushed: it tells nothing of a log that was never compacted.
+  // The high watermark may exceed the flushed offset, so it counts as evidence only for a compacted topic.
   const replicated = config.cleanupPolicy.includes('compact') ? highWatermark : 0;
   return mayLackItsEnd || baseOffset <= Math.max(recoveryPoint, cleaned, replicated);
 }
@@ -194,8 +194,7 @@ function removeSegments(loading: Loading, bases: readonly number[]): void {
 }
 
 /**
- * Leaves a recovered segment as a roll does: with its indexes written, and the state of producers where the
- * next segment begins.
+ * Finishes a recovered segment as a roll would: writes its indexes and a producer snapshot at `nextOffset`.
  */
 function* settleSealed(loading: Loading, segment: Segment, nextOffset: number): Steps<void> {
   yield* replaceIndexes(loading, segment);

@@ -61,7 +61,9 @@ export class LogRegistry {
     return this.#checkpoints.values();
   }
 
-  /** Connects the log to its directory's checkpoints. Returns `LOG_DUPLICATED` if the name was taken. */
+  /**
+   * Connects the log to its directory's checkpoints. Returns `LOG_DUPLICATED` if the name is already in use.
+   */
   add(log: PartitionLog): BrokerError | null {
     const name = partitionDirectoryName(log.topic, log.partition);
     const otherPath = this.#pathOf(name);

@@ -12,22 +12,22 @@ import type { LogFailureListener } from './log-failure.ts';
 import type { ProducerExpiration } from './producer-state.ts';
 import { VerificationQueue } from './repair/verification-queue.ts';
 
-/** What logs share: the ports, and buffers and timers of which one serves all. */
+/** The ports, buffers, caches and timers that all logs of a `LogManager` share. */
 export interface LogResources {
   readonly environment: LogEnvironment;
   readonly gate: AppendGate;
   readonly flushTimer: FlushTimer;
   readonly indexMemory: IndexMemory;
   readonly validation: ValidationResources;
-  /** For lookups, which begin and end within one call. */
+  /** Only for lookups that complete without yielding. */
   readonly scanner: BatchScanner;
   readonly places: BatchPlaces;
-  /** For lines that every request causes while a disk fails or is full. */
+  /** Rate-limits the messages that every request may trigger while a disk is failing or full. */
   readonly failures: RepeatLimiter;
   readonly producerExpiration: ProducerExpiration;
   /** See `LogManagerOptions.isFullyReplicated`. */
   isFullyReplicated: (topic: string, partition: number) => boolean;
-  /** Is told of damaged batches that readers meet. */
+  /** Notified when a read finds a corrupt batch. */
   readonly damage: { listener: DamageListener | null };
   readonly verifications: VerificationQueue;
   /** Notified when a log cannot be written or goes offline. */
@@ -36,16 +36,12 @@ export interface LogResources {
 
 /** Kafka's default of `producer.id.expiration.ms`. */
 const PRODUCER_ID_EXPIRATION_MS = 86_400_000;
-/**
- * Bytes a lookup or a recovery reads at once, and the largest batch that is looked at whole without a buffer
- * of its own.
- */
+/** Size of a scanner's read buffer. Larger batches need a separate buffer to be read in full. */
 export const CHUNK_BYTES = 256 * 1024;
 
-/** Equal lines about failures of requests that are written in one interval. */
+/** Rate limit for identical request failure messages. */
 const FAILURE_LINES = { maxPerInterval: 10, intervalMs: 10_000 };
 
-/** Resources for the logs of one manager. */
 export function newResources(
   environment: LogEnvironment,
   producerIdExpirationMs = PRODUCER_ID_EXPIRATION_MS,
@@ -75,7 +71,7 @@ export function newResources(
   };
 }
 
-/** A scanner with a buffer of its own, for work that is interrupted between two steps. */
+/** Creates a scanner with a private buffer, for work that yields between batches. */
 export function newScanner(): BatchScanner {
   return new BatchScanner(Buffer.allocUnsafe(CHUNK_BYTES));
 }

@@ -7,18 +7,18 @@ import { awaitDisk } from '../io/disk-steps.ts';
 import { runSteps, type Steps } from '../base/steps.ts';
 
 /**
- * What happens to segments below the log start: they are deleted once the checkpoint of log starts says so,
- * else a crash could keep a later one of them and lose an earlier, which would look like a hole.
+ * Deletes the segments below the log start offset once that offset is checkpointed. Otherwise a crash could
+ * persist the deletions out of order, leaving what looks like a gap in the log.
  */
 export class LogStartDeletion {
   readonly #core: LogCore;
   readonly #deleter: SegmentDeleter;
-  /** Has the checkpoint written that they wait for. */
+  /** Writes the log start offset checkpoint. */
   readonly #saveLogStart: (done: (error: DiskError | null) => void) => void;
-  /** It could not be written. */
+  /** Whether the last checkpoint write failed. */
   #isDue = false;
   #isFreeingSpace = false;
-  /** Grows with each deletion of segments whose renaming is not durable yet; 0 without any. */
+  /** Number of deletions since the renames were last known to be durable. */
   #burials = 0;
 
   constructor(
@@ -31,12 +31,12 @@ export class LogStartDeletion {
     this.#saveLogStart = saveLogStart;
   }
 
-  /** True while files of segments below the log start may be found where they stood. */
+  /** Whether segments below the log start offset may still exist on disk under their original names. */
   get isUnderWay(): boolean {
     return this.#burials > 0;
   }
 
-  /** Takes segments that are no longer part of the log. */
+  /** Schedules the deletion of segments that have been removed from the log. */
   add(segments: readonly Segment[]): void {
     this.#deleter.bury(segments);
     if (this.#deleter.isEmpty) return;
@@ -44,7 +44,7 @@ export class LogStartDeletion {
     this.#saveThenBury();
   }
 
-  /** Tries again what could not be done because the checkpoint was not written. */
+  /** Retries the deletion if the checkpoint could not be written. */
   tryAgain(): void {
     if (!this.#isDue) return;
     this.#isDue = false;
@@ -59,7 +59,10 @@ export class LogStartDeletion {
     });
   }
 
-  /** The disk is too full for the checkpoint: deletes one segment without it, then tries again. */
+  /**
+   * Deletes one segment without waiting for the checkpoint, because the disk is too full to write it, and
+   * then retries.
+   */
   #freeSpace(): void {
     const { background, resources } = this.#core;
     this.#isDue = true;
@@ -86,8 +89,9 @@ export class LogStartDeletion {
   }
 
   /**
-   * Moves deleted segments out of the way; the checkpoint of the log start must stand until that is durable.
-   * Producer snapshots go last: a segment that stays needs the one at its start.
+   * Renames the segments to `.deleted`. The checkpoint must keep the log start offset until the renames are
+   * durable. Producer snapshots are deleted last, because a surviving segment needs the snapshot at its base
+   * offset.
    */
   #bury(): void {
     const { background, resources } = this.#core;

@@ -22,9 +22,9 @@ export interface LogStartupOptions {
   readonly configOf: (topic: string) => LogConfig;
   /** The current ID of a topic, undefined if it does not exist. Decides between logs with the same name. */
   readonly topicIdOf?: (topic: string) => Uuid | undefined;
-  /** True for a topic that uses tiered storage. Its logs are not loaded, even after a crash. */
+  /** Whether a topic uses tiered storage. Its logs are not loaded, even after a crash. */
   readonly isTiered?: (topic: string) => boolean;
-  /** True to load cleanly closed logs only on `LogManager.wake`. Until then, `get` and `all` omit them. */
+  /** Whether to load cleanly closed logs only on `LogManager.load`. Until then, `get` and `all` omit them. */
   readonly leavesSleeping?: boolean;
   /** `num.recovery.threads.per.data.dir`: logs loaded concurrently per directory, all on the main thread. */
   readonly recoveryThreads?: number;

@@ -9,28 +9,26 @@ import { createSegment } from './segment.ts';
 import type { SegmentDeleter } from './segment-deleter.ts';
 import { finishSteps, runSteps, type Steps } from '../base/steps.ts';
 
-/** What a cut asks of the log beside its state. */
+/** The components of the log that a truncation needs. */
 export interface TruncationHost {
-  /** Held during a cut: appends that are made meanwhile come after it. */
+  /** Paused during a truncation, so that concurrent appends are applied after it. */
   readonly lane: AppendLane;
   readonly deleter: SegmentDeleter;
   /** See `PartitionLog.whenIdle`. */
   readonly whenIdle: (done: () => void) => void;
-  /** Brings the checkpoints down to what is true of the log; `done` once they are, or could not be. */
+  /** Lowers any checkpointed offsets that are ahead of the log. */
   readonly settleCheckpoints: (done: DiskCallback) => void;
-  /** Takes the log offline. */
   readonly breakDown: (cause: Error) => void;
 }
 
 /**
- * Cuts the end of a log off, or all of it. In this order: the log is idle, the checkpoints promise no more
- * than will be left, the files are cut, and if the producers depended on what is gone, they are found anew in
- * snapshots and batches.
+ * Truncates a log, partially or fully. It waits until the log is idle, lowers the checkpoints to the new end
+ * offset, and then truncates the files. If the producer state depended on the removed batches, it is rebuilt
+ * from the snapshots and the remaining batches.
  */
 export class LogTruncation {
   readonly #core: LogCore;
   readonly #host: TruncationHost;
-  /** The log was cut and its producers are still those from before. */
   #isRebuilding = false;
 
   constructor(core: LogCore, host: TruncationHost) {
@@ -38,7 +36,7 @@ export class LogTruncation {
     this.#host = host;
   }
 
-  /** True while what is known of producers may be more than the log has. */
+  /** Whether the producer state is being rebuilt, and may still reflect truncated batches. */
   get isRebuilding(): boolean {
     return this.#isRebuilding;
   }
@@ -48,7 +46,7 @@ export class LogTruncation {
     const { offsets, segments, producers, epochs } = this.#core;
     this.#host.whenIdle(() => {
       if (offset >= offsets.end) {
-        // An epoch that has no record yet may be one that the leader does not know.
+        // The leader may not know an epoch that has no records yet.
         epochs.truncateFromEnd(offset);
         return done(null);
       }
@@ -78,7 +76,7 @@ export class LogTruncation {
     });
   }
 
-  /** @param promised the most that checkpoints may say from now on */
+  /** @param maxCheckpointOffset the highest offset that the checkpoints may hold from now on */
   #cut(promised: number, done: DiskCallback, act: () => void): void {
     const core = this.#core;
     const host = this.#host;
@@ -106,13 +104,13 @@ export class LogTruncation {
     core.tail.clear();
     core.cuts++;
     core.directoryDirty = true;
-    // Segments on their way out must not share a name with what is made now.
+    // Rename deleted segments first, so that their file names cannot collide with a new segment's.
     if (!deleter.isEmpty) finishSteps(deleter.work());
     try {
       act();
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      // Half cut: what the files hold and what is known of them may differ from here on.
+      // After a partial truncation, the files and the in-memory state may differ.
       breakDown(error);
       return error;
     }
@@ -121,10 +119,10 @@ export class LogTruncation {
   }
 
   /**
-   * Removes every batch that ends above `offset`, which lies in the log. Segments go from the last one back,
-   * so that whatever a crash leaves is a log without a hole.
-   * @returns true if the producers must be rebuilt: they know of what is gone
-   * @throws DiskError with the log half cut
+   * Removes every batch that ends above `offset`, which must be within the log. Segments are deleted newest
+   * first, so that a crash cannot leave a gap.
+   * @returns whether the producer state must be rebuilt
+   * @throws DiskError, leaving the log partially truncated
    */
   #cutFiles(offset: number): boolean {
     const { segments, producers, snapshots, scanner } = this.#core;
@@ -152,8 +150,8 @@ export class LogTruncation {
   }
 
   /**
-   * Removes everything; the log goes on with an empty segment at `offset`. @throws DiskError with the log
-   * half cut
+   * Deletes all segments and creates an empty one at `offset`. @throws DiskError, leaving the log partially
+   * truncated
    */
   #emptyFiles(offset: number): void {
     const { resources, place, segments, producers, snapshots } = this.#core;
@@ -164,7 +162,7 @@ export class LogTruncation {
     producers.clear();
   }
 
-  /** Appends, rolls and what else looks at producers wait until they are those of the log that was cut. */
+  /** Appends, rolls and other users of the producer state wait until the rebuild completes. */
   #rebuildProducers(done: DiskCallback): void {
     const { background, resources } = this.#core;
     background.begin();
@@ -178,8 +176,8 @@ export class LogTruncation {
   }
 
   /**
-   * What is known of them until the end stays, so that the last stable offset is held back no less. @throws
-   * DiskError
+   * Keeps the old state until the replay completes, so that the last stable offset cannot advance too far.
+   * @throws DiskError
    */
   *#replayedProducers(): Steps<void> {
     const { resources, segments, snapshots, offsets, producers } = this.#core;
@@ -191,7 +189,8 @@ export class LogTruncation {
       nowMs: resources.environment.clock.wallMs(),
       highWatermark: offsets.highWatermark,
     };
-    // Segments may be taken out meanwhile, below the log start; their files stay until this has ended.
+    // Copy the list: segments below the log start may be removed meanwhile, although their files outlive the
+    // replay.
     yield* replayProducers(source, [...segments.all()], offsets.end);
     producers.replaceBy(found);
   }

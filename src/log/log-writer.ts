@@ -13,7 +13,10 @@ import { type Incoming, MAX_RELATIVE, mustRoll } from './roll.ts';
 import { createSegment, type Segment } from './segment.ts';
 import { isReadOnly, isShortage } from './shortage.ts';
 
-/** The lane's hands: which segment a batch goes to, rolling, and making written batches visible. */
+/**
+ * Performs the log operations of the `AppendPipeline`: choosing and rolling segments, and publishing written
+ * batches.
+ */
 export class LogWriter implements LaneHost {
   readonly #core: LogCore;
   readonly #flushing: LogFlushing;
@@ -21,7 +24,6 @@ export class LogWriter implements LaneHost {
   /** Called after each publish. */
   onAppended: (() => void) | null = null;
 
-  /** @param breakDown takes the log offline */
   constructor(core: LogCore, flushing: LogFlushing, breakDown: (cause: Error) => void) {
     this.#core = core;
     this.#flushing = flushing;
@@ -51,7 +53,8 @@ export class LogWriter implements LaneHost {
   segmentFor(entry: LaneEntry): Segment {
     const { segments, config, scanner, offsets } = this.#core;
     if (!mustRoll(segments.active, incomingOf(entry), config, scanner)) return segments.active;
-    // Base offsets follow each other without a gap, so that recovery can tell a lost tail from compaction.
+    // Start the new segment at the log end offset if possible, so that recovery can distinguish a lost tail
+    // from compaction.
     const isNear = entry.endOffset - 1 - offsets.end <= MAX_RELATIVE;
     return this.roll(isNear ? offsets.end : entry.baseOffset, entry.request.nowMs);
   }
@@ -64,8 +67,8 @@ export class LogWriter implements LaneHost {
   }
 
   /**
-   * Begins a new segment at `baseOffset`, at or above the log end. Only making its files can fail, and then
-   * nothing has changed. @throws DiskError
+   * Starts a new segment at `baseOffset`, which must be at or above the log end offset.
+   * @throws DiskError if the files cannot be created; the log is then unchanged
    */
   roll(baseOffset: number, nowMs: number): Segment {
     const core = this.#core;
@@ -74,7 +77,7 @@ export class LogWriter implements LaneHost {
     const sealed = segments.active;
     let segment: Segment;
     try {
-      // Before there is a segment after it: a tail of zeros would look like records that are missing.
+      // Trim first: once a later segment exists, a zero-filled tail would look like lost records.
       sealed.trim();
       segment = createSegment(disk, core.place.path, baseOffset, nowMs);
     } catch (error) {
@@ -90,14 +93,13 @@ export class LogWriter implements LaneHost {
     core.directoryDirty = true;
     background.run((done) => sealed.indexes.persist(true, done), this.#besideFailed);
     background.run((done) => snapshots.write(baseOffset, producers, clock, done), this.#besideFailed);
-    // What is sealed is made durable soon: the less a crash leaves to be recovered, the better.
+    // Flush the sealed segment early to shorten recovery after a crash.
     this.#flushing.flushNow();
     return segment;
   }
 
   /**
-   * Has the time of its roll differ from that of other logs' segments, also where all of them begin at once,
-   * as at a start.
+   * Randomizes the roll time, so that segments created together, such as at startup, do not all roll at once.
    */
   setRollJitter(segment: Segment): void {
     const { config, resources } = this.#core;
@@ -105,7 +107,7 @@ export class LogWriter implements LaneHost {
     if (jitterMs > 0) segment.rollJitterMs = resources.environment.random.below(Math.min(jitterMs, 2 ** 32));
   }
 
-  /** Makes the file of an empty segment as long as it may get, if the topic wants that. */
+  /** Extends an empty segment's file to its maximum size if the topic enables `preallocate`. */
   preallocate(segment: Segment): void {
     const { config, logger } = this.#core;
     if (!config.preallocate) return;
@@ -120,7 +122,7 @@ export class LogWriter implements LaneHost {
     }
   }
 
-  /** Not lost: indexes stay in memory and are written at the next flush, recovery does without a snapshot. */
+  /** Not fatal: the next flush writes the indexes from memory, and recovery works without a snapshot. */
   readonly #besideFailed = (error: DiskError): void => {
     this.#core.logger.warn('Failed to write an index or producer state snapshot; no records are lost', {
       event: 'log.auxiliary_write_failed',
@@ -154,7 +156,7 @@ export class LogWriter implements LaneHost {
     offsets.end = endOffset;
   }
 
-  /** A replicated entry of magic 0 or 1: it has no base offset, leader epoch or producer. */
+  /** Publishes a replicated magic 0 or 1 entry, which has no base offset, leader epoch or producer. */
   #publishLegacy(segment: Segment, { buffer, start }: BatchView): void {
     const { offsets, config, tail } = this.#core;
     const { lastOffset, sizeBytes, maxTimestampMs } = legacyEntryAt(buffer, start);
@@ -183,7 +185,7 @@ export class LogWriter implements LaneHost {
   }
 
   writeFailed(error: DiskError): void {
-    // The whole file system takes nothing more, which the controller should know: others may lead.
+    // A read-only file system fails the whole directory, so that the controller moves its leaderships.
     if (isReadOnly(error)) this.#core.directory.fail(error);
     else if (error.code === 'ECUT') this.#breakDown(error);
     else {

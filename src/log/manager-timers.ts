@@ -1,9 +1,7 @@
 import type { Clock, TimerHandle } from '../io/clock.ts';
 
-/** How soon a directory that vanished is noticed at the latest. */
 const LOOK_AFTER_MS = 2_000;
 
-/** What is done again and again for all logs. */
 export interface ManagerChores {
   recoveryPoints(): void;
   logStarts(): void;
@@ -13,9 +11,8 @@ export interface ManagerChores {
   applyRetention(): void;
 }
 
-/** How often, ms. */
 export interface ManagerPeriods {
-  /** Until recovery points and log starts are written, and retention is applied, for the first time. */
+  /** Delay before the first retention run and the first recovery point and log start offset checkpoints. */
   readonly initialDelayMs: number;
   readonly recoveryPointMs: number;
   readonly logStartMs: number;
@@ -24,7 +21,7 @@ export interface ManagerPeriods {
   readonly retentionMs: number;
 }
 
-/** The periodic work of a log manager. */
+/** Schedules the periodic tasks of `LogMaintenance`. */
 export class ManagerTimers {
   readonly #clock: Clock;
   readonly #periods: ManagerPeriods;

@@ -2,17 +2,20 @@ import { isValidUuid, type Uuid } from '../base/uuid.ts';
 import { formatProperties, parseProperties } from '../config/properties.ts';
 import { CheckpointFormatError } from './checkpoint-file.ts';
 
-/** `meta.properties`: whose log directory it is. Without a version it is of version 0, as Kafka takes it. */
+/**
+ * The contents of `meta.properties`, which identifies the owner of a log directory. As in Kafka, the version
+ * defaults to 0.
+ */
 export interface MetaProperties {
   readonly version: 0 | 1;
-  /** Sure in version 1. */
+  /** Never null in version 1. */
   readonly clusterId: string | null;
   /** `node.id`, or `broker.id` in version 0. */
   readonly nodeId: number;
   readonly directoryId: Uuid | null;
 }
 
-/** @throws CheckpointFormatError when a value is missing or malformed */
+/** @throws CheckpointFormatError if a value is missing or malformed */
 export function parseMetaProperties(text: string): MetaProperties {
   const properties = readProperties(text);
   const version = properties.get('version') ?? '0';
@@ -30,7 +33,7 @@ export function parseMetaProperties(text: string): MetaProperties {
   return { version: version === '1' ? 1 : 0, clusterId, nodeId, directoryId };
 }
 
-/** The text of version 1. */
+/** Always writes version 1. */
 export function formatMetaProperties(meta: { clusterId: string; nodeId: number; directoryId: Uuid }): string {
   return formatProperties([
     ['cluster.id', meta.clusterId],
@@ -40,7 +43,10 @@ export function formatMetaProperties(meta: { clusterId: string; nodeId: number; 
   ]);
 }
 
-/** Values by key, the last of equal keys; a text that Java refuses is a damaged file. */
+/**
+ * Parses Java properties. The last of several equal keys wins, and text that Java would reject counts as
+ * corrupt.
+ */
 function readProperties(text: string): ReadonlyMap<string, string> {
   try {
     return new Map(parseProperties(text, 'meta.properties').map(({ key, value }) => [key, value]));

@@ -1,6 +1,6 @@
 /**
- * Tells offset gaps left by compaction from corruption. The cleanup policy cannot: it may have changed, and a
- * new replica copies its leader's gaps without ever running the cleaner.
+ * Distinguishes offset gaps left by compaction from corruption. The cleanup policy alone cannot: it may have
+ * changed, and a new replica copies its leader's gaps without ever running the cleaner.
  */
 import type { BatchScanner } from './batch-scanner.ts';
 import type { LogConfig } from './log-config.ts';
@@ -9,21 +9,21 @@ import { findOffset, isOffsetEntryRight, LOOKUP_READ_BYTES } from './offset-look
 import type { Segment } from './segment.ts';
 import type { TimeIndex } from './time-index.ts';
 
-/** What says whether this replica's cleaner has run or may run. */
+/** The state that shows whether the cleaner has run, or may run, on this replica. */
 export interface CompactionFacts {
   readonly config: Pick<LogConfig, 'cleanupPolicy'>;
   readonly offsets: { readonly cleaned: number };
 }
 
-/** True if gaps are expected in this log, so that they need no inspection. */
+/** Whether gaps are expected in this log and need no inspection. */
 export function isCompacted({ config, offsets }: CompactionFacts): boolean {
   return config.cleanupPolicy.includes('compact') || offsets.cleaned > 0;
 }
 
 /**
- * True if the batch headers around `offset` are malformed or out of order. The CRC does not cover the base
- * offset, and a wrong one leaves a gap where the batch belongs and an overlap where it claims to be.
- * @param endOffset where the segment ends
+ * Whether the batch headers around `offset` are malformed or out of order. The CRC does not cover the base
+ * offset. A corrupt one leaves a gap at the batch's real offsets and an overlap at its stored offsets.
+ * @param endOffset the end offset of the segment
  * @throws DiskError
  */
 export function hasCorruptOffsets(
@@ -46,8 +46,8 @@ export function hasCorruptOffsets(
 }
 
 /**
- * True if a sealed segment once held more batches. A gap before the next segment proves nothing: Apache
- * Kafka's cleaner and followers leave such gaps, but never index entries in them.
+ * Whether a sealed segment has lost batches at its end. A gap before the next segment is not proof, since
+ * Apache Kafka's cleaner and followers leave such gaps, but an index entry within the gap is.
  * @throws DiskError
  */
 export function hasLostEnd(segment: Segment, scanner: BatchScanner): boolean {
@@ -57,7 +57,7 @@ export function hasLostEnd(segment: Segment, scanner: BatchScanner): boolean {
   return segment.isTruncated;
 }
 
-/** The highest offset in the indexes of a segment; -1 if they are empty or missing. @throws DiskError */
+/** Returns the highest offset in the indexes, or -1 if they are empty or missing. @throws DiskError */
 export function lastIndexedOffset(...indexes: readonly (OffsetIndex | TimeIndex | null)[]): number {
   return Math.max(
     ...indexes.map((index) => (index === null || index.count === 0 ? -1 : index.offsetAt(index.count - 1))),

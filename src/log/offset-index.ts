@@ -2,17 +2,16 @@ import { assert } from '../base/assert.ts';
 import type { Disk } from '../io/disk.ts';
 import { EntryTable } from './entry-table.ts';
 
-/** Bytes of an entry: int32 offset - baseOffset, int32 position of the batch in the segment file. */
+/** An entry is an int32 offset relative to the base offset, and the int32 file position of the batch. */
 export const OFFSET_ENTRY_BYTES = 8;
 /**
- * Pages that a lookup chooses by where an entry should be, before it halves what is left: entries may stand
- * unevenly.
+ * Interpolation probes before a lookup falls back to binary search, in case the entries are unevenly spaced.
  */
 const MAX_GUESSES = 2;
 
 /**
- * `{baseOffset}.index` (formats §11). An entry names the last offset of a batch and where the batch begins;
- * both increase strictly.
+ * `{baseOffset}.index` (docs/formats.md §11). Each entry maps the last offset of a batch to its file
+ * position. Both are strictly increasing.
  */
 export class OffsetIndex {
   readonly table: EntryTable;
@@ -23,17 +22,19 @@ export class OffsetIndex {
     this.baseOffset = baseOffset;
   }
 
-  /** An empty index. @throws DiskError */
+  /** Creates an empty index. @throws DiskError */
   static create(disk: Disk, path: string, baseOffset: number): OffsetIndex {
     return new OffsetIndex(EntryTable.create(disk, path, OFFSET_ENTRY_BYTES), baseOffset);
   }
 
-  /** An empty index that is filled anew while the file keeps what it holds. */
+  /** Creates an empty index for a rebuild, leaving the file untouched for now. */
   static rebuilt(disk: Disk, path: string, baseOffset: number): OffsetIndex {
     return new OffsetIndex(EntryTable.rebuilt(disk, path, OFFSET_ENTRY_BYTES), baseOffset);
   }
 
-  /** The index in a file of `sizeBytes`; null if it cannot be right and must be rebuilt. @throws DiskError */
+  /**
+   * Opens an index file of `sizeBytes`. Returns null if it is corrupt and must be rebuilt. @throws DiskError
+   */
   static open(disk: Disk, path: string, baseOffset: number, sizeBytes: number): OffsetIndex | null {
     if (sizeBytes % OFFSET_ENTRY_BYTES !== 0) return null;
     const index = new OffsetIndex(EntryTable.existing(disk, path, OFFSET_ENTRY_BYTES, sizeBytes), baseOffset);
@@ -50,17 +51,16 @@ export class OffsetIndex {
     return this.table.count;
   }
 
-  /** Last offset of the batch that entry `i` names. */
+  /** Returns the last offset of the batch at entry `i`. */
   offsetAt(i: number): number {
     return this.baseOffset + this.#field(i, 0);
   }
 
-  /** Where the batch of entry `i` begins. */
+  /** Returns the file position of the batch at entry `i`. */
   positionAt(i: number): number {
     return this.#field(i, 4);
   }
 
-  /** Adds an entry for the batch at `position` whose last offset is `lastOffset`. */
   append(lastOffset: number, position: number): void {
     const last = this.count - 1;
     assert(last < 0 || lastOffset > this.offsetAt(last), 'index offsets increase');
@@ -70,15 +70,12 @@ export class OffsetIndex {
     this.table.bytes().writeInt32BE(position, at + 4);
   }
 
-  /** Index of the last entry with an offset <= `offset`, -1 if there is none. @throws DiskError */
+  /** Returns the last entry with an offset <= `offset`, or -1 if there is none. @throws DiskError */
   floorOfOffset(offset: number): number {
     return this.#floor(offset - this.baseOffset, 0);
   }
 
-  /**
-   * Index of the last entry whose field at `fieldStart` is <= `value`; both fields increase. What is at hand
-   * is looked at first.
-   */
+  /** Returns the last entry whose field at `fieldStart` is <= `value`. Checks the entries in memory first. */
   #floor(value: number, fieldStart: number): number {
     const { table } = this;
     let low = -1;
@@ -99,7 +96,9 @@ export class OffsetIndex {
       : this.#floorByPages(value, fieldStart, low, high);
   }
 
-  /** The same for `(low, high]` and, where none of those is, `low`; all of them stand in one buffer. */
+  /**
+   * Binary search over `(low, high]`, which must be within one buffer. Returns `low` if no entry qualifies.
+   */
   #floorWithin(value: number, fieldStart: number, low: number, high: number): number {
     if (low >= high) return low;
     const start = this.table.locate(low) + fieldStart - low * OFFSET_ENTRY_BYTES;
@@ -113,8 +112,8 @@ export class OffsetIndex {
   }
 
   /**
-   * The same for entries in the file: each page that is read rules out all of its entries, or is the one. The
-   * first are chosen as if the entries stood at even distances.
+   * Searches the file page by page. Each page either contains the result or is ruled out entirely. The first
+   * probes use interpolation.
    */
   #floorByPages(value: number, fieldStart: number, low: number, high: number): number {
     const { table } = this;
@@ -142,15 +141,16 @@ export class OffsetIndex {
     return this.table.bytes().readInt32BE(at + fieldStart);
   }
 
-  /**
-   * The last indexed position <= `position`, 0 without one: a place where a batch begins. @throws DiskError
-   */
+  /** Returns the last indexed batch boundary <= `position`, or 0 if there is none. @throws DiskError */
   floorOfPosition(position: number): number {
     const i = this.#floor(position, 4);
     return i < 0 ? 0 : this.positionAt(i);
   }
 
-  /** The first entry whose batch begins at or after `position`, -1 when there is none. @throws DiskError */
+  /**
+   * Returns the first entry whose batch starts at or after `position`, or -1 if there is none. @throws
+   * DiskError
+   */
   firstFromPosition(position: number): number {
     const i = this.#floor(position - 1, 4) + 1;
     return i < this.count ? i : -1;
@@ -161,7 +161,6 @@ export class OffsetIndex {
     this.table.cut(this.floorOfOffset(offset - 1) + 1);
   }
 
-  /** True if no entry may follow. */
   isFull(maxBytes: number): boolean {
     return this.count >= Math.floor(maxBytes / OFFSET_ENTRY_BYTES);
   }

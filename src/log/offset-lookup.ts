@@ -4,29 +4,29 @@ import type { BatchScanner } from './batch-scanner.ts';
 import type { OffsetIndex } from './offset-index.ts';
 import type { TimeIndex } from './time-index.ts';
 
-/** Bytes that a lookup reads at once: an index entry stands about every 4 KB. */
+/** Read size for lookups. By default there is an index entry about every 4 KB. */
 export const LOOKUP_READ_BYTES = 8192;
-/** Wrong index entries that a lookup passes over before it does without the index. */
+/** Corrupt index entries that a lookup skips before it falls back to scanning the segment. */
 const MAX_BAD_ENTRIES = 16;
 
 /**
- * What a lookup needs of a segment. Its indexes say where to begin, and are not believed: what the file has
- * at that place decides.
+ * The parts of a segment that a lookup needs. Index entries are only hints, and are verified against the
+ * file.
  */
 export interface IndexedSegment {
   readonly baseOffset: number;
   readonly file: DiskFile;
-  /** Bytes of published batches. */
+  /** Size of the published batches. */
   readonly sizeBytes: number;
   readonly offsetIndex: OffsetIndex;
   readonly timeIndex: TimeIndex;
-  /** Set once an index was found to name a batch that is not there. */
+  /** Set when an index entry is found not to match the file. */
   isSuspect: boolean;
 }
 
 /**
- * Moves `scanner` to the first batch that ends at or above `offset`; false if the segment has none. Costs an
- * index lookup and usually one read.
+ * Moves `scanner` to the first batch that ends at or above `offset`, or returns false if there is none. Costs
+ * an index lookup and usually one read.
  * @throws DiskError
  */
 export function findOffset(segment: IndexedSegment, scanner: BatchScanner, offset: number): boolean {
@@ -37,9 +37,9 @@ export function findOffset(segment: IndexedSegment, scanner: BatchScanner, offse
 }
 
 /**
- * Where batches are large, the one that holds `offset` is often that of the next entry (what a reader has
- * been given ends at an entry), and reading the one before it would be for nothing. True if it is; the batch
- * itself tells, whatever the index is worth.
+ * Fast path for large batches. A fetch ends at an index entry, so the next fetch often starts with that
+ * entry's batch, and scanning from the previous entry would be wasted. Returns true if the batch's header
+ * confirms this.
  */
 function isAtNextEntry(segment: IndexedSegment, scanner: BatchScanner, offset: number): boolean {
   const { offsetIndex } = segment;
@@ -49,7 +49,7 @@ function isAtNextEntry(segment: IndexedSegment, scanner: BatchScanner, offset: n
   const position = offsetIndex.positionAt(next);
   if (position - before <= LOOKUP_READ_BYTES - BATCH_HEADER_BYTES || position >= segment.sizeBytes)
     return false;
-  // Only the header is looked at: each kilobyte more would be copied for nothing.
+  // Read only the header, to avoid copying record data.
   scanner.over(segment.file, position, segment.sizeBytes, BATCH_HEADER_BYTES);
   const isThere =
     scanner.next() &&
@@ -61,10 +61,9 @@ function isAtNextEntry(segment: IndexedSegment, scanner: BatchScanner, offset: n
 }
 
 /**
- * Moves `scanner` to a batch at or before the one that holds `offset`: by the index, whose entry must name a
- * batch that ends at its offset, or below it (older versions of Kafka name the last of several that were
- * written together). One that does not is passed over, so that what the index says wrongly costs time but
- * nothing else.
+ * Moves `scanner` to an indexed batch at or before the one that contains `offset`. Invalid entries are
+ * skipped, so a corrupt index costs time but never gives a wrong result. An entry's batch may end below its
+ * offset, because older Kafka versions index the last offset of a multi-batch append.
  */
 function startBefore(segment: IndexedSegment, scanner: BatchScanner, offset: number): boolean {
   let i = segment.offsetIndex.floorOfOffset(offset);
@@ -74,14 +73,14 @@ function startBefore(segment: IndexedSegment, scanner: BatchScanner, offset: num
   }
   scanner.over(segment.file, 0, segment.sizeBytes, LOOKUP_READ_BYTES);
   const isFound = scanner.next();
-  // Its offset is damaged, and the batch is passed over.
+  // The batch has a corrupt offset and will be skipped.
   if (isFound && scanner.lastOffset < segment.baseOffset) segment.isSuspect = true;
   return isFound;
 }
 
 /**
- * True if entry `i` of the offset index names a batch that is there, else the segment is suspect. The scanner
- * is moved to it. @throws DiskError
+ * Whether offset index entry `i` matches the file. Moves the scanner to its batch, or marks the index as
+ * corrupt. @throws DiskError
  */
 export function isOffsetEntryRight(segment: IndexedSegment, scanner: BatchScanner, i: number): boolean {
   const position = segment.offsetIndex.positionAt(i);
@@ -100,8 +99,8 @@ export function isOffsetEntryRight(segment: IndexedSegment, scanner: BatchScanne
 }
 
 /**
- * True if entry `i` of the time index names a batch that is there; else the segment is suspect. The scanner
- * is moved. @throws DiskError
+ * Whether time index entry `i` matches the file. Moves the scanner, and marks the index as corrupt on a
+ * mismatch. @throws DiskError
  */
 export function isTimeEntryRight(segment: IndexedSegment, scanner: BatchScanner, i: number): boolean {
   const offset = segment.timeIndex.offsetAt(i);

@@ -21,24 +21,23 @@ import type { LogEnvironment } from './log-environment.ts';
 import { formatMetaProperties, type MetaProperties } from './meta-properties.ts';
 import { lacksDescriptors, tooManyFiles } from './shortage.ts';
 
-/** How `openLogDirectories` is to treat the directories. */
 export interface OpenDirectoriesOptions {
-  /** Absolute paths (`log.dirs` and `metadata.log.dir`, each once). */
+  /** The distinct absolute paths in `log.dirs` and `metadata.log.dir`. */
   readonly paths: readonly string[];
-  /** `node.id`; a directory of another node is refused. */
+  /** `node.id`. A directory that belongs to another node is rejected. */
   readonly nodeId: number;
   /**
-   * Cluster id the directories must have; null takes what the first formatted one says, or a new one if all
-   * are blank.
+   * The required cluster ID. If null, the ID of the first formatted directory is used, or a new ID if none is
+   * formatted.
    */
   readonly clusterId: string | null;
-  /** In place of a random one. */
+  /** The ID for a new cluster. Random by default. */
   readonly newClusterId?: string | null;
-  /** True to format blank directories (development profile); else they are refused. */
+  /** Whether to format unformatted directories (development profile) instead of rejecting them. */
   readonly formatBlank: boolean;
   /**
-   * The directory without which there is nothing to start; each if left out. Of the others one whose disk
-   * fails is opened offline.
+   * The only directory whose failure is fatal; others are opened offline after a disk error. If omitted, any
+   * failure is fatal.
    */
   readonly essentialPath?: string;
 }
@@ -47,8 +46,9 @@ export interface OpenDirectoriesOptions {
 export type OpenDirectoriesCallback = (error: BrokerError | null, directories: LogDirectory[]) => void;
 
 /**
- * Makes, locks, formats (if asked for) and reads log directories. Clean markers are read and removed durably,
- * so that a crash from here on is known as one.
+ * Creates, locks, optionally formats, and reads the log directories. Clean shutdown markers are durably
+ * removed, so that a later crash is detected.
+ *
  * Errors: `DIRECTORY_LOCKED`, `DIRECTORY_NOT_FORMATTED`, `DIRECTORY_NOT_EMPTY`, `DIRECTORY_MISMATCH`,
  * `DIRECTORY_UNREADABLE`, `TOO_MANY_FILES`.
  */
@@ -110,7 +110,7 @@ function* openAll(
       }
       const marker = yield* takeMarker(environment, path);
       const isLacking = !marker.wasClean && mayLackWrites(disk, path);
-      // After a crash this waits for the logs: until they are recovered, the former boot counts.
+      // After a crash, the previous boot ID must be kept until the logs are recovered.
       if (meta === null || marker.wasClean) yield* nameBoot(environment, path);
       const facts: DirectoryFacts = { path, directoryId, clusterId, ...marker, mayLackWrites: isLacking };
       const directory = new LogDirectory(facts, locks.get(path) as DiskLock);
@@ -135,7 +135,9 @@ function* openAll(
   return directories;
 }
 
-/** The failure of a disk without which the others can serve. @throws what else was caught */
+/**
+ * Returns `error` if it is a disk error that the other directories can survive, and rethrows it otherwise.
+ */
 function toleratedFailure(options: OpenDirectoriesOptions, path: string, error: unknown): DiskError {
   const isTolerated = options.essentialPath !== undefined && options.essentialPath !== path;
   if (isTolerated && error instanceof DiskError && !lacksDescriptors(error)) return error;
@@ -147,7 +149,7 @@ function* nameBoot({ disk }: LogEnvironment, path: string): Steps<void> {
   if (error !== null) throw error;
 }
 
-/** Reads the marker of a clean stop and removes it for good: whatever happens next is no clean stop. */
+/** Reads the clean shutdown marker and durably removes it. */
 function* takeMarker(
   environment: LogEnvironment,
   path: string,
