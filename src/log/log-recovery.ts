@@ -75,7 +75,11 @@ export function* recoverFrom(
       continue;
     }
     if (i > 0 && !follows(baseOffset, logEndOffset, request, mayLackItsEnd)) {
-      refuse(loading, baseOffset, `it does not follow on what ends at offset ${logEndOffset}`);
+      refuse(
+        loading,
+        baseOffset,
+        `it is not contiguous with the previous segment, which ends at offset ${logEndOffset}`,
+      );
       logger.warn('Deleting segments that are not contiguous with the log end offset', {
         event: 'log.noncontiguous_segments_deleted',
         path,
@@ -124,7 +128,7 @@ function truncateInvalidTail(
   refuse(
     loading,
     baseOffset,
-    `its last ${tornBytes} bytes, from offset ${logEndOffset} on, are no whole batches`,
+    `its last ${tornBytes} bytes, from offset ${logEndOffset} on, are not valid batches`,
   );
   loading.logger.warn('Truncating log at the first invalid batch', {
     event: 'log.truncated',
@@ -157,8 +161,9 @@ function refuse({ request, path }: Loading, baseOffset: number, what: string): v
   if (request.refusesDamage !== true) return;
   throw new BrokerError(
     'METADATA_CORRUPT',
-    `${path}/${offsetFileName(baseOffset, LOG_SUFFIX)} is damaged: ${what}, though the node had stopped in good order and all of it was on the disk; ` +
-      `restore the file. To go on without what is lost, remove ${CLEAN_SHUTDOWN_FILE} from ${request.directory.path}: the log is cut there then`,
+    `${path}/${offsetFileName(baseOffset, LOG_SUFFIX)} is corrupt despite a clean shutdown: ${what}. ` +
+      'Restore the file. To truncate the log and accept the data loss, remove ' +
+      `${CLEAN_SHUTDOWN_FILE} from ${request.directory.path}`,
   );
 }
 

@@ -102,5 +102,8 @@ export class LogRegistry {
 }
 
 function duplicateLogError(one: string, other: string): BrokerError {
-  return new BrokerError('LOG_DUPLICATED', `${one} and ${other} are copies of one log: remove the older one`);
+  return new BrokerError(
+    'LOG_DUPLICATED',
+    `${one} and ${other} are logs of the same partition: remove the older one`,
+  );
 }

@@ -135,7 +135,7 @@ export class LogStartup {
       if (offlineCause instanceof DiskError && lacksDescriptors(offlineCause))
         return tooManyFiles(offlineCause);
     if (directories.some((directory) => !directory.offline)) return null;
-    const message = 'No log directory can be read: see the errors before this one';
+    const message = 'All log directories are offline; see the preceding errors';
     return new BrokerError('LOG_DIRECTORY_OFFLINE', message, { cause: directories[0]?.offlineCause });
   }
 }

@@ -134,7 +134,7 @@ export class LogWriter implements LaneHost {
     if (batch.magic !== CURRENT_MAGIC) return this.#publishLegacy(segment, batch);
     const { offsets, config, tail, epochs } = this.#core;
     const { baseOffset, endOffset, sizeBytes } = batch;
-    assert(baseOffset >= offsets.end, 'a batch is published at or above the log end');
+    assert(baseOffset >= offsets.end, 'a batch must be published at or above the log end offset');
     const position = segment.sizeBytes;
     segment.add(
       {
@@ -160,7 +160,7 @@ export class LogWriter implements LaneHost {
   #publishLegacy(segment: Segment, { buffer, start }: BatchView): void {
     const { offsets, config, tail } = this.#core;
     const { lastOffset, sizeBytes, maxTimestampMs } = legacyEntryAt(buffer, start);
-    assert(lastOffset >= offsets.end, 'a batch is published at or above the log end');
+    assert(lastOffset >= offsets.end, 'a batch must be published at or above the log end offset');
     const position = segment.sizeBytes;
     const times = { maxTimestampHigh: highHalf(maxTimestampMs), maxTimestampLow: lowHalf(maxTimestampMs) };
     segment.add({ lastOffset, position, sizeBytes, ...times }, config.indexIntervalBytes);

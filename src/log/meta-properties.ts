@@ -25,7 +25,7 @@ export function parseMetaProperties(text: string): MetaProperties {
   const directoryId = properties.get('directory.id') ?? null;
   if (clusterId === '') throw new CheckpointFormatError('cluster.id is empty');
   if (directoryId !== null && !isValidUuid(directoryId)) {
-    throw new CheckpointFormatError(`directory.id is no uuid: ${directoryId}`);
+    throw new CheckpointFormatError(`directory.id is not a valid UUID: ${directoryId}`);
   }
   if (version === '1' && clusterId === null) throw new CheckpointFormatError('cluster.id is missing');
   if (nodeId === null)
@@ -57,6 +57,6 @@ function readProperties(text: string): ReadonlyMap<string, string> {
 
 function parseNodeId(text: string | undefined): number | null {
   if (text === undefined) return null;
-  if (!/^-?\d{1,10}$/.test(text)) throw new CheckpointFormatError(`node id is no number: ${text}`);
+  if (!/^-?\d{1,10}$/.test(text)) throw new CheckpointFormatError(`node id is not a number: ${text}`);
   return Number(text);
 }

@@ -63,8 +63,8 @@ export class OffsetIndex {
 
   append(lastOffset: number, position: number): void {
     const last = this.count - 1;
-    assert(last < 0 || lastOffset > this.offsetAt(last), 'index offsets increase');
-    assert(last < 0 || position > this.positionAt(last), 'index positions increase');
+    assert(last < 0 || lastOffset > this.offsetAt(last), 'index offsets must increase');
+    assert(last < 0 || position > this.positionAt(last), 'index positions must increase');
     const at = this.table.grow();
     this.table.bytes().writeInt32BE(lastOffset - this.baseOffset, at);
     this.table.bytes().writeInt32BE(position, at + 4);

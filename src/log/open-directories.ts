@@ -83,7 +83,7 @@ function* openAll(
       const meta = readMeta(disk, path);
       if (meta === null && holdsLogs(disk, path)) throw lacksMeta(path);
       if (meta === null && disk.exists(`${path}/${METADATA_LOG_DIRECTORY}`))
-        throw notFormatted(path, 'a format was interrupted');
+        throw notFormatted(path, 'formatting was interrupted');
       metas.set(path, meta);
     } catch (error) {
       failed.set(path, toleratedFailure(options, path, error));
