@@ -24,8 +24,8 @@ import { type CheckpointReset, TopicIdBarrier } from './topic-id-barrier.ts';
 import type { Steps } from '../base/steps.ts';
 
 /**
- * The log of one partition. All of it belongs to the one thread; between two calls it is always consistent.
- * Records become visible to readers when they are published, which is after they are in the file.
+ * The log of one partition. It is used only from the main thread and is consistent between calls. Records
+ * become visible to readers when they are published, after they have been written to the file.
  */
 export class PartitionLog extends ReadableLog {
   readonly #core: LogCore;
@@ -36,17 +36,14 @@ export class PartitionLog extends ReadableLog {
   readonly #deletion: LogStartDeletion;
   readonly #topicIdBarrier: TopicIdBarrier;
   readonly #lifecycle: LogLifecycle;
-  /** Null if the log was never cut. */
+  /** Created lazily. */
   #truncation: LogTruncation | null = null;
-  /**
-   * Brings the checkpoints of the directory down to what is true of the log; `done` once they are, or could
-   * not be. Like the next one it is set by the manager.
-   */
+  /** Lowers any checkpointed offsets that are ahead of the log. Set by `LogRegistry`. */
   settleCheckpoints: (log: PartitionLog, done: DiskCallback) => void = (_log, done) => done(null);
-  /** Has the checkpoint of log starts written; `done` once it is durable, or could not be made so. */
+  /** Durably writes the log start offset checkpoint. Set by `LogRegistry`. */
   saveLogStart: (log: PartitionLog, done: DiskCallback) => void = (_log, done) => done(null);
 
-  /** Made by the loader and the manager only. */
+  /** Use `loadLog` or `LogFactory` to obtain a log. */
   constructor(resources: LogResources, parts: LogParts) {
     const core = new LogCore(resources, parts);
     super(core);
@@ -73,14 +70,14 @@ export class PartitionLog extends ReadableLog {
     this.#topicIdBarrier.assignTopicId(topicId);
   }
 
-  /** Holds back all writes until stale checkpoint entries are reset. Call at most once, before any append. */
+  /** Blocks all writes until stale checkpoint entries are reset. Call at most once, before any append. */
   activate(reset: CheckpointReset): void {
     this.#topicIdBarrier.awaitCheckpointReset(reset);
   }
 
   /**
-   * High watermark of the last checkpoint before the start; later what the owner sets. Kept here so that the
-   * manager can checkpoint it.
+   * Initialized from the checkpoint and then set by the log's owner. Stored here so that it can be
+   * checkpointed.
    */
   get highWatermark(): number {
     return this.#core.offsets.highWatermark;
@@ -93,15 +90,16 @@ export class PartitionLog extends ReadableLog {
   }
 
   /**
-   * A batch was refused before it came here: what its producer has sent behind it must not come before it.
+   * Records a batch that was rejected before it reached the log, so that the producer's later batches cannot
+   * overtake it.
    */
   turnedAway(records: Buffer): void {
     this.#core.producers.appendRefused(new BatchView().at(records, 0));
   }
 
   /**
-   * Appends batches through the lane: admit, write, publish. Outcomes of one log come in the order of the
-   * appends, except that a refused one may come early.
+   * Appends batches through the `AppendPipeline`. Appends complete in order, except that a rejection may
+   * complete early.
    */
   append(request: AppendRequest, done: AppendCallback): void {
     this.#topicIdBarrier.beforeAppend();
@@ -109,8 +107,8 @@ export class PartitionLog extends ReadableLog {
   }
 
   /**
-   * Notes that `epoch` begins at `startOffset` (usually the log end, when leadership begins); durable before
-   * the next flush is done.
+   * Records that `epoch` starts at `startOffset`, usually the log end offset on becoming leader. It is
+   * persisted by a flush once the epoch has records.
    */
   assignEpoch(epoch: number, startOffset: number): void {
     this.#core.epochs.assign(epoch, startOffset);
@@ -122,32 +120,29 @@ export class PartitionLog extends ReadableLog {
   }
 
   /**
-   * `listener` is called after each publish (once per group of appends), before the outcomes are told. One
-   * listener; null removes it.
+   * Sets or clears the listener that is called after each group of appends is published, before their
+   * callbacks.
    */
   onAppended(listener: (() => void) | null): void {
     this.#writer.onAppended = listener;
   }
 
-  /** `listener` is called when `flushedEndOffset` has grown. One listener; null removes it. */
+  /** Sets or clears the listener that is called when `flushedEndOffset` advances. */
   onFlushed(listener: (() => void) | null): void {
     this.#flushing.onFlushed = listener;
   }
 
-  /**
-   * Calls `done` once no append is queued or in flight and no file of the log is being written: at once, or
-   * later.
-   */
+  /** Calls `done`, possibly synchronously, once no append or background write is queued or in flight. */
   whenIdle(done: () => void): void {
     this.#lifecycle.whenIdle(done);
   }
 
-  /** Calls `done` once no append is queued or in flight: at once, or later. */
+  /** Calls `done`, possibly synchronously, once no append is queued or in flight. */
   whenAppended(done: () => void): void {
     this.#lane.whenIdle(done);
   }
 
-  /** Takes a new configuration; it counts from the next append. */
+  /** Applies a new config, effective from the next append. */
   updateConfig(config: LogConfig): void {
     this.#core.config = config;
     this.#core.rules = produceRules(this.topic, this.partition, config);
@@ -155,10 +150,11 @@ export class PartitionLog extends ReadableLog {
   }
 
   /**
-   * Cuts everything at and above `offset`, revoking leases that reach past it. Waits until the log is idle
-   * (see `whenIdle`; the owner makes no more appends), and until the checkpoints are taken back to `offset`
-   * if they say more; appends made meanwhile come after the cut. On failure before the cut nothing has
-   * changed; a cut that fails half way takes the log offline.
+   * Removes all records at or above `offset` and revokes the leases that extend past it. First waits until
+   * the log is idle, so the caller must stop appending, and then until the checkpoints are lowered to
+   * `offset`. Appends made during the truncation are applied after it.
+   *
+   * A failure before the files are modified changes nothing. A later failure takes the log offline.
    */
   truncateTo(offset: number, done: DiskCallback): void {
     assert(offset >= 0, 'a log is cut at an offset');
@@ -166,21 +162,23 @@ export class PartitionLog extends ReadableLog {
   }
 
   /**
-   * Drops all records; the log is empty and starts at `offset` (follower far behind, or a snapshot was
-   * loaded). Otherwise like `truncateTo`.
+   * Removes all records and restarts the log at `offset`, for a follower that fell far behind or after
+   * loading a snapshot. Otherwise behaves like `truncateTo`.
    */
   truncateFullyAndStartAt(offset: number, done: DiskCallback): void {
     this.#cutter().truncateFullyAndStartAt(offset, done);
   }
 
-  /** For whoever copies the log: only records below this are what they were at the last call. */
+  /**
+   * Returns the lowest offset that the log was truncated to since the last call, or Infinity. Used while
+   * copying the log.
+   */
   takeCut(): number {
     const { cutFrom } = this.#core;
     this.#core.cutFrom = Number.POSITIVE_INFINITY;
     return cutFrom;
   }
 
-  /** Made for the first cut. */
   #cutter(): LogTruncation {
     this.#truncation ??= new LogTruncation(this.#core, {
       lane: this.#lane,
@@ -192,14 +190,14 @@ export class PartitionLog extends ReadableLog {
     return this.#truncation;
   }
 
-  /** Reserves room for the active segment, which is empty, if the topic wants that (`preallocate`). */
+  /** Preallocates the empty active segment if the topic enables `preallocate`. */
   preallocate(): void {
     this.#writer.preallocate(this.#core.segments.active);
   }
 
   /**
-   * Raises the log start; segments wholly below it are deleted, once the checkpoint of log starts says so.
-   * Never above the log end.
+   * Raises the log start offset, which must not exceed the log end offset. Segments entirely below it are
+   * deleted once it is checkpointed.
    */
   advanceLogStart(offset: number): void {
     const { offsets, epochs, segments } = this.#core;
@@ -210,15 +208,15 @@ export class PartitionLog extends ReadableLog {
     this.#deletion.add(segments.removeFirst(Math.max(segments.floor(offset), 0)));
   }
 
-  /** True while files of segments below the log start may be found where they stood. */
+  /** Whether segments below the log start offset may still exist on disk under their original names. */
   get isBurying(): boolean {
     return this.#deletion.isUnderWay;
   }
 
   /**
-   * Deletes what retention no longer keeps (see `countDeletable`); called now and then. If that is
-   * everything, the active segment is rolled first, when nothing is in flight: it may have to wait for the
-   * next call. @throws DiskError when a new segment cannot be made
+   * Deletes the segments that are past retention (see `countDeletable`). If that includes the active segment,
+   * it is rolled first, or left for the next call if an append is pending.
+   * @throws DiskError if the new segment cannot be created
    */
   applyRetention(nowMs: number): void {
     if (this.offline || this.#truncation?.isRebuilding === true) return;
@@ -229,34 +227,36 @@ export class PartitionLog extends ReadableLog {
       if (count > 0) this.advanceLogStart((segments.at(count) as Segment).baseOffset);
       return;
     }
-    // What is in flight goes to the active segment: that one has to wait.
+    // Pending appends go to the active segment, so it cannot be deleted yet.
     if (!this.#lane.isIdle) return this.advanceLogStart(segments.active.baseOffset);
     this.#writer.roll(this.logEndOffset, nowMs);
     this.advanceLogStart(this.logEndOffset);
   }
 
   /**
-   * `applyRetention`, once a thread has read what it looks at; not at all if the log is to be cut or closed
-   * meanwhile. @throws DiskError
+   * Runs `applyRetention` after verifying the segment timestamps without blocking. Does nothing if a
+   * truncation or close is requested meanwhile. @throws DiskError
    */
   *retain(nowMs: number): Steps<void> {
     if (yield* checkDeletable(this.#core, nowMs)) this.applyRetention(nowMs);
   }
 
-  /** Forgets producers that wrote nothing for long; called now and then. */
+  /** Removes producers that have been idle for `producer.id.expiration.ms`. Called periodically. */
   expireProducers(nowMs: number): Steps<void> {
     return this.#core.producers.expire(nowMs);
   }
 
   /**
-   * Finishes what is under way, makes everything durable and closes the files. `done` gets the first error;
-   * the log is closed in any case.
+   * Drains in-flight work, flushes and closes the files. `done` receives the first error, and the log is
+   * closed regardless.
    */
   close(done: DiskCallback): void {
     this.#lifecycle.close(done);
   }
 
-  /** Begins a new segment once nothing is in flight, so that all records can be cleaned. @throws DiskError */
+  /**
+   * Rolls a new segment once no append is pending, so that all records become cleanable. @throws DiskError
+   */
   *sealActive(): Steps<void> {
     yield (resume) => this.#lane.whenIdle(resume);
     const isEmpty = this.#core.segments.active.sizeBytes === 0;
@@ -264,24 +264,24 @@ export class PartitionLog extends ReadableLog {
       this.#writer.roll(this.logEndOffset, this.#core.resources.environment.clock.wallMs());
   }
 
-  /** What a cleaner could do. @throws DiskError */
+  /** @throws DiskError */
   cleaningRange(nowMs: number): CleaningRange {
     return cleaningRange(this.#core, nowMs);
   }
 
-  /** Cleans a part of the log; reads and appends go on. See `CleaningPass`. */
+  /** Compacts a range of the log while reads and appends continue. See `CleaningPass`. */
   *clean(range: CleaningRange, tools: CleaningTools): Steps<number> {
     const endOffset = yield* new CleaningPass(this.#core, this.#deleter, range, tools).run();
     this.#flushing.saveAborted();
     return endOffset;
   }
 
-  /** What can be done about damaged batches. */
+  /** Operations to report, verify and repair corrupt batches. */
   get damage(): LogDamage {
     return new LogDamage(this.#core, { deleter: this.#deleter, seal: () => this.sealActive() });
   }
 
-  /** The directory has been renamed. */
+  /** Updates the paths after the partition directory has been renamed. */
   moved(path: string): void {
     this.#core.place.path = path;
     for (const segment of this.segments) segment.moved(path);
@@ -289,23 +289,23 @@ export class PartitionLog extends ReadableLog {
   }
 
   /**
-   * The log is being deleted: nothing is written any more, its files are closed once nothing is in flight.
+   * Stops all writes and closes the files without flushing, once nothing is in flight. Used when deleting the
+   * log.
    */
   abandon(done: () => void): void {
     this.#lifecycle.closeFiles(null, done);
   }
 
-  /** Takes the log offline if its directory is gone: what is written to unlinked files is lost. */
+  /** Takes the log offline if its directory has disappeared, since writes to unlinked files would be lost. */
   lookAfter(): void {
     if (this.#core.hasLostDirectory()) this.takeOffline(new DiskError('ENOENT', this.path, 'look for'));
   }
 
-  /** The log alone goes offline; the rest of its directory may be well. */
+  /** Takes only this log offline, not its log directory. */
   takeOffline(cause: Error): void {
     this.#lifecycle.takeOffline(cause);
   }
 
-  /** Asserts everything that must hold between two events. */
   checkInvariants(): void {
     const { segments, epochs, producers, offsets } = this.#core;
     segments.checkInvariants();

@@ -1,12 +1,12 @@
 import { isValidUuid, type Uuid } from '../base/uuid.ts';
 import { CheckpointFormatError } from './checkpoint-file.ts';
 
-/** The text of `partition.metadata`; no newline at its end. */
+/** Returns the contents of `partition.metadata`, which has no trailing newline. */
 export function formatPartitionMetadata(topicId: Uuid): string {
   return `version: 0\ntopic_id: ${topicId}`;
 }
 
-/** The topic id in `partition.metadata`. @throws CheckpointFormatError */
+/** Returns the topic ID in `partition.metadata`. @throws CheckpointFormatError */
 export function parsePartitionMetadata(text: string): Uuid {
   const fields = new Map(
     text

@@ -11,7 +11,7 @@ const CODECS: Readonly<Record<LogConfig['compressionType'], CompressionCodec | n
   zstd: 4,
 };
 
-/** What produced batches must satisfy under a topic's configuration. */
+/** Derives the validation rules for produced batches from a topic's config. */
 export function produceRules(topic: string, partition: number, config: LogConfig): ProduceRules {
   return {
     name: `${topic}-${partition}`,

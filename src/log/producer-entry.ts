@@ -1,45 +1,46 @@
 import { addToSequence, NONE } from '../records/batch.ts';
 
-/** Batches of a producer that a retry is compared with. */
+/** Batches retained per producer for duplicate detection. */
 const REMEMBERED_BATCHES = 5;
 const SEQUENCES = 0x8000_0000;
 
-/** One of the last batches of a producer. */
+/** Metadata of one of a producer's most recent batches. */
 export interface ProducerBatch {
   readonly lastSequence: number;
   readonly lastOffset: number;
-  /** Last offset - base offset. */
+  /** Last offset minus base offset. */
   readonly offsetDelta: number;
-  /** Max timestamp of the batch, ms. */
+  /** The batch's max timestamp. */
   readonly timestampMs: number;
 }
 
-/** Sequence of the first record of a remembered batch. */
 export function firstSequenceOf(batch: ProducerBatch): number {
   return addToSequence(batch.lastSequence, SEQUENCES - batch.offsetDelta);
 }
 
-/** Numbers of one batch in `ProducerEntry`, in the order of the fields of `ProducerBatch`. */
+/** Array elements per packed batch, in the field order of `ProducerBatch`. */
 const FIELDS = 4;
 
 /**
- * What the log knows of one producer id (formats §12, §29). There may be very many: the batches are numbers
- * in one array, not objects.
+ * The state of one producer ID in a log (docs/formats.md §12, §29). A log may have very many producers, so
+ * batches are packed into a number array instead of objects.
  */
 export class ProducerEntry {
   readonly producerId: number;
   epoch: number = NONE;
-  /** Oldest first, at most `REMEMBERED_BATCHES` of `FIELDS` numbers, all of `epoch`. */
+  /** Up to `RETAINED_BATCHES` batches of the current epoch, oldest first. */
   #packed: number[];
-  /** Epoch of the coordinator that wrote the last marker, -1 for none. */
+  /** The coordinator epoch of the last marker, or -1 if there is none. */
   coordinatorEpoch: number = NONE;
-  /** First offset of the open transaction, -1 when there is none. */
+  /** First offset of the open transaction, or -1 if there is none. */
   currentTxnFirstOffset: number = NONE;
-  /** Offset of the last marker, -1 for none. Not in snapshots: only verifications in flight need it. */
+  /**
+   * Offset of the last marker, or -1. Not stored in snapshots, since only in-flight verifications need it.
+   */
   lastMarkerOffset: number = NONE;
-  /** Timestamp of the last batch or marker, ms; what expiry counts from. */
+  /** Timestamp of the last batch or marker, from which expiration is measured. */
   lastTimestampMs: number = NONE;
-  /** Number of the freeze before which it was made; see `ProducerState.freeze`. */
+  /** The copy-on-write generation in which this entry was created. See `ProducerStateManager.freeze`. */
   readonly generation: number;
 
   constructor(producerId: number, generation = 0) {
@@ -48,7 +49,6 @@ export class ProducerEntry {
     this.#packed = NO_BATCHES;
   }
 
-  /** The same, to be changed in place of this one. */
   copy(generation: number): ProducerEntry {
     const copy = new ProducerEntry(this.producerId, generation);
     copy.epoch = this.epoch;
@@ -60,7 +60,7 @@ export class ProducerEntry {
     return copy;
   }
 
-  /** The batches that a retry is compared with, oldest first; made anew by each call. */
+  /** The retained batches, oldest first. Allocates a new array on each call. */
   get batches(): ProducerBatch[] {
     const batches: ProducerBatch[] = [];
     for (let at = 0; at < this.#packed.length; at += FIELDS) batches.push(this.#batchAt(at));
@@ -71,24 +71,23 @@ export class ProducerEntry {
     return this.#packed.length === 0 ? null : this.#batchAt(this.#packed.length - FIELDS);
   }
 
-  /** -1 when no batch is known. */
+  /** -1 if no batch is retained. */
   get lastSequence(): number {
     return this.#packed.length === 0 ? NONE : (this.#packed[this.#packed.length - FIELDS] as number);
   }
 
-  /** True if a transaction is open. */
   get isOpen(): boolean {
     return this.currentTxnFirstOffset !== NONE;
   }
 
-  /** Takes in a batch of records; a new epoch makes the older ones forgotten. */
+  /** Records a data batch. A new epoch discards the batches of the previous one. */
   addBatch(epoch: number, batch: ProducerBatch): void {
     this.#setEpoch(epoch);
     const { lastSequence, lastOffset, offsetDelta, timestampMs } = batch;
     const packed = this.#packed;
     this.lastTimestampMs = timestampMs;
     if (packed.length < REMEMBERED_BATCHES * FIELDS) {
-      // An array of just the length: one that grows by itself takes several times the room.
+      // `concat` allocates the exact length, whereas `push` would reserve several times as much.
       this.#packed = packed.concat([lastSequence, lastOffset, offsetDelta, timestampMs]);
       return;
     }
@@ -100,7 +99,7 @@ export class ProducerEntry {
     packed[at + 3] = timestampMs;
   }
 
-  /** Takes in a transaction marker. */
+  /** Records a transaction marker. */
   endTransaction(epoch: number, coordinatorEpoch: number, timestampMs: number): void {
     this.#setEpoch(epoch);
     this.coordinatorEpoch = coordinatorEpoch;
@@ -108,7 +107,7 @@ export class ProducerEntry {
     this.lastTimestampMs = timestampMs;
   }
 
-  /** The remembered batch with just these sequences, null if there is none. */
+  /** Returns the retained batch with exactly this epoch and sequence range, or null. */
   find(epoch: number, firstSequence: number, lastSequence: number): ProducerBatch | null {
     if (epoch !== this.epoch) return null;
     for (let at = 0; at < this.#packed.length; at += FIELDS) {
@@ -136,18 +135,16 @@ export class ProducerEntry {
   }
 }
 
-/** True if `sequence` comes after `other`, allowing for wraparound. */
+/** Whether `sequence` comes after `other`, allowing for wraparound. */
 export function isLaterSequence(sequence: number, other: number): boolean {
   const distance = (sequence - other + SEQUENCES) % SEQUENCES;
   return distance > 0 && distance < SEQUENCES / 2;
 }
 
-/** Never written to. */
+/** Shared by all entries without batches. Never modified. */
 const NO_BATCHES: number[] = [];
 
-/**
- * True if a batch that begins with `sequence` follows one that ended with `lastSequence`; -1 stands for none.
- */
+/** Whether `sequence` directly follows `lastSequence`, which is -1 if there is no previous batch. */
 export function isNextSequence(lastSequence: number, sequence: number): boolean {
   return lastSequence === SEQUENCES - 1 ? sequence === 0 : sequence === lastSequence + 1;
 }

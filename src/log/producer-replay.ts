@@ -8,38 +8,36 @@ import type { SnapshotStore } from './snapshot-store.ts';
 import type { Steps } from '../base/steps.ts';
 import type { AbortedTransaction } from './transaction-index.ts';
 
-/** What is needed to rebuild the producer state of a log from its files. */
+/** The inputs for rebuilding a log's producer state from its files. */
 export interface ReplaySource {
   readonly producers: ProducerState<unknown>;
   readonly snapshots: SnapshotStore;
   readonly scanner: BatchScanner;
-  /** Wall clock, ms; expired producers are left out. */
+  /** Wall clock time, used to drop expired producers. */
   readonly nowMs: number;
   /**
-   * Transactions that ended at or above it are to be known: they hold the last stable offset back. Infinity
-   * if nobody asks.
+   * Transactions that ended at or above this offset are tracked, because they limit the last stable offset.
+   * Pass Infinity if that is not needed.
    */
   readonly highWatermark: number;
 }
 
-/**
- * Takes in the batch under the scanner. @returns the transaction that it aborts, null in general @throws
- * DiskError
- */
+/** Applies the scanner's current batch. Returns the transaction that it aborts, if any. @throws DiskError */
 export function applyScanned(
   producers: ProducerState<unknown>,
   scanner: BatchScanner,
 ): AbortedTransaction | null {
   if (scanner.magic !== CURRENT_MAGIC || !scanner.view.hasProducerId) return null;
   if (!scanner.view.isControl) return producers.apply(scanner.view, null);
-  // A marker is in the record, not in the header; markers are small.
+  // The marker type is in the record, so the whole batch must be read. Control batches are small.
   return scanner.whole() < 0 ? null : producers.apply(scanner.view, markerOf(scanner.view));
 }
 
 /**
- * Rebuilds the state as it was before `endOffset`: the newest usable snapshot, then the headers of the
- * batches after it. A snapshot says nothing of transactions that have ended, so that one at or below the high
- * watermark is preferred. `segments` hold everything below `endOffset`, in order. @throws DiskError
+ * Rebuilds the producer state as of `endOffset` from the newest usable snapshot and the batch headers after
+ * it. Snapshots omit completed transactions, so one at or below the high watermark is preferred.
+ * @param segments all segments below `endOffset`, in order
+ * @throws DiskError
  */
 export function* replayProducers(
   source: ReplaySource,

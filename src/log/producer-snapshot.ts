@@ -6,12 +6,12 @@ import { ProducerEntry } from './producer-entry.ts';
 import { finishSteps, type Steps } from '../base/steps.ts';
 
 /**
- * `{offset}.snapshot` (formats §12): int16 version 1, uint32 CRC-32C of all that follows it, int32 count,
- * then entries of 46 bytes:
+ * `{offset}.snapshot` (docs/formats.md §12): an int16 version (1), a uint32 CRC-32C of the rest of the file,
+ * an int32 count, and then 46-byte entries:
  *
  * ```
- *  0 producerId int64 | 8 epoch int16 | 10 lastSequence int32 | 14 lastOffset int64 | 22 offsetDelta int32 |
- * 26 timestamp int64 | 34 coordinatorEpoch int32 | 38 currentTxnFirstOffset int64
+ *  0 producerId int64  |  8 epoch int16     | 10 lastSequence int32     | 14 lastOffset int64
+ * 22 offsetDelta int32 | 26 timestamp int64 | 34 coordinatorEpoch int32 | 38 currentTxnFirstOffset int64
  * ```
  */
 const VERSION = 1;
@@ -20,15 +20,15 @@ const CRC_POSITION = 2;
 const CRC_START = 6;
 const ENTRY_BYTES = 46;
 
-/** Producers that are encoded in one step. */
+/** Entries encoded or decoded between yields. */
 const ENTRIES_PER_STEP = 256;
 
-/** The bytes of a snapshot, at once. */
+/** Encodes a snapshot synchronously. */
 export function encodeProducerSnapshot(entries: Iterable<ProducerEntry>, compute: Compute): Buffer {
   return finishSteps(encodeInSteps([...entries], compute));
 }
 
-/** The bytes of a snapshot. The entries must not change before the end. */
+/** Encodes a snapshot incrementally. The entries must not change until it completes. */
 export function* encodeInSteps(entries: readonly ProducerEntry[], compute: Compute): Steps<Buffer> {
   const out = Buffer.allocUnsafe(HEADER_BYTES + entries.length * ENTRY_BYTES);
   out.writeInt16BE(VERSION, 0);
@@ -60,12 +60,12 @@ function encodeEntry(entry: ProducerEntry, out: Buffer, at: number): void {
   writeInt64(out, at + 38, entry.currentTxnFirstOffset);
 }
 
-/** The producers in a snapshot, at once. @throws CheckpointFormatError when it is not whole and right */
+/** Decodes a snapshot synchronously. @throws CheckpointFormatError if it is corrupt */
 export function decodeProducerSnapshot(bytes: Buffer, compute: Compute): ProducerEntry[] {
   return finishSteps(decodeInSteps(bytes, compute));
 }
 
-/** The producers in a snapshot. @throws CheckpointFormatError when it is not whole and right */
+/** Decodes a snapshot incrementally. @throws CheckpointFormatError if it is corrupt */
 export function* decodeInSteps(bytes: Buffer, compute: Compute): Steps<ProducerEntry[]> {
   if (bytes.length < HEADER_BYTES) throw new CheckpointFormatError('producer snapshot is cut short');
   const version = bytes.readInt16BE(0);

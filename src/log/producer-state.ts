@@ -15,16 +15,16 @@ import type { AbortedTransaction } from './transaction-index.ts';
 import { UnstableTransactions } from './unstable-transactions.ts';
 import { type GuardedProducer, isVerified, type VerificationGuard } from './verification-guard.ts';
 
-/** What decides on the next batch of a producer. */
+/** The state that a producer's next batch is validated against. */
 interface ProducerOutlook extends GuardedProducer {
-  /** -1 when none is known in this epoch. */
+  /** -1 if no sequence is known for this epoch. */
   readonly lastSequence: number;
   readonly coordinatorEpoch: number;
 }
 
 /**
- * A batch or marker whose place is reserved and that is not published yet, with how things stand after it;
- * `ticket` is the lane's own record of the append.
+ * A batch or marker that is reserved but not yet published, with the producer's state after it. `ticket`
+ * identifies the append to the pipeline.
  */
 interface PendingBatch<Ticket> extends ProducerOutlook {
   /** -1 for a marker. */
@@ -32,16 +32,15 @@ interface PendingBatch<Ticket> extends ProducerOutlook {
   readonly ticket: Ticket;
 }
 
-/** What `check` says of a batch. */
 export type SequenceVerdict<Ticket> =
   | { readonly kind: 'accepted' }
-  /** In the log already. */
+  /** The batch is already in the log. */
   | { readonly kind: 'duplicate'; readonly batch: ProducerBatch }
-  /** Its first attempt is reserved and not yet decided: it must be answered like that one. */
+  /** The batch is a retry of a pending append, and must share its result. */
   | { readonly kind: 'pending'; readonly ticket: Ticket }
   | { readonly kind: 'refused'; readonly errorCode: ErrorCode; readonly message: string };
 
-/** Stands for an empty map; never written to. */
+/** Shared placeholder for an empty map. Never modified. */
 const NO_ENTRIES = new Map<number, never>();
 const ACCEPTED = { kind: 'accepted' } as const;
 const UNKNOWN: ProducerOutlook = {
@@ -51,13 +50,13 @@ const UNKNOWN: ProducerOutlook = {
   isOpen: false,
   lastMarkerOffset: NONE,
 };
-/** The `transaction.version` whose markers carry a higher epoch than their transaction (KIP-890). */
+/** The first `transaction.version` in which markers bump the producer epoch (KIP-890). */
 const FIRST_VERSION_THAT_BUMPS = 2;
-/** Producers that expiry looks at in one step. */
+/** Producers checked for expiration between yields. */
 const EXPIRED_PER_STEP = 512;
-/** Entries of a snapshot that are taken in in one step. */
+/** Snapshot entries loaded between yields. */
 const LOADED_PER_STEP = 2_048;
-/** Most producers whose first batch failed that are remembered. */
+/** Maximum number of producers tracked in `#expected`. */
 const MAX_EXPECTED = 10_000;
 
 /** `producer.id.expiration.ms`, which may change while logs are open. */
@@ -66,25 +65,25 @@ export interface ProducerExpiration {
 }
 
 /**
- * Producers of one log (formats §29): sequences and epochs for idempotence, and the open transactions.
- * Published batches and reserved ones are kept apart: a failed write drops all that is reserved, and what was
- * published stands.
+ * Tracks the producers of one log: sequences and epochs for idempotence, and open transactions
+ * (docs/formats.md §29). Reserved batches are tracked separately from published ones, so that a failed write
+ * can roll them back.
  */
 export class ProducerState<Ticket> {
-  /** Maps are made for their first entry: most logs of a large broker are idle. */
+  /** The maps are allocated lazily, because most logs on a large broker are idle. */
   #entries: Map<number, ProducerEntry> = NO_ENTRIES;
   #pending: Map<number, PendingBatch<Ticket>[]> = NO_ENTRIES;
   /**
-   * First sequence that a failed write took back, of producers that are not known otherwise: what they sent
-   * behind it must not come before it.
+   * For producers without an entry, the first sequence of a batch that failed. Their later batches must not
+   * overtake it.
    */
   #expected: Map<number, { readonly epoch: number; readonly sequence: number }> = NO_ENTRIES;
-  /** Null before the first failed write. */
+  /** Created lazily. */
   #failedWrites: FailedWrites | null = null;
-  /** Freezes so far, and how many of them still hold. */
+  /** The total number of `freeze` calls, and the number not yet matched by `unfreeze`. */
   #generation = 0;
   #frozen = 0;
-  /** Those that hold the last stable offset back. */
+  /** The transactions that limit the last stable offset. */
   readonly transactions = new UnstableTransactions();
   readonly #expiration: ProducerExpiration;
 
@@ -92,12 +91,12 @@ export class ProducerState<Ticket> {
     this.#expiration = expiration;
   }
 
-  /** Producers known by published batches. */
+  /** Number of producers with published batches. */
   get size(): number {
     return this.#entries.size;
   }
 
-  /** Null if the producer is not known by published batches. */
+  /** Returns null if the producer has no published batches. */
   get(producerId: number): ProducerEntry | null {
     return this.#entries.get(producerId) ?? null;
   }
@@ -107,9 +106,8 @@ export class ProducerState<Ticket> {
   }
 
   /**
-   * What is known of producers now, to be looked at over many turns while it changes: entries that change
-   * meanwhile are replaced by copies, so that those given stay as they are until `thaw`, which must be called
-   * once for each call.
+   * Returns a stable view of the entries, for use across event loop iterations. Entries are copied on write
+   * until the matching `unfreeze`, which must be called exactly once.
    */
   freeze(): readonly ProducerEntry[] {
     this.#frozen++;
@@ -117,15 +115,14 @@ export class ProducerState<Ticket> {
     return [...this.#entries.values()];
   }
 
-  /** Nobody looks at what one `freeze` gave any more. */
+  /** Releases the view returned by one `freeze` call. */
   thaw(): void {
     assert(this.#frozen > 0, 'what thaws was frozen');
     this.#frozen--;
   }
 
   /**
-   * Judges a batch with a producer id, not a marker, that would be appended next. `checkSequence` for batches
-   * from clients.
+   * Validates a data batch with a producer ID as the next append. `checkSequence` is set for client batches.
    */
   check(batch: BatchView, checkSequence: boolean, guard?: VerificationGuard): SequenceVerdict<Ticket> {
     const verdict = this.#judge(batch, checkSequence, guard);
@@ -168,9 +165,9 @@ export class ProducerState<Ticket> {
   }
 
   /**
-   * Judges a marker that would be appended next (formats §29). From transaction version 2 on a marker carries
-   * an epoch of its own, above that of the transaction; one that comes again is recognized by the transaction
-   * being over.
+   * Validates a marker as the next append (docs/formats.md §29). From transaction version 2 on, a marker's
+   * epoch must exceed that of the open transaction. A retried marker may have the same epoch, since the
+   * transaction is then closed.
    */
   checkMarker(
     batch: BatchView,
@@ -194,12 +191,12 @@ export class ProducerState<Ticket> {
     );
   }
 
-  /** How things stand for a producer once all that is reserved is published. */
+  /** Returns the producer's state including its reserved batches. */
   #outlook(producerId: number): ProducerOutlook {
     return this.#pending.get(producerId)?.at(-1) ?? this.#entries.get(producerId) ?? UNKNOWN;
   }
 
-  /** The same batch, on its way or in the log; null if there is none. */
+  /** Looks for a pending or published batch that this one duplicates. Returns null if there is none. */
   #findEarlier(batch: BatchView): SequenceVerdict<Ticket> | null {
     const { producerId, producerEpoch: epoch, baseSequence, lastSequence } = batch;
     const twin = this.#pending
@@ -214,15 +211,13 @@ export class ProducerState<Ticket> {
     const { producerId, producerEpoch: epoch, baseSequence } = batch;
     if (outlook.epoch !== NONE) return judgeSequence(batch, outlook.epoch, outlook.lastSequence);
     const expected = this.#expected.get(producerId);
-    // An earlier batch may have been sent to the previous leader, so that it arrives here second.
+    // Accept lower sequences: an earlier batch may arrive late because it was first sent to the previous
+    // leader.
     if (expected?.epoch !== epoch || !isLaterSequence(baseSequence, expected.sequence)) return ACCEPTED;
     return outOfOrder(batch, `${expected.sequence} (not written)`);
   }
 
-  /**
-   * The place of a batch, or of a marker, is reserved: from now on it counts for `check`, until `publish` or
-   * `dropPending`.
-   */
+  /** Records a reserved batch or marker. `check` takes it into account until `publish` or `dropPending`. */
   reserve(batch: BatchView, marker: TransactionMarker | null, ticket: Ticket): void {
     assert(marker !== null || !batch.isControl, 'control batches with a producer are markers');
     const { producerId, producerEpoch: epoch } = batch;
@@ -258,7 +253,7 @@ export class ProducerState<Ticket> {
     this.#pending.set(producerId, [pending]);
   }
 
-  /** The batch that was reserved is in the log. @returns the transaction that it aborts, null in general */
+  /** Applies a reserved batch after it has been written. Returns the transaction that it aborts, if any. */
   publish(batch: BatchView, marker: TransactionMarker | null): AbortedTransaction | null {
     const { producerId } = batch;
     const list = this.#pending.get(producerId);
@@ -271,7 +266,7 @@ export class ProducerState<Ticket> {
     return this.apply(batch, marker);
   }
 
-  /** A write failed: everything reserved is undone. */
+  /** Rolls back all reservations after a failed write. */
   dropPending(): void {
     for (const [producerId, pending] of this.#pending) {
       const first = pending.find(({ firstSequence }) => firstSequence !== NONE);
@@ -283,8 +278,8 @@ export class ProducerState<Ticket> {
   }
 
   /**
-   * A batch with a producer id was turned away before it was looked at: what its producer sent behind it must
-   * not come before it.
+   * Records a batch that was rejected before validation, so that the producer's later batches cannot overtake
+   * it.
    */
   appendRefused(batch: BatchView): void {
     const { producerId, producerEpoch: epoch } = batch;
@@ -293,28 +288,26 @@ export class ProducerState<Ticket> {
     if (isFirst && !this.#pending.has(producerId)) this.#expect(producerId, epoch, batch.baseSequence);
   }
 
-  /** `appendRefused` for a batch that failed with KAFKA_STORAGE_ERROR. */
+  /** Like `onAppendRejected`, for a batch that failed with KAFKA_STORAGE_ERROR. */
   appendFailed(batch: BatchView): void {
     this.appendRefused(batch);
     (this.#failedWrites ??= new FailedWrites()).add(batch.producerId, batch.producerEpoch);
   }
 
-  /** Of a producer that is known, the last sequence says as much. */
+  /** Skips producers that have an entry, because their last sequence already enforces the order. */
   #expect(producerId: number, epoch: number, sequence: number): void {
     if (this.#entries.has(producerId)) return;
     if (this.#expected === NO_ENTRIES || this.#expected.size >= MAX_EXPECTED) this.#expected = new Map();
     this.#expected.set(producerId, { epoch, sequence });
   }
 
-  /** True if nothing is reserved. */
   get isSettled(): boolean {
     return this.#pending.size === 0;
   }
 
   /**
-   * Takes in a batch of the log: a published one, one of another leader, or one met when the log is loaded.
-   * Batches without producer id are none of its business.
-   * @returns the transaction that it aborts, null in general
+   * Applies a published, replicated or replayed batch. Batches without a producer ID are ignored.
+   * @returns the transaction that it aborts, if any
    */
   apply(batch: BatchView, marker: TransactionMarker | null): AbortedTransaction | null {
     if (!batch.hasProducerId || (marker === null && batch.isControl)) return null;
@@ -363,8 +356,7 @@ export class ProducerState<Ticket> {
   }
 
   /**
-   * Begins anew from a snapshot's entries, those that expired left out, in steps; nobody looks at it before
-   * the end.
+   * Replaces the state with a snapshot's unexpired entries. The state must not be used until this completes.
    */
   *load(entries: readonly ProducerEntry[], nowMs: number): Steps<void> {
     this.clear();
@@ -381,7 +373,7 @@ export class ProducerState<Ticket> {
       this.transactions.begin(producerId, currentTxnFirstOffset);
   }
 
-  /** Takes over what another one knows of published batches; that one is not used any more. */
+  /** Takes over the published state of `other`, which must not be used afterwards. */
   replaceBy(other: ProducerState<never>): void {
     assert(this.isSettled, 'nothing is reserved when producer state is replaced');
     this.#entries = other.#entries;
@@ -395,8 +387,8 @@ export class ProducerState<Ticket> {
   }
 
   /**
-   * Forgets producers that wrote nothing for `producer.id.expiration.ms` and have no open transaction. The
-   * log may go on between two steps.
+   * Removes producers that have been idle for `producer.id.expiration.ms` and have no open transaction.
+   * Appends may run between steps.
    */
   *expire(nowMs: number): Steps<void> {
     const entries = this.#entries;
@@ -406,7 +398,7 @@ export class ProducerState<Ticket> {
         entries.delete(entry.producerId);
       if (++looked % EXPIRED_PER_STEP > 0) continue;
       yield;
-      // Loaded anew, from a snapshot that expiry was applied to.
+      // The state was reloaded, which already dropped the expired producers.
       if (this.#entries !== entries) return;
     }
   }
@@ -416,8 +408,8 @@ export class ProducerState<Ticket> {
   }
 
   /**
-   * True if some entry was last changed at or above `offset`: a cut there needs the state rebuilt. Markers
-   * leave no offset, so that they count too.
+   * Whether truncating to `offset` requires rebuilding the state. Marker offsets are not always known, so any
+   * producer that has had a marker counts.
    */
   dependsOn(offset: number): boolean {
     if (this.transactions.dependsOn(offset)) return true;
@@ -428,7 +420,6 @@ export class ProducerState<Ticket> {
     return false;
   }
 
-  /** Asserts what must hold between two events. */
   checkInvariants(logEndOffset: number): void {
     let open = 0;
     for (const entry of this.#entries.values()) {

@@ -9,7 +9,7 @@ import type { LogCore } from '../log-core.ts';
 import { readLog } from '../log-reader.ts';
 import type { Segment } from '../segment.ts';
 
-/** Checksummed between two points at which the event loop may run. */
+/** Bytes verified between yields. */
 const CHUNK_BYTES = 256 * 1024;
 const MAX_VERIFIED_BYTES = 8 * 1024 * 1024;
 
@@ -21,8 +21,8 @@ interface Verification {
 }
 
 /**
- * Verifies what a read of `maxBytes` at `offset` returns, which `sendfile` sends without looking at it, and
- * reports corruption to the log. The disk's threads read what is not in the page cache.
+ * Verifies the batches that a read of `maxBytes` at `offset` returns, since `sendfile` sends them unchecked,
+ * and reports corruption to the log. Worker threads read any data that is not in the page cache.
  */
 export function* verifyBatches(core: LogCore, offset: number, maxBytes: number): Steps<void> {
   const verification = { core, offset, maxBytes: Math.min(Math.max(maxBytes, 1), MAX_VERIFIED_BYTES) };
@@ -36,7 +36,7 @@ export function* verifyBatches(core: LogCore, offset: number, maxBytes: number):
   core.damaged(verification.offset, 'readers get a batch with a wrong checksum');
 }
 
-/** @returns false at a corrupt batch @throws DiskError, UncleanableLog, CleaningAborted */
+/** Returns false at the first corrupt batch. @throws DiskError, UncleanableLogError, CleaningAbortedError */
 function* verify(verification: Verification): Steps<boolean> {
   const { core, maxBytes } = verification;
   const { disk, compute } = core.resources.environment;
@@ -66,7 +66,7 @@ function* verify(verification: Verification): Steps<boolean> {
   return true;
 }
 
-/** Where a read at `offset` finds its bytes, null if nowhere. @throws DiskError, ColdRead */
+/** Returns the file range that a read at `offset` would return, or null. @throws DiskError, ColdRead */
 function locate(
   core: LogCore,
   offset: number,

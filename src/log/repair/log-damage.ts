@@ -3,10 +3,10 @@ import type { LogCore } from '../log-core.ts';
 import { verifyBatches } from './batch-verification.ts';
 import { type GivenUp, LogRepair, type RepairTools } from './log-repair.ts';
 
-/** Holds the offset from which on a log is damaged, in its directory. */
+/** File in a partition directory that holds the offset from which the log may be corrupt. */
 const DAMAGE_FILE = 'damage-checkpoint';
 
-/** What can be done about damaged batches of a log. */
+/** Reports, persists and repairs corruption in a log. */
 export class LogDamage {
   readonly #core: LogCore;
   readonly #tools: RepairTools;
@@ -16,22 +16,25 @@ export class LogDamage {
     this.#tools = tools;
   }
 
-  /** True if its end was gone at the start, though the stop before was clean: it is not to lead others. */
+  /**
+   * Whether records were missing from the end of the log despite a clean shutdown. The replica must then not
+   * lead others.
+   */
   get lacksRecords(): boolean {
     return this.#core.lacksRecords;
   }
 
-  /** Others have seen to it, or there are none. */
+  /** Clears `hasLostRecords`, once other replicas have taken over or if there are none. */
   acceptEnd(): void {
     this.#core.lacksRecords = false;
   }
 
-  /** Segments that were repaired since the log was loaded. */
+  /** Number of segments repaired since the log was loaded. */
   get repairs(): number {
     return this.#core.repairs;
   }
 
-  /** Where damage was known when the broker stopped; null if none was. */
+  /** The offset in the corruption marker, or null if there is no marker. An unreadable marker yields 0. */
   get remembered(): number | null {
     const { disk } = this.#core.resources.environment;
     try {
@@ -44,12 +47,14 @@ export class LogDamage {
     }
   }
 
-  /** Has the next start know of damage from `offset` on; `done` once it does, or that cannot be. */
+  /**
+   * Durably records that the log may be corrupt from `offset` on, so that the repair resumes after a restart.
+   */
   remember(offset: number, done: DiskCallback): void {
     this.#core.resources.environment.disk.replaceFile(this.#path, Buffer.from(`${offset}\n`), done);
   }
 
-  /** The damage is repaired. */
+  /** Removes the marker after a repair. */
   forget(): void {
     const { disk } = this.#core.resources.environment;
     try {
@@ -67,26 +72,26 @@ export class LogDamage {
     return `${this.#core.place.path}/${DAMAGE_FILE}`;
   }
 
-  /** A reader met a damaged batch at `offset`, or behind it in the same segment. */
+  /** Reports a corrupt batch at or after `offset`, in the same segment. */
   report(offset: number, what: string): void {
     this.#core.damaged(offset, what);
   }
 
-  /** A read of leased bytes at `offset` failed. */
+  /** Reports a failed read of a leased range at `offset`. */
   readFailed(offset: number, error: DiskError): void {
     this.#core.readFailed(offset, error);
   }
 
   /**
-   * Verifies in the background what a read of `maxBytes` at `offset` returns, and reports the first corrupt
-   * batch. For readers that keep fetching the same records.
+   * Verifies in the background the batches that a read of `maxBytes` at `offset` returns, and reports the
+   * first corrupt one. Used when a client keeps fetching the same records.
    */
   examine(offset: number, maxBytes: number): void {
     const core = this.#core;
     core.resources.verifications.add(verifyBatches(core, offset, maxBytes));
   }
 
-  /** Begins to replace what is damaged from `offset` on. */
+  /** Creates a repair for the corrupt batches from `offset` on. */
   repairFrom(offset: number, givenUp: GivenUp): LogRepair {
     return new LogRepair(this.#core, this.#tools, offset, givenUp);
   }

@@ -21,58 +21,58 @@ import {
   type SoundPlace,
 } from './sound-batches.ts';
 
-/** Bytes that are read at once. */
 const CHUNK_BYTES = 256 * 1024;
-/** How often it is looked whether a cleaner has left the log. */
+/** How often to check whether the cleaner has finished with the log. */
 const CLEANING_MS = 5;
 
-/** What a repair is given beside the log. */
 export interface RepairTools {
   readonly deleter: SegmentDeleter;
   /** See `PartitionLog.sealActive`. */
   readonly seal: () => Steps<void>;
 }
 
-/** Ranges of damaged batches that no replica has, which are left as they are: ends (exclusive) by starts. */
+/**
+ * Corrupt offset ranges that no replica can supply and that are left in place. Maps start offset to exclusive
+ * end offset.
+ */
 export type GivenUp = Map<number, number>;
 
-/** Why a step did not succeed, `NONE` if it did. */
+/** Receives `NONE` if the step succeeded. */
 export type RepairCallback = (errorCode: ErrorCode, errorMessage: string | null) => void;
 
-/** A segment that is written again. */
+/** The state of a segment that is being rewritten. */
 interface Rewrite {
   readonly source: Segment;
   readonly into: CleanedSegment;
-  /** Where the next segment begins. */
+  /** Base offset of the next segment. */
   readonly endOffset: number;
-  /** How far the source has been gone through. */
+  /** The current position in the source segment. */
   position: number;
-  /** Where the last batch that was taken ends. */
+  /** End offset of the last batch added to the output. */
   nextOffset: number;
-  /** Where the damage began that is being mended. */
+  /** Start offset of the corrupt range being replaced. */
   damagedOffset: number;
-  /** Where the log's own batches go on, while those of the leader are wanted; else null. */
+  /** Where valid local batches resume. Null unless the repair is waiting for the leader's batches. */
   resume: SoundPlace | null;
 }
 
 /**
- * Replaces the damaged batches of a log by those of its leader. All that is sound stays, so that the log
- * never has less than before, whenever the repair ends. A segment with damage is written again beside the
- * log, as a cleaner does, and swapped in when it is whole.
+ * Replaces the corrupt batches of a log with the leader's copies. Valid batches are always kept, so an
+ * interrupted repair never loses data. As in compaction, a corrupt segment is rewritten to temporary files
+ * and swapped in when complete.
  *
  * ```
- * check segments ──damage──▶ copy sound batches ──damage──▶ wanted ──take──▶ copy … ──▶ swap ──▶ check …
- *        └──────────── no damage up to the log end ────────────▶ whole
+ * scan ──corrupt──▶ copy valid batches ──corrupt──▶ fetch from leader ──▶ copy … ──▶ swap ──▶ scan …
+ *   └── no corruption up to the log end ──▶ complete
  * ```
  *
- * One call at a time. Nothing may be appended to the log meanwhile.
+ * Calls must not overlap, and the log must receive no appends during the repair.
  */
 export class LogRepair {
-  /** Everything below is sound; a later repair may begin there. */
+  /** Everything below this offset is valid, so a later repair may start here. */
   soundOffset: number;
-  /** Where the leader's batches are wanted from, -1 while none are. */
+  /** The offset to fetch from the leader, or -1 if no batches are needed. */
   wantedOffset = -1;
-  /** Batches that were replaced. */
   replaced = 0;
   readonly #core: LogCore;
   readonly #tools: RepairTools;
@@ -93,35 +93,39 @@ export class LogRepair {
     this.#reader = new ChunkReader(core.resources.environment.disk, CHUNK_BYTES, () => this.#check());
   }
 
-  /** True once no damage is left. */
+  /** Whether the repair has reached the end of the log. */
   get isWhole(): boolean {
     return this.#isWhole;
   }
 
-  /** Goes on until batches of the leader are wanted or the log is whole; `done` in any case. */
+  /** Runs until the repair needs batches from the leader or is complete. */
   advance(done: RepairCallback): void {
     this.#run(this.#advance(), done);
   }
 
   /**
-   * Takes what the leader has from `wantedOffset` on, and goes on as `advance`. `CORRUPT_MESSAGE` if the
-   * leader's bytes are damaged, too. @param records belong to the repair until `done`
+   * Applies the leader's batches from `fetchOffset` on and continues like `advance`. Fails with
+   * `CORRUPT_MESSAGE` if they are corrupt too.
+   * @param records owned by the repair until `done` is called
    */
   take(records: Buffer, done: RepairCallback): void {
     this.#run(this.#take(records), done);
   }
 
-  /** No replica has the batch that is wanted: it stays as it is. Goes on as `advance`. */
+  /** Leaves the corrupt batch in place because no replica has a valid copy, and continues like `advance`. */
   giveUp(done: RepairCallback): void {
     this.#run(this.#keepWanted(), done);
   }
 
-  /** Ends what is under way soon, and removes what is half written. The log is as it was or better. */
+  /**
+   * Aborts the running step at its next check and deletes its partial output. Segments already repaired are
+   * kept.
+   */
   stop(): void {
     this.#isStopped = true;
   }
 
-  /** Removes what is half written; nothing may be under way. */
+  /** Deletes the partial output. No step may be running. */
   discard(): void {
     const rewrite = this.#rewrite;
     this.#rewrite = null;
@@ -146,7 +150,8 @@ export class LogRepair {
       if (error === null) return done(ErrorCode.NONE, null);
       if (error instanceof CorruptLeader) return done(ErrorCode.CORRUPT_MESSAGE, error.message);
       this.discard();
-      // The log was cut or closed, or the repair was stopped: it begins again with what there is.
+      // If the log was truncated or closed, or the repair was stopped, the next step starts from the current
+      // state.
       this.#cuts = this.#core.cuts;
       if (error instanceof CleaningAborted) return done(ErrorCode.NONE, null);
       if (error instanceof DiskError || error instanceof OldFormat)
@@ -171,7 +176,7 @@ export class LogRepair {
     }
   }
 
-  /** The first segment with a damaged batch, from `soundOffset` on. */
+  /** Returns the first segment from `verifiedOffset` on that has a corrupt batch. */
   *#findDamaged(): Steps<Segment | null> {
     const { segments, offsets } = this.#core;
     const from = Math.max(this.soundOffset, offsets.start);
@@ -191,8 +196,8 @@ export class LogRepair {
   }
 
   /**
-   * Passes the sound batches from `position` on to `take`, each under the view. @returns false at the first
-   * damaged one, true at the end of a segment that lacks nothing
+   * Points the view at each valid batch from `position` on and calls `visit`. Returns true if the rest of the
+   * segment is valid and complete.
    */
   *#readSound(
     segment: Segment,
@@ -244,7 +249,7 @@ export class LogRepair {
     };
   }
 
-  /** @returns true at the end of the segment; else batches of the leader are wanted, or it is to go on */
+  /** Copies valid batches up to the next corrupt range. Returns true at the end of the segment. */
   *#copySound(rewrite: Rewrite): Steps<boolean> {
     const { source, into, endOffset } = rewrite;
     const take = (sizeBytes: number): void => {
@@ -268,7 +273,7 @@ export class LogRepair {
         : { position, offset: endOffset };
     rewrite.resume = resume;
     rewrite.damagedOffset = nextOffset;
-    // What was deleted needs no repair, and no leader may have it.
+    // Records below the log start offset need no repair, and the leader may no longer have them.
     if (resume.offset <= this.#core.offsets.start || this.givenUp.has(nextOffset)) yield* this.#keep(rewrite);
     else this.wantedOffset = Math.max(nextOffset, this.#core.offsets.start);
     return false;
@@ -279,7 +284,8 @@ export class LogRepair {
     if (rewrite !== null && rewrite.resume !== null) {
       const { nextOffset, damagedOffset, resume } = rewrite;
       const own = this.#ownBatch(rewrite);
-      // Of bytes that are no batch nobody can tell which the leader's batches have replaced.
+      // Without a readable header, it is unknown which corrupt bytes the leader's batches have already
+      // replaced.
       const isMixed = own === null && nextOffset > damagedOffset;
       this.givenUp.set(isMixed ? damagedOffset : nextOffset, own?.offset ?? resume.offset);
       if (isMixed) this.discard();
@@ -289,7 +295,10 @@ export class LogRepair {
     yield* this.#advance();
   }
 
-  /** Takes over damaged bytes as they are: one batch, or all that is none. */
+  /**
+   * Copies corrupt bytes unchanged: one batch if its header is readable, and otherwise the whole corrupt
+   * range.
+   */
   *#keep(rewrite: Rewrite): Steps<void> {
     const { source, into } = rewrite;
     const own = this.#ownBatch(rewrite);
@@ -304,8 +313,8 @@ export class LogRepair {
   }
 
   /**
-   * The damaged batch of the log itself at `nextOffset`, as far as its header can be believed: where it
-   * begins and what follows. Null if there is none.
+   * Locates the corrupt local batch at `nextOffset` by its header. Returns its start, end position and end
+   * offset, or null if there is no plausible header.
    */
   #ownBatch({ source, position, nextOffset, resume }: Rewrite): (SoundPlace & { start: number }) | null {
     const scanner = newScanner().over(source.file, position, (resume as SoundPlace).position);
@@ -338,7 +347,7 @@ export class LogRepair {
     for (let at = 0; !isComplete && at + BATCH_HEADER_BYTES <= records.length; ) {
       const { sizeBytes, baseOffset, endOffset, magic } = view.at(records, at);
       const isWhole = at + sizeBytes <= records.length;
-      // Only what follows a whole batch may be cut short.
+      // A partial batch is legal only after a complete one.
       if (!isWhole && at > 0) break;
       const hasHeader = isWhole && sizeBytes >= BATCH_HEADER_BYTES && magic === CURRENT_MAGIC;
       isCorrupt = !hasHeader || !isCrcValid(compute, records, at, sizeBytes);
@@ -352,7 +361,7 @@ export class LogRepair {
       }
       at += sizeBytes;
     }
-    // Also before an error: the records are the caller's again then.
+    // Write before throwing, because the caller regains ownership of `records` when the step ends.
     yield* rewrite.into.write();
     if (isCorrupt && rewrite.nextOffset === before) throw new CorruptLeader(before);
     if (isComplete && rewrite.nextOffset < until && rewrite.resume.position === rewrite.source.sizeBytes) {
@@ -380,7 +389,7 @@ export class LogRepair {
     this.#rewrite = null;
   }
 
-  /** @throws CleaningAborted if the log is not what it was, or the repair must end */
+  /** @throws CleaningAbortedError if the repair was stopped or the log has changed */
   #check(): void {
     const { segments, offline, cuts } = this.#core;
     const source = this.#rewrite?.source;
@@ -391,7 +400,7 @@ export class LogRepair {
   }
 }
 
-/** `ChunkReader.fill`, for which unreadable bytes are corrupt. @throws UncleanableLog, DiskError */
+/** Like `ChunkReader.fill`, but treats unreadable bytes as corrupt. @throws UncleanableLogError, DiskError */
 function* fill(reader: ChunkReader): Steps<boolean> {
   try {
     return yield* reader.fill();
@@ -401,21 +410,21 @@ function* fill(reader: ChunkReader): Steps<boolean> {
   }
 }
 
-/** The batch that is wanted is damaged at the leader, too. */
+/** Thrown when the leader's copy of the batch is corrupt too. */
 class CorruptLeader extends Error {
   constructor(offset: number) {
     super(`The leader's batch at offset ${offset} is damaged`);
   }
 }
 
-/** A segment with batches of an old format. */
+/** Thrown for a segment with magic 0 or 1 entries. */
 class OldFormat extends Error {
   constructor(path: string) {
     super(`${path} has batches of an old format and cannot be repaired`);
   }
 }
 
-/** True if the offsets of a sound segment may end before the next one begins. */
+/** Whether a gap between the segment's last batch and the next segment is legal. */
 function mayLackItsEnd(core: LogCore, segment: Segment): boolean {
   const { config, offsets, segments, scanner } = core;
   if (config.cleanupPolicy.includes('compact') || offsets.cleaned > segment.baseOffset) return true;
@@ -423,7 +432,7 @@ function mayLackItsEnd(core: LogCore, segment: Segment): boolean {
   return next === undefined ? segment.mayEndEarly : !hasLostEnd(segment, scanner);
 }
 
-/** Offset after a batch of any format. */
+/** Returns the offset after a batch of any magic. */
 function endOf(view: BatchView): number {
   return view.magic === CURRENT_MAGIC
     ? view.endOffset
@@ -431,5 +440,5 @@ function endOf(view: BatchView): number {
 }
 
 function* nothing(): Steps<void> {
-  // Without anything to write there is nothing to wait for.
+  // Nothing to write.
 }

@@ -8,26 +8,23 @@ import { LOOKUP_READ_BYTES } from '../offset-lookup.ts';
 import type { Segment } from '../segment.ts';
 import { isShortage } from '../shortage.ts';
 
-/** The offsets that a batch may have where it stands. */
+/** The range that a batch's offsets must fall within. */
 export interface OffsetBounds {
-  /** Where the batch before it ends. */
+  /** End offset of the previous batch. */
   readonly nextOffset: number;
-  /** Where the segment ends. */
+  /** End offset of the segment. */
   readonly endOffset: number;
 }
 
-/** Where sound batches begin again behind a damaged one. */
+/** The first valid batch after a corrupt range. */
 export interface SoundPlace {
-  /** In the file; its size if nothing sound follows. */
+  /** Its file position, or the segment size if no valid batch follows. */
   readonly position: number;
-  /** Base offset of the batch there. */
+  /** Its base offset. */
   readonly offset: number;
 }
 
-/**
- * True if the batch under the view is what was appended: the checksum fits, and so do the offsets and the
- * leader epoch, which it does not cover.
- */
+/** Validates the batch's CRC, and also its offsets and leader epoch, which the CRC does not cover. */
 export function isSoundBatch(
   core: LogCore,
   view: BatchView,
@@ -43,7 +40,7 @@ export function isSoundBatch(
   return isEpochRight(core, baseOffset, partitionLeaderEpoch);
 }
 
-/** True if a batch can have that epoch, as far as those of the log are known. */
+/** Whether the batch's epoch is consistent with the leader epoch cache. */
 function isEpochRight({ epochs, irregularities }: LogCore, baseOffset: number, leaderEpoch: number): boolean {
   const epoch = epochs.epochOf(baseOffset);
   // The cache drops the epochs of imported batches when a lower one begins.
@@ -52,8 +49,8 @@ function isEpochRight({ epochs, irregularities }: LogCore, baseOffset: number, l
 }
 
 /**
- * True if a batch that follows a gap fits before what comes next.
- * A corrupt base offset would make it overlap. @throws DiskError
+ * Whether a batch that follows a gap ends before the next batch. A corrupt base offset would make them
+ * overlap. @throws DiskError
  */
 export function fitsAfterGap(
   core: LogCore,
@@ -67,8 +64,8 @@ export function fitsAfterGap(
 }
 
 /**
- * Finds the next sound batch behind a damaged one at `position`: after as many bytes as its length says, else
- * where the offset index has entries. Unreadable bytes are skipped in growing strides, because each failed
+ * Finds the next valid batch after the corrupt one at `position`. Tries the corrupt batch's length field
+ * first, then the offset index entries. Unreadable bytes are skipped in growing strides, because each failed
  * read may be slow. @throws DiskError
  */
 export function findSoundAfter(

@@ -1,12 +1,12 @@
 import { runSteps, type Steps, type TurnClock } from '../../base/steps.ts';
 
-/** Further verifications are dropped. A reader that really is stuck causes another one. */
+/** Further verifications are dropped. A consumer that is really stuck will trigger another one. */
 const MAX_QUEUED = 1024;
 
-/** Runs a broker's verifications one at a time, and never inside the request that asked for one. */
+/** Runs a broker's verifications one at a time, and never inside the request that triggered one. */
 export class VerificationQueue {
   readonly #clock: TurnClock;
-  /** The first one is running. */
+  /** The first element is the running verification. */
   readonly #queue: Steps<void>[] = [];
 
   constructor(clock: TurnClock) {
