@@ -84,7 +84,10 @@ export class PartitionLog extends ReadableLog {
   }
 
   set highWatermark(offset: number) {
-    assert(offset >= 0 && offset <= this.logEndOffset, 'the high watermark is not above the log end');
+    assert(
+      offset >= 0 && offset <= this.logEndOffset,
+      'the high watermark must be between 0 and the log end offset',
+    );
     this.#core.offsets.highWatermark = offset;
     this.#core.producers.transactions.setHighWatermark(offset);
   }
@@ -157,7 +160,7 @@ export class PartitionLog extends ReadableLog {
    * A failure before the files are modified changes nothing. A later failure takes the log offline.
    */
   truncateTo(offset: number, done: DiskCallback): void {
-    assert(offset >= 0, 'a log is cut at an offset');
+    assert(offset >= 0, 'the truncation offset must not be negative');
     this.#cutter().truncateTo(offset, done);
   }
 
@@ -201,7 +204,7 @@ export class PartitionLog extends ReadableLog {
    */
   advanceLogStart(offset: number): void {
     const { offsets, epochs, segments } = this.#core;
-    assert(offset <= offsets.end, 'the log start is not above the log end');
+    assert(offset <= offsets.end, 'the log start offset must not exceed the log end offset');
     if (offset <= offsets.start || this.offline) return;
     offsets.start = offset;
     epochs.truncateFromStart(offset);
@@ -298,7 +301,7 @@ export class PartitionLog extends ReadableLog {
 
   /** Takes the log offline if its directory has disappeared, since writes to unlinked files would be lost. */
   lookAfter(): void {
-    if (this.#core.hasLostDirectory()) this.takeOffline(new DiskError('ENOENT', this.path, 'look for'));
+    if (this.#core.hasLostDirectory()) this.takeOffline(new DiskError('ENOENT', this.path, 'access'));
   }
 
   /** Takes only this log offline, not its log directory. */
@@ -313,7 +316,10 @@ export class PartitionLog extends ReadableLog {
     offsets.checkInvariants();
     this.#lane.checkInvariants();
     if (this.#truncation?.isRebuilding !== true) producers.checkInvariants(offsets.end);
-    assert(segments.active.baseOffset <= offsets.end, 'the active segment holds the log end');
+    assert(
+      segments.active.baseOffset <= offsets.end,
+      'the active segment must not start above the log end offset',
+    );
     if (!this.offline) segments.checkFiles();
   }
 }

@@ -17,6 +17,6 @@ export function parsePartitionMetadata(text: string): Uuid {
   const version = fields.get('version');
   const topicId = fields.get('topic_id') ?? '';
   if (version !== '0') throw new CheckpointFormatError(`unknown version ${version}`);
-  if (!isValidUuid(topicId)) throw new CheckpointFormatError(`topic_id is no uuid: ${topicId}`);
+  if (!isValidUuid(topicId)) throw new CheckpointFormatError(`topic_id is not a valid UUID: ${topicId}`);
   return topicId;
 }

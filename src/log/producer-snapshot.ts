@@ -67,15 +67,18 @@ export function decodeProducerSnapshot(bytes: Buffer, compute: Compute): Produce
 
 /** Decodes a snapshot incrementally. @throws CheckpointFormatError if it is corrupt */
 export function* decodeInSteps(bytes: Buffer, compute: Compute): Steps<ProducerEntry[]> {
-  if (bytes.length < HEADER_BYTES) throw new CheckpointFormatError('producer snapshot is cut short');
+  if (bytes.length < HEADER_BYTES) throw new CheckpointFormatError('producer snapshot is truncated');
   const version = bytes.readInt16BE(0);
-  if (version !== VERSION) throw new CheckpointFormatError(`producer snapshot of version ${version}`);
+  if (version !== VERSION)
+    throw new CheckpointFormatError(`producer snapshot has unsupported version ${version}`);
   if (compute.crc32c(bytes, CRC_START, bytes.length) !== bytes.readUInt32BE(CRC_POSITION)) {
-    throw new CheckpointFormatError('producer snapshot with a wrong CRC');
+    throw new CheckpointFormatError('producer snapshot has an invalid CRC');
   }
   const count = bytes.readInt32BE(CRC_START);
   if (bytes.length !== HEADER_BYTES + count * ENTRY_BYTES) {
-    throw new CheckpointFormatError(`producer snapshot of ${bytes.length} bytes with ${count} entries`);
+    throw new CheckpointFormatError(
+      `producer snapshot size of ${bytes.length} bytes does not match its ${count} entries`,
+    );
   }
   const entries: ProducerEntry[] = [];
   for (let i = 0; i < count; i++) {

@@ -117,7 +117,7 @@ export class ProducerState<Ticket> {
 
   /** Releases the view returned by one `freeze` call. */
   thaw(): void {
-    assert(this.#frozen > 0, 'what thaws was frozen');
+    assert(this.#frozen > 0, 'unfreeze requires a matching freeze');
     this.#frozen--;
   }
 
@@ -160,7 +160,7 @@ export class ProducerState<Ticket> {
     if (!outlook.isOpen || batch.isTransactional) return ACCEPTED;
     return refused(
       ErrorCode.INVALID_TXN_STATE,
-      `Producer ${producerId} has an open transaction and sends a batch outside of it`,
+      `Producer ${producerId} sent a non-transactional batch while it has an open transaction`,
     );
   }
 
@@ -181,13 +181,14 @@ export class ProducerState<Ticket> {
     if (isFenced) {
       return refused(
         ErrorCode.INVALID_PRODUCER_EPOCH,
-        `Epoch of a marker of producer ${producerId} is ${epoch}, the last seen epoch ${knownEpoch}`,
+        `Marker for producer ${producerId} has stale epoch ${epoch}; the last seen epoch is ${knownEpoch}`,
       );
     }
     if (marker.coordinatorEpoch >= coordinatorEpoch) return ACCEPTED;
     return refused(
       ErrorCode.TRANSACTION_COORDINATOR_FENCED,
-      `Coordinator epoch of a marker of producer ${producerId} is ${marker.coordinatorEpoch}, the last seen one ${coordinatorEpoch}`,
+      `Marker for producer ${producerId} has stale coordinator epoch ${marker.coordinatorEpoch}; the ` +
+        `last seen coordinator epoch is ${coordinatorEpoch}`,
     );
   }
 
@@ -219,7 +220,10 @@ export class ProducerState<Ticket> {
 
   /** Records a reserved batch or marker. `check` takes it into account until `publish` or `dropPending`. */
   reserve(batch: BatchView, marker: TransactionMarker | null, ticket: Ticket): void {
-    assert(marker !== null || !batch.isControl, 'control batches with a producer are markers');
+    assert(
+      marker !== null || !batch.isControl,
+      'a control batch with a producer ID must be a transaction marker',
+    );
     const { producerId, producerEpoch: epoch } = batch;
     const before = this.#outlook(producerId);
     if (marker === null) this.#expected.delete(producerId);
@@ -260,7 +264,7 @@ export class ProducerState<Ticket> {
     const first = list?.shift();
     assert(
       first !== undefined && (marker !== null || first.firstSequence === batch.baseSequence),
-      'batches are published in the order of their reservation',
+      'batches must be published in reservation order',
     );
     if (list?.length === 0) this.#pending.delete(producerId);
     return this.apply(batch, marker);
@@ -375,13 +379,13 @@ export class ProducerState<Ticket> {
 
   /** Takes over the published state of `other`, which must not be used afterwards. */
   replaceBy(other: ProducerState<never>): void {
-    assert(this.isSettled, 'nothing is reserved when producer state is replaced');
+    assert(this.isSettled, 'no batch may be reserved when the producer state is replaced');
     this.#entries = other.#entries;
     this.transactions.replaceBy(other.transactions);
   }
 
   clear(): void {
-    assert(this.isSettled, 'nothing is reserved when producer state is replaced');
+    assert(this.isSettled, 'no batch may be reserved when the producer state is cleared');
     this.#entries.clear();
     this.transactions.clear();
   }
@@ -425,15 +429,24 @@ export class ProducerState<Ticket> {
     for (const entry of this.#entries.values()) {
       let former: ProducerBatch | null = null;
       for (const batch of entry.batches) {
-        assert(batch.lastOffset < logEndOffset, 'remembered batches are in the log');
-        assert(former === null || batch.lastOffset > former.lastOffset, 'remembered batches are in order');
-        assert(batch.offsetDelta >= 0 && firstSequenceOf(batch) >= 0, 'remembered batches have sequences');
+        assert(batch.lastOffset < logEndOffset, 'retained batches must be below the log end offset');
+        assert(
+          former === null || batch.lastOffset > former.lastOffset,
+          'retained batches must be in offset order',
+        );
+        assert(
+          batch.offsetDelta >= 0 && firstSequenceOf(batch) >= 0,
+          'retained batches must have valid sequences',
+        );
         former = batch;
       }
-      assert(entry.currentTxnFirstOffset < logEndOffset, 'an open transaction begins in the log');
+      assert(
+        entry.currentTxnFirstOffset < logEndOffset,
+        'an open transaction must start below the log end offset',
+      );
       if (entry.isOpen) open++;
     }
-    assert(open === this.transactions.openCount, 'open transactions are those of the producers');
+    assert(open === this.transactions.openCount, 'the open transactions must match the producer entries');
     this.transactions.checkInvariants(logEndOffset);
   }
 }
@@ -467,7 +480,8 @@ function judgeSequence(batch: BatchView, knownEpoch: number, lastKnown: number):
     if (baseSequence === 0) return ACCEPTED;
     return refused(
       ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
-      `Producer ${producerId} begins epoch ${producerEpoch} with sequence ${baseSequence} instead of 0`,
+      `Invalid sequence number for new epoch ${producerEpoch} of producer ${producerId}: ` +
+        `${baseSequence} instead of 0`,
     );
   }
   if (isNextSequence(lastKnown, baseSequence)) return ACCEPTED;

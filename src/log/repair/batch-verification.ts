@@ -33,7 +33,7 @@ export function* verifyBatches(core: LogCore, offset: number, maxBytes: number):
     if (error instanceof DiskError) return core.readFailed(verification.offset, error);
     if (!(error instanceof UncleanableLog)) throw error;
   }
-  core.damaged(verification.offset, 'readers get a batch with a wrong checksum');
+  core.damaged(verification.offset, 'fetched data contains a batch with an invalid CRC');
 }
 
 /** Returns false at the first corrupt batch. @throws DiskError, UncleanableLogError, CleaningAbortedError */

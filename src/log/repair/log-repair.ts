@@ -393,8 +393,8 @@ export class LogRepair {
   #check(): void {
     const { segments, offline, cuts } = this.#core;
     const source = this.#rewrite?.source;
-    if (this.#isStopped || offline) throw new CleaningAborted('the repair is stopped');
-    if (cuts !== this.#cuts) throw new CleaningAborted('the log was cut');
+    if (this.#isStopped || offline) throw new CleaningAborted('the repair was stopped');
+    if (cuts !== this.#cuts) throw new CleaningAborted('the log was truncated');
     if (source !== undefined && !segments.all().includes(source))
       throw new CleaningAborted('the segment was deleted');
   }
@@ -413,14 +413,14 @@ function* fill(reader: ChunkReader): Steps<boolean> {
 /** Thrown when the leader's copy of the batch is corrupt too. */
 class CorruptLeader extends Error {
   constructor(offset: number) {
-    super(`The leader's batch at offset ${offset} is damaged`);
+    super(`The leader's batch at offset ${offset} is corrupt`);
   }
 }
 
 /** Thrown for a segment with magic 0 or 1 entries. */
 class OldFormat extends Error {
   constructor(path: string) {
-    super(`${path} has batches of an old format and cannot be repaired`);
+    super(`${path} contains batches in a legacy format and cannot be repaired`);
   }
 }
 
