@@ -6,30 +6,29 @@ import type { Segment } from './segment.ts';
 import { whenWarm } from '../io/disk-steps.ts';
 import { type Steps } from '../base/steps.ts';
 
-/** What retention looks at in a segment. */
+/** The properties of a segment that retention depends on. */
 export interface RetainedSegment {
   readonly baseOffset: number;
   readonly sizeBytes: number;
-  /** Largest timestamp of its records, ms; negative when none has one. */
+  /** Negative if no record has a timestamp. */
   readonly maxTimestampMs: number;
 }
 
-/** What retention looks at in a log. */
+/** The properties of a log that retention depends on. */
 export interface RetainedLog {
-  /** By base offset, the active one last. */
+  /** In offset order, with the active segment last. */
   readonly segments: readonly RetainedSegment[];
   readonly logStartOffset: number;
   readonly logEndOffset: number;
   readonly highWatermark: number;
   readonly sizeBytes: number;
-  /**
-   * When the file of segment `i` was last written, ms; asked for only when no record of it has a timestamp.
-   */
+  /** Returns the modification time of segment `i`. Called only if none of its records has a timestamp. */
   lastModifiedMs(i: number): number;
 }
 
 /**
- * `countDeletable` of a log; nothing is deleted on the word of a time index alone (see `checkDeletable`).
+ * Applies `countDeletable` to a log. Timestamps are verified against the batches first, so that a corrupt
+ * time index cannot cause a deletion.
  * @throws DiskError
  */
 export function countDeletableOf(core: LogCore, nowMs: number): number {
@@ -41,9 +40,11 @@ export function countDeletableOf(core: LogCore, nowMs: number): number {
 }
 
 /**
- * Has the timestamps of what `countDeletableOf` counts found out before it is asked, in pieces, and what is
- * not in memory read by a thread. No segment is closed meanwhile; whoever waits for that is given way.
- * @returns false if it did not come to its end @throws DiskError
+ * Verifies the timestamps of the deletable segments incrementally and without blocking, so that
+ * `countDeletableSegments` needs no disk reads. Keeps the segments open meanwhile, but gives up if another
+ * operation is waiting for the log to become idle.
+ * @returns false if it gave up
+ * @throws DiskError
  */
 export function* checkDeletable(core: LogCore, nowMs: number): Steps<boolean> {
   const { disk } = core.resources.environment;
@@ -64,7 +65,10 @@ export function* checkDeletable(core: LogCore, nowMs: number): Steps<boolean> {
   }
 }
 
-/** What would be deleted, and what of it is not known for sure: that may let others go, or stay. */
+/**
+ * Returns the number of deletable segments, and those among them with unverified timestamps. Verifying them
+ * may change the number.
+ */
 function look(
   core: LogCore,
   nowMs: number,
@@ -92,10 +96,12 @@ function retained({ segments, offsets, resources, place }: LogCore): RetainedLog
 }
 
 /**
- * How many segments, from the first on, retention deletes: those wholly below the log start; with `delete` in
- * `cleanup.policy` also those past `retention.ms` and what `retention.bytes` leaves no room for. Nothing
- * above the high watermark goes, and never an empty active segment; if the count is that of all segments, the
- * active one must be rolled first. As in Kafka each rule stops at the first segment that it keeps.
+ * Returns how many leading segments retention deletes: those entirely below the log start offset and, if
+ * `cleanup.policy` includes `delete`, those that breach `retention.ms` or `retention.bytes`. As in Kafka,
+ * each rule stops at the first segment that it keeps.
+ *
+ * Segments above the high watermark and an empty active segment are never deleted. If all segments are
+ * deletable, the caller must roll first.
  */
 export function countDeletable(log: RetainedLog, config: LogConfig, nowMs: number): number {
   const count = countWhile(log, (i) => endOf(log, i) <= log.logStartOffset && i < log.segments.length - 1);
@@ -131,7 +137,7 @@ function countWhile(log: RetainedLog, isDeletable: (i: number) => boolean): numb
   return segments.length;
 }
 
-/** Offset after the last one that can be in segment `i`. */
+/** Returns the exclusive upper bound of the offsets in segment `i`. */
 function endOf(log: RetainedLog, i: number): number {
   return log.segments[i + 1]?.baseOffset ?? log.logEndOffset;
 }

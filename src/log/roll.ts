@@ -2,21 +2,20 @@ import type { BatchScanner } from './batch-scanner.ts';
 import type { LogConfig } from './log-config.ts';
 import type { Segment } from './segment.ts';
 
-/** Largest offset minus base offset, and largest file position, that the indexes can hold. */
+/** The largest relative offset and file position that an index entry can hold. */
 export const MAX_RELATIVE = 0x7fffffff;
 
-/** What is about to be written. */
+/** Describes the append that is about to be written. */
 export interface Incoming {
   readonly sizeBytes: number;
   readonly lastOffset: number;
-  /** Largest timestamp of its batches, ms. */
   readonly maxTimestampMs: number;
   readonly nowMs: number;
 }
 
 /**
- * True if `incoming` must go to a new segment (formats §10). An empty segment takes everything its indexes
- * can name. @throws DiskError
+ * Whether the append must go to a new segment (docs/formats.md §10). An empty segment accepts any append
+ * whose offsets fit into its indexes. @throws DiskError
  */
 export function mustRoll(
   segment: Segment,
@@ -35,9 +34,9 @@ export function mustRoll(
 }
 
 /**
- * Longest time that a segment collects records. Only sealed segments are compacted, so
- * `max.compaction.lag.ms` bounds it too. The jitter was drawn for `segment.ms`, and may be longer than what
- * holds by now: a segment must not end with every batch.
+ * Returns the age at which a segment rolls. Only sealed segments are compacted, so `max.compaction.lag.ms`
+ * also limits it. The jitter was chosen for `segment.ms` and is reduced modulo the current limit, or the
+ * segment could roll on every batch.
  */
 function rollAfterMs({ rollJitterMs }: Segment, config: LogConfig): number {
   const { segmentMs, maxCompactionLagMs, cleanupPolicy } = config;
@@ -45,7 +44,7 @@ function rollAfterMs({ rollJitterMs }: Segment, config: LogConfig): number {
   return limitMs - (rollJitterMs < limitMs ? rollJitterMs : rollJitterMs % limitMs);
 }
 
-/** How long the segment has been collecting: by the records' own time, or by the clock if they have none. */
+/** Returns the segment's age by record timestamps, or by the wall clock if its first batch has none. */
 function waitedMs(segment: Segment, incoming: Incoming, scanner: BatchScanner): number {
   const first = segment.firstBatchTimestamp(scanner);
   return first >= 0 ? incoming.maxTimestampMs - first : incoming.nowMs - segment.createdMs;

@@ -7,19 +7,19 @@ import { runSteps, type Steps } from '../base/steps.ts';
 
 interface Grave {
   readonly file: DiskFile;
-  /** Index files under their new names. */
+  /** The renamed index files. */
   readonly paths: readonly string[];
 }
 
 /**
- * Segments that fell out of a log at its start. Their files get `.deleted` added, and are unlinked after
+ * Deletes segments that were removed from a log. Their files are renamed to `.deleted`, and unlinked after
  * `file.delete.delay.ms`.
  */
 export class SegmentDeleter {
   readonly #environment: LogEnvironment;
   readonly #delayMs: () => number;
   #waiting: Segment[] = [];
-  /** Renamed and not unlinked yet; made for the first. */
+  /** Segments that are renamed but not yet unlinked. Created lazily. */
   #graves: Set<Grave> | null = null;
   #timers: Set<TimerHandle> | null = null;
 
@@ -28,25 +28,24 @@ export class SegmentDeleter {
     this.#delayMs = delayMs;
   }
 
-  /** True if no segment waits for `work`. */
+  /** Whether no segment is waiting for `renameQueued`. */
   get isEmpty(): boolean {
     return this.#waiting.length === 0;
   }
 
-  /** Takes segments that are no longer part of the log. Nothing happens to their files before `work`. */
+  /** Queues segments that have been removed from the log. Their files are untouched until `renameQueued`. */
   bury(segments: readonly Segment[]): void {
     for (const segment of segments) segment.indexes.detach();
     this.#waiting.push(...segments);
   }
 
-  /** The directory of the log has another name. */
   moved(directory: string): void {
     for (const segment of this.#waiting) segment.moved(directory);
   }
 
   /**
-   * Renames the files, one segment a step; nothing of the segments may be in flight but flushes, which are
-   * waited for. What fails is left to the next start.
+   * Renames the files of the queued segments, one segment per step. Waits for in-flight flushes; no other I/O
+   * may be in flight. Files that cannot be renamed are left for the next startup.
    */
   *work(): Steps<void> {
     const graves: Grave[] = [];
@@ -67,7 +66,7 @@ export class SegmentDeleter {
     if (graves.length > 0) this.#unlinkLater(graves);
   }
 
-  /** Unlinks the oldest waiting segment without the usual delay. */
+  /** Unlinks the oldest queued segment without the usual delay. */
   *unlinkOldest(): Steps<void> {
     const [segment] = this.#waiting;
     while (segment?.isFlushing === true) yield (resume) => segment.whenFlushed(resume);
@@ -76,7 +75,7 @@ export class SegmentDeleter {
     this.#unlink(this.#rename(segment));
   }
 
-  /** The log is closed: what is not unlinked yet stays, under its new name. */
+  /** Closes all files. Those not yet unlinked are left for the next startup. */
   close(): void {
     for (const segment of this.#waiting.splice(0)) segment.close();
     for (const timer of this.#timers ?? []) this.#environment.clock.cancel(timer);
@@ -99,7 +98,7 @@ export class SegmentDeleter {
 
   *#unlinkAll(graves: readonly Grave[]): Steps<void> {
     for (const grave of graves) {
-      // After `close` there are none any more.
+      // Stop if the deleter has been closed.
       if (this.#graves?.delete(grave) !== true) return;
       this.#unlink(grave);
       yield;
@@ -115,7 +114,8 @@ export class SegmentDeleter {
     for (const index of [offsetIndex.table, timeIndex.table, txnIndex]) {
       this.#attempt(() => {
         const { path } = index;
-        // Whoever comes late finds nothing of the segment that may stand under that name now.
+        // Update the path even if the file does not exist, so that late I/O cannot hit a new segment with the
+        // same name.
         index.path = path + DELETED_SUFFIX;
         if (!disk.exists(path)) return;
         disk.rename(path, index.path);
@@ -136,7 +136,8 @@ export class SegmentDeleter {
       act();
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      // One that was cleaned twice within the delay took the place of its predecessor.
+      // Expected if a segment was cleaned twice within the delay: the second `.deleted` file replaced the
+      // first.
       if (error.code === 'ENOENT') return;
       this.#environment.logger.warn('Failed to remove a file of a deleted segment', {
         event: 'log.segment_delete_failed',

@@ -3,18 +3,17 @@ import type { BatchScanner } from './batch-scanner.ts';
 import { MAX_RELATIVE } from './roll.ts';
 import type { Segment } from './segment.ts';
 
-/** Where the batches of a segment end. */
 export interface SegmentEnd {
-  /** Offset after the last whole batch. */
+  /** Offset after the last valid batch. */
   readonly endOffset: number;
-  /** Not all of it is as a clean stop leaves a segment. */
+  /** Whether the segment's tail is inconsistent with a clean shutdown. */
   readonly torn: boolean;
 }
 
 /**
- * Finds the end of a segment from its last index entry on. That is where the log goes on, so that nothing
- * there may be doubtful: neither the entries, nor the offsets of the batches, which no crc covers.
- * @param trustedEndOffset a batch that follows a gap must end at or below it
+ * Finds the end of a segment by scanning from its last index entry. Appends continue from there, so both the
+ * index entries and the batch offsets, which no CRC covers, are validated.
+ * @param trustedEndOffset a batch that follows a gap must end at or below this offset
  * @throws DiskError
  */
 export function findSegmentEnd(

@@ -5,7 +5,7 @@ import type { OffsetIndex } from './offset-index.ts';
 import type { TimeIndex } from './time-index.ts';
 import type { TransactionIndex } from './transaction-index.ts';
 
-/** What is done with the file of an index; `EntryTable` has the contract. */
+/** The file operations common to all indexes. See `EntryTable` for their contracts. */
 interface IndexFile {
   readonly path: string;
   renameTo(path: string): void;
@@ -18,8 +18,8 @@ interface IndexFile {
 }
 
 /**
- * The indexes of one segment as files, which are written, cut, renamed and removed together. What they say is
- * the segment's matter, and so is what of it has changed.
+ * Writes, truncates, renames and deletes the index files of a segment as a group. `Segment` maintains their
+ * contents and tracks their changes.
  */
 export class SegmentIndexes {
   readonly #offsets: OffsetIndex;
@@ -32,52 +32,52 @@ export class SegmentIndexes {
     this.#transactions = transactions;
   }
 
-  /** Those that have to do with a file: without an aborted transaction the third has none. */
+  /** Returns the indexes that have a file. The transaction index has none until a transaction is aborted. */
   #files(): IndexFile[] {
     const files: IndexFile[] = [this.#offsets.table, this.#times.table];
     if (this.#transactions.hasFile) files.push(this.#transactions);
     return files;
   }
 
-  /** The segment is a log's: from now on the memory of its indexes is counted and bounded. */
+  /** Starts charging the indexes' memory to `memory`, when the segment joins a log. */
   attach(memory: IndexMemory, owner: IndexOwner): void {
     this.#offsets.table.attach(memory, owner);
     this.#times.table.attach(memory, owner);
     this.#transactions.attach(memory, owner);
   }
 
-  /** The segment is no longer part of its log: nothing of its indexes is written unasked. */
+  /** Stops memory accounting and spilling, when the segment leaves its log. */
   detach(): void {
     this.#offsets.table.detach();
     this.#times.table.detach();
     this.#transactions.detach();
   }
 
-  /** Brings the last entries into memory: the segment is to grow. @throws DiskError */
+  /** Loads the last entry of each index, in preparation for appends. @throws DiskError */
   holdLast(): void {
     this.#offsets.table.holdLast();
     this.#times.table.holdLast();
     this.#transactions.holdLast();
   }
 
-  /** Drops what is said of `offset` and above. @throws DiskError */
+  /** Drops the entries at or above `offset`. @throws DiskError */
   truncateTo(offset: number): void {
     this.#offsets.truncateTo(offset);
     this.#times.truncateTo(offset);
     this.#transactions.truncateTo(offset);
   }
 
-  /** Has the entries written to the files, and their memory given back if the segment is sealed. */
+  /** Writes the unpersisted entries, and frees their memory if the segment is sealed. */
   persist(sealed: boolean, done: DiskCallback): void {
     this.#each((index, one) => index.persist(one), sealed, done);
   }
 
-  /** Makes the files of a sealed segment durable, and gives their memory back. */
+  /** Flushes the indexes of a sealed segment and frees their memory. */
   flush(done: DiskCallback): void {
     this.#each((index, one) => index.flush(one), true, done);
   }
 
-  /** Puts rebuilt entries of a sealed segment into the files, durably, and gives their memory back. */
+  /** Durably replaces the files of a sealed segment with its rebuilt indexes, and frees their memory. */
   replace(done: DiskCallback): void {
     this.#each((index, one) => index.replace(one), true, done);
   }
@@ -95,31 +95,31 @@ export class SegmentIndexes {
     for (const index of files) act(index, one);
   }
 
-  /** The directory of the files has another name. */
+  /** Updates the paths after the directory has been renamed. */
   moveTo(directory: string): void {
     this.#offsets.table.moveTo(directory);
     this.#times.table.moveTo(directory);
     this.#transactions.moveTo(directory);
   }
 
-  /** Exchanges the end of the files' names; nothing of them may be in flight. @throws DiskError */
+  /** Replaces the suffix of the file names. No I/O may be in flight. @throws DiskError */
   rename(from: string, to: string): void {
     for (const index of this.#files()) index.renameTo(exchangeEnd(index.path, from, to));
     this.#transactions.path = exchangeEnd(this.#transactions.path, from, to);
   }
 
-  /** Unlinks the files; nothing may be in flight. @throws DiskError */
+  /** Deletes the files. No I/O may be in flight. @throws DiskError */
   remove(): void {
     for (const index of this.#files()) index.remove();
   }
 
-  /** Closes the files; nothing may be in flight. */
+  /** Closes the files. No I/O may be in flight. */
   close(): void {
     for (const index of this.#files()) index.close();
   }
 }
 
-/** A path with another end, if it has the one that is to go. */
+/** Returns `path` unchanged if it does not end with `from`. */
 export function exchangeEnd(path: string, from: string, to: string): string {
   return path.endsWith(from) ? path.slice(0, path.length - from.length) + to : path;
 }

@@ -1,7 +1,9 @@
 import { assert } from '../base/assert.ts';
 import type { Segment } from './segment.ts';
 
-/** The segments of a log by base offset; never empty. The last one is active, all others are sealed. */
+/**
+ * The segments of a log in offset order. Never empty: the last segment is active, and all others are sealed.
+ */
 export class SegmentList {
   readonly #segments: Segment[];
 
@@ -31,11 +33,11 @@ export class SegmentList {
     return this.#segments[index];
   }
 
-  /** Index of the last segment with a base offset <= `offset`, -1 if there is none. */
+  /** Returns the index of the last segment with a base offset <= `offset`, or -1 if there is none. */
   floor(offset: number): number {
     let low = -1;
     let high = this.#segments.length - 1;
-    // Most look-ups are at the tail.
+    // Fast path: most lookups are for the active segment.
     if (this.active.baseOffset <= offset) return high;
     while (low < high) {
       const middle = (low + high + 1) >> 1;
@@ -45,25 +47,25 @@ export class SegmentList {
     return low;
   }
 
-  /** `segment` becomes the active one. */
+  /** Adds a new active segment. */
   push(segment: Segment): void {
     assert(segment.baseOffset > this.active.baseOffset, 'segments are in order');
     this.#segments.push(segment);
   }
 
-  /** Removes the segments from `index` on and returns them, the last first; the first of all stays. */
+  /** Removes the segments from `index` on and returns them, newest first. `index` must be positive. */
   removeFrom(index: number): Segment[] {
     assert(index > 0, 'a log keeps a segment');
     return this.#segments.splice(index).reverse();
   }
 
-  /** Removes the first `count` segments and returns them; the active one stays. */
+  /** Removes and returns the first `count` segments, which must not include the active one. */
   removeFirst(count: number): Segment[] {
     assert(count < this.#segments.length, 'the active segment stays');
     return this.#segments.splice(0, count);
   }
 
-  /** Puts `segment` in the place of neighbours, which must all be there, the active one not among them. */
+  /** Replaces a run of adjacent sealed segments with `segment`. */
   replace(neighbours: readonly Segment[], segment: Segment): void {
     const first = this.#segments.indexOf(neighbours[0] as Segment);
     const isThere = neighbours.every((one, i) => this.#segments[first + i] === one);
@@ -72,7 +74,7 @@ export class SegmentList {
     this.checkInvariants();
   }
 
-  /** Puts `segment` in the place of all others, which are returned. */
+  /** Replaces all segments with `segment` and returns the old ones, newest first. */
   replaceAll(segment: Segment): Segment[] {
     return this.#segments.splice(0, this.#segments.length, segment).reverse();
   }
@@ -83,7 +85,7 @@ export class SegmentList {
     return sizeBytes;
   }
 
-  /** Asserts that the files hold what is published. */
+  /** Asserts that the file sizes match the published batches. */
   checkFiles(): void {
     for (const segment of this.all()) {
       const isWhole = segment.file.sizeBytes === segment.sizeBytes;
@@ -92,7 +94,6 @@ export class SegmentList {
     }
   }
 
-  /** Asserts the order. */
   checkInvariants(): void {
     for (let i = 1; i < this.#segments.length; i++) {
       const former = this.#segments[i - 1] as Segment;

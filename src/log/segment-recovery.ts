@@ -8,55 +8,51 @@ import { MAX_RELATIVE } from './roll.ts';
 import type { Segment } from './segment.ts';
 import type { Steps } from '../base/steps.ts';
 
-/** Of a batch that no leader has taken in. */
+/** The epoch of a batch that was never appended by a leader. */
 const NO_EPOCH = -1;
 
-/** How a segment is gone through. */
 export interface RecoveryContext {
   readonly compute: Compute;
   readonly scanner: BatchScanner;
   readonly indexIntervalBytes: number;
   readonly epochs: LeaderEpochCache;
-  /** Those of the checkpoint, which may be older or newer than the log. */
+  /** The epochs in the checkpoint, which may be older or newer than the log. */
   readonly checkpointedEpochs: LeaderEpochCache;
-  /** Where the last batch before the segment ends. */
+  /** End offset of the last batch before the segment. */
   readonly previousEndOffset: number;
-  /** Takes in the batches, null if they are known already. */
+  /** The producer state to apply the batches to, or null if it needs no update. */
   readonly producers: ProducerState<unknown> | null;
-  /** Batches that end at or below are durable: only their headers are looked at. */
+  /** Batches that end at or below this offset were flushed, so only their headers are checked. */
   readonly durableOffset: number;
-  /** Where the next segment begins, -1 without one. */
+  /** Base offset of the next segment, or -1 if there is none. */
   readonly nextSegmentOffset: number;
   /** A last batch that follows a gap is trusted if it ends at or below this offset. */
   readonly trustedEndOffset: number;
   /**
-   * From this offset on a power loss may have undone a truncation, and a lower leader epoch marks a batch
-   * from before it. Elsewhere a lower epoch is legal: the earlier batches were imported from another topic.
+   * From this offset on, a power loss may have undone a truncation, so a lower leader epoch indicates a stale
+   * batch. Below it, a lower epoch is legal: the earlier batches were imported from another topic.
    */
   readonly staleFromOffset: number;
   /** True for the metadata log, whose epochs never decrease. */
   readonly hasOrderedEpochs: boolean;
 }
 
-/** What was found. */
 export interface RecoveredSegment {
-  /** Offset after the last good batch; the base offset without one. */
+  /** Offset after the last valid batch, or the base offset if there is none. */
   readonly endOffset: number;
-  /** Bytes after it that are no part of the log. */
+  /** Number of invalid bytes after the last valid batch. */
   readonly tornBytes: number;
-  /** Offsets are missing between its batches, or before the first: it was compacted. */
+  /** Whether there are offset gaps before or between the batches, which indicates compaction. */
   readonly hasGaps: boolean;
   /**
-   * Offset of a durable batch of a transaction that is damaged and was left out of the producers' state, -1
-   * without one.
+   * Offset of a flushed transactional batch that is corrupt and was not applied to the producer state, or -1.
    */
   readonly damagedOffset: number;
 }
 
 /**
- * Goes through a segment whose indexes are empty, rebuilds them (that of transactions only along with the
- * producers), and takes in epochs and producers, up to the first batch that is not whole and right. The file
- * is not changed.
+ * Scans a segment up to its first invalid batch, filling its empty indexes and updating the leader epochs. If
+ * `producers` is set, also updates the producer state and the transaction index. Does not modify the file.
  * @throws DiskError
  */
 export function* recoverSegment(segment: Segment, context: RecoveryContext): Steps<RecoveredSegment> {
@@ -82,7 +78,8 @@ export function* recoverSegment(segment: Segment, context: RecoveryContext): Ste
 }
 
 /**
- * False if the batch is one of a transaction and damaged: taken at its word it might leave one open for ever.
+ * Returns false for a corrupt transactional batch, which is skipped because it could leave a transaction open
+ * forever.
  */
 function takeProducer(
   segment: Segment,
@@ -96,7 +93,7 @@ function takeProducer(
   return true;
 }
 
-/** True if the batch under the scanner can follow those before it. */
+/** Whether the scanner's current batch is valid and may follow the previous ones. */
 function isGood(
   segment: Segment,
   context: RecoveryContext,
@@ -109,7 +106,8 @@ function isGood(
   if (baseOffset > endOffset && !isGapRight(context, hasGaps)) return false;
   const isLower = leaderEpoch < lastEpoch && leaderEpoch !== NO_EPOCH;
   if (isLower && baseOffset >= context.staleFromOffset) return false;
-  // No CRC covers the epoch: one that is too high exceeds that of the next batch.
+  // No CRC covers the epoch. A corrupt epoch that is too high is detected by comparing it with the next
+  // batch.
   const isChecked = context.hasOrderedEpochs && leaderEpoch > lastEpoch;
   const nextEpoch = isChecked ? (scanner.following()?.leaderEpoch ?? NO_EPOCH) : NO_EPOCH;
   if (nextEpoch !== NO_EPOCH && nextEpoch < leaderEpoch) return false;
@@ -117,9 +115,9 @@ function isGood(
 }
 
 /**
- * True if the batch under the scanner may stand apart from the one before it. No crc covers its base offset:
- * one that is too high leaves a gap, and reaches into what follows. Of older formats only the last offset is
- * known.
+ * Whether the gap before the scanner's current batch is legal. No CRC covers the base offset, but a corrupt
+ * one that is too high makes the batch overlap the next. Legacy entries only record their last offset and
+ * always pass.
  */
 function isGapRight(
   { scanner, nextSegmentOffset, trustedEndOffset }: RecoveryContext,

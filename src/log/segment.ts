@@ -16,11 +16,11 @@ import { asFatalFlushError } from './shortage.ts';
 import { TimeIndex } from './time-index.ts';
 import { type AbortedTransaction, TransactionIndex } from './transaction-index.ts';
 
-/** Bytes whose batches one call of `checkTimes` goes through, and bytes that it reads at once. */
+/** Bytes scanned per `verifyMaxTimestamp` call, and the size of each read. */
 const TIMES_PIECE_BYTES = 256 * 1024;
 const TIMES_READ_BYTES = 64 * 1024;
 
-/** What a segment keeps of a batch it has taken in. */
+/** The batch header fields that a segment needs for indexing. */
 export interface BatchFacts {
   readonly lastOffset: number;
   readonly position: number;
@@ -29,7 +29,6 @@ export interface BatchFacts {
   readonly maxTimestampLow: number;
 }
 
-/** How a segment is made: see `createSegment` and the loader. */
 export interface SegmentParts {
   readonly baseOffset: number;
   readonly file: DiskFile;
@@ -39,7 +38,7 @@ export interface SegmentParts {
   readonly createdMs: number;
 }
 
-/** How far the search for the largest timestamp has come, and what it has found. */
+/** The progress of a scan for the max timestamp. */
 interface TimesCheck {
   position: number;
   maxTimestampHigh: number;
@@ -48,8 +47,8 @@ interface TimesCheck {
 }
 
 /**
- * One segment: the file with the batches, the two sparse indexes, and the aborted transactions that end in
- * it. `sizeBytes` and the indexes speak of published batches only; the file may be longer while an append is
+ * A log segment: the batch file, the sparse offset and time indexes, and the index of transactions aborted in
+ * it. `sizeBytes` and the indexes cover only published batches, so the file may be longer while an append is
  * in flight.
  */
 export class Segment {
@@ -58,35 +57,35 @@ export class Segment {
   readonly offsetIndex: OffsetIndex;
   readonly timeIndex: TimeIndex;
   readonly txnIndex: TransactionIndex;
-  /** The three of them as files. */
+  /** File operations on all three indexes. */
   readonly indexes: SegmentIndexes;
-  /** Wall clock at its creation, ms. */
+  /** Wall clock time of creation. */
   readonly createdMs: number;
-  /** Bytes of published batches. */
+  /** Size of the published batches. */
   sizeBytes = 0;
-  /** See `PlacedSegment`. */
+  /** See `CachedSegment`. */
   placesId = 0;
-  /** Taken off `segment.ms`, ms. */
+  /** Subtracted from `segment.ms`. */
   rollJitterMs = 0;
-  /** Largest timestamp, and the last offset of the batch that brought it. */
+  /** The max timestamp as two 32-bit halves, and the last offset of the batch that has it. */
   maxTimestampHigh = -1;
   maxTimestampLow = 0xffffffff;
   offsetOfMaxTimestamp: number;
-  /** Max timestamp of the first batch, for rolling by time; NaN until known. */
+  /** Max timestamp of the first batch, for time-based rolling. NaN until known. */
   firstTimestamp = Number.NaN;
   #isPreallocated = false;
-  /** True once an index was found to name a batch that is not there. */
+  /** Set when an index entry is found not to match the file. */
   isSuspect = false;
-  /** True once a gap after its last batch is known to be legal. Overrides `isTruncated`. */
+  /** Set when a gap after the last batch is known to be legal. Overrides `hasLostTail`. */
   mayEndEarly = false;
-  /** True once it is known that records after its last batch were lost. */
+  /** Set when records after the last batch are known to have been lost. */
   isTruncated = false;
   isGapLogged = false;
   #timesUnchecked = false;
   #timesCheck: TimesCheck | null = null;
-  /** Bytes since the batch that was indexed last. */
+  /** Bytes appended since the last index entry. */
   #bytesSinceEntry = 0;
-  /** Counts the changes of file and indexes, and how many of them a flush has covered. */
+  /** Change counters for the file and the indexes, and their values at the last successful flush. */
   #fileChanges = 1;
   #fileFlushed = 0;
   #indexChanges = 1;
@@ -105,14 +104,14 @@ export class Segment {
     this.offsetOfMaxTimestamp = parts.baseOffset;
   }
 
-  /** Nearest double; -1 when no record has a timestamp. */
+  /** Rounded to the nearest double. -1 if no record has a timestamp. */
   get maxTimestampMs(): number {
     return numberOfHalves(this.maxTimestampHigh, this.maxTimestampLow);
   }
 
   /**
-   * Takes in the batch that follows the last one: counts it and indexes it if it is due. Used alike when it
-   * is published and when a log is recovered.
+   * Accounts for the next batch in the file, and indexes it if the index interval has passed. Used by both
+   * publish and recovery.
    */
   add(batch: BatchFacts, indexIntervalBytes: number): void {
     assert(batch.position === this.sizeBytes, 'batches stand back to back');
@@ -131,14 +130,14 @@ export class Segment {
     this.#bytesSinceEntry += batch.sizeBytes;
   }
 
-  /** Notes a transaction whose abort marker lies in this segment. */
+  /** Records a transaction whose abort marker is in this segment. */
   addAborted(aborted: AbortedTransaction): void {
     this.#indexChanges++;
     this.txnIndex.append(aborted);
   }
 
   /**
-   * Brings a segment with right indexes up to date: size, timestamps and the state of the index interval.
+   * Restores the size, max timestamp and index interval state from valid indexes.
    * @throws DiskError
    */
   restore(sizeBytes: number): void {
@@ -160,34 +159,34 @@ export class Segment {
   }
 
   /**
-   * Takes the timestamps of the batches after the last index entries, which `restore` cannot know. @throws
-   * DiskError
+   * Updates the max timestamp from the batches after the last index entry, which `restore` does not see.
+   * @throws DiskError
    */
   rescanTail(scanner: BatchScanner): void {
     const last = this.offsetIndex.count - 1;
     const known = this.timeIndex.count === 0 ? -1 : this.offsetOfMaxTimestamp;
     scanner.over(this.file, last < 0 ? 0 : this.offsetIndex.positionAt(last), this.sizeBytes);
     while (scanner.next()) {
-      // Up to the last entry the largest is known, whatever a damaged batch says there.
+      // Up to the last time index entry, trust the index rather than a possibly corrupt batch.
       if (scanner.lastOffset > known) takeLater(this, scanner);
     }
   }
 
-  /** Adds the final entry of the time index, as Kafka does at roll and close. */
+  /** Adds the final time index entry, as Kafka does on roll and close. */
   seal(): void {
     const { count } = this.timeIndex;
     this.timeIndex.maybeAppend(this.maxTimestampHigh, this.maxTimestampLow, this.offsetOfMaxTimestamp);
     if (this.timeIndex.count !== count) this.#indexChanges++;
   }
 
-  /** Makes the file `lengthBytes` long before it is needed. Harmless if it fails. @throws DiskError */
+  /** Extends the file to `lengthBytes`. A failure is harmless. @throws DiskError */
   preallocate(lengthBytes: number): void {
     this.file.preallocate(lengthBytes);
     this.#isPreallocated = true;
   }
 
   /**
-   * Takes back what was preallocated and not used; nothing may be in flight. The next flush makes it durable.
+   * Releases unused preallocated space, durably after the next flush. No write may be in flight.
    * @throws DiskError
    */
   trim(): void {
@@ -197,13 +196,13 @@ export class Segment {
     this.#fileChanges++;
   }
 
-  /** True if a batch must go to a new segment for the indexes' sake. */
   isIndexFull(maxBytes: number): boolean {
     return this.offsetIndex.isFull(maxBytes) || this.timeIndex.isFull(maxBytes);
   }
 
   /**
-   * Max timestamp of the first batch, read when it is not known; -1 for an empty segment. @throws DiskError
+   * Returns the max timestamp of the first batch, reading it if necessary, or -1 if the segment is empty.
+   * @throws DiskError
    */
   firstBatchTimestamp(scanner: BatchScanner): number {
     if (this.sizeBytes === 0) return -1;
@@ -217,18 +216,19 @@ export class Segment {
   }
 
   /**
-   * True if the largest timestamp is that of a batch, and not only what the time index said when the log was
-   * loaded.
+   * False while the max timestamp comes only from the time index and has not been verified against the
+   * batches.
    */
   get areTimesChecked(): boolean {
     return !this.#timesUnchecked;
   }
 
   /**
-   * Does a piece of what finds out whether the largest timestamp, which was taken from the time index, is
-   * that of a batch, and looks for it if not. All of a segment may have to be gone through: what follows the
-   * batch that the last entry names, which is the first where all have one time. @returns true once that is
-   * done, for good @throws DiskError
+   * Runs one step of verifying the max timestamp that was loaded from the time index, and corrects it if
+   * necessary. The scan starts after the last indexed batch, so it covers the whole segment if all batches
+   * have the same timestamp.
+   * @returns true once the verification is complete
+   * @throws DiskError
    */
   checkTimes(scanner: BatchScanner): boolean {
     if (!this.#timesUnchecked) return true;
@@ -237,11 +237,11 @@ export class Segment {
     scanner.over(this.file, check.position, this.sizeBytes, TIMES_READ_BYTES);
     while (scanner.next()) {
       takeLater(check, scanner);
-      // Kept batch by batch: a read of cold data is begun anew once it has been brought into memory.
+      // Save progress after each batch, because a `ColdRead` aborts the call and it is then retried.
       check.position = scanner.endPosition;
       if (check.position >= end) return false;
     }
-    // The entry is right, but a later one is missing.
+    // The time index is missing its final entry, or that entry is wrong.
     if (check.offsetOfMaxTimestamp !== this.offsetOfMaxTimestamp) this.isSuspect = true;
     this.maxTimestampHigh = check.maxTimestampHigh;
     this.maxTimestampLow = check.maxTimestampLow;
@@ -251,7 +251,10 @@ export class Segment {
     return true;
   }
 
-  /** Behind the batch that the last entry names, if it is there. @throws DiskError */
+  /**
+   * Starts after the batch of the last time index entry if that entry is valid, and otherwise at position 0.
+   * @throws DiskError
+   */
   #beginTimesCheck(scanner: BatchScanner): TimesCheck {
     const last = this.timeIndex.count - 1;
     if (last >= 0 && isTimeEntryRight(this, scanner, last)) {
@@ -270,7 +273,6 @@ export class Segment {
     };
   }
 
-  /** The indexes are those of the batches now. */
   indexesRebuilt(bytesSinceEntry: number): void {
     this.isSuspect = false;
     this.placesId = 0;
@@ -279,14 +281,13 @@ export class Segment {
     this.#indexChanges++;
   }
 
-  /** The directory with its files has another name. */
   moved(directory: string): void {
     this.indexes.moveTo(directory);
   }
 
   /**
-   * Cuts the segment before the batch at `position`, whose offsets begin at `offset` or above; revokes leases
-   * into it. @throws DiskError
+   * Truncates the file at `position`, a batch boundary, and the indexes at `offset`. Revokes leases on the
+   * removed bytes. @throws DiskError
    */
   truncate(position: number, offset: number, scanner: BatchScanner): void {
     this.indexes.truncateTo(offset);
@@ -299,7 +300,7 @@ export class Segment {
     if (position === 0) this.firstTimestamp = Number.NaN;
   }
 
-  /** Puts rebuilt indexes of a sealed segment into their files, durably, and gives their memory back. */
+  /** Durably writes the rebuilt indexes of a sealed segment and frees their memory. */
   replaceIndexes(done: DiskCallback): void {
     const changes = this.#indexChanges;
     this.indexes.replace((error) => {
@@ -308,36 +309,35 @@ export class Segment {
     });
   }
 
-  /** True if a flush has something to do; of the active segment only the file counts. */
+  /** Whether there are unflushed changes. The indexes of the active segment do not count. */
   needsFlush(sealed: boolean): boolean {
     return this.#fileFlushed < this.#fileChanges || (sealed && this.#indexFlushed < this.#indexChanges);
   }
 
-  /** The file was cut by others, which is not durable yet. */
+  /** Marks the file as dirty after the caller has truncated it directly. */
   markChanged(): void {
     this.#fileChanges++;
   }
 
-  /** The files were found durable when the log was loaded, or are empty and may be lost as well as kept. */
+  /** Marks the files as flushed, because they were loaded from a durable state or are empty. */
   markFlushed(): void {
     this.#fileFlushed = this.#fileChanges;
     this.#indexFlushed = this.#indexChanges;
   }
 
-  /** True while a flush is under way. */
   get isFlushing(): boolean {
     return this.#flushes > 0;
   }
 
-  /** Calls back once when no flush is under way any more. */
+  /** Calls `callback`, possibly synchronously, once no flush is in flight. */
   whenFlushed(callback: () => void): void {
     if (this.isFlushing) this.#flushWaiters.push(callback);
     else callback();
   }
 
   /**
-   * Makes file and (of a sealed segment) indexes durable. Indexes of the active segment are written only, and
-   * may fail: recovery does without them.
+   * Flushes the file and, if the segment is sealed, its indexes. The active segment's indexes are written
+   * without an fsync and errors are ignored, since recovery rebuilds them.
    */
   flush(sealed: boolean, done: DiskCallback): void {
     this.#flushes++;
@@ -371,10 +371,7 @@ export class Segment {
     });
   }
 
-  /**
-   * Ends the segment: revokes all leases into it and unlinks its files; nothing may be in flight. @throws
-   * DiskError
-   */
+  /** Revokes all leases and deletes the files. No I/O may be in flight. @throws DiskError */
   discard(): void {
     this.file.truncate(0);
     this.file.unlink();
@@ -382,27 +379,26 @@ export class Segment {
   }
 
   /**
-   * Unlinks the files of a segment that never was a log's; nothing may be in flight. The log goes first and
-   * is never seen cut. @throws DiskError
+   * Deletes a segment that was never part of a log. The batch file is unlinked first and without truncation,
+   * so a crash cannot leave it incomplete. No I/O may be in flight. @throws DiskError
    */
   removeFiles(): void {
     this.file.unlink();
     this.indexes.remove();
   }
 
-  /** Exchanges the end of the log's name. @throws DiskError */
+  /** Replaces the suffix of the batch file's name. @throws DiskError */
   renameLog(from: string, to: string): void {
     this.file.renameTo(exchangeEnd(this.file.path, from, to));
   }
 
-  /** Closes the files; nothing may be in flight. */
+  /** Closes the files. No I/O may be in flight. */
   close(): void {
     this.file.close();
     this.indexes.close();
   }
 }
 
-/** Notes the timestamp of a batch if it is the largest so far. */
 function takeLater(
   largest: Omit<TimesCheck, 'position'>,
   batch: Omit<BatchFacts, 'position' | 'sizeBytes'>,
@@ -415,9 +411,9 @@ function takeLater(
 }
 
 /**
- * Makes an empty segment with its three files (the fourth comes with the first aborted transaction), in place
- * of what was there. The log file comes last: without it the others count for nothing, so that a failure
- * leaves no segment behind. @throws DiskError
+ * Creates an empty segment, overwriting any existing files. The batch file is created last, so a failure
+ * leaves only orphaned indexes. The transaction index file is created with the first aborted transaction.
+ * @throws DiskError
  */
 export function createSegment(disk: Disk, directory: string, baseOffset: number, nowMs: number): Segment {
   const pathOf = (suffix: string): string => `${directory}/${offsetFileName(baseOffset, suffix)}`;

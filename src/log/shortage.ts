@@ -5,16 +5,16 @@ const NO_ROOM: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT']);
 const NO_DESCRIPTORS: ReadonlySet<string> = new Set(['EMFILE', 'ENFILE']);
 
 /**
- * True for an error of a file system that is read-only: most turn so by themselves when they find their
- * device or their tables damaged.
+ * Whether the file system is read-only. Most file systems remount that way when they detect device errors or
+ * corruption.
  */
 export function isReadOnly(error: DiskError): boolean {
   return error.code === 'EROFS' || (error.cause instanceof DiskError && error.cause.code === 'EROFS');
 }
 
 /**
- * True for errors that go away when there is room again, on the disk or in the table of open files: they
- * refuse what was asked for, and nothing else is the matter.
+ * Whether disk space or file descriptors ran out. Such errors are transient and affect only the failed
+ * operation.
  */
 export function isShortage(error: DiskError): boolean {
   return NO_ROOM.has(error.code) || lacksDescriptors(error);
@@ -29,12 +29,12 @@ export function asFatalFlushError(error: DiskError): DiskError {
   return new DiskError('EIO', error.path, 'flush', { cause: error, detail: error.code });
 }
 
-/** True if this process or this machine cannot open more files, which says nothing of any one directory. */
+/** Whether the process or system is out of file descriptors, which is not the fault of any one directory. */
 export function lacksDescriptors(error: DiskError): boolean {
   return NO_DESCRIPTORS.has(error.code);
 }
 
-/** Why a start for which there are no descriptors is refused. */
+/** Returns the error for a startup that ran out of file descriptors. */
 export function tooManyFiles(cause: DiskError): BrokerError {
   const advice = 'no more files can be open; raise their limit (ulimit -n, LimitNOFILE)';
   return new BrokerError('TOO_MANY_FILES', `${cause.message}: ${advice}`, { cause });

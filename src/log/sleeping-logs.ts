@@ -11,26 +11,22 @@ import type { PartitionLog } from './partition-log.ts';
 import { isShortage } from './shortage.ts';
 import { runSteps } from '../base/steps.ts';
 
-/**
- * Most logs that are loaded at the same time: each needs a buffer. Only those whose files have to be mended
- * take longer than a moment.
- */
+/** Maximum logs loaded concurrently. Each needs a buffer, and only logs that need recovery take long. */
 const MAX_LOADING = 8;
 
 /**
- * See `runSteps`. Somebody wants the log now, and only a moment is missing, unless there is much to be
- * mended.
+ * The step budget multiplier for `runSteps`. A caller is waiting for the log, and most loads finish quickly.
  */
 const PATIENCE = 16;
-/** How soon a log is tried again that could not be loaded for want of descriptors or disk space. */
+/** Delay before retrying a load that ran out of file descriptors or disk space. */
 const RETRY_MS = 1000;
 
-/** What is known of a log before its files are looked at. */
+/** A log that has been discovered but not loaded. */
 export type SleepingLog = Omit<LoadRequest, 'config'>;
 
 /**
- * Logs that a clean stop left and nobody has wanted since. Nothing of them is open; each is loaded when it is
- * woken. Until then nobody changes their directories, and checkpoints go on saying of them what they said.
+ * Cleanly closed logs that have not been used since startup and are loaded on demand. Until then they have no
+ * open files, their directories are not modified, and their checkpoint entries are preserved.
  */
 export class SleepingLogs {
   readonly #resources: LogResources;
@@ -38,15 +34,15 @@ export class SleepingLogs {
   readonly #onAwake: (log: PartitionLog) => void;
   readonly #byName = new Map<string, SleepingLog>();
   readonly #counts = new Map<LogDirectory, number>();
-  /** Who waits for logs that are being loaded, by name. */
+  /** Callbacks for the logs being loaded, by partition directory name. */
   readonly #waking = new Map<string, (() => void)[]>();
-  /** Names of those that are loaded when others are done. */
+  /** Names of the logs waiting for a free load slot. */
   readonly #queue: string[] = [];
   #closed = false;
-  /** Scanners that no load uses now. */
+  /** Pool of idle scanners. */
   readonly #scanners: BatchScanner[] = [];
 
-  /** @param onAwake takes each log that was loaded, before those who wait for it are told */
+  /** @param onLoaded receives each loaded log before its waiters are notified */
   constructor(
     resources: LogResources,
     configOf: (topic: string) => LogConfig,
@@ -57,31 +53,29 @@ export class SleepingLogs {
     this.#onAwake = onAwake;
   }
 
-  /** Takes a log in. */
   add(log: SleepingLog): void {
     this.#byName.set(partitionDirectoryName(log.topic, log.partition), log);
     this.#counts.set(log.directory, this.countIn(log.directory) + 1);
   }
 
-  /** The one of that name, if it sleeps or is just being loaded. */
+  /** Returns the log unless it is unknown or has finished loading. */
   get(name: string): SleepingLog | undefined {
     return this.#byName.get(name);
   }
 
-  /** All that sleep or are being loaded. */
+  /** Includes logs that are being loaded. */
   all(): IterableIterator<SleepingLog> {
     return this.#byName.values();
   }
 
-  /** How many of them lie in a directory. */
   countIn(directory: LogDirectory): number {
     return this.#counts.get(directory) ?? 0;
   }
 
   /**
-   * Loads a log; `done` once it is awake. That is inline unless its files turn out to need mending. Without
-   * descriptors or disk space it is tried until there are some. A log whose directory fails is gone
-   * afterwards, as if it had not been found: the directory is offline then.
+   * Loads a log and calls `done`, synchronously unless its files need recovery. Retries while file
+   * descriptors or disk space are exhausted. If its directory fails, the log is dropped and `done` is still
+   * called.
    */
   wake(name: string, done: () => void): void {
     const others = this.#waking.get(name);
@@ -100,8 +94,8 @@ export class SleepingLogs {
   }
 
   /**
-   * Nothing is loaded any more, and nobody is told. @returns the directories in which a log is just being
-   * loaded: that its files are as a clean stop leaves them cannot be said
+   * Stops loading, without notifying waiters. Returns the directories with a load in progress, which must not
+   * be marked as cleanly shut down.
    */
   close(): LogDirectory[] {
     this.#closed = true;
@@ -142,7 +136,7 @@ export class SleepingLogs {
       error,
     });
     logFailure.listener?.({ topic, partition, path, error });
-    // The attempt may have changed what is in its directory.
+    // The failed attempt may have changed the directory, so the prefetched listing is stale.
     const again = { ...sleeping, entries: () => disk.list(path) };
     clock.schedule(clock.monotonicMs() + RETRY_MS, () => {
       if (!this.#closed) this.#load(name, again);
@@ -152,7 +146,7 @@ export class SleepingLogs {
   #forget(name: string, directory: LogDirectory): void {
     this.#byName.delete(name);
     this.#counts.set(directory, this.countIn(directory) - 1);
-    // The last one leaves nothing behind: a scanner has a buffer.
+    // Free the scanner buffers after the last log.
     if (this.#byName.size === 0) this.#scanners.length = 0;
   }
 }

@@ -2,8 +2,8 @@ import { assert } from '../base/assert.ts';
 import type { Disk, DiskError } from '../io/disk.ts';
 
 /**
- * Keeps a small file as new as its content, one replacement at a time: a `save` while one is being written
- * leads to one more after it, with the content of that moment.
+ * Keeps a small file up to date by atomically replacing it, one write at a time. Calls to `save` during a
+ * write are coalesced into one more write with the latest content.
  */
 export class SmallFileWriter {
   readonly #disk: Disk;
@@ -15,20 +15,20 @@ export class SmallFileWriter {
   #held = false;
   #waiting: ((error: DiskError | null) => void)[] = [];
 
-  /** `path` and `content` are asked for when a replacement begins. */
+  /** `path` and `content` are evaluated at the start of each write. */
   constructor(disk: Disk, path: () => string, content: () => string) {
     this.#disk = disk;
     this.#path = path;
     this.#content = content;
   }
 
-  /** Has the file replaced with the present content. A failure is kept: the next `whenSaved` tries again. */
+  /** Writes the current content. After a failure, the next `whenSaved` retries. */
   save(): void {
     this.#dirty = true;
     this.#write();
   }
 
-  /** Nothing is written before `letGo`, and nobody waits for it. Not while something is being written. */
+  /** Defers writes until `resume`. No write may be in flight. */
   hold(): void {
     assert(!this.#writing, 'a file is held before it is written');
     this.#held = true;
@@ -40,8 +40,8 @@ export class SmallFileWriter {
   }
 
   /**
-   * Calls `done` when all content of now is durable, or could not be made so. At once if it is, or the file
-   * is held.
+   * Calls `done` once the current content is durable, or on error. Completes synchronously if the file is up
+   * to date or paused.
    */
   whenSaved(done: (error: DiskError | null) => void): void {
     if (this.#held || (!this.#dirty && !this.#writing)) return done(null);
@@ -49,7 +49,7 @@ export class SmallFileWriter {
     return this.#write();
   }
 
-  /** Nothing is written any more; what is in flight may still land. */
+  /** Stops writing. An in-flight write may still complete. */
   close(): void {
     this.#closed = true;
     this.#dirty = false;
@@ -64,7 +64,7 @@ export class SmallFileWriter {
     this.#disk.replaceFile(this.#path(), Buffer.from(this.#content()), (error) => {
       this.#writing = false;
       if (error !== null && !this.#closed) this.#dirty = true;
-      // Those who came during the replacement want newer content, unless nothing has changed since.
+      // Callers that arrived during the write wait for the next one if the content has changed since.
       const answered = this.#dirty && error === null ? served : [...served, ...this.#waiting.splice(0)];
       for (const done of answered) done(error);
       if (error === null) this.#write();

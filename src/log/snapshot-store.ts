@@ -9,14 +9,14 @@ import { decodeInSteps, encodeInSteps } from './producer-snapshot.ts';
 import type { ProducerState } from './producer-state.ts';
 import { runSteps, type Steps } from '../base/steps.ts';
 
-/** The producer snapshots of one log: which there are, writing and removing them. */
+/** Lists, writes and deletes the producer snapshot files of one log. */
 export class SnapshotStore {
   readonly #disk: Disk;
   readonly #compute: Compute;
   readonly #place: LogPlace;
-  /** Offsets of the snapshots there are, ascending. */
+  /** Offsets of the existing snapshots, ascending. */
   #offsets: number[];
-  /** Offsets of those being written; false once the offset is no longer in the log. */
+  /** Snapshots being written, by offset. The value is false if the snapshot must be deleted once written. */
   #writing: Map<number, boolean> | null = null;
 
   constructor(disk: Disk, compute: Compute, place: LogPlace, offsets: readonly number[]) {
@@ -30,10 +30,7 @@ export class SnapshotStore {
     return this.#offsets;
   }
 
-  /**
-   * Writes the state of producers before `offset` as it is now, durably, in steps; `done` when it is there,
-   * or could not be.
-   */
+  /** Durably writes the current producer state as the snapshot for `offset`, encoding it incrementally. */
   write(
     offset: number,
     producers: ProducerState<unknown>,
@@ -66,8 +63,8 @@ export class SnapshotStore {
   }
 
   /**
-   * The newest usable snapshot at or below `offset`; ones that are not whole are removed on the way. Null
-   * when there is none.
+   * Returns the newest valid snapshot at or below `offset`, or null. Deletes any corrupt snapshots that it
+   * finds.
    * @throws DiskError
    */
   *newest(offset: number): Steps<{ readonly offset: number; readonly entries: ProducerEntry[] } | null> {
@@ -90,7 +87,7 @@ export class SnapshotStore {
     for (const found of this.#offsets.filter((one) => one > offset)) this.#forget(found);
   }
 
-  /** Removes the snapshots below `offset`, one a step. @throws DiskError */
+  /** Removes the snapshots below `offset`, one per step. @throws DiskError */
   *removeBelow(offset: number): Steps<void> {
     this.#cancel((one) => one < offset);
     for (let first = this.#offsets[0]; first !== undefined && first < offset; first = this.#offsets[0]) {
@@ -100,7 +97,7 @@ export class SnapshotStore {
   }
 
   /**
-   * Removes those that are neither at a segment's base offset nor the newest: what earlier closes left.
+   * Removes the snapshots left by earlier shutdowns: all but the newest and those at segment base offsets.
    * @throws DiskError
    */
   removeStrays(segmentBaseOffsets: ReadonlySet<number>): void {
@@ -110,7 +107,7 @@ export class SnapshotStore {
     }
   }
 
-  /** Has those being written removed once they are there. */
+  /** Marks matching in-flight snapshots for deletion once they are written. */
   #cancel(isUnwanted: (offset: number) => boolean): void {
     if (this.#writing === null) return;
     for (const offset of this.#writing.keys()) if (isUnwanted(offset)) this.#writing.set(offset, false);

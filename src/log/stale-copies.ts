@@ -23,9 +23,9 @@ interface Copy {
 
 /**
  * Renames duplicate partition directories that belong to deleted topics to `-stray`, before any log is
- * loaded. They appear when a topic is deleted and recreated while a log directory is offline. Duplicates
- * that may both hold records of the current topic are left for the caller to reject.
- * @param topicIdOf the current id of a topic, undefined if it does not exist
+ * loaded. They appear when a topic is deleted and recreated while a log directory is offline. Duplicates that
+ * may both hold records of the current topic are left for the caller to reject.
+ * @param topicIdOf returns the current ID of a topic, or undefined if it does not exist
  */
 export function* setAsideStaleCopies(
   environment: LogEnvironment,
@@ -74,7 +74,7 @@ function resolve(environment: LogEnvironment, copies: readonly Copy[], topicId: 
   for (const copy of unused) if (remaining.size > 1) setAside(copy);
 }
 
-/** `ZERO_UUID` if `partition.metadata` is missing or corrupt. @throws DiskError */
+/** Returns `ZERO_UUID` if `partition.metadata` is missing or corrupt. @throws DiskError */
 function readTopicId({ disk }: LogEnvironment, { path }: Copy): Uuid {
   const file = `${path}/${PARTITION_METADATA_FILE}`;
   try {
@@ -97,7 +97,7 @@ function rename({ disk, logger, random }: LogEnvironment, { topic, partition, di
   });
 }
 
-/** Runs `act` on an online directory, which goes offline if its disk fails. */
+/** Runs `action` if the directory is online. Any disk error but resource exhaustion takes it offline. */
 function guarded(directory: LogDirectory, act: () => void): void {
   try {
     if (!directory.offline) act();

@@ -3,12 +3,12 @@ import type { Disk } from '../io/disk.ts';
 import { compareHalves, readInt64 } from '../records/int64.ts';
 import { EntryTable } from './entry-table.ts';
 
-/** Bytes of an entry: int64 timestamp, int32 offset - baseOffset. */
+/** An entry is an int64 timestamp and an int32 offset relative to the base offset. */
 export const TIME_ENTRY_BYTES = 12;
 
 /**
- * `{baseOffset}.timeindex` (formats §11). An entry (T, offset) means: T is the largest timestamp so far, and
- * the batch that brought it ends at that offset. Timestamps increase strictly, offsets never decrease.
+ * `{baseOffset}.timeindex` (docs/formats.md §11). Each entry holds the max timestamp so far and the last
+ * offset of the batch that has it. Timestamps are strictly increasing, and offsets never decrease.
  */
 export class TimeIndex {
   readonly table: EntryTable;
@@ -19,17 +19,19 @@ export class TimeIndex {
     this.baseOffset = baseOffset;
   }
 
-  /** An empty index. @throws DiskError */
+  /** Creates an empty index. @throws DiskError */
   static create(disk: Disk, path: string, baseOffset: number): TimeIndex {
     return new TimeIndex(EntryTable.create(disk, path, TIME_ENTRY_BYTES), baseOffset);
   }
 
-  /** An empty index that is filled anew while the file keeps what it holds. */
+  /** Creates an empty index for a rebuild, leaving the file untouched for now. */
   static rebuilt(disk: Disk, path: string, baseOffset: number): TimeIndex {
     return new TimeIndex(EntryTable.rebuilt(disk, path, TIME_ENTRY_BYTES), baseOffset);
   }
 
-  /** The index in a file of `sizeBytes`; null if it cannot be right and must be rebuilt. @throws DiskError */
+  /**
+   * Opens an index file of `sizeBytes`. Returns null if it is corrupt and must be rebuilt. @throws DiskError
+   */
   static open(disk: Disk, path: string, baseOffset: number, sizeBytes: number): TimeIndex | null {
     if (sizeBytes % TIME_ENTRY_BYTES !== 0) return null;
     const index = new TimeIndex(EntryTable.existing(disk, path, TIME_ENTRY_BYTES, sizeBytes), baseOffset);
@@ -63,20 +65,23 @@ export class TimeIndex {
     return this.baseOffset + this.table.bytes().readInt32BE(at + 8);
   }
 
-  /** Timestamp of entry `i`, the nearest double. */
+  /** Returns the timestamp of entry `i`, rounded to the nearest double. */
   timestampAt(i: number): number {
     const at = this.table.locate(i);
     return readInt64(this.table.bytes(), at);
   }
 
-  /** Negative, 0 or positive as entry `i` is below, equal to or above the timestamp. */
+  /**
+   * Compares the timestamp of entry `i` with the given one. Returns a negative number if the entry's is
+   * lower.
+   */
   compareAt(i: number, high: number, low: number): number {
     const at = this.table.locate(i);
     const bytes = this.table.bytes();
     return compareHalves(bytes.readInt32BE(at), bytes.readUInt32BE(at + 4), high, low);
   }
 
-  /** Adds an entry, unless the last one has this timestamp already or it is negative (no timestamp). */
+  /** Adds an entry unless the timestamp equals the last entry's or is negative (no timestamp). */
   maybeAppend(high: number, low: number, offset: number): void {
     const last = this.count - 1;
     if (last < 0 ? high < 0 : this.compareAt(last, high, low) >= 0) {
@@ -92,8 +97,8 @@ export class TimeIndex {
   }
 
   /**
-   * Index of the last entry with a timestamp < `timestampMs`, -1 if there is none: every record up to its
-   * offset lies below the timestamp. Rounding past 2^53 can only make it an earlier one.
+   * Returns the last entry with a timestamp < `timestampMs`, or -1. All records up to its offset are older
+   * than `timestampMs`. Rounding above 2^53 can only select an earlier entry.
    * @throws DiskError
    */
   lastBelow(timestampMs: number): number {
@@ -119,7 +124,7 @@ export class TimeIndex {
     this.table.cut(low);
   }
 
-  /** True if no entry may follow but the final one. */
+  /** Reserves one slot for the final entry that is added when the segment is sealed. */
   isFull(maxBytes: number): boolean {
     return this.count >= Math.floor(maxBytes / TIME_ENTRY_BYTES) - 1;
   }

@@ -14,29 +14,25 @@ import type { Segment } from './segment.ts';
 import { whenWarm } from '../io/disk-steps.ts';
 import { runSteps, type Steps } from '../base/steps.ts';
 
-/**
- * Bytes whose batches are gone through in one piece of a search. So it makes a few dozen reads at most, and
- * one that has to be begun anew loses little.
- */
+/** Bytes scanned per search step. This bounds a step to a few dozen reads, so retrying one is cheap. */
 const PIECE_BYTES = 256 * 1024;
 
-/** Called once with what was found, or null and why. */
+/** Called once. `found` is null on error or if no record matches. */
 export type LookupCallback = (errorCode: ErrorCode, found: TimestampAndOffset | null) => void;
 
-/** What a lookup looks at. It goes on by offsets, so that the log may change between two pieces. */
+/** A lookup tracks its progress by offset rather than position, because the log may change between steps. */
 interface Lookup {
-  /** Null once the log cannot be read. */
+  /** Returns null once the log is offline. */
   readonly log: () => ReadableLog | null;
   readonly environment: LogEnvironment;
 }
 
-/** How a lookup ended. */
 interface Answer {
   readonly errorCode: ErrorCode;
   readonly found: TimestampAndOffset | null;
 }
 
-/** What one piece of a search came to: the answer, a batch to be opened, or where to go on. */
+/** The result of one search step: a final result, a batch to decompress, or the offset to continue at. */
 type Piece =
   | { readonly kind: 'answer'; readonly answer: Answer }
   | { readonly kind: 'batch'; readonly batch: Buffer }
@@ -45,7 +41,7 @@ type Piece =
 const NOTHING: Answer = { errorCode: ErrorCode.NONE, found: null };
 const UNREADABLE: Answer = { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, found: null };
 
-/** Finds the first record at or above `timestampMs`. `log` gives null once the log cannot be read. */
+/** Finds the first record with a timestamp >= `timestampMs`. `log` returns null once the log is offline. */
 export function lookUpTimestamp(
   log: () => ReadableLog | null,
   environment: LogEnvironment,
@@ -92,7 +88,8 @@ function* searchMax(lookup: Lookup): Steps<Answer> {
 }
 
 /**
- * Does a piece of what finds out the largest timestamps. @returns where to go on, -1 after the last segment
+ * Runs one step of verifying the segments' max timestamps. Returns the offset to continue at, or -1 after the
+ * last segment.
  * @throws DiskError, ColdRead
  */
 function checkTimesAt(lookup: Lookup, offset: number): number {
@@ -103,7 +100,7 @@ function checkTimesAt(lookup: Lookup, offset: number): number {
   return log.segments.at(i + 1)?.baseOffset ?? -1;
 }
 
-/** The first segment with the largest timestamp, null without records. */
+/** Returns the first segment with the largest timestamp, or null if the log is empty. */
 function latestSegment(log: ReadableLog): Segment | null {
   let best: Segment | null = null;
   for (const segment of log.segments.all()) {
@@ -118,8 +115,8 @@ function isLater(segment: Segment, other: Segment): boolean {
 }
 
 /**
- * Goes on at the first batch that ends at or above `offset`, piece by piece; what is not in memory is brought
- * there by a thread.
+ * Searches incrementally from the first batch that ends at or above `offset`. Worker threads read any data
+ * that is not in the page cache.
  */
 function* search(lookup: Lookup, timestampMs: number, offset: number): Steps<Answer> {
   const { disk, compute } = lookup.environment;
@@ -164,8 +161,8 @@ function searchPiece(lookup: Lookup, timestampMs: number, offset: number): Piece
 }
 
 /**
- * Moves the scanner to the first batch of the segment that ends at or above `from` and reaches the timestamp:
- * `found`. Where it may stand further on than one piece goes, the offset to go on at.
+ * Moves the scanner to the first batch that ends at or above `from` and has a max timestamp >= `timestampMs`.
+ * Returns the offset to continue at if the step's byte limit is reached first.
  * @throws DiskError, ColdRead
  */
 function findBatch(
@@ -194,12 +191,12 @@ function foundBatch(scanner: BatchScanner, timestampMs: number): Piece {
     const found = { offset: scanner.baseOffset, timestampMs, leaderEpoch: -1 };
     return { kind: 'answer', answer: { errorCode: ErrorCode.NONE, found } };
   }
-  // The shared chunk may be overwritten before a large block is decompressed.
+  // Copy the batch, because the shared chunk may be overwritten during asynchronous decompression.
   const batch = Buffer.from(whole.buffer.subarray(whole.start, whole.start + scanner.sizeBytes));
   return { kind: 'batch', batch };
 }
 
-/** The uncompressed records of a batch, null if they cannot be read. */
+/** Returns the uncompressed records of a batch, or null if it is corrupt. */
 function* opened(batch: Buffer, compute: Compute): Steps<RecordBlock | null> {
   let result: RecordBlock | null = null;
   yield (resume) =>

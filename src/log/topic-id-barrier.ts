@@ -53,7 +53,7 @@ export class TopicIdBarrier {
     });
   }
 
-  /** Blocks the append that follows until the topic ID is durable. */
+  /** Blocks the next append until the topic ID is durable. */
   beforeAppend(): void {
     if (this.#needsMetadataWrite && !this.#isResettingCheckpoints) this.#writeMetadata();
   }
