@@ -8,7 +8,7 @@ export class SegmentList {
   readonly #segments: Segment[];
 
   constructor(segments: Segment[]) {
-    assert(segments.length > 0, 'a log has a segment');
+    assert(segments.length > 0, 'a log must have at least one segment');
     this.#segments = segments;
     this.checkInvariants();
   }
@@ -49,19 +49,19 @@ export class SegmentList {
 
   /** Adds a new active segment. */
   push(segment: Segment): void {
-    assert(segment.baseOffset > this.active.baseOffset, 'segments are in order');
+    assert(segment.baseOffset > this.active.baseOffset, 'segments must be in offset order');
     this.#segments.push(segment);
   }
 
   /** Removes the segments from `index` on and returns them, newest first. `index` must be positive. */
   removeFrom(index: number): Segment[] {
-    assert(index > 0, 'a log keeps a segment');
+    assert(index > 0, 'the first segment must not be removed');
     return this.#segments.splice(index).reverse();
   }
 
   /** Removes and returns the first `count` segments, which must not include the active one. */
   removeFirst(count: number): Segment[] {
-    assert(count < this.#segments.length, 'the active segment stays');
+    assert(count < this.#segments.length, 'the active segment must not be removed');
     return this.#segments.splice(0, count);
   }
 
@@ -69,7 +69,10 @@ export class SegmentList {
   replace(neighbours: readonly Segment[], segment: Segment): void {
     const first = this.#segments.indexOf(neighbours[0] as Segment);
     const isThere = neighbours.every((one, i) => this.#segments[first + i] === one);
-    assert(isThere && first + neighbours.length < this.#segments.length, 'sealed segments are replaced');
+    assert(
+      isThere && first + neighbours.length < this.#segments.length,
+      'only adjacent sealed segments can be replaced',
+    );
     this.#segments.splice(first, neighbours.length, segment);
     this.checkInvariants();
   }
@@ -89,15 +92,21 @@ export class SegmentList {
   checkFiles(): void {
     for (const segment of this.all()) {
       const isWhole = segment.file.sizeBytes === segment.sizeBytes;
-      assert(segment.file.sizeBytes >= segment.sizeBytes, 'what is published is in the file');
-      assert(segment === this.active || isWhole, 'a sealed file grows no more');
+      assert(
+        segment.file.sizeBytes >= segment.sizeBytes,
+        'the segment file must contain all published batches',
+      );
+      assert(segment === this.active || isWhole, 'a sealed segment file must contain only published batches');
     }
   }
 
   checkInvariants(): void {
     for (let i = 1; i < this.#segments.length; i++) {
       const former = this.#segments[i - 1] as Segment;
-      assert(former.baseOffset < (this.#segments[i] as Segment).baseOffset, 'segments are in order');
+      assert(
+        former.baseOffset < (this.#segments[i] as Segment).baseOffset,
+        'segments must be in offset order',
+      );
     }
   }
 }

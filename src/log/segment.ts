@@ -114,7 +114,7 @@ export class Segment {
    * publish and recovery.
    */
   add(batch: BatchFacts, indexIntervalBytes: number): void {
-    assert(batch.position === this.sizeBytes, 'batches stand back to back');
+    assert(batch.position === this.sizeBytes, 'a batch must start where the previous one ends');
     this.#fileChanges++;
     this.#indexChanges++;
     if (this.sizeBytes === 0) {

@@ -36,6 +36,6 @@ export function lacksDescriptors(error: DiskError): boolean {
 
 /** Returns the error for a startup that ran out of file descriptors. */
 export function tooManyFiles(cause: DiskError): BrokerError {
-  const advice = 'no more files can be open; raise their limit (ulimit -n, LimitNOFILE)';
+  const advice = 'too many open files; raise the limit (ulimit -n, LimitNOFILE)';
   return new BrokerError('TOO_MANY_FILES', `${cause.message}: ${advice}`, { cause });
 }

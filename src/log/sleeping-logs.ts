@@ -81,7 +81,7 @@ export class SleepingLogs {
     const others = this.#waking.get(name);
     if (others !== undefined) return void others.push(done);
     const sleeping = this.#byName.get(name);
-    assert(sleeping !== undefined, 'a log that is woken sleeps');
+    assert(sleeping !== undefined, 'only a lazy log can be loaded');
     const { directory } = sleeping;
     if (directory.offline) {
       this.#forget(name, directory);

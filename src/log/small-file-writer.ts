@@ -30,7 +30,7 @@ export class SmallFileWriter {
 
   /** Defers writes until `resume`. No write may be in flight. */
   hold(): void {
-    assert(!this.#writing, 'a file is held before it is written');
+    assert(!this.#writing, 'a file must not be paused during a write');
     this.#held = true;
   }
 

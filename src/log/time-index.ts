@@ -85,10 +85,10 @@ export class TimeIndex {
   maybeAppend(high: number, low: number, offset: number): void {
     const last = this.count - 1;
     if (last < 0 ? high < 0 : this.compareAt(last, high, low) >= 0) {
-      assert(last < 0 || this.compareAt(last, high, low) === 0, 'the largest timestamp does not go back');
+      assert(last < 0 || this.compareAt(last, high, low) === 0, 'the max timestamp must not decrease');
       return;
     }
-    assert(last < 0 || offset >= this.offsetAt(last), 'time index offsets do not go back');
+    assert(last < 0 || offset >= this.offsetAt(last), 'time index offsets must not decrease');
     const at = this.table.grow();
     const bytes = this.table.bytes();
     bytes.writeInt32BE(high, at);

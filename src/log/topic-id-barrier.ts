@@ -49,7 +49,7 @@ export class TopicIdBarrier {
     };
     reset(onReset, (error) => {
       if (!this.#lane.isIdle) this.#core.reportFailure(error);
-      this.#lane.refuseHeld('The checkpoints of the log directory cannot be written');
+      this.#lane.refuseHeld('Failed to write the checkpoint files of the log directory');
     });
   }
 
@@ -78,7 +78,7 @@ export class TopicIdBarrier {
     });
     if (this.#core.offline) return;
     this.#needsMetadataWrite = true;
-    this.#lane.refuseHeld('The identity of the log cannot be written');
+    this.#lane.refuseHeld('Failed to write the topic ID to partition.metadata');
     if (isShortage(error)) this.#core.reportFailure(error);
     else this.#core.directory.fail(error);
   }
