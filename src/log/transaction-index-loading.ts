@@ -7,17 +7,16 @@ import { awaitDisk } from '../io/disk-steps.ts';
 import { type Steps } from '../base/steps.ts';
 import { type AbortedChecksum, TransactionIndex } from './transaction-index.ts';
 
-/** The files of one partition. */
 export interface PartitionFiles {
   readonly disk: Disk;
-  /** The partition's directory. */
+  /** The partition directory. */
   readonly path: string;
   readonly files: ReadonlyMap<string, DirectoryEntry>;
 }
 
 /**
- * The index of a segment that is trusted. `onLost` is called if it cannot be right, or is not what is
- * expected of it: the index then is empty and to be rebuilt.
+ * Opens the transaction index of a trusted segment. If it is corrupt or does not match `expected`, calls
+ * `onCorrupt` and returns an empty index to be rebuilt.
  * @throws DiskError
  */
 export function openTransactionIndex(
@@ -37,9 +36,10 @@ export function openTransactionIndex(
 }
 
 /**
- * The index for a segment that is recovered: with what it has of batches below `durableOffset` if that is
- * what is `expected`, since their crc is not looked at and a damaged marker would have aborted records taken
- * for committed ones; else empty, and its file is removed. @throws DiskError
+ * Returns the initial transaction index for a segment that is being recovered. If the file matches
+ * `expected`, its entries below `durableOffset` are kept: recovery skips the CRCs there, and a corrupt marker
+ * would expose aborted records as committed. Otherwise the index is empty and the file is deleted. @throws
+ * DiskError
  */
 export function recoveredTransactionIndex(
   { disk, path, files }: PartitionFiles,
@@ -60,8 +60,8 @@ export function recoveredTransactionIndex(
 }
 
 /**
- * Fills the empty transaction index of segment `i` from its batches, which are right. Which transactions are
- * open where it begins is found in the segments before it.
+ * Fills the empty transaction index of segment `i` from its batches, which must be valid. The earlier
+ * segments are replayed to find the transactions that are open at its start.
  * @throws DiskError
  */
 export function* rebuildTransactionIndex(

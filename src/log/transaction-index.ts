@@ -5,50 +5,50 @@ import { EntryTable, type IndexOwner } from './entry-table.ts';
 import type { IndexMemory } from './index-memory.ts';
 
 /**
- * Bytes of an entry:
+ * Entry layout:
  *
  * ```
- * 0 version int16 (0) | 2 producerId int64 | 10 firstOffset int64 | 18 lastOffset int64 | 26 lastStableOffset
- * int64
+ *  0 version int16 (0) |  2 producerId int64 | 10 firstOffset int64
+ * 18 lastOffset int64  | 26 lastStableOffset int64
  * ```
  */
 const TXN_ENTRY_BYTES = 34;
 const VERSION = 0;
-/** Of 32-bit FNV-1a, which tells any change of one byte. */
+/** Parameters of 32-bit FNV-1a, which detects any single-byte change. */
 const CHECKSUM_START = 0x811c9dc5;
 const CHECKSUM_PRIME = 0x01000193;
 const Field = { producerId: 2, firstOffset: 10, lastOffset: 18, lastStableOffset: 26 } as const;
 
-/** A transaction that was aborted, as far as it lies in one log. */
+/** The part of an aborted transaction that is in one log. */
 export interface AbortedTransaction {
   readonly producerId: number;
-  /** Of its first batch. */
+  /** Offset of the transaction's first batch. */
   readonly firstOffset: number;
-  /** Of its marker. */
+  /** Offset of the abort marker. */
   readonly lastOffset: number;
-  /** When the marker was written, every transaction that begins below was decided. */
+  /** All transactions that start below this offset were complete when the marker was written. */
   readonly lastStableOffset: number;
 }
 
-/** What an index held when it was last written whole. */
+/** The entry count and checksum of a transaction index when it was last saved. */
 export interface AbortedChecksum {
   readonly entries: number;
   readonly checksum: number;
 }
 
 /**
- * `{baseOffset}.txnindex` (formats §11): the aborted transactions whose markers lie in a segment, by the
- * offset of the marker. There is no file before there is an entry: most segments never have one.
+ * `{baseOffset}.txnindex` (docs/formats.md §11): the aborted transactions whose markers are in a segment, in
+ * marker order. The file is created with the first entry, so most segments have none.
  */
 export class TransactionIndex {
   #path: string;
   readonly #disk: Disk;
   #table: EntryTable | null;
-  /** True once the name of the file is as durable as the rest of the segment's. */
+  /** Whether the file's directory entry needs no separate fsync. */
   #isNamed: boolean;
   #memory: IndexMemory | null = null;
   #owner: IndexOwner | null = null;
-  /** Over all entries; null when it must be found anew. */
+  /** Checksum of all entries, or null if it must be recomputed. */
   #checksum: number | null = CHECKSUM_START;
 
   private constructor(disk: Disk, path: string, table: EntryTable | null) {
@@ -58,7 +58,6 @@ export class TransactionIndex {
     this.#isNamed = table !== null;
   }
 
-  /** Of the file; follows `moveTo`. */
   get path(): string {
     return this.#path;
   }
@@ -68,20 +67,20 @@ export class TransactionIndex {
     if (this.#table !== null) this.#table.path = path;
   }
 
-  /** An index without entries and without a file. */
+  /** Creates an index with no entries and no file. */
   static none(disk: Disk, path: string): TransactionIndex {
     return new TransactionIndex(disk, path, null);
   }
 
-  /** An empty index that is filled anew while the file, which is there, keeps what it holds. */
+  /** Creates an empty index for a rebuild, leaving the existing file untouched for now. */
   static rebuilt(disk: Disk, path: string): TransactionIndex {
     return new TransactionIndex(disk, path, EntryTable.rebuilt(disk, path, TXN_ENTRY_BYTES));
   }
 
   /**
-   * The index in a file of `sizeBytes`; null if it cannot be right and must be rebuilt. All of it is read. An
-   * empty file is not believed: it is what a lost content looks like, and only a cut leaves one behind. Nor
-   * is one whose first entries are not `expected`; a broker that keeps no checksums may have added others.
+   * Opens and validates an index file of `sizeBytes`. Returns null if it must be rebuilt. An empty file is
+   * rejected, because it is indistinguishable from lost contents. Only the leading entries must match
+   * `expected`, since Apache Kafka may have appended more without updating the checksum.
    * @throws DiskError
    */
   static open(
@@ -121,40 +120,38 @@ export class TransactionIndex {
     this.#table?.detach();
   }
 
-  /** The file is in another directory now. */
+  /** Updates the path after the directory has been renamed. */
   moveTo(directory: string): void {
     this.path = directory + this.path.slice(this.path.lastIndexOf('/'));
     this.#table?.moveTo(directory);
   }
 
-  /** See `EntryTable`; there must be a file. */
+  /** See `EntryTable`. The index must have a file. */
   renameTo(path: string): void {
     this.#table?.renameTo(path);
     this.path = path;
   }
 
-  /** How many transactions. */
   get count(): number {
     return this.#table?.count ?? 0;
   }
 
-  /** Of the last marker, -1 without entries. @throws DiskError */
+  /** Offset of the last marker, or -1 if the index is empty. @throws DiskError */
   get lastOffset(): number {
     return this.count === 0 ? -1 : this.#field(this.count - 1, Field.lastOffset);
   }
 
-  /** Over the bytes of all entries, an unsigned integer of 32 bits. @throws DiskError */
+  /** Unsigned 32-bit checksum of all entries. @throws DiskError */
   get checksum(): number {
     this.#checksum ??= this.#checksumOf(this.count);
     return this.#checksum;
   }
 
-  /** True if the index has to do with a file. */
   get hasFile(): boolean {
     return this.#table !== null;
   }
 
-  /** Entry `i`, from 0 on. @throws DiskError */
+  /** @throws DiskError */
   at(i: number): AbortedTransaction {
     return {
       producerId: this.#field(i, Field.producerId),
@@ -164,7 +161,7 @@ export class TransactionIndex {
     };
   }
 
-  /** Adds a transaction whose marker lies above all others. The last one must be in memory. */
+  /** Adds a transaction whose marker follows all others. The last entry must be in memory. */
   append(aborted: AbortedTransaction): void {
     const table = (this.#table ??= this.#made());
     const before = this.checksum;
@@ -181,8 +178,8 @@ export class TransactionIndex {
   }
 
   /**
-   * Adds to `into` the transactions that reach into `[fetchOffset, upperBoundOffset)`.
-   * @returns true if no later segment can have another one
+   * Adds the transactions that overlap `[fetchOffset, upperBoundOffset)` to `into`.
+   * @returns true if later segments cannot have any more
    * @throws DiskError
    */
   collect(fetchOffset: number, upperBoundOffset: number, into: AbortedTransaction[]): boolean {
@@ -194,12 +191,12 @@ export class TransactionIndex {
     return false;
   }
 
-  /** Drops the transactions whose markers lie at or above `offset`. @throws DiskError */
+  /** Drops the transactions whose markers are at or above `offset`. @throws DiskError */
   truncateTo(offset: number): void {
     const left = this.#firstEndingAt(offset);
     if (left < this.count) this.#checksum = null;
     this.#table?.cut(left);
-    // What was never written leaves no file behind that would have to be cut.
+    // If the index is now empty and was never written, avoid creating an empty file.
     if (this.count > 0 || this.#disk.exists(this.path)) return;
     this.#table?.close();
     this.#table = null;
@@ -211,23 +208,23 @@ export class TransactionIndex {
     return table;
   }
 
-  /** Brings the last entry into memory: the segment is to grow. @throws DiskError */
+  /** Loads the last entry into memory, in preparation for appends. @throws DiskError */
   holdLast(): void {
     this.#table?.holdLast();
   }
 
-  /** Gives the memory back, if the file has everything. */
+  /** Frees the memory if all entries are persisted. */
   release(): void {
     this.#table?.release();
   }
 
-  /** Writes the entries that the file lacks. */
+  /** Writes the unpersisted entries. */
   persist(done: DiskCallback): void {
     if (this.#table === null) done(null);
     else this.#table.persist(done);
   }
 
-  /** Writes the entries that the file lacks and makes it durable, its name included. */
+  /** Persists the entries and makes the file and its directory entry durable. */
   flush(done: DiskCallback): void {
     if (this.#table === null) return done(null);
     return this.#table.flush((error) => {
@@ -241,8 +238,8 @@ export class TransactionIndex {
   }
 
   /**
-   * Puts all entries into the file in one step, durably, whatever it held: for an index that was rebuilt. One
-   * whose file is right already stays as it is.
+   * Atomically and durably replaces the file with the rebuilt entries. Does nothing if the index was not
+   * rebuilt.
    */
   replace(done: DiskCallback): void {
     if (this.#table === null || !this.#table.inMemory) return done(null);
@@ -252,18 +249,18 @@ export class TransactionIndex {
     });
   }
 
-  /** Closes the file; nothing may be in flight. */
+  /** Closes the file. No write may be in flight. */
   close(): void {
     this.#table?.close();
   }
 
-  /** Unlinks the file, if it is there; nothing may be in flight. @throws DiskError */
+  /** Deletes the file if it exists. No write may be in flight. @throws DiskError */
   remove(): void {
     this.#table?.remove();
     this.#table = null;
   }
 
-  /** Index of the first entry whose marker lies at or above `offset`. @throws DiskError */
+  /** Returns the first entry whose marker is at or above `offset`. @throws DiskError */
   #firstEndingAt(offset: number): number {
     let low = 0;
     let high = this.count;
@@ -276,9 +273,9 @@ export class TransactionIndex {
   }
 
   /**
-   * True if the entries can be what they should: of the known version, inside the segment, in order, and each
-   * transaction begins where those before were not stable yet. Followers of Apache Kafka append several
-   * batches at once; what is stable may then lie behind the marker. @throws DiskError
+   * Checks that the entries have a known version, are in order within the segment, and start at or above the
+   * previous entry's last stable offset. That offset may exceed the marker's, because Apache Kafka followers
+   * append several batches at a time. @throws DiskError
    */
   #isSane(baseOffset: number): boolean {
     let lastOffset = baseOffset - 1;
@@ -294,7 +291,7 @@ export class TransactionIndex {
     return true;
   }
 
-  /** True if the first entries are those that the checksum is of. @throws DiskError */
+  /** Whether the leading entries match the checksum. @throws DiskError */
   #beginsWith({ entries, checksum }: AbortedChecksum): boolean {
     return entries <= this.count && this.#checksumOf(entries) === checksum;
   }
@@ -322,7 +319,7 @@ export class TransactionIndex {
   }
 }
 
-/** Goes on with a checksum over the entry at `start`. */
+/** Extends `checksum` with the entry at `start`. */
 function checksumOn(checksum: number, bytes: Buffer, start: number): number {
   for (let i = start; i < start + TXN_ENTRY_BYTES; i++)
     checksum = Math.imul(checksum ^ (bytes[i] as number), CHECKSUM_PRIME) >>> 0;

@@ -4,8 +4,8 @@ import type { LogEnvironment } from './log-environment.ts';
 import { runSteps, type Steps } from '../base/steps.ts';
 
 /**
- * Removes the directories of deleted logs, each after its delay. What is not removed when the broker stops is
- * found by its name at the next start.
+ * Removes the directories of deleted logs after a delay. Those still present at shutdown are recognized by
+ * their suffix at the next startup.
  */
 export class TreeRemover {
   readonly #environment: LogEnvironment;
@@ -16,7 +16,7 @@ export class TreeRemover {
     this.#environment = environment;
   }
 
-  /** Removes the directory after `delayMs`; not at all if the broker stops before. */
+  /** Removes the directory after `delayMs`, unless the broker shuts down first. */
   later(path: string, delayMs: number): void {
     if (this.#closed) return;
     const { clock, logger } = this.#environment;
@@ -35,7 +35,7 @@ export class TreeRemover {
     this.#timers.add(timer);
   }
 
-  /** File by file: each may be large, and there may be many. */
+  /** Yields after each file, because there may be many large ones. */
   *#remove(path: string): Steps<void> {
     const { disk } = this.#environment;
     const entries = disk.exists(path) ? disk.list(path) : [];
@@ -47,7 +47,7 @@ export class TreeRemover {
     if (!this.#closed) disk.removeTree(path);
   }
 
-  /** Nothing is removed any more. */
+  /** Cancels all pending removals. */
   close(): void {
     this.#closed = true;
     for (const timer of this.#timers) this.#environment.clock.cancel(timer);

@@ -19,7 +19,7 @@ import { openTransactionIndex, rebuildTransactionIndex } from './transaction-ind
 import type { TransactionIndex } from './transaction-index.ts';
 
 /**
- * Reports a sealed segment that has lost its end. Its valid batches and the later segments are still served.
+ * Reports a sealed segment that has lost its tail. Its valid batches and the later segments are still served.
  * @param indexedOffset the last offset in its index files before they were rebuilt
  */
 export function checkSealedEnd(
@@ -42,7 +42,7 @@ export function checkSealedEnd(
     });
 }
 
-/** The last offset in the index files of a segment, before they may be rebuilt. @throws DiskError */
+/** Returns the last offset in a segment's index files. Call before rebuilding them. @throws DiskError */
 export function storedIndexedOffset(loading: Loading, baseOffset: number): number {
   const { offsetIndex, timeIndex } = openIndexes(loading, baseOffset);
   const offset = lastIndexedOffset(offsetIndex, timeIndex);
@@ -73,16 +73,19 @@ function openIndexes(
   };
 }
 
-/** True if indexes may be those of a log of that size. */
+/** Whether the indexes are plausible for a segment of this size. */
 function fit(offsetIndex: OffsetIndex, timeIndex: TimeIndex, logSizeBytes: number): boolean {
   const last = offsetIndex.count - 1;
   const position = last < 0 ? 0 : offsetIndex.positionAt(last);
   if (position < 0 || (last >= 0 && position >= logSizeBytes)) return false;
-  // Every segment that was sealed or closed with records has an entry, if they have timestamps.
+  // Sealing or closing a segment with timestamped records always adds a time index entry.
   return timeIndex.count > 0 || logSizeBytes === 0;
 }
 
-/** The segment with indexes that look right, null if they do not. @throws DiskError */
+/**
+ * Opens a segment with its existing indexes. Returns null if they are missing or implausible. @throws
+ * DiskError
+ */
 export function openSegment(loading: Loading, baseOffset: number): Segment | null {
   const { files, path, resources, opened } = loading;
   const { disk } = resources.environment;
@@ -94,7 +97,7 @@ export function openSegment(loading: Loading, baseOffset: number): Segment | nul
     timeIndex?.table.close();
     return null;
   }
-  // Of most segments of an idle broker nothing is wanted but that they are there.
+  // Passing the directory entry defers the open, since most segments on an idle broker are never read.
   const file = disk.open(`${path}/${logName}`, 'read-write', logEntry.kind === 'file' ? logEntry : undefined);
   opened.push(file);
   const createdMs = logEntry.modifiedMs;
@@ -114,8 +117,8 @@ interface WholeSegment extends SegmentEnd {
 }
 
 /**
- * A trusted segment of which more must be known than its indexes say: its end, its epochs, or indexes that
- * are missing. The last batch before it ends at `previousEndOffset`.
+ * Scans a trusted segment to find its end, or to rebuild missing indexes or leader epochs. The preceding
+ * batch ends at `previousEndOffset`.
  */
 export function* openWhole(
   loading: Loading,
@@ -143,7 +146,7 @@ function trustedTransactions(loading: Loading, baseOffset: number): TransactionI
   return openTransactionIndex(filesOf(loading), baseOffset, expected, lost);
 }
 
-/** Fills the transaction indexes that were not what they should be. */
+/** Rebuilds the transaction indexes that were found to be corrupt. */
 export function* rebuildTransactions(loading: Loading, segments: readonly Segment[]): Steps<void> {
   const { lostTransactions, snapshots, scanner, logger, resources } = loading;
   for (const [i, { baseOffset, txnIndex }] of segments.entries()) {

@@ -1,40 +1,42 @@
 import { assert } from '../base/assert.ts';
 import { NONE } from '../records/batch.ts';
 
-/** A transaction that has its marker, which not every replica has yet. */
+/** A transaction whose marker has been written but is not yet below the high watermark. */
 interface Completed {
   readonly firstOffset: number;
   readonly lastOffset: number;
 }
 
-/** Stands for an empty map; never written to. */
+/** Shared placeholder for an empty map. Never modified. */
 const NO_TRANSACTIONS = new Map<number, never>();
 
 /**
- * The transactions of one log that hold the last stable offset back:
+ * The transactions of one log that limit the last stable offset:
  *
  * ```
- * begin ──▶ open ──complete──▶ unreplicated ──high watermark passes the marker──▶ forgotten
+ * begin ──▶ open ──complete──▶ unreplicated ──high watermark passes the marker──▶ removed
  * ```
  *
- * Transactions begin in the order of their first offsets.
+ * Transactions must begin in the order of their first offsets.
  */
 export class UnstableTransactions {
-  /** Producer by first offset, ascending. Made for the first transaction: most logs have none. */
+  /**
+   * Maps first offset to producer ID, in ascending order. Allocated lazily, because most logs have no
+   * transactions.
+   */
   #open: Map<number, number> = NO_TRANSACTIONS;
-  /** By the offset of the marker. */
+  /** Sorted by marker offset. */
   #unreplicated: Completed[] = [];
   #firstUnreplicated = NONE;
   #highWatermark = 0;
 
-  /** How many transactions are open. */
   get openCount(): number {
     return this.#open.size;
   }
 
   /**
-   * First offset of the earliest transaction that is open, or whose marker lies at or above the high
-   * watermark; -1 when there is none.
+   * First offset of the earliest transaction that is open or whose marker is at or above the high watermark,
+   * or -1 if there is none.
    */
   get firstUnstableOffset(): number {
     if (this.#open.size === 0) return this.#firstUnreplicated;
@@ -42,21 +44,20 @@ export class UnstableTransactions {
     return this.#firstUnreplicated === NONE ? firstOpen : Math.min(firstOpen, this.#firstUnreplicated);
   }
 
-  /** The producer of the earliest transaction that is open, -1 when there is none. */
+  /** The producer of the earliest open transaction, or -1 if there is none. */
   get earliestProducerId(): number {
     return this.#open.values().next().value ?? NONE;
   }
 
-  /** A transaction begins at `firstOffset`, above all others. */
+  /** `firstOffset` must be above that of all earlier transactions. */
   begin(producerId: number, firstOffset: number): void {
     if (this.#open === NO_TRANSACTIONS) this.#open = new Map();
     this.#open.set(firstOffset, producerId);
   }
 
   /**
-   * The open transaction that began at `firstOffset` has its marker, at `lastOffset`.
-   * @returns the first offset of the earliest transaction that is still open, the offset after the marker
-   * without one
+   * Completes the open transaction that began at `firstOffset` with a marker at `lastOffset`.
+   * @returns the first offset of the earliest transaction still open, or else the offset after the marker
    */
   complete(firstOffset: number, lastOffset: number): number {
     assert(this.#open.delete(firstOffset), 'only an open transaction can end');
@@ -68,7 +69,7 @@ export class UnstableTransactions {
     return this.#open.size > 0 ? this.#firstOpen() : lastOffset + 1;
   }
 
-  /** The high watermark is `offset` now. It goes back only when the log is cut. */
+  /** The high watermark decreases only when the log is truncated. */
   setHighWatermark(offset: number): void {
     this.#highWatermark = offset;
     const first = this.#unreplicated[0];
@@ -80,12 +81,12 @@ export class UnstableTransactions {
     );
   }
 
-  /** True if a marker at or above `offset` is remembered. */
+  /** Whether a tracked marker is at or above `offset`. */
   dependsOn(offset: number): boolean {
     return (this.#unreplicated.at(-1)?.lastOffset ?? NONE) >= offset;
   }
 
-  /** Takes over what another one knows, but for its high watermark. */
+  /** Takes over the transactions of `other`, but keeps this instance's high watermark. */
   replaceBy(other: UnstableTransactions): void {
     this.#open = other.#open;
     this.#unreplicated = other.#unreplicated;
@@ -93,14 +94,13 @@ export class UnstableTransactions {
     this.setHighWatermark(this.#highWatermark);
   }
 
-  /** Forgets all but the high watermark. */
+  /** Removes all transactions but keeps the high watermark. */
   clear(): void {
     this.#open = NO_TRANSACTIONS;
     this.#unreplicated = [];
     this.#firstUnreplicated = NONE;
   }
 
-  /** Asserts what must hold between two events. */
   checkInvariants(logEndOffset: number): void {
     let former = NONE;
     for (const firstOffset of this.#open.keys()) {

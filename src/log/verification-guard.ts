@@ -8,26 +8,25 @@ import { NONE } from '../records/batch.ts';
 export interface VerificationGuard {
   /** Log end offset when the verification started; -1 if it was skipped because the transaction was open. */
   readonly verifiedAtOffset: number;
-  /** True if each transaction has its own producer epoch (transaction version 2) and starts at sequence 0. */
+  /** Whether each transaction has its own producer epoch (transaction version 2) and starts at sequence 0. */
   readonly bumpsEpoch: boolean;
 }
 
 /** The state of a producer that a guard is checked against. */
 export interface GuardedProducer {
   readonly epoch: number;
-  /** True if it has an open transaction. */
   readonly isOpen: boolean;
   /** -1 if no marker was appended since the log was loaded. */
   readonly lastMarkerOffset: number;
 }
 
-/** True if a batch of that epoch continues an open transaction, and so needs no verification. */
+/** Whether a batch with this epoch continues an open transaction, and so needs no verification. */
 export function continuesTransaction(producer: GuardedProducer | null, epoch: number): boolean {
   return producer !== null && producer.isOpen && producer.epoch === epoch;
 }
 
 /**
- * True if a transactional batch belongs to a transaction that its coordinator will still end with a marker.
+ * Whether a transactional batch belongs to a transaction that its coordinator will still end with a marker.
  * The caller has already rejected epochs below the producer's.
  */
 export function isVerified(
@@ -37,6 +36,7 @@ export function isVerified(
 ): boolean {
   if (continuesTransaction(producer, epoch)) return true;
   if (guard.verifiedAtOffset === NONE) return false;
-  // With epoch bumps, a marker of this epoch ended the previous transaction; this one's marker fences it.
+  // With epoch bumps, a marker with this epoch ended the previous transaction. This transaction's marker
+  // would have fenced the epoch.
   return guard.bumpsEpoch || (producer?.lastMarkerOffset ?? NONE) < guard.verifiedAtOffset;
 }
