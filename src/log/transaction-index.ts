@@ -166,7 +166,10 @@ export class TransactionIndex {
     const table = (this.#table ??= this.#made());
     const before = this.checksum;
     const last = table.count - 1;
-    assert(last < 0 || this.#field(last, Field.lastOffset) < aborted.lastOffset, 'markers come in order');
+    assert(
+      last < 0 || this.#field(last, Field.lastOffset) < aborted.lastOffset,
+      'abort markers must be in offset order',
+    );
     const at = table.grow();
     const bytes = table.bytes();
     bytes.writeInt16BE(VERSION, at);

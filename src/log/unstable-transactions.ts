@@ -60,7 +60,7 @@ export class UnstableTransactions {
    * @returns the first offset of the earliest transaction still open, or else the offset after the marker
    */
   complete(firstOffset: number, lastOffset: number): number {
-    assert(this.#open.delete(firstOffset), 'only an open transaction can end');
+    assert(this.#open.delete(firstOffset), 'only an open transaction can be completed');
     if (lastOffset >= this.#highWatermark) {
       this.#unreplicated.push({ firstOffset, lastOffset });
       if (this.#firstUnreplicated === NONE || firstOffset < this.#firstUnreplicated)
@@ -106,14 +106,17 @@ export class UnstableTransactions {
     for (const firstOffset of this.#open.keys()) {
       assert(
         firstOffset > former && firstOffset < logEndOffset,
-        'open transactions are in the log, in order',
+        'open transactions must be in order and below the log end offset',
       );
       former = firstOffset;
     }
     former = NONE;
     for (const { firstOffset, lastOffset } of this.#unreplicated) {
-      assert(firstOffset < lastOffset && lastOffset > former, 'markers are in order');
-      assert(lastOffset < logEndOffset && lastOffset >= this.#highWatermark, 'a marker waits for replicas');
+      assert(firstOffset < lastOffset && lastOffset > former, 'markers must be in offset order');
+      assert(
+        lastOffset < logEndOffset && lastOffset >= this.#highWatermark,
+        'an unreplicated marker must be between the high watermark and the log end offset',
+      );
       former = lastOffset;
     }
   }
