@@ -3,7 +3,10 @@ import { test } from 'node:test';
 import { gatherSettings } from '../config/sources.ts';
 import { startupConfigOf } from './node-config.ts';
 
-/** Replicas of the offsets topic, then replicas and minimum ISR of the transaction log. */
+/**
+ * Returns the offsets topic's replication factor, then the transaction log's replication factor and minimum
+ * ISR.
+ */
 async function durabilityWith(variables: Record<string, string>): Promise<number[]> {
   const environment = {
     KAFKA_LISTENERS: 'PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093',

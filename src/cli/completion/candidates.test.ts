@@ -6,7 +6,7 @@ import { candidatesFor, type ValuePlace } from './candidates.ts';
 import { commandTree } from './command.ts';
 import { FIXED_VALUES, valuesFor } from './values.ts';
 
-/** What is offered, and the place whose values are asked for. */
+/** Returns the candidates and the context that was passed to the value source. */
 async function complete(line: string) {
   let place: ValuePlace | null = null;
   const found = await candidatesFor(line, commandTree(COMMANDS), async (asked) => {

@@ -6,7 +6,7 @@ import { levelsOf, type QuorumConfig, votersOf } from './choices.ts';
 
 const VOTER = '2@kafka-2:9093:MvDxzVmcRsaTz33bUuRU6A';
 
-/** A controller whose configuration names no voters. */
+/** A controller without `controller.quorum.voters`. */
 const DYNAMIC: QuorumConfig = {
   nodeId: 1,
   isController: true,

@@ -19,7 +19,7 @@ const SHAPE: LineShape = {
 const read = (line: string | Buffer, shape: Partial<LineShape> = {}) =>
   recordOfJson(Buffer.from(line), { ...SHAPE, ...shape });
 
-/** Null, empty, text with all that JSON escapes, and bytes that are no text. */
+/** Generates null, empty buffers, text that needs JSON escaping, and invalid UTF-8. */
 const bytes = fc.option(
   fc.oneof(
     fc.uint8Array({ maxLength: 40 }).map((array) => Buffer.from(array)),

@@ -3,19 +3,21 @@ import { describeConfigs, ResourceType } from '../../client/configs.ts';
 import type { PlacedPartition } from '../../client/placement-plan.ts';
 import { INTERNAL_REPLICATION_FACTORS } from '../../metadata/internal-topics.ts';
 
-/** An internal topic with partitions that have fewer replicas than the brokers' settings say. */
+/** An internal topic whose replication factor is lower than the brokers' config requires. */
 export interface LackingTopic {
   readonly topic: string;
-  /** Of the partition that has fewest. */
+  /** The smallest replica count among its partitions. */
   readonly replicas: number;
   readonly configured: number;
-  /** The setting that says so. */
+  /** Name of the broker config that `configured` comes from. */
   readonly setting: string;
-  /** Those with too few. */
+  /** The partitions that have too few replicas. */
   readonly partitions: readonly PlacedPartition[];
 }
 
-/** Internal topics that need more replicas, by what a broker has in its configuration. @throws ClientError */
+/**
+ * Finds internal topics that have fewer replicas than the first broker's config requires. @throws ClientError
+ */
 export async function lackingInternalTopics(admin: Admin): Promise<LackingTopic[]> {
   const topics = await admin.describeTopics([...INTERNAL_REPLICATION_FACTORS.keys()]);
   const { brokers } = await admin.describeCluster();

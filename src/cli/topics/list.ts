@@ -4,12 +4,11 @@ import { inSession } from '../session.ts';
 import { tableLines } from '../table.ts';
 import { matcherOf, visible } from './matching.ts';
 
-/** Options of `topics list`. */
 export interface ListFlags extends ConnectionFlags {
   readonly internal?: boolean;
 }
 
-/** `odradek topics list`. */
+/** Implements `odradek topics list`. */
 export async function listTopics(patterns: readonly string[], flags: ListFlags): Promise<void> {
   const matches = matcherOf(patterns);
   await inSession(flags, async (session) => {
@@ -30,7 +29,6 @@ export async function listTopics(patterns: readonly string[], flags: ListFlags):
   });
 }
 
-/** What is said of a topic in one row. */
 export function topicSummary({ name, topicId, isInternal, partitions }: TopicInfo) {
   const replicationFactor = Math.max(0, ...partitions.map(({ replicas }) => replicas.length));
   return { name, topicId, internal: isInternal, partitions: partitions.length, replicationFactor };

@@ -3,17 +3,18 @@ import type { TopicInfo } from '../../client/metadata.ts';
 import { UsageError } from '../command-options.ts';
 import type { Session } from '../session.ts';
 
-/** Option of commands that take topics by regular expressions too. */
+/** Option of commands that can select topics by regular expression. */
 export interface RegexFlags {
   readonly regex?: boolean;
 }
 
-/** What help says of `--regex`. */
 export const REGEX_HELP = 'the names are regular expressions, each for whole names, such as logs-.*';
 
 /**
- * The names as they are or, with `--regex`, those of the topics that match one of them.
- * @throws UsageError for no regular expression, BrokerError where nothing matches, ClientError
+ * Returns the distinct names or, with `--regex`, the names of the non-internal topics that match any of them.
+ * @throws UsageError if a pattern is invalid
+ * @throws BrokerError if no topic matches
+ * @throws ClientError if the topics cannot be listed
  */
 export async function selectedTopics(
   session: Session,
@@ -27,7 +28,10 @@ export async function selectedTopics(
   return found.map(({ name }) => name);
 }
 
-/** Tells whether a topic matches one of the expressions, or there are none. @throws UsageError */
+/**
+ * Returns a predicate that accepts topics matching any pattern, or all topics if there are no patterns.
+ * @throws UsageError
+ */
 export function matcherOf(patterns: readonly string[]): (topic: TopicInfo) => boolean {
   const expressions = patterns.map((pattern) => {
     try {
@@ -39,7 +43,7 @@ export function matcherOf(patterns: readonly string[]): (topic: TopicInfo) => bo
   return ({ name }) => expressions.length === 0 || expressions.some((expression) => expression.test(name));
 }
 
-/** Topics by name, those of the brokers left out unless wanted. */
+/** Sorts topics by name, omitting internal topics unless `includeInternal` is set. */
 export function visible(topics: readonly TopicInfo[], internal: boolean): TopicInfo[] {
   return topics
     .filter(({ isInternal }) => internal || !isInternal)

@@ -5,12 +5,11 @@ import { partitionsOf } from '../groups/topic-argument.ts';
 import { inSession } from '../session.ts';
 import { tableLines } from '../table.ts';
 
-/** Options of `topics offsets`. */
 export interface OffsetsFlags extends ConnectionFlags {
   readonly at?: string;
 }
 
-/** `odradek topics offsets`. */
+/** Implements `odradek topics offsets`. */
 export async function topicOffsets(texts: readonly string[], flags: OffsetsFlags): Promise<void> {
   const at = flags.at === undefined ? null : parsePointInTime('--at', flags.at);
   await inSession(flags, async (session) => {
@@ -29,7 +28,7 @@ export async function topicOffsets(texts: readonly string[], flags: OffsetsFlags
       partition,
       earliest: known(earliest[i]),
       latest: known(latest[i]),
-      // No record is as young as that.
+      // `at` is null if no record is at or after the timestamp.
       ...(timed === null ? {} : { at: known(timed[i]) }),
     }));
     for (const { error } of latest) if (error !== null) session.fail(error);
@@ -46,7 +45,7 @@ export async function topicOffsets(texts: readonly string[], flags: OffsetsFlags
   });
 }
 
-/** Null where there is none, or no leader to ask. */
+/** Returns null if there is no such offset or the partition has no leader. */
 function known(found: FoundOffset | undefined): number | null {
   return found === undefined || found.offset < 0 ? null : found.offset;
 }

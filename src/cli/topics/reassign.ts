@@ -18,7 +18,6 @@ import { counted, tableLines } from '../table.ts';
 import { lackingInternalTopics } from './internal-replicas.ts';
 import { endThrottle, removeThrottle, startThrottle } from './reassignment-throttle.ts';
 
-/** Options of `topics reassign`. */
 export interface ReassignFlags extends ConnectionFlags {
   readonly all?: boolean;
   readonly internal?: boolean;
@@ -35,7 +34,7 @@ export interface ReassignFlags extends ConnectionFlags {
 
 const POLL_MS = 500;
 
-/** `odradek topics reassign`. */
+/** Implements `odradek topics reassign`. */
 export async function reassignTopics(texts: readonly string[], flags: ReassignFlags): Promise<void> {
   const { all = false, internal = false, status = false, cancel = false, dryRun = false } = flags;
   if (flags.removeThrottle === true) {
@@ -60,7 +59,10 @@ export async function reassignTopics(texts: readonly string[], flags: ReassignFl
   });
 }
 
-/** Moves under way: those of these partitions, or all. */
+/**
+ * Lists the reassignments in progress for the selected partitions, or for all partitions if `selected` is
+ * null.
+ */
 async function movesOf(
   session: Session,
   wanted: readonly TopicPartition[] | null,
@@ -118,7 +120,7 @@ async function move(
   const plan = await planned(session, wanted, flags);
   if (flags.dryRun !== true) {
     const journal = rate === null ? undefined : await startThrottle(session, plan, rate);
-    // The plan counts earlier moves as complete, so they have to be awaited too.
+    // The plan assumes that earlier reassignments will complete, so wait for them too.
     const earlier = (await movesOf(session, wanted)).filter(
       ({ topic }) => flags.internal !== true || isInternalTopic(topic),
     );
@@ -145,7 +147,7 @@ async function move(
   return undefined;
 }
 
-/** Begins moves, and says which are refused. @returns those that have begun */
+/** Submits reassignments or cancellations and reports the rejected ones. @returns the accepted partitions */
 async function begin(session: Session, moves: readonly PartitionMove[]): Promise<TopicPartition[]> {
   const outcomes = await movePartitions(session.admin, moves);
   for (const { error } of outcomes) if (error !== null) session.fail(error);
@@ -183,7 +185,7 @@ function planFor(
   return planPlacement(placed, { brokers, replicationFactor });
 }
 
-/** Brokers that may have the partitions afterwards. */
+/** Returns the brokers that may host replicas after the reassignment. */
 async function allowedBrokers(
   session: Session,
   { brokers: named, awayFrom }: ReassignFlags,
@@ -201,13 +203,13 @@ async function allowedBrokers(
     );
   const chosen = named === undefined ? null : idsOf('--brokers:', named);
   const left = awayFrom === undefined ? new Set<number>() : idsOf('--away-from:', awayFrom);
-  // One that does not run could not copy anything, unless somebody asks for it by name.
+  // A fenced broker cannot replicate, so exclude it unless --brokers lists it explicitly.
   return registered
     .filter(({ nodeId, isFenced }) => !left.has(nodeId) && (chosen === null ? !isFenced : chosen.has(nodeId)))
     .map(({ nodeId: id, rack }) => ({ id, rack }));
 }
 
-/** Partitions with their replicas; those on their way count as where they go. */
+/** Returns each partition's replicas, using the target replicas if a reassignment is in progress. */
 async function placedPartitions(
   session: Session,
   wanted: readonly TopicPartition[] | null,
@@ -227,7 +229,7 @@ async function placedPartitions(
     .sort(byPartition);
 }
 
-/** @returns false if the person did not want to wait any more */
+/** @returns false if a signal interrupted the wait */
 async function untilMoved(session: Session, moving: readonly TopicPartition[]): Promise<boolean> {
   const end = new EndRequest();
   for (;;) {
@@ -243,8 +245,9 @@ async function untilMoved(session: Session, moving: readonly TopicPartition[]): 
 }
 
 /**
- * A reassignment also ends when it is cancelled. The broker that is asked may lag behind the controller.
- * @throws BrokerError `REASSIGNMENT_CANCELLED` if partitions are not on their targets within `--timeout`
+ * Checks that the partitions reached their targets, since a canceled reassignment also stops being listed.
+ * Polls because the broker's metadata may lag behind the controller's.
+ * @throws BrokerError `REASSIGNMENT_CANCELLED` if they have not done so within `--timeout`
  */
 async function verifyMoved(session: Session, moves: readonly PlacedPartition[]): Promise<void> {
   if (moves.length === 0) return;

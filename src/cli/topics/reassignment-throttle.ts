@@ -27,7 +27,7 @@ export async function startThrottle(
   return journal;
 }
 
-/** Reverts the throttle that this user's commands have set, once no reassignment is in progress. */
+/** Reverts the throttle configs recorded in the journal, provided that no reassignment is in progress. */
 export async function endThrottle(session: Session, opened?: ThrottleJournal): Promise<void> {
   const { admin } = session;
   const journal = opened ?? (await ThrottleJournal.open(session));
@@ -45,7 +45,7 @@ export async function endThrottle(session: Session, opened?: ThrottleJournal): P
   }
 }
 
-/** `--remove-throttle`: deletes the throttle configs of all topics and running brokers. */
+/** Implements `--remove-throttle`, which deletes the throttle configs of all topics and live brokers. */
 export async function removeThrottle(session: Session, isDryRun: boolean): Promise<void> {
   const removed = await removeAllThrottles(session.admin, { validateOnly: isDryRun });
   if (!isDryRun) (await ThrottleJournal.open(session)).save([]);

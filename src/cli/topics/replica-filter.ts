@@ -4,7 +4,7 @@ import { countAddedReplicas } from '../../client/replica-states.ts';
 import type { Session } from '../session.ts';
 import { eligibleReplicas, withEligible } from './eligible-replicas.ts';
 
-/** Options that pick partitions by the state of their replicas; of several each adds partitions. */
+/** Options that filter partitions by replica health. A partition is shown if it matches any of them. */
 export interface ReplicaFilterFlags {
   readonly underReplicated?: boolean;
   readonly underMinIsr?: boolean;
@@ -12,13 +12,12 @@ export interface ReplicaFilterFlags {
   readonly unavailable?: boolean;
 }
 
-/** True if one of the options is given. */
 export function picksPartitions(flags: ReplicaFilterFlags): boolean {
   const { underReplicated, underMinIsr, atMinIsr, unavailable } = flags;
   return [underReplicated, underMinIsr, atMinIsr, unavailable].includes(true);
 }
 
-/** Tells the partitions alone that the options pick. */
+/** Prints only the partitions that match the filter options. */
 export async function describePicked(
   session: Session,
   topics: readonly TopicInfo[],
@@ -57,7 +56,7 @@ export async function describePicked(
   }
 }
 
-/** The partitions of the topics that the options pick, with the meaning that they have in kafka-topics.sh. */
+/** Applies the filter options with the same semantics as kafka-topics.sh. */
 async function pickedPartitions(
   session: Session,
   topics: readonly TopicInfo[],
@@ -68,7 +67,7 @@ async function pickedPartitions(
   const running = new Set(brokers.map(({ nodeId }) => nodeId));
   const minIsrs = new Map(configs.map((topic) => [topic.name, minIsrOf(topic)]));
   const isShort = ({ replicas, isr }: PartitionInfo): boolean => isr.length < replicas.length;
-  // Replicas that a reassignment adds need not be in sync yet.
+  // Replicas being added by a reassignment are not expected to be in sync yet.
   const mayBeAdded = flags.underReplicated === true && topics.some((topic) => topic.partitions.some(isShort));
   const added = mayBeAdded ? await countAddedReplicas(session.admin) : new Map<string, number>();
   return topics.flatMap(({ name: topic, partitions }) => {

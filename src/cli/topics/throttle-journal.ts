@@ -1,12 +1,12 @@
 /**
- * Records the throttle configs that `topics reassign --throttle` has set, per cluster, so that a later
- * command reverts exactly those. The cluster itself does not know who set a config.
+ * Records the throttle configs set by `topics reassign --throttle` in a per-cluster file, so that a later
+ * command can revert exactly those. The cluster does not track who set a config.
  */
 import type { ThrottleConfig } from '../../client/throttles.ts';
 import { deleteUserFile, readUserFile, userDirectory, writeUserFile } from '../../io/node/user-files.ts';
 import type { Session } from '../session.ts';
 
-/** See the head of the file. Without a usable file it lasts for one command. */
+/** If the file cannot be read or written, the journal is kept in memory for the current command only. */
 export class ThrottleJournal {
   readonly #session: Session;
   readonly #path: string;

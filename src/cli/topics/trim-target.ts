@@ -6,7 +6,7 @@ import { partitionsOf } from '../groups/topic-argument.ts';
 import type { Session } from '../session.ts';
 import { readTextFile } from '../text-file.ts';
 
-/** Options that say which records go; exactly one is given. */
+/** Mutually exclusive options that select the records to delete. Exactly one is required. */
 export interface TrimTargetFlags {
   readonly offset?: string;
   readonly before?: string;
@@ -14,21 +14,20 @@ export interface TrimTargetFlags {
   readonly fromFile?: string;
 }
 
-/** Which records go. */
 export type TrimTarget =
   | { readonly kind: 'all' }
   | { readonly kind: 'offset'; readonly offset: number }
   | PointInTime
   | { readonly kind: 'offsets'; readonly offsets: readonly (TopicPartition & { readonly offset: number })[] };
 
-/** Offsets of a partition: those from `first` to before `offset` go, those up to before `end` stay. */
+/** Offsets in `[first, offset)` are deleted and offsets in `[offset, end)` are kept. */
 export interface PlannedTrim extends TopicPartition {
   readonly first: number;
   readonly offset: number;
   readonly end: number;
 }
 
-/** What the options say. @throws UsageError when none is given, or more than one. */
+/** @throws UsageError unless exactly one target option is set */
 export function parseTrimTarget({ offset, before, all, fromFile }: TrimTargetFlags): TrimTarget {
   const given = [offset, before, all === true ? '' : undefined, fromFile].filter((one) => one !== undefined);
   if (given.length !== 1)
@@ -41,8 +40,8 @@ export function parseTrimTarget({ offset, before, all, fromFile }: TrimTargetFla
 }
 
 /**
- * Offsets of a file: lines `topic,partition,offset`, or the JSON of Apache Kafka's DeleteRecordsCommand.
- * @throws UsageError that says what is wrong
+ * Parses a CSV file of `topic,partition,offset` lines or the JSON format of kafka-delete-records.sh.
+ * @throws UsageError if the file is malformed
  */
 export function parseTrimFile(
   path: string,
@@ -83,7 +82,7 @@ function readTrimFile(path: string): (TopicPartition & { readonly offset: number
 }
 
 /**
- * What goes of each partition that the command line or the file names, by the offsets that there are now.
+ * Computes the range to delete from each selected partition, clamped to its current offsets.
  * @throws ClientError
  */
 export async function planTrim(
@@ -102,7 +101,7 @@ export async function planTrim(
     return (await session.admin.listOffsets(queries)).map(({ offset }) => offset);
   };
   const earliest = await lookUp(OffsetSpec.EARLIEST);
-  // The ends come first: a record that is written meanwhile stays.
+  // Fetch the end offsets first, so that records produced in the meantime are not deleted.
   const latest = await lookUp(OffsetSpec.LATEST);
   const wanted = await wantedOffsets(session, places, target, lookUp);
   return places.map(({ topic, partition }, i) => {
@@ -113,7 +112,7 @@ export async function planTrim(
   });
 }
 
-/** The offset before which everything goes, for each place; null for the end. */
+/** Returns the new start offset for each partition. Null means the partition's end offset. */
 async function wantedOffsets(
   session: Session,
   places: readonly TopicPartition[],

@@ -10,15 +10,14 @@ import { confirmed, inSession, type Session } from '../session.ts';
 import { counted, tableLines } from '../table.ts';
 import { parseTrimTarget, type PlannedTrim, planTrim, type TrimTargetFlags } from './trim-target.ts';
 
-/** Options of `topics trim`. */
 export interface TrimFlags extends ConnectionFlags, ConfirmationFlags, TrimTargetFlags {
   readonly dryRun?: boolean;
 }
 
-/** Partitions of one request; between two the command can be ended. */
+/** Partitions per DeleteRecords request. The command can be interrupted between requests. */
 const MAX_REQUEST_PARTITIONS = 100;
 
-/** `odradek topics trim`. */
+/** Implements `odradek topics trim`. */
 export async function trimTopics(texts: readonly string[], flags: TrimFlags): Promise<void> {
   const target = parseTrimTarget(flags);
   if (target.kind !== 'offsets' && texts.length === 0)
@@ -46,14 +45,14 @@ export async function trimTopics(texts: readonly string[], flags: TrimFlags): Pr
   });
 }
 
-/** Offsets are counted, as a partition may have fewer records. */
+/** Gives an upper bound, because compaction and transaction markers also consume offsets. */
 function amount(trims: readonly PlannedTrim[]): string {
   const offsets = trims.reduce((sum, { first, offset }) => sum + offset - first, 0);
   const topics = [...new Set(trims.map(({ topic }) => topic))].join(', ');
   return `the records of ${counted(offsets, 'offset')} in ${counted(trims.length, 'partition')} of ${topics}`;
 }
 
-/** Trims in several requests; a signal ends the command between two. */
+/** Deletes records in batches of partitions, checking for a signal between requests. */
 async function trim(session: Session, trims: readonly PlannedTrim[]): Promise<DeletedRecords[]> {
   const end = new EndRequest();
   const outcomes: DeletedRecords[] = [];

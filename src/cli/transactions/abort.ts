@@ -3,10 +3,9 @@ import { partitionsOf } from '../groups/topic-argument.ts';
 import { confirmed } from '../session.ts';
 import { inTransactionSession } from './transaction-session.ts';
 
-/** Options of `transactions abort`. */
 export interface AbortFlags extends ConnectionFlags, ConfirmationFlags {}
 
-/** `odradek transactions abort`. @throws UsageError where no transaction begins there */
+/** Implements `odradek transactions abort`. @throws UsageError if no open transaction starts at the offset */
 export async function abortTransaction(place: string, offset: string, flags: AbortFlags): Promise<void> {
   const start = wholeNumber('start offset', offset, 0, Number.MAX_SAFE_INTEGER);
   const what = `Abort the transaction that begins at offset ${start} of ${place}, whatever its producer does`;

@@ -1,4 +1,4 @@
-/** `odradek transactions`: what producers with transactions do, and how to end what nobody else ends. */
+/** Defines `odradek transactions` and its subcommands. */
 import { Command } from 'commander';
 import { joined, withConfirmation, withConnection } from '../command-options.ts';
 import { abortTransaction } from './abort.ts';
@@ -7,7 +7,6 @@ import { findHanging } from './find-hanging.ts';
 import { listTransactions } from './list.ts';
 import { listProducers } from './producers.ts';
 
-/** The command with its verbs. */
 export function transactionsCommand(): Command {
   const transactions = new Command('transactions')
     .helpCommand(false)

@@ -6,7 +6,7 @@ import { placesText } from '../groups/topic-argument.ts';
 import { durationText, timeText } from './texts.ts';
 import { inTransactionSession } from './transaction-session.ts';
 
-/** `odradek transactions describe`. */
+/** Implements `odradek transactions describe`. */
 export async function describeTransactions(ids: readonly string[], flags: ConnectionFlags): Promise<void> {
   await inTransactionSession(flags, async (session) => {
     const described: TransactionDescription[] = [];

@@ -7,12 +7,11 @@ import { partitionsOf } from '../groups/topic-argument.ts';
 import { printProducers } from './producers.ts';
 import { inTransactionSession } from './transaction-session.ts';
 
-/** Options of `transactions find-hanging`. */
 export interface FindFlags extends ConnectionFlags {
   readonly olderThan: string;
 }
 
-/** `odradek transactions find-hanging`. */
+/** Implements `odradek transactions find-hanging`. */
 export async function findHanging(texts: readonly string[], flags: FindFlags): Promise<void> {
   const olderThanMs = anyDurationMs('--older-than', flags.olderThan);
   await inTransactionSession(flags, async (session) => {
@@ -37,7 +36,10 @@ export async function findHanging(texts: readonly string[], flags: FindFlags): P
   });
 }
 
-/** Those whose coordinator does not know that the partition is in their transaction: it will not end it. */
+/**
+ * Returns the open transactions whose coordinator does not list the partition, and so will never write a
+ * marker to it.
+ */
 async function withoutCoordinator(
   transactions: TransactionAdmin,
   open: readonly PartitionProducer[],

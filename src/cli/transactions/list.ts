@@ -3,7 +3,6 @@ import { anyDurationMs } from '../groups/reset-target.ts';
 import { tableLines } from '../table.ts';
 import { inTransactionSession } from './transaction-session.ts';
 
-/** Options of `transactions list`. */
 export interface ListFlags extends ConnectionFlags {
   readonly state?: string;
   readonly producerId?: string;
@@ -11,7 +10,7 @@ export interface ListFlags extends ConnectionFlags {
   readonly match?: string;
 }
 
-/** A broker lets a wrong one pass and lists nothing. */
+/** Valid states. Checked locally because the broker returns an empty list for an unknown filter value. */
 const STATES = [
   'Empty',
   'Ongoing',
@@ -23,7 +22,7 @@ const STATES = [
   'Dead',
 ];
 
-/** `odradek transactions list`. @throws UsageError for a state that there is not */
+/** Implements `odradek transactions list`. @throws UsageError for an unknown state */
 export async function listTransactions(flags: ListFlags): Promise<void> {
   const filter = {
     states: words(flags.state).map(stateOf),

@@ -6,7 +6,7 @@ import { tableLines } from '../table.ts';
 import { timeText } from './texts.ts';
 import { inTransactionSession } from './transaction-session.ts';
 
-/** `odradek transactions producers`. */
+/** Implements `odradek transactions producers`. */
 export async function listProducers(texts: readonly string[], flags: ConnectionFlags): Promise<void> {
   await inTransactionSession(flags, async (session) => {
     const producers = await session.transactions.producers(await partitionsOf(session, texts));
@@ -15,7 +15,6 @@ export async function listProducers(texts: readonly string[], flags: ConnectionF
   });
 }
 
-/** A table of producers, or JSON. */
 export function printProducers(session: Session, producers: readonly PartitionProducer[]): void {
   if (session.json) {
     session.out(JSON.stringify(producers, null, 2));

@@ -5,7 +5,7 @@ const UNITS: readonly (readonly [name: string, ms: number])[] = [
   ['s', 1000],
 ];
 
-/** A duration as it may be typed: `1h30m`, `45s`, `250ms`; two units at most. */
+/** Formats a duration with at most two units: `1h30m`, `45s`, `250ms`. */
 export function durationText(ms: number): string {
   const first = UNITS.findIndex(([, unitMs]) => ms >= unitMs);
   const [name, unitMs] = UNITS[first] ?? [];
@@ -15,7 +15,7 @@ export function durationText(ms: number): string {
   return `${Math.floor(ms / unitMs)}${name}${rest > 0 ? `${rest}${next}` : ''}`;
 }
 
-/** A time of the wall clock to the second, UTC. */
+/** Formats a timestamp as ISO 8601 in UTC, with second precision. */
 export function timeText(ms: number): string {
   return `${new Date(ms).toISOString().slice(0, 19)}Z`;
 }

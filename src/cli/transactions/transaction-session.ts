@@ -2,12 +2,12 @@ import { TransactionAdmin } from '../../client/transaction-admin.ts';
 import type { ConnectionFlags } from '../command-options.ts';
 import { CLIENT_ID, inSession, type Session } from '../session.ts';
 
-/** A session that can also ask for transactions and end them. */
+/** A session with a transaction admin client. */
 export interface TransactionSession extends Session {
   readonly transactions: TransactionAdmin;
 }
 
-/** Runs a command about transactions, as `inSession`. */
+/** Like `withSession`, but also provides a transaction admin client. */
 export function inTransactionSession(
   flags: ConnectionFlags,
   work: (session: TransactionSession) => Promise<void>,

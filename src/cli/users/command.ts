@@ -1,4 +1,4 @@
-/** `odradek users`: who can log in by SCRAM. */
+/** Defines `odradek users`, which manages SCRAM credentials. */
 import { Command } from 'commander';
 import {
   describeScramUsers,
@@ -26,7 +26,7 @@ import { tableLines } from '../table.ts';
 import { readTextFile } from '../text-file.ts';
 
 const DEFAULT_MECHANISM = 'SCRAM-SHA-512';
-/** Bytes of a password that is drawn: 24 letters, digits, "-" and "_". */
+/** Random bytes in a generated password, which encode to 24 base64url characters. */
 const PASSWORD_BYTES = 18;
 
 const HELP = `
@@ -49,7 +49,6 @@ interface RemoveFlags extends ConnectionFlags, ConfirmationFlags {
   readonly mechanism?: readonly string[];
 }
 
-/** The command with its verbs. */
 export function usersCommand(): Command {
   const users = new Command('users')
     .helpCommand(false)
