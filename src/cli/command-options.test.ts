@@ -4,13 +4,13 @@ import { durationMs, parseAddresses, settingsOf, UsageError, wholeNumber } from 
 
 const parse = (...texts: string[]) => parseAddresses('-b', texts);
 
-test('bootstrap servers come with commas or repeated, and have the usual port', () => {
+test('parses comma-separated and repeated bootstrap servers, defaulting to port 9092', () => {
   assert.deepEqual(parse(), []);
   assert.deepEqual(parse('a:1, b', '[::1]', '[::1]:2'), ['a:1', 'b:9092', '[::1]:9092', '[::1]:2']);
   for (const bad of ['a:x', 'a:0', 'a:70000', '::1', 'a:1:2']) assert.throws(() => parse(bad), UsageError);
 });
 
-test('durations have a unit', () => {
+test('durations require a unit', () => {
   assert.deepEqual(
     ['500ms', '30s', '1.5m', '2h', '7d'].map((text) => durationMs('--x', text)),
     [500, 30_000, 90_000, 7_200_000, 604_800_000],
@@ -18,7 +18,7 @@ test('durations have a unit', () => {
   for (const bad of ['5', '', 's', '-1s', '1w']) assert.throws(() => durationMs('--x', bad), UsageError);
 });
 
-test('numbers are whole and in range, settings have a value', () => {
+test('integers must be in range and key-value pairs must contain "="', () => {
   assert.equal(wholeNumber('--n', '12', 1, 20), 12);
   for (const bad of ['0', '21', '1.5', 'x', ''])
     assert.throws(() => wholeNumber('--n', bad, 1, 20), UsageError);

@@ -3,20 +3,20 @@ import { test } from 'node:test';
 import { BrokerError } from '../base/broker-error.ts';
 import { failureLines } from './failure.ts';
 
-test('an operating error is one line with its causes and what to do', () => {
+test('formats an operating error as one line with its cause and a hint', () => {
   const cause = Object.assign(new Error('EADDRINUSE'), { code: 'EADDRINUSE' });
   const error = new BrokerError('LISTEN_FAILED', 'Cannot listen on 127.0.0.1:9092', { cause });
   assert.deepEqual(failureLines(error), [
-    'odradek: Cannot listen on 127.0.0.1:9092 (because EADDRINUSE); the option for another port is --port',
+    'odradek: Cannot listen on 127.0.0.1:9092 (because EADDRINUSE); use --port to choose a different port',
   ]);
   assert.deepEqual(failureLines(new BrokerError('OTHER', 'No\nroom')), ['odradek: No\\nroom']);
 });
 
-test('a configuration has one line for each problem', () => {
+test('formats an invalid configuration as one line per problem', () => {
   assert.deepEqual(failureLines(new BrokerError('CONFIG_INVALID', 'a\nb')), ['odradek: a', 'odradek: b']);
 });
 
-test('a bug is one line with its place', () => {
+test('formats an unexpected error as one line with its top stack frame', () => {
   const [line = '', ...more] = failureLines(new TypeError('x is\nundefined'));
   assert.match(
     line,

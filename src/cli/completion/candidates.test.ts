@@ -21,7 +21,7 @@ async function wordsOf(line: string): Promise<readonly (string | undefined)[] | 
   return (await candidatesFor(line, commandTree(COMMANDS), valuesFor))?.map(({ word }) => word);
 }
 
-test('every command and its verbs are offered', async () => {
+test('completes every command and subcommand', async () => {
   const names = COMMANDS.map(({ name }) => name);
   assert.deepEqual(await wordsOf('odradek '), ['start', ...names]);
   for (const lazy of COMMANDS) {
@@ -34,7 +34,7 @@ test('every command and its verbs are offered', async () => {
   }
 });
 
-test('what an option or an argument takes is known wherever the cursor is', async () => {
+test('identifies the option or argument at the cursor', async () => {
   const place = async (line: string) => {
     const { option, placeholder, args } = await complete(line);
     return [option, placeholder, ...args];
@@ -52,13 +52,13 @@ test('what an option or an argument takes is known wherever the cursor is', asyn
   assert.deepEqual((await complete('odradek nothing ')).words, []);
 });
 
-test('an option is offered again only where it may be repeated', async () => {
+test('offers an option again only if it is repeatable', async () => {
   const offered = await wordsOf('odradek topics alter a --partitions 3 --config b=1 --');
   assert.ok(offered?.includes('--config') && offered.includes('--delete-config'));
   assert.ok(!offered?.includes('--partitions'));
 });
 
-test('fixed values belong to options that there are', async () => {
+test('completes fixed values, which are defined only for existing options', async () => {
   const longs = new Set<string>();
   const collect = (command: Command) => {
     for (const { long } of command.options) longs.add(long ?? '');

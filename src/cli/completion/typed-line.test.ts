@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { splitTypedLine } from './typed-line.ts';
 
-test('a line is split as shells do, and its last word may be open', () => {
+test('splits a line like a shell and allows an unterminated last word', () => {
   for (const [line, words] of [
     ['', ['']],
     ['odradek', ['odradek']],

@@ -18,7 +18,7 @@ const placed = (key: Buffer | null, value: Buffer | null): PlacedRecord => ({
   },
 });
 
-test('a format has every field of kcat, and characters by their escapes', () => {
+test('supports all kcat format specifiers and escape sequences', () => {
   const format = compileFormat('%t/%p/%o %T %k(%K)=%s(%S) %h 100%%\\t\\x41\\\\\\n');
   assert.equal(
     format(placed(Buffer.from('k'), Buffer.from('value'))).toString(),
@@ -30,16 +30,16 @@ test('a format has every field of kcat, and characters by their escapes', () => 
   );
 });
 
-test('bytes are printed as they are', () => {
+test('prints binary values unmodified', () => {
   const bytes = Buffer.from([0xff, 0x00, 0x0a]);
   assert.deepEqual(compileFormat('%s')(placed(null, bytes)), bytes);
 });
 
-test('what a format does not know is told', () => {
+test('rejects unknown specifiers and escape sequences', () => {
   for (const bad of ['%x', '%', '\\q', 'a\\']) assert.throws(() => compileFormat(bad), UsageError, bad);
 });
 
-test('JSON keeps what is not text as base64', () => {
+test('JSON output encodes binary data as base64', () => {
   const line = JSON.parse(jsonLine(placed(Buffer.from('k'), Buffer.from([0xff]))).toString()) as object;
   assert.deepEqual(line, {
     topic: 'spool',

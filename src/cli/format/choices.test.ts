@@ -22,7 +22,7 @@ const DYNAMIC: QuorumConfig = {
 const FIXED: QuorumConfig = { ...DYNAMIC, quorumVoters: [{}] };
 const BROKER: QuorumConfig = { ...DYNAMIC, isController: false, listeners: { advertisedController: [] } };
 
-test('the first voters are in the log, in the configuration, or elsewhere', () => {
+test('resolves the initial voters for standalone, dynamic and static quorums', () => {
   const random = new Random(1);
   const [alone, ...others] = votersOf({ standalone: true }, DYNAMIC, random) ?? [];
   assert.deepEqual(others, []);
@@ -46,7 +46,7 @@ test('the first voters are in the log, in the configuration, or elsewhere', () =
     assert.equal(votersOf(flags, config, random), null);
 });
 
-test('options that do not go with the configuration are refused', () => {
+test('rejects options that conflict with the configuration', () => {
   for (const [flags, config, message] of [
     [
       {},
@@ -75,7 +75,7 @@ test('options that do not go with the configuration are refused', () => {
     assert.throws(() => votersOf(flags, config, new Random(1)), { code: 'USAGE', message });
 });
 
-test('features are named by a release, or one by one', () => {
+test('feature levels can be set by release version or individually', () => {
   const on = (flags: Parameters<typeof levelsOf>[0], config = FIXED) =>
     Object.fromEntries([...levelsOf(flags, config)].filter(([, level]) => level > 0));
   assert.deepEqual(on({ releaseVersion: '3.9.1' }), { 'metadata.version': 21 });

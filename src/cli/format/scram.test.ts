@@ -27,7 +27,7 @@ async function valueOf(text: string) {
   return record.value;
 }
 
-test('a credential has the keys that Kafka derives, from a password and from a salted one', async () => {
+test('derives the same keys as Kafka from a password or a salted password', async () => {
   assert.deepEqual(
     VECTORS.map(({ scram }) => scram),
     ['SCRAM-SHA-256', 'SCRAM-SHA-512'],
@@ -50,7 +50,7 @@ test('a credential has the keys that Kafka derives, from a password and from a s
   }
 });
 
-test('without a salt each credential gets one of its own, and 4096 iterations', async () => {
+test('defaults to a random salt and 4096 iterations', async () => {
   const text = 'SCRAM-SHA-256=[name=bob,password="a=b c"]';
   const [one, other] = [await valueOf(text), await valueOf(text)];
   assert.equal(one.iterations, 4096);
@@ -59,7 +59,7 @@ test('without a salt each credential gets one of its own, and 4096 iterations', 
   assert.notDeepEqual(one.storedKey, other.storedKey);
 });
 
-test('a malformed credential is refused, and its password is not repeated', async () => {
+test('rejects a malformed credential without echoing its password', async () => {
   for (const [text, message] of [
     ['', /write SCRAM-SHA-256 or SCRAM-SHA-512, then =\[name=USER/],
     ['SCRAM-SHA-1=[name=eve,password=hidden]', /another form/],

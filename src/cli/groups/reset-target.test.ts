@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { UsageError } from '../command-options.ts';
 import { anyDurationMs, parseOffsetFile, parseReset, timeMs } from './reset-target.ts';
 
-test('exactly one place is named', () => {
+test('requires exactly one reset target', () => {
   assert.deepEqual(parseReset({ toEarliest: true }), { kind: 'earliest' });
   assert.deepEqual(parseReset({ shiftBy: '-10' }), { kind: 'shift', count: -10 });
   assert.deepEqual(parseReset({ byDuration: 'PT1H30M' }), { kind: 'ago', ms: 5_400_000 });
@@ -12,7 +12,7 @@ test('exactly one place is named', () => {
   assert.throws(() => parseReset({ toOffset: 'x' }), UsageError);
 });
 
-test('a time without a zone is UTC', () => {
+test('a timestamp without a time zone is interpreted as UTC', () => {
   const noon = Date.UTC(2026, 0, 31, 12);
   for (const text of [
     '2026-01-31T12:00:00',
@@ -28,7 +28,7 @@ test('a time without a zone is UTC', () => {
   for (const bad of ['noon', '2026-13-01T00:00:00', '']) assert.throws(() => timeMs('--x', bad), UsageError);
 });
 
-test('durations are written as people write them or as ISO 8601 does', () => {
+test('parses short and ISO 8601 durations', () => {
   assert.deepEqual(
     ['90m', 'PT1H30M', 'P1D', 'P1DT1S', 'PT0.5S'].map((text) => anyDurationMs('--x', text)),
     [5_400_000, 5_400_000, 86_400_000, 86_401_000, 500],
@@ -36,7 +36,7 @@ test('durations are written as people write them or as ISO 8601 does', () => {
   for (const bad of ['P', 'PT', '1', 'PT1X']) assert.throws(() => anyDurationMs('--x', bad), UsageError);
 });
 
-test('a file of offsets is read with or without groups, and a wrong line is named', () => {
+test('parses offset files with or without a group column and reports invalid lines', () => {
   assert.deepEqual(parseOffsetFile('f', 'a,0,5\r\n\n"b",1,6\n', 'g'), [
     { topic: 'a', partition: 0, offset: 5 },
     { topic: 'b', partition: 1, offset: 6 },

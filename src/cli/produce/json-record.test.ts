@@ -43,11 +43,11 @@ const record = fc.record(
   plain,
 );
 
-test('every record is the same after consume --json and produce --json', () => {
+test('records round-trip through consume --json and produce --json', () => {
   fc.assert(
     fc.property(record, fc.nat(2_147_483_647), (view, partition) => {
       const line = jsonLine({ topic: 'from', partition, record: view });
-      assert.equal(line.indexOf('\n'), line.length - 1, 'a record is one line');
+      assert.equal(line.indexOf('\n'), line.length - 1, 'a record must be exactly one line');
       const { key, value, headers, timestampMs } = view;
       const expected = { topic: 'to', key, value, headers, timestampMs };
       assert.deepEqual(read(line), { ...expected, partition });
@@ -56,7 +56,7 @@ test('every record is the same after consume --json and produce --json', () => {
   );
 });
 
-test('options fill in what a line leaves out', () => {
+test('command-line options supply fields that a line omits', () => {
   const headers = [{ key: 'h', value: Buffer.from('1') }];
   const shape = { key: Buffer.from('k'), partition: 3, headers };
   assert.deepEqual(read('{"value":"v","headers":[{"key":"h"}]}', shape), {
@@ -70,7 +70,7 @@ test('options fill in what a line leaves out', () => {
   assert.equal(read('{"value":"v","partition":1}', { ...shape, repartition: true }).partition, 3);
 });
 
-test('what a record cannot hold is refused with what is expected', () => {
+test('rejects invalid records with a descriptive error', () => {
   for (const [line, problem] of [
     ['{"key":"k"}', /^has no value: write "value":"text", or "value":null for a tombstone$/],
     ['{"key":"k","val":"v"}', /unknown field "val"; did you mean "value"\?$/],
@@ -115,7 +115,7 @@ test('what a record cannot hold is refused with what is expected', () => {
     );
 });
 
-test('a long text with many escapes is looked through once', () => {
+test('parses a long string with many escapes in linear time', () => {
   const value = '\\"'.repeat(500_000);
   const line = `{"value":${JSON.stringify(value)},"key":"k"}`;
   assert.equal(read(line).value?.length, 1_000_000);

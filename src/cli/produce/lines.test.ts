@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { LineCutter } from './lines.ts';
 
-test('however the bytes arrive the lines are the same', () => {
+test('splits lines identically for any chunking of the input', () => {
   fc.assert(
     fc.property(
       fc.array(fc.constantFrom('', 'a', 'bc', '\u00fc', 'x\r', '\r'), { maxLength: 8 }),

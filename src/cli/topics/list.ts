@@ -17,7 +17,7 @@ export async function listTopics(patterns: readonly string[], flags: ListFlags):
     if (session.json) {
       session.out(JSON.stringify(topics.map(topicSummary), null, 2));
     } else if (topics.length === 0) {
-      session.note(all.length === 0 ? 'There are no topics.' : 'No topic matches.');
+      session.note(all.length === 0 ? 'No topics found.' : 'No matching topics found.');
     } else {
       const rows = topics.map(topicSummary);
       for (const line of tableLines(

@@ -8,7 +8,8 @@ export interface RegexFlags {
   readonly regex?: boolean;
 }
 
-export const REGEX_HELP = 'the names are regular expressions, each for whole names, such as logs-.*';
+export const REGEX_HELP =
+  "treat each name as a regular expression that must match the entire topic name, e.g. 'logs-.*'";
 
 /**
  * Returns the distinct names or, with `--regex`, the names of the non-internal topics that match any of them.
@@ -37,7 +38,7 @@ export function matcherOf(patterns: readonly string[]): (topic: TopicInfo) => bo
     try {
       return new RegExp(`^(?:${pattern})$`, 'u');
     } catch {
-      throw new UsageError(`${pattern} is no regular expression`);
+      throw new UsageError(`invalid regular expression "${pattern}"`);
     }
   });
   return ({ name }) => expressions.length === 0 || expressions.some((expression) => expression.test(name));

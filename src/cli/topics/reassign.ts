@@ -40,16 +40,28 @@ export async function reassignTopics(texts: readonly string[], flags: ReassignFl
   if (flags.removeThrottle === true) {
     const values = [flags.throttle, flags.brokers, flags.awayFrom, flags.replicationFactor, ...texts];
     if (all || internal || status || cancel || values.some((value) => value !== undefined))
-      throw new UsageError('--remove-throttle applies to the whole cluster: give it alone');
+      throw new UsageError(
+        '--remove-throttle applies to the whole cluster and cannot be combined with topics or other ' +
+          'reassignment options',
+      );
     return await inSession(flags, (session) => removeThrottle(session, dryRun));
   }
-  if (status && cancel) throw new UsageError('give --status or --cancel, not both');
+  if (status && cancel)
+    throw new UsageError('--status and --cancel are mutually exclusive; specify only one');
   if ((status || cancel) && flags.throttle !== undefined)
-    throw new UsageError('--throttle is for moves: give it with the topics, also to change it on the way');
+    throw new UsageError(
+      '--throttle cannot be combined with --status or --cancel; to change the throttle of a running ' +
+        'reassignment, repeat the original command with the new value',
+    );
   if (!status && !cancel && [all, internal, texts.length > 0].filter(Boolean).length !== 1)
-    throw new UsageError('name topics, or partitions of them as topic:0,1, or give --all or --internal');
+    throw new UsageError(
+      'specify exactly one of: topics (use topic:0,1 to select partitions), --all or --internal',
+    );
   if (internal && flags.replicationFactor !== undefined)
-    throw new UsageError('--internal takes the replication factors from the settings of the brokers');
+    throw new UsageError(
+      '--replication-factor cannot be combined with --internal, which uses the replication factors from ' +
+        'the broker config',
+    );
   return await inSession(flags, async (session) => {
     const wanted = texts.length === 0 ? null : await partitionsOf(session, texts);
     if (status) showMoves(session, await movesOf(session, wanted));
@@ -78,7 +90,7 @@ function nameOf({ topic, partition }: TopicPartition): string {
 
 function showMoves(session: Session, moves: readonly OngoingMove[]): void {
   if (session.json) return session.out(JSON.stringify(moves, null, 2));
-  if (moves.length === 0) return session.note('No partition is on its way to other brokers.');
+  if (moves.length === 0) return session.note('No reassignments in progress.');
   const rows = moves.map(({ topic, partition, replicas, adding, removing }) => [
     topic,
     String(partition),
@@ -104,8 +116,8 @@ async function cancelMoves(
       );
   if (session.json) session.out(JSON.stringify(cancelled, null, 2));
   else if (cancelled.length > 0)
-    session.out(`${isDryRun ? 'Would cancel' : 'Cancelled'} the move of ${placesText(cancelled)}.`);
-  else if (moves.length === 0) session.note('No partition is on its way to other brokers.');
+    session.out(`${isDryRun ? 'Would cancel' : 'Canceled'} the reassignment of ${placesText(cancelled)}.`);
+  else if (moves.length === 0) session.note('No reassignments in progress.');
 }
 
 async function move(
@@ -137,9 +149,10 @@ async function move(
   if (session.json) return session.out(JSON.stringify(plan, null, 2));
   if (plan.length === 0) {
     const moving = (await movesOf(session, wanted)).length;
-    if (moving === 0) return session.note('Every partition is where it is to be.');
+    if (moving === 0) return session.note('No reassignment needed.');
     return session.note(
-      `Nothing more to move, but ${counted(moving, 'partition')} still being copied: see --status.`,
+      `No new reassignment needed; still in progress: ${counted(moving, 'partition')}. Use --status ` +
+        'for details.',
     );
   }
   const rows = plan.map(({ topic, partition, replicas }) => [topic, String(partition), replicas.join()]);
@@ -180,7 +193,8 @@ function planFor(
     replicationFactor ?? placed.reduce((count, { replicas }) => Math.max(count, replicas.length), 0);
   if (most > brokers.length)
     throw new UsageError(
-      `${counted(most, 'replica')} of a partition cannot be on ${counted(brokers.length, 'broker')}`,
+      `cannot place ${counted(most, 'replica')} per partition on ${counted(brokers.length, 'broker')}; ` +
+        'add target brokers or lower --replication-factor',
     );
   return planPlacement(placed, { brokers, replicationFactor });
 }
@@ -197,7 +211,7 @@ async function allowedBrokers(
         const id = wholeNumber(what, word.trim());
         if (registered.some(({ nodeId }) => nodeId === id)) return id;
         throw new UsageError(
-          `there is no broker ${id}: there are ${registered.map((one) => one.nodeId).join()}`,
+          `broker ${id} not found; registered brokers: ${registered.map((one) => one.nodeId).join(', ')}`,
         );
       }),
     );
@@ -235,9 +249,12 @@ async function untilMoved(session: Session, moving: readonly TopicPartition[]): 
   for (;;) {
     const left = (await movesOf(session, moving)).length;
     if (left === 0) return true;
-    progress(`${moving.length - left} of ${counted(moving.length, 'partition')} moved`);
+    progress(`${moving.length - left} of ${counted(moving.length, 'partition')} reassigned`);
     if (end.came) {
-      session.note(`${counted(left, 'partition')} still to be moved: the brokers go on.`);
+      session.note(
+        `Stopped waiting with ${counted(left, 'partition')} remaining. The reassignment continues on the ` +
+          'brokers.',
+      );
       return false;
     }
     await pause(session);
@@ -263,7 +280,7 @@ async function verifyMoved(session: Session, moves: readonly PlacedPartition[]):
     if (clock.monotonicMs() >= deadlineMs)
       throw new BrokerError(
         'REASSIGNMENT_CANCELLED',
-        `the reassignment of ${placesText(misplaced)} was cancelled or replaced`,
+        `the reassignment of ${placesText(misplaced)} was canceled or replaced by another reassignment`,
       );
     await pause(session);
   }

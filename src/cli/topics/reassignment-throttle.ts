@@ -35,13 +35,17 @@ export async function endThrottle(session: Session, opened?: ThrottleJournal): P
   if (journal.configs.length === 0) {
     if (!isMoving && (await throttledBrokers(admin)).length > 0)
       session.note(
-        'Replication is throttled by configs that were set elsewhere; --remove-throttle deletes them.',
+        'Replication is throttled by configs that this command did not set. Use --remove-throttle to ' +
+          'delete them.',
       );
   } else if (isMoving) {
-    session.note('Moves are throttled; odradek topics reassign --status removes that once they have ended.');
+    session.note(
+      'The throttle is still active. Run "odradek topics reassign --status" after the reassignment ' +
+        'completes to remove it.',
+    );
   } else {
     journal.save(await revertThrottle(admin, journal.configs));
-    session.note('Nothing is moving any more: the throttle is removed.');
+    session.note('No reassignments in progress; removed the throttle.');
   }
 }
 
@@ -55,5 +59,5 @@ export async function removeThrottle(session: Session, isDryRun: boolean): Promi
     ...removed.brokers.map((id) => `broker ${id}`),
   ];
   if (names.length === 0) return session.note('Replication is not throttled.');
-  return session.out(`${isDryRun ? 'Would remove' : 'Removed'} the throttle of ${names.join(', ')}.`);
+  return session.out(`${isDryRun ? 'Would remove' : 'Removed'} the throttle from ${names.join(', ')}.`);
 }

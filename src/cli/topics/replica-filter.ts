@@ -41,7 +41,7 @@ export async function describePicked(
     minIsr,
   }));
   if (session.json) session.out(JSON.stringify(rows, null, 2));
-  else if (rows.length === 0) session.note('There is no such partition.');
+  else if (rows.length === 0) session.note('No matching partitions found.');
   else {
     const head = ['TOPIC', 'PARTITION', 'LEADER', 'REPLICAS', 'IN SYNC', 'MIN IN SYNC'];
     const cells = rows.map((row) => [

@@ -31,7 +31,7 @@ export interface PlannedTrim extends TopicPartition {
 export function parseTrimTarget({ offset, before, all, fromFile }: TrimTargetFlags): TrimTarget {
   const given = [offset, before, all === true ? '' : undefined, fromFile].filter((one) => one !== undefined);
   if (given.length !== 1)
-    throw new UsageError('say once what goes: --offset, --before, --all or --from-file');
+    throw new UsageError('specify exactly one of --offset, --before, --all or --from-file');
   if (offset !== undefined)
     return { kind: 'offset', offset: wholeNumber('--offset', offset, 0, Number.MAX_SAFE_INTEGER) };
   if (fromFile !== undefined) return { kind: 'offsets', offsets: readTrimFile(fromFile) };
@@ -49,7 +49,8 @@ export function parseTrimFile(
 ): (TopicPartition & { readonly offset: number })[] {
   if (!content.trimStart().startsWith('{')) return parseOffsetFile(path, content, '');
   const wrong = new UsageError(
-    `${path} is no JSON such as {"partitions":[{"topic":"spool","partition":0,"offset":120}]}`,
+    `invalid offset file ${path}: expected JSON such as ` +
+      '{"partitions":[{"topic":"orders","partition":0,"offset":120}]}',
   );
   let parsed: unknown;
   try {
@@ -75,7 +76,8 @@ function readTrimFile(path: string): (TopicPartition & { readonly offset: number
   const seen = new Set<string>();
   for (const { topic, partition } of offsets) {
     const key = `${topic}-${partition}`;
-    if (seen.has(key)) throw new UsageError(`${path} names ${key} twice`);
+    if (seen.has(key))
+      throw new UsageError(`${path} lists partition ${key} more than once; remove the duplicate`);
     seen.add(key);
   }
   return offsets;

@@ -21,9 +21,11 @@ const MAX_REQUEST_PARTITIONS = 100;
 export async function trimTopics(texts: readonly string[], flags: TrimFlags): Promise<void> {
   const target = parseTrimTarget(flags);
   if (target.kind !== 'offsets' && texts.length === 0)
-    throw new UsageError('name topics, or partitions of them as topic:0,1');
+    throw new UsageError('no topics specified; pass one or more topics (use topic:0,1 to select partitions)');
   if (target.kind === 'offsets' && texts.length > 0)
-    throw new UsageError('--from-file says itself which partitions: name no topics');
+    throw new UsageError(
+      '--from-file already lists the partitions and cannot be combined with topic arguments',
+    );
   await inSession(flags, async (session) => {
     const planned = await planTrim(session, texts, target);
     const affected = planned.filter(({ first, offset }) => offset > first);
@@ -40,7 +42,7 @@ export async function trimTopics(texts: readonly string[], flags: TrimFlags): Pr
       return;
     }
     const deleted = affected.filter((_, i) => outcomes[i]?.error === null);
-    if (affected.length === 0) session.out('There are no such records.');
+    if (affected.length === 0) session.out('No records to delete.');
     else if (deleted.length > 0) session.out(`Deleted ${amount(deleted)}.`);
   });
 }
@@ -49,7 +51,7 @@ export async function trimTopics(texts: readonly string[], flags: TrimFlags): Pr
 function amount(trims: readonly PlannedTrim[]): string {
   const offsets = trims.reduce((sum, { first, offset }) => sum + offset - first, 0);
   const topics = [...new Set(trims.map(({ topic }) => topic))].join(', ');
-  return `the records of ${counted(offsets, 'offset')} in ${counted(trims.length, 'partition')} of ${topics}`;
+  return `up to ${counted(offsets, 'record')} from ${counted(trims.length, 'partition')} of ${topics}`;
 }
 
 /** Deletes records in batches of partitions, checking for a signal between requests. */
@@ -58,7 +60,7 @@ async function trim(session: Session, trims: readonly PlannedTrim[]): Promise<De
   const outcomes: DeletedRecords[] = [];
   while (outcomes.length < trims.length) {
     if (end.came) {
-      session.note(`Stopped: ${outcomes.length} of ${counted(trims.length, 'partition')} are trimmed.`);
+      session.note(`Interrupted after trimming ${outcomes.length} of ${counted(trims.length, 'partition')}.`);
       exit(end.exitCode);
     }
     progress(`${outcomes.length} of ${counted(trims.length, 'partition')} trimmed`);
@@ -72,7 +74,7 @@ async function trim(session: Session, trims: readonly PlannedTrim[]): Promise<De
 function explained(error: ClientError): ClientError {
   if (error.errorCode !== ErrorCode.POLICY_VIOLATION) return error;
   const { reason, errorCode } = error;
-  const remedy = 'records are deleted only of topics whose cleanup.policy has delete';
+  const remedy = 'only topics whose cleanup.policy includes "delete" can be trimmed';
   return new ClientError(reason, `${error.message}: ${remedy}`, { errorCode });
 }
 

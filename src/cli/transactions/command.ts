@@ -10,30 +10,35 @@ import { listProducers } from './producers.ts';
 export function transactionsCommand(): Command {
   const transactions = new Command('transactions')
     .helpCommand(false)
-    .description('List and describe transactions, and end those that nobody else ends.');
+    .description('Inspect transactions and producers, and abort hanging transactions.');
   withConnection(transactions.command('list'))
-    .description('Transactional ids with their producers and states.')
-    .option('--state <state,...>', 'only those in these states, such as Ongoing or CompleteCommit', joined)
-    .option('--producer-id <id,...>', 'only those of these producers', joined)
-    .option('--older-than <duration>', 'only those open for longer, such as 90s, 5m or PT5M')
-    .option('--match <pattern>', 'only those that match a regular expression as a whole')
-    .action(listTransactions);
-  withConnection(transactions.command('describe <transactional-id...>'))
-    .description('Producer, state, time-out and partitions.')
-    .action(describeTransactions);
-  withConnection(transactions.command('producers <topic[:partition,...]...>'))
-    .description('Producers that partitions remember, with their open transactions.')
-    .action(listProducers);
-  withConnection(transactions.command('find-hanging [topic[:partition,...]...]'))
-    .description('Open transactions that no coordinator knows of: they keep consumers from reading on.')
+    .description('List transactional IDs with their producer ID and state.')
+    .option('--state <state,...>', 'filter by state, e.g. Ongoing or CompleteCommit', joined)
+    .option('--producer-id <id,...>', 'filter by producer ID', joined)
     .option(
       '--older-than <duration>',
-      'only those without a record for longer: transaction.max.timeout.ms of the brokers',
+      'show only transactions open for longer than this, e.g. 90s, 5m or PT5M',
+    )
+    .option('--match <pattern>', 'filter by a regular expression that must match the entire transactional ID')
+    .action(listTransactions);
+  withConnection(transactions.command('describe <transactional-id...>'))
+    .description("Show a transaction's producer, state, timeout and partitions.")
+    .action(describeTransactions);
+  withConnection(transactions.command('producers <topic[:partition,...]...>'))
+    .description('List the active producers of partitions and their open transactions.')
+    .action(listProducers);
+  withConnection(transactions.command('find-hanging [topic[:partition,...]...]'))
+    .description(
+      'Find open transactions that are unknown to their coordinator. These block read_committed consumers.',
+    )
+    .option(
+      '--older-than <duration>',
+      "minimum time since the last write; should match the brokers' transaction.max.timeout.ms",
       '15m',
     )
     .action(findHanging);
   withConfirmation(withConnection(transactions.command('abort <topic:partition> <start-offset>')))
-    .description('Abort a hanging transaction in one partition; find-hanging says where it begins.')
+    .description('Abort a hanging transaction on one partition. Use find-hanging to get its start offset.')
     .action(abortTransaction);
   return transactions;
 }

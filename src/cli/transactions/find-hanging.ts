@@ -24,14 +24,15 @@ export async function findHanging(texts: readonly string[], flags: FindFlags): P
     );
     const hanging = await withoutCoordinator(session.transactions, old);
     if (hanging.length === 0 && !session.json) {
-      session.note('No transaction hangs.');
+      session.note('No hanging transactions found.');
       return;
     }
     printProducers(session, hanging);
     const [first] = hanging;
     if (first !== undefined && !session.json)
       session.note(
-        `To end one: odradek transactions abort ${first.topic}:${first.partition} ${first.transactionStart}`,
+        'To abort a transaction, run for example: odradek transactions abort ' +
+          `${first.topic}:${first.partition} ${first.transactionStart}`,
       );
   });
 }

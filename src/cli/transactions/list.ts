@@ -40,7 +40,7 @@ export async function listTransactions(flags: ListFlags): Promise<void> {
     }
     if (listed.length === 0) {
       const isFiltered = [flags.state, flags.producerId, flags.olderThan, flags.match].some((flag) => flag);
-      session.note(isFiltered ? 'No transaction is like that.' : 'There are no transactions.');
+      session.note(isFiltered ? 'No matching transactions found.' : 'No transactions found.');
       return;
     }
     const rows = listed.map(({ transactionalId, producerId, state, coordinator }) => [
@@ -64,5 +64,5 @@ function words(text: string | undefined): string[] {
 function stateOf(word: string): string {
   const state = STATES.find((known) => known.toLowerCase() === word.toLowerCase());
   if (state !== undefined) return state;
-  throw new UsageError(`--state ${word} is none of ${STATES.join(', ')}`);
+  throw new UsageError(`invalid --state "${word}": expected one of ${STATES.join(', ')}`);
 }

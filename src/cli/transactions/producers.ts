@@ -10,7 +10,8 @@ import { inTransactionSession } from './transaction-session.ts';
 export async function listProducers(texts: readonly string[], flags: ConnectionFlags): Promise<void> {
   await inTransactionSession(flags, async (session) => {
     const producers = await session.transactions.producers(await partitionsOf(session, texts));
-    if (producers.length === 0 && !session.json) session.note('No producer with an id has written there.');
+    if (producers.length === 0 && !session.json)
+      session.note('No idempotent or transactional producers found.');
     else printProducers(session, producers);
   });
 }

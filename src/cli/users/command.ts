@@ -30,13 +30,20 @@ const DEFAULT_MECHANISM = 'SCRAM-SHA-512';
 const PASSWORD_BYTES = 18;
 
 const HELP = `
-Users log in by SCRAM with these passwords, on every listener that has it in sasl.enabled.mechanisms.
-Users of PLAIN are in the settings of the brokers.
+SCRAM credentials work on every listener whose sasl.enabled.mechanisms includes their mechanism.
+PLAIN users are defined in the broker config and cannot be managed with this command.
 
 Examples:
-  odradek users add anna                                draws a password and prints it
+  # Create a user and print a generated password
+  odradek users add anna
+
+  # Read the password from a file
   odradek users add anna --password-file password.txt
+
+  # Use a different mechanism
   odradek users add anna --mechanism SCRAM-SHA-256
+
+  # Remove all of a user's credentials
   odradek users remove anna`;
 
 interface AddFlags extends ConnectionFlags {
@@ -52,21 +59,28 @@ interface RemoveFlags extends ConnectionFlags, ConfirmationFlags {
 export function usersCommand(): Command {
   const users = new Command('users')
     .helpCommand(false)
-    .description('List, add and remove users with their passwords.')
+    .description('List, add and remove SCRAM users.')
     .addHelpText('after', HELP);
   withConnection(users.command('list [user...]'))
-    .description('Users and the mechanisms that they can log in by; only those that are named, if any.')
+    .description('List users and their SCRAM mechanisms. Lists all users if none is specified.')
     .action(listUsers);
   withConnection(users.command('add <user>'))
-    .description('Give a user a password; a user that is there already gets another one.')
-    .option('--password-file <file>', 'file whose first line is the password (default: one is drawn)')
-    .option('--mechanism <name>', `may be repeated (default: ${DEFAULT_MECHANISM})`, collected)
-    .option('--iterations <count>', 'how often the password is hashed', String(MIN_ITERATIONS))
+    .description('Create a SCRAM user, or change the password of an existing one.')
+    .option(
+      '--password-file <file>',
+      'read the password from the first line of this file (default: generate a password)',
+    )
+    .option(
+      '--mechanism <name>',
+      `SCRAM-SHA-256 or SCRAM-SHA-512 (repeatable; default: ${DEFAULT_MECHANISM})`,
+      collected,
+    )
+    .option('--iterations <count>', 'number of password hashing iterations', String(MIN_ITERATIONS))
     .addHelpText('after', HELP)
     .action(addUser);
   withConfirmation(withConnection(users.command('remove <user>')))
-    .description('Take the passwords of a user away. Its connections stay until they end.')
-    .option('--mechanism <name>', 'only that of this mechanism; may be repeated', collected)
+    .description("Delete a user's SCRAM credentials. Existing connections are not closed.")
+    .option('--mechanism <name>', 'delete only the credential for this mechanism (repeatable)', collected)
     .action(removeUser);
   return users;
 }
@@ -75,7 +89,7 @@ async function listUsers(names: readonly string[], flags: ConnectionFlags): Prom
   await inSession(flags, async (session) => {
     const users = await describeScramUsers(session.admin, names);
     if (session.json) session.out(JSON.stringify(users, null, 2));
-    else if (users.length === 0) session.note('No user has a password.');
+    else if (users.length === 0) session.note('No SCRAM users found.');
     else
       for (const line of tableLines(['USER', 'MECHANISM', 'ITERATIONS'], users.flatMap(rowsOf)))
         session.out(line);
@@ -100,14 +114,15 @@ async function addUser(user: string, flags: AddFlags): Promise<void> {
     if (session.json) session.out(JSON.stringify({ user, mechanisms: names, ...drawn }, null, 2));
     else
       session.out(
-        `${user} can log in by ${names.join(' and ')}${given === null ? `, password ${password}` : ''}.`,
+        `Set ${names.join(' and ')} credentials for ` +
+          `${user}${given === null ? `, password ${password}` : ''}.`,
       );
   });
 }
 
 async function removeUser(user: string, flags: RemoveFlags): Promise<void> {
   const wanted = flags.mechanism === undefined ? null : mechanismsOf(flags.mechanism);
-  if (!(await confirmed(flags, `Take the passwords of ${user} away`))) return;
+  if (!(await confirmed(flags, `Delete the SCRAM credentials of ${user}`))) return;
   await inSession(flags, async (session) => {
     const [info] = await describeScramUsers(session.admin, [user]);
     const present = mechanismsOf(info?.credentials.map(({ mechanism }) => mechanism) ?? []);
@@ -115,7 +130,7 @@ async function removeUser(user: string, flags: RemoveFlags): Promise<void> {
     for (const mechanism of mechanisms) await removeScramPassword(session.admin, user, mechanism);
     const names = mechanisms.map(({ name }) => name);
     if (session.json) session.out(JSON.stringify({ user, removed: names }, null, 2));
-    else session.out(`${user} cannot log in by ${names.join(' and ')} any more.`);
+    else session.out(`Deleted ${names.join(' and ')} credentials for ${user}.`);
   });
 }
 
@@ -124,12 +139,15 @@ function mechanismsOf(names: readonly string[]): ScramMechanism[] {
     const found = SCRAM_MECHANISMS.find((mechanism) => mechanism.name === name.toUpperCase());
     if (found !== undefined) return found;
     const known = SCRAM_MECHANISMS.map((mechanism) => mechanism.name);
-    throw new UsageError(`--mechanism ${name} has no passwords here: write ${known.join(' or ')}`);
+    throw new UsageError(`unsupported --mechanism "${name}": expected ${known.join(' or ')}`);
   });
 }
 
 function passwordIn(path: string): string {
   const [password = ''] = readTextFile(path, '--password-file').split(/[\r\n]/, 1);
-  if (password === '') throw new UsageError(`${path} (--password-file) has no password in its first line`);
+  if (password === '')
+    throw new UsageError(
+      `the first line of ${path} (--password-file) is empty; it must contain the password`,
+    );
   return password;
 }
