@@ -91,7 +91,7 @@ export class LogTruncation {
     host.settleCheckpoints((error) => {
       if (error !== null) return finish(error);
       return core.background.whenQuiet(() => {
-        if (core.offline) return finish(new DiskError('EIO', core.place.path, 'cut'));
+        if (core.offline) return finish(new DiskError('EIO', core.place.path, 'truncate'));
         const failure = this.#actOnFiles(act);
         return this.#isRebuilding ? this.#rebuildProducers(finish) : finish(failure);
       });

@@ -34,9 +34,9 @@ interface Answer {
 
 /** The result of one search step: a final result, a batch to decompress, or the offset to continue at. */
 type Piece =
-  | { readonly kind: 'answer'; readonly answer: Answer }
+  | { readonly kind: 'done'; readonly answer: Answer }
   | { readonly kind: 'batch'; readonly batch: Buffer }
-  | { readonly kind: 'on'; readonly offset: number };
+  | { readonly kind: 'continue'; readonly offset: number };
 
 const NOTHING: Answer = { errorCode: ErrorCode.NONE, found: null };
 const UNREADABLE: Answer = { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, found: null };
@@ -129,7 +129,7 @@ function* search(lookup: Lookup, timestampMs: number, offset: number): Steps<Ans
       if (error instanceof DiskError) lookup.log()?.readFailed(from, error);
       throw error;
     }
-    if (piece.kind === 'answer') return piece.answer;
+    if (piece.kind === 'done') return piece.answer;
     if (piece.kind === 'batch') {
       const block = yield* opened(piece.batch, compute);
       if (block === null) return { errorCode: ErrorCode.CORRUPT_MESSAGE, found: null };
@@ -145,19 +145,21 @@ function* search(lookup: Lookup, timestampMs: number, offset: number): Steps<Ans
 /** @throws DiskError, ColdRead */
 function searchPiece(lookup: Lookup, timestampMs: number, offset: number): Piece {
   const log = lookup.log();
-  if (log === null) return { kind: 'answer', answer: UNREADABLE };
+  if (log === null) return { kind: 'done', answer: UNREADABLE };
   const { segments, scanner } = log;
   const from = Math.max(offset, log.logStartOffset);
   const i = Math.max(segments.floor(from), 0);
   const segment = segments.at(i) as Segment;
-  if (!segment.checkTimes(scanner)) return { kind: 'on', offset: from };
+  if (!segment.checkTimes(scanner)) return { kind: 'continue', offset: from };
   if (segment.isSuspect) log.indexSuspect(segment);
   const isHere = segment.maxTimestampMs >= timestampMs;
   const reached = isHere ? findBatch(segment, scanner, from, timestampMs) : 'end';
   if (reached === 'found') return foundBatch(scanner, timestampMs);
-  if (reached !== 'end') return { kind: 'on', offset: reached };
+  if (reached !== 'end') return { kind: 'continue', offset: reached };
   const next = segments.at(i + 1);
-  return next === undefined ? { kind: 'answer', answer: NOTHING } : { kind: 'on', offset: next.baseOffset };
+  return next === undefined
+    ? { kind: 'done', answer: NOTHING }
+    : { kind: 'continue', offset: next.baseOffset };
 }
 
 /**
@@ -186,10 +188,10 @@ function findBatch(
 /** @throws DiskError, ColdRead */
 function foundBatch(scanner: BatchScanner, timestampMs: number): Piece {
   const whole = scanner.readWhole();
-  if (whole === null) return { kind: 'answer', answer: UNREADABLE };
+  if (whole === null) return { kind: 'done', answer: UNREADABLE };
   if (scanner.magic !== CURRENT_MAGIC) {
     const found = { offset: scanner.baseOffset, timestampMs, leaderEpoch: -1 };
-    return { kind: 'answer', answer: { errorCode: ErrorCode.NONE, found } };
+    return { kind: 'done', answer: { errorCode: ErrorCode.NONE, found } };
   }
   // Copy the batch, because the shared chunk may be overwritten during asynchronous decompression.
   const batch = Buffer.from(whole.buffer.subarray(whole.start, whole.start + scanner.sizeBytes));

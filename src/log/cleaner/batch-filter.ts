@@ -44,7 +44,7 @@ export interface FilterRules {
 
 export interface FilteredBatch {
   /** `kept` unchanged, `dropped`, or `replaced` by `bytes`, a batch with the same offsets. */
-  readonly kind: 'kept' | 'gone' | 'replaced';
+  readonly kind: 'kept' | 'dropped' | 'replaced';
   readonly bytes: Buffer;
   readonly recordsRead: number;
   readonly recordsKept: number;
@@ -93,7 +93,7 @@ export function* filterBatch(
   const kept = fate.discards || recordCount === 0 ? null : yield* keptRecords(batch, rules, compute);
   if (kept === null || kept.count === 0) {
     const counts = { recordsRead: recordCount, recordsKept: 0 };
-    if (!fate.staysEmpty) return { kind: 'gone', bytes: NO_BLOCK, ...counts };
+    if (!fate.staysEmpty) return { kind: 'dropped', bytes: NO_BLOCK, ...counts };
     if (recordCount === 0) return { kind: 'kept', bytes: NO_BLOCK, ...counts };
     return { kind: 'replaced', bytes: emptyBatch(batch, compute), ...counts };
   }

@@ -3,7 +3,7 @@
  * It does not indicate corruption.
  */
 export class CleaningAborted extends Error {
-  override readonly name = 'CleaningAborted';
+  override readonly name = 'CleaningAbortedError';
 }
 
 /**
@@ -11,5 +11,5 @@ export class CleaningAborted extends Error {
  * decompressed.
  */
 export class UncleanableLog extends Error {
-  override readonly name = 'UncleanableLog';
+  override readonly name = 'UncleanableLogError';
 }
