@@ -15,7 +15,7 @@ import { runSteps } from '../base/steps.ts';
 const MAX_LOADING = 8;
 
 /**
- * The step budget multiplier for `runSteps`. A caller is waiting for the log, and most loads finish quickly.
+ * The `firstSliceFactor` for `runSteps`. A caller is waiting for the log, and most loads finish quickly.
  */
 const PATIENCE = 16;
 /** Delay before retrying a load that ran out of file descriptors or disk space. */
