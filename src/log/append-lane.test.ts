@@ -23,7 +23,7 @@ function isTold(told: { outcome: AppendOutcome | null }): boolean {
   return told.outcome !== null;
 }
 
-/** How many appends the file of the active segment got. */
+/** Returns a counter of the writes to the active segment's file. */
 function countWrites(harness: LogHarness, log: PartitionLog): () => number {
   const file = log.segments.at(-1)?.file;
   assert.ok(file !== undefined);
@@ -252,7 +252,7 @@ suite('batches of the broker itself', () => {
 suite('batches of a leader', () => {
   const FETCHED = { origin: 'replica', leaderEpoch: 4 } as const;
 
-  /** The bytes of a leader's log. */
+  /** Fills a leader log and returns its contents. */
   function leaderBytes(harness: LogHarness): Buffer {
     const leader = harness.log('leader');
     for (let i = 0; i < 5; i++) harness.produce(leader, harness.batch(2), { leaderEpoch: i });

@@ -1,5 +1,5 @@
-// Batches as real clients send them, from a hundred bytes to a megabyte, with sizes below, at and above every
-// buffer that the log reads into: whatever is done with them, each of them counts.
+// Runs each log operation on realistic batches from 100 bytes to 1 MB, with sizes just below, at and just
+// above the size of every read buffer.
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { BATCH_SIZE_LIMITS } from '../../sim/batch-sizes.ts';
@@ -13,7 +13,7 @@ import type { PartitionLog } from './partition-log.ts';
 const MAX_BATCH_BYTES = BATCH_SIZE_LIMITS.at(-1) as number;
 const PRODUCER = 5;
 
-/** Every limit, one byte around it, and with the next header around it. */
+/** Sizes at which a batch, or the header after it, ends at or near a buffer limit. */
 const SIZES = [100, ...BATCH_SIZE_LIMITS.flatMap(around)].filter((size) => size <= MAX_BATCH_BYTES);
 
 function around(limit: number): number[] {
@@ -30,12 +30,12 @@ function around(limit: number): number[] {
 interface Written {
   readonly harness: LogHarness;
   readonly sizes: readonly number[];
-  /** Timestamp of each batch, which has one record. */
+  /** The timestamp of each batch. Every batch has one record. */
   readonly times: readonly number[];
   readonly records: readonly ReadRecord[];
 }
 
-/** A log with a batch of each size, in an order of the seed's; every third begins a leader epoch. */
+/** Writes one batch of each size in seeded random order. Every third batch starts a new leader epoch. */
 function write(seed: number, config: Partial<LogConfig> = {}): Written {
   const random = new Random(seed, 21);
   const harness = new LogHarness({ seed, config }).open();
@@ -58,7 +58,7 @@ function shuffled<T>(random: Random, items: readonly T[]): T[] {
   return items.map(() => left.splice(random.below(left.length), 1)[0] as T);
 }
 
-/** Reads from every offset, with room for less than a batch, one, and several. */
+/** Reads from every offset with byte limits below, at and above the batch size. */
 function checkReads(log: PartitionLog, { sizes, records }: Written): void {
   const end = log.logEndOffset;
   for (let offset = 0; offset < end; offset++) {
@@ -96,7 +96,7 @@ function checkTimes(log: PartitionLog, harness: LogHarness, times: readonly numb
   );
 }
 
-/** The last batch is known to be there, and the next one follows it. */
+/** Checks that the last batch is detected as a duplicate and that the next sequence is accepted. */
 function checkProducer(log: PartitionLog, harness: LogHarness): void {
   const end = log.logEndOffset;
   const send = (baseSequence: number): number => {
@@ -107,7 +107,7 @@ function checkProducer(log: PartitionLog, harness: LogHarness): void {
   assert.equal(send(end), end);
 }
 
-/** One segment, segments that hold a few, and segments that hold one large batch. */
+/** Segment sizes that fit all batches, a few batches, and a single large batch. */
 const SEGMENT_BYTES = [2 ** 30, 3_000_000, MAX_BATCH_BYTES];
 
 suite('batches of all sizes around the buffers of the log', () => {

@@ -1,4 +1,5 @@
-// Leader epochs after a crash begin where the checkpoint says, as far as the batches agree.
+// Recovery keeps the checkpointed start offsets of leader epochs wherever they are consistent with the
+// batches.
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { DEFAULT_CLEANER_SETTINGS } from './cleaner/log-cleaner.ts';
@@ -11,10 +12,10 @@ const CHECKPOINT = `${DIRECTORY}/leader-epoch-checkpoint`;
 const EPOCH_RECORDS = 6;
 const EPOCHS = 12;
 const FEW_SEGMENTS_BYTES = 5 * CHUNK_BYTES;
-/** Epochs whose records are all replaced by later ones. Of the other epochs only the first half is. */
+/** Epochs whose records are all compacted away. The other epochs lose only their first half. */
 const REPLACED = new Set([3, 4, 8]);
 
-/** What OffsetForLeaderEpoch answers for every epoch, and for some that are not there. */
+/** Returns the OffsetForLeaderEpoch result for every epoch, and for a few unknown ones. */
 function endsOf(log: PartitionLog): unknown[] {
   return Array.from({ length: EPOCHS + 3 }, (_, epoch) => log.endOffsetForEpoch(epoch));
 }
@@ -23,7 +24,9 @@ function put(harness: LogHarness, path: string, text: string): void {
   harness.disk.replaceFile(path, Buffer.from(text), (error) => assert.equal(error, null));
 }
 
-/** A compacted and flushed log with one record a batch. Some batches are larger than the read buffers. */
+/**
+ * Builds a compacted, flushed log of single-record batches. Some batches are larger than the read buffers.
+ */
 function compacted(segmentBytes: number): LogHarness {
   const harness = new LogHarness({
     config: { cleanupPolicy: ['compact'], segmentBytes, minCleanableDirtyRatio: 0 },
@@ -48,7 +51,7 @@ function compacted(segmentBytes: number): LogHarness {
   return harness;
 }
 
-/** Checks that the log knows the epoch of every record. */
+/** Checks that the epoch cache matches the epoch of every record. */
 function checkRecords(log: PartitionLog): void {
   log.checkInvariants();
   for (const { offset, epoch } of readAll(log))

@@ -148,7 +148,7 @@ test('a flush makes a new segment durable by its name too', () => {
   const log = harness.log();
   harness.produce(log, harness.batch(harness.records(1, 150)));
   harness.flush(log);
-  // The snapshot, which would flush the directory on its way, is not written.
+  // Prevent the producer snapshot from being written, because that would also sync the directory.
   const lift = harness.disk.faults.add({ operation: 'rename' });
   harness.produce(log, harness.batch(harness.records(1, 150)));
   lift();

@@ -7,7 +7,7 @@ import { LogHarness } from './log-harness.test.ts';
 
 expectErrors(/ENOSPC/);
 
-/** A log of six segments with one batch each. */
+/** Writes six segments with one batch each. */
 function fill(harness: LogHarness): void {
   const log = harness.log();
   for (let i = 0; i < 6; i++) harness.produce(log, harness.batchOf(1000, { key: 'k' }));
@@ -26,7 +26,7 @@ test('the cleaner backs off while the disk is full, and cleans once there is spa
   const harness = new LogHarness({ config: { cleanupPolicy: ['compact'], segmentBytes: 1500 } });
   harness.managerOptions = { cleaner: DEFAULT_CLEANER_SETTINGS };
   fill(harness.open());
-  // Five attempts use up the fault. They are 15, 30, 60 and 120 s apart, and the sixth comes 240 s later.
+  // Five attempts exhaust the fault. They are 15, 30, 60 and 120 s apart, and the sixth comes 240 s later.
   harness.disk.faults.add({ operation: 'append', pathPrefix: '/data/t-0/0', code: 'ENOSPC', times: 5 });
   harness.clock.runFor(300_000);
   assert.equal(harness.log().offsets.cleaned, 0);

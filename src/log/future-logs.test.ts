@@ -5,10 +5,7 @@ import type { PartitionLog } from './partition-log.ts';
 
 const SLOW = { appendMs: [1, 1], flushMs: [2, 2], flushDirectoryMs: [2, 2], inlineAppends: 0 } as const;
 
-/**
- * Two directories, and a log of one name that began at 3 in `/b` and is deleted; its name is still in the
- * checkpoints there.
- */
+/** Sets up two directories. The checkpoints in `/b` still list a deleted log whose log start offset was 3. */
 function withOrphanInB(): LogHarness {
   const harness = new LogHarness({ paths: ['/a', '/b'], disk: { latency: SLOW } }).open();
   const { manager, directories } = harness;

@@ -21,7 +21,10 @@ class Run {
   readonly harness: LogHarness;
   readonly #history = new CompactionHistory();
   readonly #sequences = new Map<number, number>();
-  /** The highest high watermark there was: a start may know a lower one, and nothing below is cut. */
+  /**
+   * The maximum high watermark so far. A restart may load a lower one, but the test never truncates below
+   * this.
+   */
   #replicated = 0;
 
   constructor(seed: number) {
@@ -156,7 +159,7 @@ class Run {
   crash(kind: 'power' | 'process'): void {
     if (this.random.below(2) === 0) this.rest(this.random.below(60));
     const { highWatermark } = this.log;
-    // What counts as replicated is on the device: the tail of a single copy may be lost.
+    // Flush first, because a crash could otherwise lose records that the model treats as replicated.
     this.harness.flush(this.log);
     this.harness.crash(kind);
     this.harness.open();
@@ -182,7 +185,7 @@ class Run {
     this.#learnEnd();
   }
 
-  /** What the log holds against what was written. */
+  /** Compares the log's contents with the write history. */
   check(): void {
     const { log } = this;
     log.checkInvariants();

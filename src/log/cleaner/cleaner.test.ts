@@ -27,7 +27,7 @@ function opened(config: Partial<LogConfig> = {}, cleaner: Partial<CleanerSetting
   return harness.open();
 }
 
-/** Appends one record a batch; null for a tombstone. */
+/** Appends a single-record batch. A null value is a tombstone. */
 function put(harness: LogHarness, key: string, value: string | null, topic = 't'): number {
   const record = {
     key: Buffer.from(key),
@@ -37,7 +37,7 @@ function put(harness: LogHarness, key: string, value: string | null, topic = 't'
   return harness.produce(harness.log(topic), harness.batch([record])).baseOffset;
 }
 
-/** Fills the active segment and begins the next one. */
+/** Rolls the active segment by appending filler records. */
 function roll(harness: LogHarness, topic = 't'): void {
   put(harness, 'filler', 'f'.repeat(300), topic);
   put(harness, 'filler', 'f'.repeat(300), topic);
@@ -62,7 +62,7 @@ function batches(log: PartitionLog): BatchView[] {
   return views;
 }
 
-/** `key=value` of all records but the filling. */
+/** Returns `key=value` for every record except the filler. */
 function contents(log: PartitionLog): string[] {
   return batches(log)
     .filter((view) => !view.isControl)
@@ -151,7 +151,7 @@ test('aborted records go at once, their marker when its horizon has passed', () 
     harness.compute,
   );
   harness.produce(log, marker, { origin: 'coordinator', transactionVersion: 0 });
-  // The producer goes on elsewhere in the log, so that nothing of this transaction is its last.
+  // Write another batch, so that no batch of the transaction is retained as the producer's last.
   harness.produce(log, harness.batch([record], { producerId: 7, producerEpoch: 1, baseSequence: 0 }));
   put(harness, 'a', 'last');
   roll(harness);
@@ -212,7 +212,7 @@ test('a log with a wrong byte is told of and left alone, and others are cleaned'
     put(harness, 'a', '1', topic);
     put(harness, 'a', '2', topic);
   }
-  // A byte of a value, and the first one of the second batch's offset.
+  // Corrupt a byte of a record value in one log, and the second batch's base offset in the other.
   for (const [topic, position] of [
     ['bad', 68],
     ['worse', 70],
@@ -305,7 +305,7 @@ test('segments that fit into one are put together, and offsets stay found', () =
   harness.log().highWatermark = harness.log().logEndOffset;
   const { segmentCount } = harness.log();
   clean(harness);
-  // What was read the first time was too much for one segment, what is left is not.
+  // Segments are grouped by their size before cleaning, so only the second pass can merge them.
   put(harness, 'k0', 'last');
   roll(harness);
   clean(harness);
@@ -371,8 +371,7 @@ test('message sets of old formats become batches of the present one, at the same
   const harness = opened();
   roll(harness);
   harness.close();
-  // Two segments of magic 1 and magic 0 in front of what is there would not follow on: the log is theirs
-  // alone.
+  // Replace the log with one that contains only messages of magic 0 and 1.
   harness.disk.removeTree('/data/t-0');
   harness.disk.makeDirectory('/data/t-0');
   const old = Buffer.concat([
@@ -432,7 +431,7 @@ function message({ magic, offset, key, value, timestampMs = 0 }: OldMessage, att
   return out;
 }
 
-/** A gzip wrapper whose messages have relative offsets. */
+/** Builds a gzip wrapper message whose inner messages have relative offsets. */
 function wrapper(offset: number, messages: readonly OldMessage[]): Buffer {
   const value = gzipSync(Buffer.concat(messages.map((one) => message(one))));
   return message({ magic: 1, offset, key: '', value, timestampMs: 3_001 }, 1);
