@@ -13,7 +13,7 @@ const SLOW = { latency: { ...SSD_LATENCY, inlineAppends: 0 } };
 function send(harness: LogHarness, log: PartitionLog, batch: Buffer): { outcome: AppendOutcome | null } {
   const told: { outcome: AppendOutcome | null } = { outcome: null };
   log.append(harness.request(batch), (outcome) => {
-    assert.equal(told.outcome, null, 'told once');
+    assert.equal(told.outcome, null, 'the callback must run only once');
     told.outcome = outcome;
   });
   return told;
@@ -37,8 +37,8 @@ function countWrites(harness: LogHarness, log: PartitionLog): () => number {
   return () => writes;
 }
 
-suite('the lane of a log', () => {
-  test('nothing is told or readable before it is written', () => {
+suite('append pipeline', () => {
+  test('an append is neither acknowledged nor readable before it is written', () => {
     const harness = new LogHarness({ disk: SLOW }).open();
     const log = harness.log();
     const batch = harness.batch(2);
@@ -55,20 +55,20 @@ suite('the lane of a log', () => {
     assert.equal(readAll(log).length, 2);
   });
 
-  test('the owner hears of a group before the callers do, and once', () => {
+  test('the append listener runs once per write group, before the append callbacks', () => {
     const harness = new LogHarness().open();
     const log = harness.log();
     const events: string[] = [];
     log.onAppended(() => events.push(`appended ${log.logEndOffset}`));
     harness.manager?.cork();
     for (let i = 0; i < 3; i++)
-      log.append(harness.request(harness.batch(1)), (o) => events.push(`told ${o.endOffset}`));
+      log.append(harness.request(harness.batch(1)), (o) => events.push(`completed ${o.endOffset}`));
     assert.deepEqual(events, []);
     harness.manager?.uncork();
-    assert.deepEqual(events, ['appended 3', 'told 1', 'told 2', 'told 3']);
+    assert.deepEqual(events, ['appended 3', 'completed 1', 'completed 2', 'completed 3']);
   });
 
-  test('appends between cork and uncork, or behind a slow write, become one write', () => {
+  test('appends made while corked or during a slow write are combined into one write', () => {
     const harness = new LogHarness({ disk: SLOW }).open();
     const log = harness.log();
     harness.produce(log, harness.batch(1));
@@ -89,7 +89,7 @@ suite('the lane of a log', () => {
     );
   });
 
-  test('no record is written before partition.metadata is durable, and none waits without room for it: it is refused', () => {
+  test('appends wait until partition.metadata is durable, and fail if there is no space for it', () => {
     const harness = new LogHarness({ disk: SLOW }).open();
     const log = harness.log();
     const told = send(harness, log, harness.batch(1));
@@ -105,7 +105,7 @@ suite('the lane of a log', () => {
     assert.ok(harness.disk.exists(`${other.path}/partition.metadata`));
   });
 
-  test('a log that is given its identity late writes no record before that is durable', () => {
+  test('a log that adopts a topic ID writes no records until the ID is durable', () => {
     const harness = new LogHarness({ disk: SLOW }).open();
     harness.flush(harness.log());
     harness.crash('process');
@@ -116,14 +116,14 @@ suite('the lane of a log', () => {
     harness.flush(log);
     assert.ok(
       !harness.disk.exists(`${log.path}/partition.metadata`),
-      'nobody waits for that of an empty log',
+      'flushing an empty log does not wait for partition.metadata',
     );
     send(harness, log, harness.batch(1));
     assert.ok(harness.clock.runUntilTrue(() => (log.segments[0]?.file.sizeBytes ?? 0) > 0));
     assert.ok(harness.disk.exists(`${log.path}/partition.metadata`));
   });
 
-  test('a callback may append again', () => {
+  test('an append callback can start another append', () => {
     const harness = new LogHarness().open();
     const log = harness.log();
     let left = 2000;
@@ -136,7 +136,7 @@ suite('the lane of a log', () => {
     assert.equal(log.logEndOffset, 2000);
   });
 
-  test('a batch whose records are being decompressed holds back its own log and no other', () => {
+  test('decompressing a batch blocks only its own log', () => {
     const harness = new LogHarness().open();
     const log = harness.log('slow');
     const other = harness.log('other');
@@ -151,7 +151,7 @@ suite('the lane of a log', () => {
     assert.deepEqual([first.outcome?.baseOffset, second.outcome?.baseOffset], [0, 3]);
   });
 
-  test('a failed write takes back everything reserved behind it, and the places are used again', () => {
+  test('a failed write rolls back all later reservations, and their offsets are reused', () => {
     expectErrors('log.append_failed');
     const harness = new LogHarness({ disk: SLOW }).open();
     const log = harness.log();
@@ -172,7 +172,7 @@ suite('the lane of a log', () => {
     );
   });
 
-  test('a full disk refuses writes, stays readable, and takes writes again when there is room', () => {
+  test('on a full disk, appends fail and reads work; appends resume once there is space', () => {
     expectErrors('log.append_failed');
     const harness = new LogHarness().open();
     const log = harness.log();
@@ -185,7 +185,7 @@ suite('the lane of a log', () => {
     assert.equal(harness.produce(log, harness.batch(1)).baseOffset, 5);
   });
 
-  test('a log whose failed write could not be cut back goes offline, and says so', () => {
+  test('a log goes offline if it cannot be truncated after a failed write', () => {
     expectErrors('log.offline');
     const harness = new LogHarness({ disk: { ...SLOW, shortWrites: 1 } }).open();
     const log = harness.log();
@@ -208,7 +208,7 @@ suite('the lane of a log', () => {
     harness.produce(other, harness.batch(1));
   });
 
-  test('a retry of a batch in the log is answered with its first place', () => {
+  test('a duplicate batch returns the offsets of the original', () => {
     const harness = new LogHarness().open();
     const log = harness.log();
     const batch = harness.batch(3, { producerId: 8, producerEpoch: 0, baseSequence: 0 });
@@ -224,8 +224,8 @@ suite('the lane of a log', () => {
   });
 });
 
-suite('batches of the broker itself', () => {
-  test('the metadata log may append several batches at once, control batches too', () => {
+suite('internal appends', () => {
+  test('a Raft append can contain several batches, including control batches', () => {
     const harness = new LogHarness().open();
     const log = harness.log();
     const bytes = Buffer.concat([harness.batch(2), harness.batch(1, { control: true }), harness.batch(3)]);
@@ -238,7 +238,7 @@ suite('batches of the broker itself', () => {
     assert.equal(log.latestEpoch, 4);
   });
 
-  test('what a coordinator appends to a LogAppendTime topic gets the time of the append', () => {
+  test('a coordinator append to a LogAppendTime topic is stamped with the append time', () => {
     const harness = new LogHarness({ config: { messageTimestampType: 'LogAppendTime' } }).open();
     const log = harness.log();
     const batch = harness.batch([{ key: null, value: null, timestampMs: 5 }]);
@@ -249,7 +249,7 @@ suite('batches of the broker itself', () => {
   });
 });
 
-suite('batches of a leader', () => {
+suite('follower appends', () => {
   const FETCHED = { origin: 'replica', leaderEpoch: 4 } as const;
 
   /** Fills a leader log and returns its contents. */
@@ -263,7 +263,7 @@ suite('batches of a leader', () => {
     return bytes;
   }
 
-  test('a replica takes offsets and epochs as they are, and leaves out a batch that is cut short', () => {
+  test("a follower keeps the leader's offsets and epochs, and ignores a partial batch at the end", () => {
     const harness = new LogHarness().open();
     const bytes = leaderBytes(harness);
     const replica = harness.log('replica');
@@ -279,7 +279,7 @@ suite('batches of a leader', () => {
     assert.equal(nothing.endOffset, 10);
   });
 
-  test('a replica refuses what does not go on from its end, and bytes that are not what was sent', () => {
+  test('a follower rejects batches that are below its log end offset or corrupt', () => {
     const harness = new LogHarness().open();
     const bytes = leaderBytes(harness);
     const replica = harness.log('replica');
@@ -292,7 +292,7 @@ suite('batches of a leader', () => {
     assert.equal(fresh.logEndOffset, 0);
   });
 
-  test('gaps that compaction left are kept', () => {
+  test('a follower preserves offset gaps left by compaction', () => {
     const harness = new LogHarness({ config: { segmentBytes: 2000 } }).open();
     const replica = harness.log('replica');
     for (let i = 1; i < 30; i++) {
@@ -310,7 +310,7 @@ suite('batches of a leader', () => {
     }
   });
 
-  test('a bug of one who appended does not hold up later appends', () => {
+  test('an exception in an append callback does not block later appends', () => {
     const harness = new LogHarness().open();
     const log = harness.log();
     assert.throws(
@@ -325,7 +325,7 @@ suite('batches of a leader', () => {
     assert.equal(log.offline, false);
   });
 
-  test('a bug met while a batch is published takes the log offline, and the append fails', () => {
+  test('an exception while publishing a batch fails the append and takes the log offline', () => {
     expectErrors('log.offline');
     const harness = new LogHarness().open();
     const log = harness.log();

@@ -4,7 +4,7 @@ import { BatchPlaces, type PlacedSegment } from './batch-places.ts';
 
 const segment = (): PlacedSegment => ({ placesId: 0 });
 
-test('a batch is found by the offset at which it begins, and by no other', () => {
+test('a batch is found only by its base offset', () => {
   const places = new BatchPlaces();
   const one = segment();
   assert.equal(places.find(one, 0), -1);
@@ -14,7 +14,7 @@ test('a batch is found by the offset at which it begins, and by no other', () =>
   for (const offset of [0, 14, 16, 15 + 2 ** 32]) assert.equal(places.find(one, offset), -1);
 });
 
-test('offsets beyond 32 bits are told apart', () => {
+test('offsets that differ only above 32 bits do not collide', () => {
   const places = new BatchPlaces();
   const one = segment();
   places.note(one, 2 ** 40 + 7, 1, 5000);
@@ -22,7 +22,7 @@ test('offsets beyond 32 bits are told apart', () => {
   assert.equal(places.positionAt(places.find(one, 2 ** 40 + 7)), 1);
 });
 
-test('segments know nothing of each other, and one that was cut knows nothing', () => {
+test("entries are per segment, and resetting a segment's cache ID invalidates them", () => {
   const places = new BatchPlaces();
   const one = segment();
   const other = segment();
@@ -35,7 +35,7 @@ test('segments know nothing of each other, and one that was cut knows nothing', 
   assert.equal(places.find(one, 0), -1);
 });
 
-test('a length is that of a number of bytes, and goes with the batch', () => {
+test('a cached read length applies to one byte limit and is cleared when the entry is replaced', () => {
   const places = new BatchPlaces();
   const one = segment();
   places.appended(one, 0, 0, 5000);
@@ -48,7 +48,7 @@ test('a length is that of a number of bytes, and goes with the batch', () => {
   assert.equal(places.lengthWithin(places.find(one, 0), 65_536), 0);
 });
 
-test('whether zeros follow is told of one length', () => {
+test('the trailing zeros flag applies to one read length', () => {
   const places = new BatchPlaces();
   const one = segment();
   places.note(one, 0, 0, 5000);
@@ -61,7 +61,7 @@ test('whether zeros follow is told of one length', () => {
   assert.equal(places.hasZerosBehind(row, 6000), false);
 });
 
-test('small batches that are appended take no room from large ones', () => {
+test('small appended batches are not cached', () => {
   const places = new BatchPlaces();
   const one = segment();
   places.appended(one, 0, 0, 100);

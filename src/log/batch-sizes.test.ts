@@ -66,7 +66,11 @@ function checkReads(log: PartitionLog, { sizes, records }: Written): void {
     for (const maxBytes of [1, sizeBytes - 1, sizeBytes, sizeBytes + 1, 1_100_000]) {
       const [first] = readBatches(log, offset, { maxBytes, upperBoundOffset: end, minOneBatch: true });
       const view = new BatchView().at(first as Buffer, 0);
-      assert.deepEqual([view.baseOffset, view.sizeBytes], [offset, sizeBytes], `${maxBytes} at ${offset}`);
+      assert.deepEqual(
+        [view.baseOffset, view.sizeBytes],
+        [offset, sizeBytes],
+        `maxBytes ${maxBytes} at offset ${offset}`,
+      );
     }
   }
   assert.deepEqual(readAll(log), records);
@@ -110,11 +114,11 @@ function checkProducer(log: PartitionLog, harness: LogHarness): void {
 /** Segment sizes that fit all batches, a few batches, and a single large batch. */
 const SEGMENT_BYTES = [2 ** 30, 3_000_000, MAX_BATCH_BYTES];
 
-suite('batches of all sizes around the buffers of the log', () => {
+suite('batches with sizes around the read buffer limits', () => {
   for (const [seed, segmentBytes] of SEGMENT_BYTES.entries()) {
     const config = { segmentBytes, indexIntervalBytes: [4_096, 0, 100_000][seed] as number };
 
-    test(`are read and found by their time, in segments of ${segmentBytes} bytes`, () => {
+    test(`can be read by offset and found by timestamp, with ${segmentBytes}-byte segments`, () => {
       const written = write(seed, config);
       checkReads(written.harness.log(), written);
       checkTimes(written.harness.log(), written.harness, written.times);
@@ -125,7 +129,7 @@ suite('batches of all sizes around the buffers of the log', () => {
       checkProducer(log, written.harness);
     });
 
-    test(`outlive a kill with and without what lies beside them, in segments of ${segmentBytes} bytes`, () => {
+    test(`survive a process crash with or without the auxiliary files, with ${segmentBytes}-byte segments`, () => {
       const written = write(seed, config);
       const { harness } = written;
       for (const suffix of ['none', '.index', '.timeindex', '.snapshot', 'leader-epoch-checkpoint']) {
@@ -140,7 +144,7 @@ suite('batches of all sizes around the buffers of the log', () => {
       checkProducer(harness.log(), harness);
     });
 
-    test(`are cut where a truncation says, in segments of ${segmentBytes} bytes`, () => {
+    test(`are truncated at the requested offset, with ${segmentBytes}-byte segments`, () => {
       const { harness, records } = write(seed, config);
       for (let end = records.length - 1; end > 0; end -= 5) {
         const log = harness.log();
@@ -160,7 +164,7 @@ suite('batches of all sizes around the buffers of the log', () => {
   }
 
   for (const ioBufferBytes of [10_000, 65_536 * 2, 524_288 * 2]) {
-    test(`are compacted to the last of each key, with a buffer of ${ioBufferBytes} bytes`, () => {
+    test(`are compacted to the latest value per key, with a ${ioBufferBytes}-byte buffer`, () => {
       const harness = new LogHarness({
         config: { cleanupPolicy: ['compact'], segmentBytes: 2_500_000, minCleanableDirtyRatio: 0 },
       });
@@ -179,14 +183,14 @@ suite('batches of all sizes around the buffers of the log', () => {
       const { baseOffset: dirtyFrom } = log.segments.at(-1) as { baseOffset: number };
       assert.ok(
         harness.clock.runUntilTrue(() => log.offsets.cleaned >= dirtyFrom),
-        'it is cleaned',
+        'the log is cleaned',
       );
       for (let kill = 0; kill < 2; kill++) {
         const found = readAll(harness.log());
         for (const { offset, value } of found) assert.equal(value, before.get(offset));
         const offsets = new Set(found.map(({ offset }) => offset));
         for (const [key, offset] of last) assert.ok(offsets.has(offset), `${key} at ${offset}`);
-        assert.ok(found.length < SIZES.length, 'older values are gone');
+        assert.ok(found.length < SIZES.length, 'older values are removed');
         harness.crash('process');
         harness.open();
       }

@@ -47,7 +47,7 @@ function compacted(segmentBytes: number): LogHarness {
   const dirtyFrom = log.segments.at(-1)?.baseOffset ?? 0;
   assert.ok(harness.clock.runUntilTrue(() => log.offsets.cleaned >= dirtyFrom));
   const epochs = new Set(readAll(log).map(({ epoch }) => epoch));
-  assert.ok(!epochs.has(3) && epochs.has(2), 'whole epochs are gone');
+  assert.ok(!epochs.has(3) && epochs.has(2), 'compaction removed entire epochs');
   return harness;
 }
 
@@ -62,7 +62,7 @@ suite('leader epochs of a compacted log after a crash', () => {
   for (const segmentBytes of [CHUNK_BYTES + 1, FEW_SEGMENTS_BYTES]) {
     const what = `segments of ${segmentBytes} bytes`;
 
-    test(`begin where they did before: ${what}`, () => {
+    test(`keep their start offsets, with ${what}`, () => {
       const harness = compacted(segmentBytes);
       const ends = endsOf(harness.log());
       const records = readAll(harness.log());
@@ -77,7 +77,7 @@ suite('leader epochs of a compacted log after a crash', () => {
       }
     });
 
-    test(`are those of the batches if the checkpoint is older or newer than the log: ${what}`, () => {
+    test(`follow the batches if the checkpoint is older or newer than the log, with ${what}`, () => {
       const harness = compacted(segmentBytes);
       const lines = harness.disk.readFile(CHECKPOINT).toString().trim().split('\n').slice(2);
       assert.equal(lines.length, EPOCHS);
@@ -102,7 +102,7 @@ suite('leader epochs of a compacted log after a crash', () => {
     });
   }
 
-  test('begin at the first batch if the checkpoint is from before a truncation', () => {
+  test('start at their first batch if the checkpoint predates a truncation', () => {
     const harness = compacted(FEW_SEGMENTS_BYTES);
     const first = readAll(harness.log()).find(({ epoch }) => epoch === 5)?.offset ?? -1;
     harness.crash('process');

@@ -8,7 +8,7 @@ import { expectErrors } from '../../test/harness/error-guard.ts';
 
 const SLOW = { latency: { ...SSD_LATENCY, inlineAppends: 1 } };
 
-test('with flush.messages=1 the end that counts is the flushed one, and flushes are shared', () => {
+test('with flush.messages=1, only flushed records are acknowledged and appends share flushes', () => {
   const harness = new LogHarness({ disk: SLOW, config: { flushMessages: 1 } }).open();
   const log = harness.log();
   harness.produce(log, harness.batch(1));
@@ -30,14 +30,14 @@ test('with flush.messages=1 the end that counts is the flushed one, and flushes 
   assert.equal(flushes, 2);
 });
 
-test('otherwise the end that counts is the log end', () => {
+test('by default, records are acknowledged before they are flushed', () => {
   const harness = new LogHarness({ disk: SLOW }).open();
   const log = harness.log();
   harness.produce(log, harness.batch(3));
   assert.deepEqual([log.acknowledgedEndOffset, log.flushedEndOffset], [3, 0]);
 });
 
-test('flush.messages counts records, flush.ms time since the first that was not flushed', () => {
+test('flush.messages counts records, and flush.ms is measured from the first unflushed record', () => {
   const harness = new LogHarness({ config: { flushMessages: 10, flushMs: 500 } }).open();
   const log = harness.log();
   harness.produce(log, harness.batch(9));
@@ -53,7 +53,7 @@ test('flush.messages counts records, flush.ms time since the first that was not 
   assert.equal(log.flushedEndOffset, 14);
 });
 
-test('a new flush.ms or flush.messages counts for what is not flushed yet, without another record', () => {
+test('a change to flush.ms or flush.messages applies to unflushed records without another append', () => {
   const harness = new LogHarness({ config: { flushMs: 100_000 } }).open();
   const log = harness.log();
   harness.produce(log, harness.batch(5));
@@ -69,7 +69,7 @@ test('a new flush.ms or flush.messages counts for what is not flushed yet, witho
   assert.equal(log.flushedEndOffset, 7);
 });
 
-test('a failed flush is not tried again: the directory goes offline with all its logs', () => {
+test('a failed flush is not retried, and takes the directory and all its logs offline', () => {
   expectErrors('log_dir.failed');
   const harness = new LogHarness({ disk: SLOW });
   const offline: string[] = [];
@@ -95,7 +95,7 @@ test('a failed flush is not tried again: the directory goes offline with all its
   assert.equal(harness.append(other, harness.batch(1)).errorCode, 56);
 });
 
-test('a flush for which there is no room beside the log is made up for later', () => {
+test('a flush is retried later if there is no space for an auxiliary file', () => {
   const harness = new LogHarness().open();
   const log = harness.log();
   const lift = harness.disk.faults.add({
@@ -131,7 +131,7 @@ test('a write that was in flight when the log went offline is not acknowledged',
   log.checkInvariants();
 });
 
-test('thousands of flushes, each asked for by the one before, do not pile up on the stack', () => {
+test('a long chain of flushes started from flush callbacks does not overflow the stack', () => {
   const harness = new LogHarness().open();
   const log = harness.log();
   harness.produce(log, harness.batch(1));
@@ -143,7 +143,7 @@ test('thousands of flushes, each asked for by the one before, do not pile up on 
   assert.equal(left, 0);
 });
 
-test('a flush makes a new segment durable by its name too', () => {
+test('a flush also makes the directory entry of a new segment durable', () => {
   const harness = new LogHarness({ config: { segmentBytes: 300 }, disk: { entryLoss: 1 } }).open();
   const log = harness.log();
   harness.produce(log, harness.batch(harness.records(1, 150)));
@@ -159,7 +159,7 @@ test('a flush makes a new segment durable by its name too', () => {
   assert.equal(harness.log().logEndOffset, 2);
 });
 
-test('a roll whose flush fails at once fails the append, and nothing else', () => {
+test('a synchronous flush failure during a roll fails the append without throwing', () => {
   expectErrors('log_dir.failed');
   const harness = new LogHarness({ config: { segmentBytes: 300 } }).open();
   const log = harness.log();
@@ -170,7 +170,7 @@ test('a roll whose flush fails at once fails the append, and nothing else', () =
   assert.equal(log.offline, true);
 });
 
-test('an epoch without records is not written; one with records is, with the next flush', () => {
+test('a flush checkpoints only the leader epochs that have records', () => {
   const harness = new LogHarness().open();
   const log = harness.log();
   const path = `${log.path}/leader-epoch-checkpoint`;
@@ -183,7 +183,7 @@ test('an epoch without records is not written; one with records is, with the nex
   assert.equal(harness.disk.readFile(path).toString(), '0\n1\n3 0\n');
 });
 
-test('a bug of one who waited for a flush does not keep later flushes from being done', () => {
+test('an exception in a flush callback does not block later flushes', () => {
   const harness = new LogHarness().open();
   const log = harness.log();
   harness.produce(log, harness.batch(1));

@@ -64,7 +64,7 @@ for (const [producer, first] of [
   ['a known producer', 1],
   ['a new producer', 0],
 ] as const)
-  test(`batches that ${producer} pipelined behind a failed write get the same retriable error`, () => {
+  test(`batches that ${producer} pipelined after a failed write get the same retriable error`, () => {
     const harness = new LogHarness().open();
     const log = harness.log();
     const send = (baseSequence: number): string =>
@@ -81,7 +81,7 @@ for (const [producer, first] of [
     assert.equal(send(first + 6), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
   });
 
-test('a producer that never resends the failed batch learns that its sequence is out of order', () => {
+test('a producer that never resends the failed batch eventually gets OUT_OF_ORDER_SEQUENCE_NUMBER', () => {
   const harness = new LogHarness().open();
   const send = (baseSequence: number): string =>
     errorName(

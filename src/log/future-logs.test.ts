@@ -35,8 +35,8 @@ function move(harness: LogHarness, log: PartitionLog): PartitionLog {
   return copy;
 }
 
-suite('a copy that takes the place of a log', () => {
-  test('a copy takes its place in a directory once the checkpoints there have forgotten a deleted log of its name', () => {
+suite('promoting a future log', () => {
+  test("waits until a deleted log of the same name is removed from the destination's checkpoints", () => {
     for (let waitMs = 1; waitMs < 60; waitMs++) {
       const harness = withOrphanInB();
       const [a] = harness.directories;
@@ -53,7 +53,7 @@ suite('a copy that takes the place of a log', () => {
     }
   });
 
-  test('where a log begins goes with its copy', () => {
+  test('preserves the log start offset', () => {
     for (let waitMs = 1; waitMs < 60; waitMs++) {
       const harness = new LogHarness({ paths: ['/a', '/b'], disk: { latency: SLOW } }).open();
       const [a] = harness.directories;
@@ -78,7 +78,7 @@ suite('a copy that takes the place of a log', () => {
     }
   });
 
-  test('a log that is deleted while its copy is about to take its place stays deleted', () => {
+  test('fails if the log is deleted in the meantime, and the log stays deleted', () => {
     const harness = withOrphanInB();
     const [a] = harness.directories;
     assert.ok(a !== undefined && harness.manager !== null);

@@ -207,7 +207,7 @@ function readEverything(harness: LogHarness, log: PartitionLog): FoundRecord[] {
     const options = { maxBytes: 2000, upperBoundOffset: log.logEndOffset, minOneBatch: true };
     for (const batch of readBatches(log, next, options)) {
       const view = new BatchView().at(batch, 0);
-      assert.ok(view.endOffset > next, 'batches come in order');
+      assert.ok(view.endOffset > next, 'batches are in offset order');
       next = view.endOffset;
       if (view.isControl) continue;
       openRecords(batch, 0, harness.compute, (error, opened) => {
@@ -218,13 +218,15 @@ function readEverything(harness: LogHarness, log: PartitionLog): FoundRecord[] {
     }
     assert.ok(
       next > before,
-      `reading goes on at ${next} of ${log.segments.map(({ baseOffset }) => baseOffset).join()}, ends at ${log.logEndOffset}, clean to ${log.offsets.cleaned}`,
+      `read made no progress at offset ${next} (segments ` +
+        `${log.segments.map(({ baseOffset }) => baseOffset).join()}, log end offset ${log.logEndOffset}, ` +
+        `cleaned offset ${log.offsets.cleaned})`,
     );
   }
   return records;
 }
 
-test('a cleaned log has the last value of every key, whatever crashes, cuts and transactions come between', () => {
+test('compaction retains the latest value of every key across crashes, truncations and transactions', () => {
   fc.assert(
     fc.property(fc.nat(), (seed) => {
       const run = new Run(seed);

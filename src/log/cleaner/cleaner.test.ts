@@ -71,7 +71,7 @@ function contents(log: PartitionLog): string[] {
     .map(({ key, value }) => `${String(key)}=${value === null ? 'null' : String(value)}`);
 }
 
-test('of each key the last record stays, at its offset', () => {
+test('the latest record of each key is retained at its original offset', () => {
   const harness = opened();
   put(harness, 'a', '1');
   put(harness, 'b', '1');
@@ -83,7 +83,7 @@ test('of each key the last record stays, at its offset', () => {
   assert.equal(found?.baseOffset, last);
 });
 
-test('a compressed batch with bytes behind its records is cleaned like any other', () => {
+test('a compressed batch with trailing bytes is cleaned normally', () => {
   const harness = opened();
   const log = harness.log();
   put(harness, 'a', '1');
@@ -113,7 +113,7 @@ test('a compressed batch with bytes behind its records is cleaned like any other
   assert.deepEqual(left.slice(0, 2), ['b=zipped 1', 'a=zipped 2']);
 });
 
-test('a tombstone has its horizon written when it is first cleaned, and goes once that has passed', () => {
+test('a tombstone gets a delete horizon on its first cleaning and is removed after the horizon', () => {
   const harness = opened();
   put(harness, 'a', '1');
   put(harness, 'a', null);
@@ -125,17 +125,17 @@ test('a tombstone has its horizon written when it is first cleaned, and goes onc
   const horizonMs = deleteHorizonOf(tombstone as BatchView) ?? 0;
   assert.ok(
     horizonMs >= nowMs + 1_000 && horizonMs <= nowMs + 1_200,
-    'the horizon is delete.retention.ms ahead',
+    'the delete horizon is delete.retention.ms in the future',
   );
   assert.ok(Math.abs((readRecords((tombstone as BatchView).buffer, 0)[0]?.timestampMs ?? 0) - nowMs) <= 1);
   harness.clock.runFor(1_200);
-  assert.deepEqual(contents(harness.log()), ['a=null'], 'nobody cleans a log for that alone');
+  assert.deepEqual(contents(harness.log()), ['a=null'], 'an expired horizon alone does not trigger cleaning');
   roll(harness);
   clean(harness);
   assert.deepEqual(contents(harness.log()), []);
 });
 
-test('aborted records go at once, their marker when its horizon has passed', () => {
+test('aborted records are removed immediately, and their marker after its delete horizon', () => {
   const harness = opened();
   const log = harness.log();
   const producer = { producerId: 7, producerEpoch: 0 };
@@ -168,7 +168,7 @@ test('aborted records go at once, their marker when its horizon has passed', () 
   assert.equal(markers(), 0);
 });
 
-test('the last batch of a producer stays as a header, so that its retry is known after a restart', () => {
+test("a producer's last batch keeps its header, so a duplicate is detected after a restart", () => {
   const harness = opened();
   const ids = { producerId: 3, producerEpoch: 0, baseSequence: 5 };
   const record = { key: Buffer.from('a'), value: Buffer.from('1'), timestampMs: harness.clock.wallMs() };
@@ -185,10 +185,10 @@ test('the last batch of a producer stays as a header, so that its retry is known
   });
   harness.open();
   assert.equal(harness.produce(harness.log(), batch).baseOffset, baseOffset);
-  assert.equal(harness.log().logEndOffset, 4, 'it was not written again');
+  assert.equal(harness.log().logEndOffset, 4, 'the duplicate was not appended');
 });
 
-test('the checkpoint has Kafka’s form, survives a restart, and forgets a log that is deleted', () => {
+test("the checkpoint uses Kafka's format, survives a restart and drops deleted logs", () => {
   const harness = opened();
   put(harness, 'a', '1');
   put(harness, 'a', '2');
@@ -205,7 +205,7 @@ test('the checkpoint has Kafka’s form, survives a restart, and forgets a log t
   assert.equal(harness.disk.readFile(CHECKPOINT).toString(), '0\n0\n');
 });
 
-test('a log with a wrong byte is told of and left alone, and others are cleaned', () => {
+test('a corrupt log is marked uncleanable while other logs are still cleaned', () => {
   expectErrors('cleaner.uncleanable');
   const harness = opened();
   for (const topic of ['bad', 'worse', 'good']) {
@@ -229,7 +229,7 @@ test('a log with a wrong byte is told of and left alone, and others are cleaned'
   assert.ok((harness.manager?.cleaner?.gauges.uncleanableBytes ?? 0) > 0);
 });
 
-test('the policy may change while a log lives', () => {
+test('cleanup.policy can be changed on an open log', () => {
   const harness = opened({ cleanupPolicy: ['delete'] });
   put(harness, 'a', '1');
   put(harness, 'a', '2');
@@ -246,7 +246,7 @@ test('the policy may change while a log lives', () => {
   assert.deepEqual(contents(harness.log()), ['a=2', 'a=3']);
 });
 
-test('records younger than min.compaction.lag.ms stay; one older than max.compaction.lag.ms has its log cleaned however little is dirty', () => {
+test('min.compaction.lag.ms delays compaction, and max.compaction.lag.ms forces it regardless of the dirty ratio', () => {
   const harness = opened({ minCompactionLagMs: 500, maxCompactionLagMs: 2_000, minCleanableDirtyRatio: 1 });
   put(harness, 'a', '1');
   put(harness, 'a', '2');
@@ -254,12 +254,12 @@ test('records younger than min.compaction.lag.ms stay; one older than max.compac
   clean(harness, 400);
   assert.deepEqual(contents(harness.log()), ['a=1', 'a=2']);
   clean(harness, 1_000);
-  assert.deepEqual(contents(harness.log()), ['a=1', 'a=2'], 'all is dirty, which is not more than the ratio');
+  assert.deepEqual(contents(harness.log()), ['a=1', 'a=2'], 'a dirty ratio of 1 does not exceed the minimum');
   clean(harness, 1_000);
   assert.deepEqual(contents(harness.log()), ['a=2']);
 });
 
-test('what is not below the high watermark is not cleaned, and neither is what lies behind an open transaction', () => {
+test('cleaning stops at the high watermark and at the first open transaction', () => {
   const harness = opened();
   const log = harness.log();
   put(harness, 'a', '1');
@@ -283,7 +283,7 @@ test('what is not below the high watermark is not cleaned, and neither is what l
   assert.deepEqual(contents(open.log()), ['x=open', 'a=1', 'a=2']);
 });
 
-test('a lease that was taken before a segment was replaced gives what it was taken on', () => {
+test('a lease acquired before a segment is replaced still reads the original bytes', () => {
   const harness = opened({ fileDeleteDelayMs: 0 });
   put(harness, 'a', '1');
   put(harness, 'a', '2');
@@ -299,7 +299,7 @@ test('a lease that was taken before a segment was replaced gives what it was tak
   read.range?.release();
 });
 
-test('segments that fit into one are put together, and offsets stay found', () => {
+test('small segments are merged, and their offsets remain readable', () => {
   const harness = opened({ segmentBytes: 1_000 });
   for (let i = 0; i < 200; i++) put(harness, `k${i % 5}`, `${i}`);
   harness.log().highWatermark = harness.log().logEndOffset;
@@ -325,7 +325,7 @@ test('segments that fit into one are put together, and offsets stay found', () =
   }
 });
 
-test('a map too small for the dirty part has it cleaned in several passes', () => {
+test('cleaning takes several passes if the dirty keys do not fit in the offset map', () => {
   const harness = opened({}, { dedupeBufferBytes: 64 * 24, loadFactor: 0.1 });
   for (let round = 0; round < 3; round++) for (let i = 0; i < 30; i++) put(harness, `k${i}`, `${round}`);
   roll(harness);
@@ -334,7 +334,7 @@ test('a map too small for the dirty part has it cleaned in several passes', () =
   assert.deepEqual(contents(harness.log()), expected);
 });
 
-test('a cleaner reads and writes no faster than it may', () => {
+test('cleaner I/O is throttled', () => {
   const harness = opened({}, { maxBytesPerSecond: 1_000 });
   put(harness, 'a', '1');
   put(harness, 'a', '2');
@@ -343,31 +343,31 @@ test('a cleaner reads and writes no faster than it may', () => {
   assert.deepEqual(
     contents(harness.log()),
     ['a=1', 'a=2'],
-    'half a kilobyte takes half a second to be mapped',
+    'building the offset map for 500 bytes takes 500 ms',
   );
   clean(harness, 2_000);
   assert.deepEqual(contents(harness.log()), ['a=2']);
 });
 
-test('settings may change while cleaners rest or work: the next rest and every wait are by the new ones', () => {
+test('reconfiguration takes effect during a backoff and during a throttle delay', () => {
   const settings = { ...DEFAULT_CLEANER_SETTINGS, backoffMs: 86_400_000, maxBytesPerSecond: 0.1 };
   const harness = opened({}, settings);
   put(harness, 'a', '1');
   put(harness, 'a', '2');
   roll(harness);
   clean(harness, 10_000);
-  assert.deepEqual(contents(harness.log()), ['a=1', 'a=2'], 'it rests for a day');
+  assert.deepEqual(contents(harness.log()), ['a=1', 'a=2'], 'the cleaner backs off for a day');
   const cleaner = harness.manager?.cleaner ?? null;
   assert.ok(cleaner !== null);
   cleaner.reconfigure({ ...settings, backoffMs: 10 });
   clean(harness, 10_000);
-  assert.deepEqual(contents(harness.log()), ['a=1', 'a=2'], 'it waits for the disk for an hour');
+  assert.deepEqual(contents(harness.log()), ['a=1', 'a=2'], 'the cleaner is throttled for an hour');
   cleaner.reconfigure({ ...settings, backoffMs: 10, maxBytesPerSecond: 1e9, threads: 3 });
   clean(harness, 10_000);
   assert.deepEqual(contents(harness.log()), ['a=2']);
 });
 
-test('message sets of old formats become batches of the present one, at the same offsets', () => {
+test('legacy message sets are converted to the current format at the same offsets', () => {
   const harness = opened();
   roll(harness);
   harness.close();

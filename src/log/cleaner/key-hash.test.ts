@@ -4,7 +4,7 @@ import { Random } from '../../base/random.ts';
 import { KeyHash } from './key-hash.ts';
 import { OffsetMap, SLOT_BYTES } from './offset-map.ts';
 
-test('the hash of keys is SipHash-2-4 with 128 bits: the vectors of its reference', () => {
+test('the key hash matches the reference vectors of 128-bit SipHash-2-4', () => {
   const hash = new KeyHash(Uint8Array.from({ length: 16 }, (_, i) => i));
   const message = Uint8Array.from({ length: 64 }, (_, i) => i);
   const vectors: [number, string][] = [
@@ -20,7 +20,7 @@ test('the hash of keys is SipHash-2-4 with 128 bits: the vectors of its referenc
   }
 });
 
-test('the map holds the last offset of as many keys as it may, and updates those when it is full', () => {
+test('the offset map stores the latest offset per key, and still updates existing keys when full', () => {
   const random = new Random(7);
   const map = new OffsetMap(100 * SLOT_BYTES, 0.9, random.bytes(16));
   assert.equal(map.capacity, 90);
