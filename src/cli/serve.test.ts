@@ -6,7 +6,7 @@ import { developmentConfig } from '../config/development.ts';
 import type { EndSignal } from '../io/node/process.ts';
 import { type RunningBroker, serve } from './serve.ts';
 
-/** A process whose signals the test sends, and a broker whose start and end it decides. */
+/** Runs `serve` with a fake process and a fake broker. The test controls signals, startup and shutdown. */
 function setup(overrides: Record<string, string> = {}, human = true) {
   const lines: string[] = [];
   const errors: string[] = [];

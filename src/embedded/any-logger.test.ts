@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { createLogger, nullLogger } from '../base/logger.ts';
 import { type LoggerLike, loggerOver } from './any-logger.ts';
 
-/** Notes the arguments of every call. */
+/** Creates a logger that records the arguments of every call. */
 function recorder(): { readonly calls: unknown[][]; readonly logger: LoggerLike } {
   const calls: unknown[][] = [];
   const note =

@@ -1,11 +1,11 @@
 import { LineLogger, type LogFields, type Logger, nullLogger } from '../base/logger.ts';
 
-/** A logger of the program: this package's `Logger`, `console`, or one that is made like pino or winston. */
+/** Any logger with these four methods, such as `console`, pino, winston or this package's `Logger`. */
 export type LoggerLike = Pick<Logger, 'debug' | 'info' | 'warn' | 'error'>;
 
 /**
- * The broker's logger over one of the program's. Loggers like pino and bunyan, which have a level `fatal`,
- * take fields before the message, all others after it.
+ * Adapts an application's logger to `Logger`. Loggers with a `fatal` method (pino, bunyan) are passed the
+ * fields before the message; all others get the message first.
  */
 export function loggerOver(logger: LoggerLike | undefined): Logger {
   if (logger === undefined) return nullLogger;

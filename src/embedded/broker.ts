@@ -23,7 +23,6 @@ import type { ProducedRecord, Producible, RecordsOptions, TopicRecord } from './
 import { newTopics, settingTexts, START_OPTIONS, type StartOptions } from './start-options.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';
 
-/** What a started broker consists of. */
 interface Parts {
   readonly node: Node;
   readonly ports: Ports;
@@ -34,15 +33,15 @@ interface Parts {
   readonly lost: Promise<BrokerError>;
 }
 
-/** A broker in this process. Several may run at once. */
+/** A broker that runs inside the current process. Multiple brokers can run side by side. */
 export class Broker {
-  /** What clients take as `bootstrap.servers`. */
+  /** The value to use for a client's `bootstrap.servers`. */
   readonly bootstrapServers: string;
   readonly port: number;
   readonly dataDirectory: string;
   /**
-   * Resolves with the reason when the broker has lost its disks and has closed itself. It never does after an
-   * ordinary `close`, and never rejects.
+   * Resolves with the error after a storage failure has forced the broker to close. Stays pending after a
+   * normal `close()` and never rejects.
    */
   readonly failed: Promise<BrokerError>;
   readonly #parts: Parts;
@@ -50,7 +49,7 @@ export class Broker {
   readonly #forgetEnd: () => void;
   #closing: Promise<void> | null = null;
 
-  /** Not to be called: see `Broker.start`. */
+  /** Use `Broker.start` instead. */
   private constructor(parts: Parts) {
     const { node, ports, config, dataDirectory } = parts;
     this.#parts = parts;
@@ -62,7 +61,7 @@ export class Broker {
       createsTopics: config.get('auto.create.topics.enable'),
     });
     this.failed = parts.lost.then(async (error) => {
-      // What else goes wrong on a disk that is lost is no news.
+      // Further errors are expected when closing on failed storage; report only the original one.
       await this.close().catch(() => undefined);
       return error;
     });
@@ -73,8 +72,8 @@ export class Broker {
   }
 
   /**
-   * Starts a broker; resolves when clients may connect. @throws BrokerError for a bad setting, a locked
-   * directory, a port that is taken.
+   * Starts a broker and resolves when it accepts client connections.
+   * @throws BrokerError if a setting is invalid, the data directory is locked or the port is in use
    */
   static async start(options: StartOptions = {}): Promise<Broker> {
     warnOfUnknownOptions('Broker.start', options, START_OPTIONS);
@@ -95,16 +94,17 @@ export class Broker {
   }
 
   /**
-   * Starts a cluster of three nodes, or as many as `nodes` says; resolves when clients may connect to all.
-   * @throws BrokerError as `start`
+   * Starts a cluster (three nodes by default) and resolves when every node accepts client connections.
+   * @throws BrokerError for the same reasons as `start`
    */
   static async startCluster(options: ClusterOptions = {}): Promise<Cluster> {
     return await Cluster.start(options);
   }
 
   /**
-   * Writes a record, or several, as a client would; resolves with their offsets when all are acknowledged.
-   * @throws BrokerError with Kafka's name of the error as its `code`
+   * Produces one or more records through a regular client connection. Resolves with their partitions and
+   * offsets once all are acknowledged.
+   * @throws BrokerError whose `code` is the Kafka error name
    */
   produce(topic: string, record: Producible): Promise<ProducedRecord>;
   produce(topic: string, records: readonly Producible[]): Promise<ProducedRecord[]>;
@@ -116,29 +116,30 @@ export class Broker {
   }
 
   /**
-   * The records that are in a topic now, as a consumer with `read_committed` sees them, ordered by partition
-   * and offset. @throws BrokerError with Kafka's name of the error as its `code`
+   * Returns the topic's current records, sorted by partition and offset. Reads with `read_committed`
+   * isolation.
+   * @throws BrokerError whose `code` is the Kafka error name
    */
   async records(topic: string, options: RecordsOptions = {}): Promise<TopicRecord[]> {
     return await this.#parts.hold.during(() => this.#client.records(topic, options));
   }
 
   /**
-   * Has the next requests of an API, such as `Produce`, fail, come late or lose their connection. Faults for
-   * the same API strike one after the other. `produce` and `records` of this object are spared.
-   * @throws BrokerError `FAULT_INVALID`
+   * Injects an error, delay or disconnect into the next requests of an API such as `Produce`. Multiple faults
+   * for the same API are applied in order. This object's own `produce` and `records` calls are not affected.
+   * @throws BrokerError `FAULT_INVALID` if the API name or the options are invalid
    */
   failNext(api: string, options: FaultOptions): PendingFault {
     return addFault(this.#parts.node, api, options);
   }
 
-  /** Takes back all faults that have not struck yet. */
+  /** Cancels all pending faults. */
   clearFaults(): void {
     this.#parts.node.faults.clear();
   }
 
   /**
-   * Deletes what retention no longer keeps now, or will not keep after `aheadMs`; resolves when that is done.
+   * Runs log retention as if the clock were `aheadMs` milliseconds ahead, and resolves when it has finished.
    */
   async advanceRetention(aheadMs = 0): Promise<void> {
     if (!(Number.isFinite(aheadMs) && aheadMs >= 0))
@@ -147,32 +148,38 @@ export class Broker {
   }
 
   /**
-   * Compacts a topic, or all that have the policy, also records that were written last; resolves when that is
-   * done. @throws BrokerError `NOT_COMPACTED` when the topic is not to be compacted
+   * Compacts a topic, including its most recent records, and resolves when done. Without an argument,
+   * compacts every topic that has compaction enabled.
+   * @throws BrokerError `NOT_COMPACTED` if the topic's `cleanup.policy` does not include `compact`
    */
   async compact(topic?: string): Promise<void> {
     await this.#parts.hold.during(async () => await this.#parts.node.upkeep.compact(topic));
   }
 
-  /** Keeps the process alive until the broker is closed, as an HTTP server does. @returns the broker */
+  /** Keeps the process alive until the broker is closed, like `net.Server.ref()`. Returns the broker. */
   ref(): this {
     if (this.#closing === null) this.#parts.hold.keep(true);
     return this;
   }
 
-  /** Lets the process end though the broker runs; it is closed then. @returns the broker */
+  /**
+   * Allows the process to exit while the broker is running; the broker is then closed automatically. Returns
+   * the broker.
+   */
   unref(): this {
     this.#parts.hold.keep(false);
     return this;
   }
 
-  /** Answers what is pending, flushes, and stops. Calls after the first wait for the same. */
+  /**
+   * Completes in-flight requests, flushes the logs and shuts down. Repeated calls wait for the same shutdown.
+   */
   async close(): Promise<void> {
     this.#closing ??= this.#parts.hold.during(() => this.#close());
     await this.#closing;
   }
 
-  /** `close`, for `await using`. */
+  /** Calls `close()`, so that the broker can be declared with `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }
@@ -234,7 +241,7 @@ async function configOf(options: StartOptions, dataDirectory: string): Promise<B
   );
 }
 
-/** A listener on all addresses is reached at the loopback one. */
+/** Returns an address to connect to, replacing a wildcard host with the loopback address. */
 function reachable(host: string, port: number): string {
   return formatAddress({ host: ['', '0.0.0.0', '::'].includes(host) ? '127.0.0.1' : host, port });
 }

@@ -8,39 +8,38 @@ import { createPorts } from '../io/node/ports.ts';
 import { Broker as Node } from '../node/broker.ts';
 import { closePorts } from './node-ports.ts';
 
-/** What a node of a cluster is made with. */
 export interface ClusterNodeOptions {
   readonly config: BrokerConfig;
   readonly logger: Logger;
   readonly hold: LoopHold;
 }
 
-/** From a start to the stop or death that follows. */
+/** State of one run of the node, from `start` until it is stopped or killed. */
 interface Life {
   readonly ports: KillablePorts;
   readonly node: Promise<Node>;
-  /** The same once it serves clients. */
+  /** The resolved `node`, once it is serving clients. */
   started: Node | null;
-  /** Gives up a start that waits for other nodes. */
+  /** Aborts a startup that is waiting for other nodes. */
   readonly giveUp: AbortController;
   /** Rejected when the node is killed. */
   readonly killed: PromiseWithResolvers<never>;
-  /** Set once it stops or is killed. */
+  /** Set when a stop or kill begins; settles when it has finished. */
   end: Promise<void> | null;
 }
 
-/** A node of a cluster in this process. */
+/** One node of an embedded cluster. It can be stopped, killed and restarted independently of the others. */
 export class ClusterNode {
-  /** From 1 on. */
+  /** Node IDs start at 1. */
   readonly nodeId: number;
-  /** Where clients reach it; the same after every start. */
+  /** This node's client address, which stays the same across restarts. */
   readonly bootstrapServers: string;
   readonly port: number;
   readonly dataDirectory: string;
   readonly #options: ClusterNodeOptions;
   #life: Life | null = null;
 
-  /** Not to be called: see `Broker.startCluster`. */
+  /** Use `Broker.startCluster` instead. */
   constructor(options: ClusterNodeOptions) {
     const { config } = options;
     const [first] = config.listeners.broker;
@@ -51,15 +50,15 @@ export class ClusterNode {
     this.#options = options;
   }
 
-  /** True from `start` to `stop` or `kill`. */
+  /** True after `start()` until `stop()` or `kill()` is called. */
   get isRunning(): boolean {
     return this.#life !== null && this.#life.end === null;
   }
 
   /**
-   * Starts the node again on its port and directory, if it does not run; resolves when it serves clients.
-   * After a `kill` that can take a few seconds, as long as the cluster takes the dead one to be alive.
-   * @throws BrokerError when it cannot start, `KILLED` when it is killed meanwhile
+   * Restarts the node with the same port and data directory, unless it is already running, and resolves when
+   * it serves clients. After `kill()` this can take a few seconds, until the node's previous session expires.
+   * @throws BrokerError if startup fails, with code `KILLED` if the node is killed during startup
    */
   async start(): Promise<void> {
     await this.#options.hold.during(async () => {
@@ -75,8 +74,9 @@ export class ClusterNode {
   }
 
   /**
-   * Stops the node as its process would on SIGTERM: it answers what is pending, flushes, and leaves the
-   * others. @throws BrokerError `KILLED` when it is killed meanwhile
+   * Shuts the node down gracefully, as SIGTERM would: it completes in-flight requests, flushes its logs and
+   * leaves the cluster.
+   * @throws BrokerError `KILLED` if the node is killed during shutdown
    */
   async stop(): Promise<void> {
     const life = this.#life;
@@ -85,14 +85,14 @@ export class ClusterNode {
     await this.#options.hold.during(() => life.end ?? this.#finish(life, this.#close(life)));
   }
 
-  /** Ends the node as `kill -9` would: connections break, nothing is flushed, and the next start recovers. */
+  /** Simulates `kill -9`: connections are dropped, nothing is flushed, and the next startup runs recovery. */
   async kill(): Promise<void> {
     const life = this.#life;
     if (life === null) return;
     await this.#options.hold.during(() => this.#finish(life, this.#die(life)));
   }
 
-  /** See `Broker.leave` of a node: for a cluster that stops as a whole. */
+  /** Prepares the node for a shutdown of the whole cluster. Called by `Cluster.close`. */
   async leave(): Promise<void> {
     if (this.isRunning) await this.#life?.started?.leave();
   }

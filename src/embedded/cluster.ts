@@ -30,24 +30,23 @@ import type { ProducedRecord, Producible, RecordsOptions, TopicRecord } from './
 import { newTopics, settingTexts, START_OPTIONS, type StartOptions } from './start-options.ts';
 import { type OptionNames, warnOfUnknownOptions } from './unknown-options.ts';
 
-/** How a cluster is started: as a broker, but for what is said here. */
+/** Options for `Broker.startCluster`. The inherited options apply to the whole cluster. */
 export interface ClusterOptions extends StartOptions {
-  /** How many nodes; 3 when left out. */
+  /** Number of nodes. Defaults to 3. */
   readonly nodes?: number;
-  /** Port of the first node on 127.0.0.1; the others have those after it. Any free ones when left out. */
+  /** Port of the first node on 127.0.0.1; the other nodes use the following ports. Defaults to free ports. */
   readonly port?: number;
   /**
-   * Racks of the nodes (`broker.rack`), which take them in turn: consumers with a `client.rack` then read
-   * from the node there.
+   * `broker.rack` values, assigned to the nodes round-robin. Consumers that set `client.rack` then fetch from
+   * a replica in their rack.
    */
   readonly racks?: readonly string[];
 }
 
-/** What a started cluster consists of. */
 interface Parts {
   readonly configs: readonly BrokerConfig[];
   readonly nodes: readonly ClusterNode[];
-  /** Of the client; each node has its own. */
+  /** Used by the built-in client. Each node has separate ports. */
   readonly ports: Ports;
   readonly lock: DiskLock;
   readonly hold: LoopHold;
@@ -58,12 +57,12 @@ interface Parts {
 const DEFAULT_NODES = 3;
 const CLUSTER_OPTIONS: OptionNames<ClusterOptions> = { ...START_OPTIONS, nodes: true, racks: true };
 
-/** Several nodes in this process that form a cluster. */
+/** A multi-node cluster that runs inside the current process. */
 export class Cluster {
-  /** What clients take as `bootstrap.servers`: the addresses of all nodes. */
+  /** The addresses of all nodes, to use for a client's `bootstrap.servers`. */
   readonly bootstrapServers: string;
   readonly dataDirectory: string;
-  /** Nodes 1, 2 and so on. */
+  /** The nodes in order of ID, starting with node 1. */
   readonly nodes: readonly ClusterNode[];
   readonly #parts: Parts;
   readonly #client: OwnClient;
@@ -86,7 +85,7 @@ export class Cluster {
     });
   }
 
-  /** Not to be called: see `Broker.startCluster`. */
+  /** Use `Broker.startCluster` instead. */
   static async start(options: ClusterOptions): Promise<Cluster> {
     warnOfUnknownOptions('Broker.startCluster', options, CLUSTER_OPTIONS);
     const hold = new LoopHold();
@@ -105,7 +104,7 @@ export class Cluster {
     });
   }
 
-  /** As `Broker.produce`; the leaders of the partitions must run. @throws BrokerError */
+  /** Like `Broker.produce`. The partition leaders must be running. @throws BrokerError */
   produce(topic: string, record: Producible): Promise<ProducedRecord>;
   produce(topic: string, records: readonly Producible[]): Promise<ProducedRecord[]>;
   async produce(
@@ -115,30 +114,33 @@ export class Cluster {
     return await this.#parts.hold.during(() => this.#client.produceGiven(topic, given));
   }
 
-  /** As `Broker.records`; the leaders of the partitions must run. @throws BrokerError */
+  /** Like `Broker.records`. The partition leaders must be running. @throws BrokerError */
   async records(topic: string, options: RecordsOptions = {}): Promise<TopicRecord[]> {
     return await this.#parts.hold.during(() => this.#client.records(topic, options));
   }
 
-  /** Keeps the process alive until the cluster is closed. @returns the cluster */
+  /** Keeps the process alive until the cluster is closed. Returns the cluster. */
   ref(): this {
     if (this.#closing === null) this.#parts.hold.keep(true);
     return this;
   }
 
-  /** Lets the process end though the cluster runs; it is closed then. @returns the cluster */
+  /**
+   * Allows the process to exit while the cluster is running; the cluster is then closed automatically.
+   * Returns the cluster.
+   */
   unref(): this {
     this.#parts.hold.keep(false);
     return this;
   }
 
-  /** Stops all nodes that run. Calls after the first wait for the same. */
+  /** Shuts down all running nodes. Repeated calls wait for the same shutdown. */
   async close(): Promise<void> {
     this.#closing ??= this.#parts.hold.during(() => this.#close());
     await this.#closing;
   }
 
-  /** `close`, for `await using`. */
+  /** Calls `close()`, so that the cluster can be declared with `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }

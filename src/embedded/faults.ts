@@ -1,4 +1,4 @@
-/** Faults as a test asks for them. */
+/** Fault injection API for tests. */
 import { BrokerError } from '../base/broker-error.ts';
 import { ErrorCode } from '../base/errors.ts';
 import { nearestName } from '../config/nearest.ts';
@@ -9,30 +9,33 @@ import type { Fault } from '../server/faults/faults.ts';
 import { OWN_CLIENT_ID } from './own-client.ts';
 import { type OptionNames, warnOfUnknownOptions } from './unknown-options.ts';
 
-/** Kafka's name of an error. */
+/** A Kafka error name, such as `NOT_LEADER_OR_FOLLOWER`. */
 export type ErrorName = Exclude<keyof typeof ErrorCode, 'NONE'>;
 
-/** What happens to requests of an API, and to which. */
+/**
+ * Describes a fault and the requests it applies to. At least one of `error`, `disconnect` and `delayMs` is
+ * required.
+ */
 export interface FaultOptions {
-  /** The request fails with this error and is not carried out. */
+  /** Fails the request with this error instead of processing it. */
   readonly error?: ErrorName;
-  /** The connection is closed in place of an answer: before the request is carried out, or after that. */
+  /** Closes the connection instead of responding, either before or after the request is processed. */
   readonly disconnect?: 'before' | 'after';
-  /** The request waits for so long before anything else happens to it. */
+  /** Delays the request by this many milliseconds before it is processed or failed. */
   readonly delayMs?: number;
-  /** How many requests it strikes; one when left out. */
+  /** Number of requests to affect. Defaults to 1. */
   readonly times?: number;
-  /** Strikes only requests that name this topic. */
+  /** Affects only requests that refer to this topic. */
   readonly topic?: string;
-  /** Strikes only requests of clients with this `client.id`. */
+  /** Affects only requests from clients with this `client.id`. */
   readonly clientId?: string;
 }
 
-/** A fault that was asked for. */
+/** Handle to an injected fault. */
 export interface PendingFault {
-  /** How many requests it has struck. */
+  /** Number of requests affected so far. */
   readonly struck: number;
-  /** Takes it back, if it has not struck as often as it was to. */
+  /** Cancels the fault, so that it affects no further requests. */
   clear(): void;
 }
 
@@ -45,7 +48,7 @@ const FAULT_OPTIONS: OptionNames<FaultOptions> = {
   clientId: true,
 };
 
-/** Has a fault strike the next requests of an API. @throws BrokerError `FAULT_INVALID` */
+/** Injects a fault into the next requests of an API. @throws BrokerError `FAULT_INVALID` */
 export function addFault(node: Node, apiName: string, options: FaultOptions): PendingFault {
   warnOfUnknownOptions('failNext', options, FAULT_OPTIONS);
   const { faults } = node;

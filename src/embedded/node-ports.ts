@@ -1,22 +1,22 @@
-/** What embedded nodes share in dealing with the machine. */
+/** File system and I/O helpers shared by the embedded broker and cluster. */
 import type { Random } from '../base/random.ts';
 import { randomUuid } from '../base/uuid.ts';
 import type { Disk } from '../io/disk.ts';
 import type { Network } from '../io/network.ts';
 import { environment } from '../io/node/process.ts';
 
-/** Path of a directory that is not there yet. */
+/** Returns a unique temporary path without creating the directory. */
 export function temporaryDirectory(random: Random): string {
   return `${environment()['TMPDIR'] ?? '/tmp'}/odradek-${randomUuid(random)}`;
 }
 
-/** Ends what is open on the ports of a node that has stopped. */
+/** Closes the network and disk ports of a stopped node. */
 export async function closePorts(ports: { readonly network: Network; readonly disk: Disk }): Promise<void> {
   await new Promise<void>((done) => ports.network.shutdown(done));
   await new Promise<void>((done) => ports.disk.close(done));
 }
 
-/** Removes a directory, if there is one. @throws DiskError */
+/** Recursively deletes a directory if it exists. @throws DiskError */
 export function removeTree({ disk }: { readonly disk: Disk }, path: string): void {
   if (disk.exists(path)) disk.removeTree(path);
 }

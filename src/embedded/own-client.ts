@@ -1,6 +1,6 @@
 /**
- * The broker's own client: produces and reads over a loopback connection, so that what it does takes the path
- * of any other client.
+ * The client behind `produce` and `records`. It uses a loopback connection so that its requests take the same
+ * path as any other client's.
  */
 import { BrokerError } from '../base/broker-error.ts';
 import { ErrorCode, errorName } from '../base/errors.ts';
@@ -22,16 +22,16 @@ import { type OptionNames, warnOfUnknownOptions } from './unknown-options.ts';
 
 const RECORDS_OPTIONS: OptionNames<RecordsOptions> = { partition: true, from: true };
 
-/** What it calls itself; faults on demand spare it. */
+/** Requests with this client ID are exempt from injected faults. */
 export const OWN_CLIENT_ID = 'odradek-embedded';
 
-/** How long anything is tried: less than the time-outs of test runners. */
+/** Operation timeout, shorter than the default timeouts of common test runners. */
 const TIMEOUT_MS = 4_000;
-/** In a cluster, where a node that has just died is waited for until the others know. */
+/** Longer for a cluster, which needs time to detect a failed node and move its leadership. */
 const CLUSTER_TIMEOUT_MS = 15_000;
 const RETRY_BACKOFF_MS = 20;
 
-/** A partition and the offsets to read, the end exclusive. */
+/** Offsets to read from a partition. `endOffset` is exclusive. */
 interface Span {
   readonly topic: string;
   readonly partition: number;
@@ -39,7 +39,7 @@ interface Span {
   readonly endOffset: number;
 }
 
-/** See the head of the file. Everything is made when it is first needed. */
+/** The admin client, producer and consumer are created on first use. */
 export class OwnClient {
   readonly #ports: ClientPorts;
   readonly #options: ClientOptions;
@@ -48,13 +48,13 @@ export class OwnClient {
   #admin: Admin | null = null;
   #producer: Producer | null = null;
   #consumer: Consumer | null = null;
-  /** The consumer reads for one caller at a time. */
+  /** Serializes reads, because they share one consumer. */
   #reading: Promise<unknown> = Promise.resolve();
   #closed = false;
 
   /**
-   * @param options `addresses`: `host:port` of a broker, which is reached there whatever it advertises, or of
-   * all in a cluster; `createsTopics`: `auto.create.topics.enable`
+   * @param options `addresses` has the `host:port` of every node; a single broker is contacted there
+   * regardless of its advertised address. `autoCreateTopics` mirrors `auto.create.topics.enable`.
    */
   constructor(
     ports: ClientPorts,
@@ -72,7 +72,10 @@ export class OwnClient {
     };
   }
 
-  /** Creates those that are not there. @throws BrokerError `CONFIG_INVALID` when one is refused */
+  /**
+   * Creates the topics, ignoring any that already exist. @throws BrokerError `CONFIG_INVALID` if a topic is
+   * rejected
+   */
   async createTopics(topics: readonly NewTopic[]): Promise<void> {
     const outcomes = await asBrokerErrors(() => this.#needAdmin().createTopics(topics));
     for (const { name, error } of outcomes)
@@ -80,7 +83,7 @@ export class OwnClient {
         throw inTopic(name, [error.message]);
   }
 
-  /** `produce` of a record or of several, as programs give them; the result is a list where they are. */
+  /** Implements the public `produce` overloads. Returns an array only if the input is an array. */
   async produceGiven(
     topic: string,
     given: Producible | readonly Producible[],
@@ -91,7 +94,7 @@ export class OwnClient {
     return isSeveral ? produced : (produced[0] as ProducedRecord);
   }
 
-  /** Writes records and waits until all are acknowledged. @throws BrokerError with the first failure */
+  /** Produces the records and waits for all acknowledgments. @throws BrokerError for the first failure */
   async produce(topic: string, records: readonly ProducerRecord[]): Promise<ProducedRecord[]> {
     if (!this.#createsTopics) await this.#partitionsOf(topic);
     return await asBrokerErrors(() => {
@@ -100,7 +103,7 @@ export class OwnClient {
     });
   }
 
-  /** Reads what is in a topic, by partition and offset. @throws BrokerError */
+  /** Reads a topic's records, sorted by partition and offset. @throws BrokerError */
   records(topic: string, options: RecordsOptions): Promise<TopicRecord[]> {
     warnOfUnknownOptions('records', options, RECORDS_OPTIONS);
     const read = this.#reading.then(() => asBrokerErrors(() => this.#read(topic, options)));
@@ -108,7 +111,7 @@ export class OwnClient {
     return read;
   }
 
-  /** What is under way fails. */
+  /** Fails any operations in flight. */
   close(): void {
     this.#closed = true;
     this.#admin?.close();
@@ -130,7 +133,7 @@ export class OwnClient {
     return found.sort((a, b) => a.partition - b.partition || a.offset - b.offset);
   }
 
-  /** What there is to read of each partition; those without any records are left out. */
+  /** Returns the offset range to read from each partition, omitting empty ranges. */
   async #spansOf(topic: string, { partition, from = 0 }: RecordsOptions): Promise<Span[]> {
     const all = await this.#partitionsOf(topic);
     if (partition !== undefined && !all.includes(partition))
@@ -169,7 +172,7 @@ export class OwnClient {
       ...this.#options,
       lingerMs: 0,
       deliveryTimeoutMs: this.#timeoutMs,
-      // The caller has the records in memory already.
+      // The records are already in the caller's memory, so a buffer limit would gain nothing.
       maxBufferedBytes: Number.POSITIVE_INFINITY,
     }));
   }
@@ -178,7 +181,7 @@ export class OwnClient {
     this.#checkOpen();
     return (this.#consumer ??= new Consumer(this.#ports, {
       ...this.#options,
-      // It reads what is there: a fetch that waited would delay the next reading.
+      // Only existing records are read, and a long poll would delay the next read.
       maxWaitMs: 0,
       offsetReset: 'earliest',
       isolationLevel: 'read_committed',
@@ -203,7 +206,7 @@ function deliver(producer: Producer, record: ProducerRecord): Promise<ProducedRe
   });
 }
 
-/** A fetch may bring records that were written after the ends were asked for. */
+/** Drops records that were produced after the end offsets were fetched. */
 function recordsOf({ topic, partition, records }: FetchedRecords, spans: readonly Span[]): TopicRecord[] {
   const endOffset = spans.find((span) => span.partition === partition)?.endOffset ?? 0;
   return records
@@ -223,7 +226,10 @@ function unknown(problem: string): BrokerError {
   return new BrokerError(errorName(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION), problem);
 }
 
-/** Errors of the client with codes for programs: Kafka's names of errors, or the client's reasons. */
+/**
+ * Converts a `ClientError` to a `BrokerError` whose code is the Kafka error name or the client's failure
+ * reason.
+ */
 async function asBrokerErrors<T>(work: () => Promise<T>): Promise<T> {
   try {
     return await work();

@@ -1,58 +1,58 @@
-/** Records as programs give and get them. */
+/** Record types of the public `produce` and `records` APIs. */
 import { BrokerError } from '../base/broker-error.ts';
 import type { ProducerRecord } from '../client/producer.ts';
 import type { RecordHeader } from '../records/reader.ts';
 
-/** Text, which is written as UTF-8, or bytes. */
+/** A string, which is encoded as UTF-8, or raw bytes. */
 export type Bytes = string | Uint8Array;
 
-/** A record to write. */
+/** A record to pass to `produce`. */
 export interface RecordToProduce {
   readonly key?: Bytes | null;
-  /** Null is a tombstone. */
+  /** A null value produces a tombstone. */
   readonly value: Bytes | null;
-  /** By name, or as a list, in which names may repeat. */
+  /** An object, or an array of key-value pairs if keys need to repeat. */
   readonly headers?:
     | Readonly<Record<string, Bytes | null>>
     | readonly { readonly key: string; readonly value: Bytes | null }[];
-  /** Milliseconds since the epoch; now when left out. */
+  /** A `Date` or milliseconds since the Unix epoch. Defaults to the current time. */
   readonly timestamp?: number | Date;
-  /** Chosen by the key when left out, as Kafka's clients do. */
+  /** Defaults to the partition that Kafka's default partitioner chooses for the key. */
   readonly partition?: number;
 }
 
-/** A record, or only its value. */
+/** A full record, or just its value. */
 export type Producible = RecordToProduce | Bytes;
 
-/** Where a record was written. */
+/** The partition and offset assigned to a produced record. */
 export interface ProducedRecord {
   readonly partition: number;
   readonly offset: number;
 }
 
-/** A record of a topic. */
+/** A record returned by `records`. */
 export interface TopicRecord {
   readonly topic: string;
   readonly partition: number;
   readonly offset: number;
-  /** Milliseconds since the epoch. */
+  /** Milliseconds since the Unix epoch. */
   readonly timestamp: number;
   readonly key: Buffer | null;
   /** Null for a tombstone. */
   readonly value: Buffer | null;
-  /** In their order; names may repeat. */
+  /** In their original order. Keys may repeat. */
   readonly headers: readonly RecordHeader[];
 }
 
-/** Which records of a topic are read. */
+/** Selects the records that `records` returns. */
 export interface RecordsOptions {
-  /** All when left out. */
+  /** Partition to read. Defaults to all partitions. */
   readonly partition?: number;
-  /** Offset of the first record in each partition; all records when left out. */
+  /** First offset to read in each partition. Defaults to the earliest offset. */
   readonly from?: number;
 }
 
-/** The record in the producer's form. @throws BrokerError `RECORD_INVALID` */
+/** Validates the input and converts it to a `ProducerRecord`. @throws BrokerError `RECORD_INVALID` */
 export function producerRecord(topic: string, given: Producible): ProducerRecord {
   if (typeof given === 'string' || given instanceof Uint8Array)
     return { topic, value: bytesOf('value', given) };
@@ -90,7 +90,7 @@ function bytesOf(what: string, given: Bytes | null): Buffer | null {
   throw invalid(what, given);
 }
 
-/** Callers without types may give anything. */
+/** JavaScript callers can pass values of any type. */
 function invalid(what: string, given: unknown): BrokerError {
   const shown = typeof given === 'number' ? String(given) : `of type ${typeof given}`;
   const hint = typeof given === 'object' ? '; write JSON.stringify(…) for an object' : '';

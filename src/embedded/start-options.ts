@@ -1,4 +1,4 @@
-/** What `Broker.start` takes, and how it becomes Kafka's settings. */
+/** Options of `Broker.start` and their conversion to Kafka configs. */
 import type { BrokerError } from '../base/broker-error.ts';
 import { nearestName } from '../config/nearest.ts';
 import { unknownSettings } from '../config/read-settings.ts';
@@ -8,40 +8,42 @@ import type { NewTopic } from '../client/admin.ts';
 import type { LoggerLike } from './any-logger.ts';
 import { type OptionNames, warnOfUnknownOptions } from './unknown-options.ts';
 
-/** A value of a setting, as text or as what the text stands for. */
+/** A config value. Numbers and booleans are converted to strings. */
 export type SettingValue = string | number | boolean;
 
-/** Kafka's configs by name. */
+/** Kafka configs by name. */
 export type SettingValues = Readonly<Record<string, SettingValue>>;
 
-/** A topic that is there when `Broker.start` resolves. */
+/** Options for a topic that is created before `Broker.start` resolves. */
 export interface TopicOptions {
-  /** `num.partitions` when left out. */
+  /** Number of partitions. Defaults to the broker's `num.partitions`. */
   readonly partitions?: number;
   /** Topic configs such as `cleanup.policy`. */
   readonly configs?: SettingValues;
 }
 
-/** How an embedded broker is started. Everything is optional. */
+/** Options for `Broker.start`. */
 export interface StartOptions {
-  /** Port on 127.0.0.1; any free one when left out. */
+  /** Port to listen on at 127.0.0.1. Defaults to any free port. */
   readonly port?: number;
-  /** Where data is kept; when left out, a temporary directory that `close` removes. */
+  /** Directory for the broker's data. Defaults to a temporary directory that `close()` deletes. */
   readonly dataDirectory?: string;
-  /** Kafka's broker configs by name, over the development profile. */
+  /** Kafka broker configs, which override the development defaults. */
   readonly settings?: SettingValues;
-  /** Topics to create, by name or with their options. Those in `dataDirectory` stay as they are. */
+  /**
+   * Topics to create, as a list of names or a map from name to options. Topics that already exist in
+   * `dataDirectory` are left unchanged.
+   */
   readonly topics?: readonly string[] | Readonly<Record<string, TopicOptions>>;
-  /** Where log lines go, such as `console`; nowhere when left out. */
+  /** Destination for the broker's logs, such as `console`. Logging is disabled by default. */
   readonly logger?: LoggerLike;
   /**
-   * Whether the process stays alive until the broker is closed. When left out, it does if a port is given,
-   * and not for a broker on any free port. See `Broker.ref`.
+   * Whether the broker keeps the process alive until it is closed. Defaults to true for a fixed port and
+   * false for an automatically chosen one. See `Broker.ref`.
    */
   readonly keepAlive?: boolean;
 }
 
-/** The options of `Broker.start`. */
 export const START_OPTIONS: OptionNames<StartOptions> = {
   port: true,
   dataDirectory: true,
@@ -53,7 +55,10 @@ export const START_OPTIONS: OptionNames<StartOptions> = {
 
 const TOPIC_OPTIONS: OptionNames<TopicOptions> = { partitions: true, configs: true };
 
-/** Settings as texts. @throws BrokerError `CONFIG_INVALID` for unknown names and values that are no text. */
+/**
+ * Converts settings to strings. @throws BrokerError `CONFIG_INVALID` for an unknown name or an unsupported
+ * value type
+ */
 export function settingTexts(settings: SettingValues): Record<string, string> {
   const { texts, problems } = textsOf(settings);
   const unknown = unknownSettings(settingsFrom(texts, 'given'));
@@ -61,7 +66,9 @@ export function settingTexts(settings: SettingValues): Record<string, string> {
   return texts;
 }
 
-/** The topics in the form of a request. @throws BrokerError `CONFIG_INVALID`, as `settingTexts` */
+/**
+ * Validates the `topics` option and converts it to CreateTopics entries. @throws BrokerError `CONFIG_INVALID`
+ */
 export function newTopics(topics: NonNullable<StartOptions['topics']>): NewTopic[] {
   const named: readonly (readonly [string, TopicOptions])[] = isList(topics)
     ? topics.map((name) => [name, {}])
@@ -79,7 +86,6 @@ export function newTopics(topics: NonNullable<StartOptions['topics']>): NewTopic
   });
 }
 
-/** The error of a topic that cannot be created. */
 export function inTopic(name: string, problems: readonly string[]): BrokerError {
   return configError(problems.map((problem) => `Topic ${name}: ${problem}`));
 }
@@ -93,7 +99,7 @@ function unknownTopicConfig(name: string): string {
   return `Unknown topic config ${name}${nearest === null ? '' : `; did you mean ${nearest}?`}`;
 }
 
-/** What is undefined counts as left out. Callers without types may give anything. */
+/** Skips undefined values and checks the types of the rest, since JavaScript callers can pass anything. */
 function textsOf(values: Readonly<Record<string, unknown>>): {
   readonly texts: Record<string, string>;
   readonly problems: readonly string[];

@@ -1,11 +1,11 @@
-/** Warns about options that an embedded broker does not know, which callers without types can pass. */
+/** Detects unknown options passed by JavaScript callers. */
 import { nearestName } from '../config/nearest.ts';
 import { emitWarning } from '../io/node/process.ts';
 
-/** Every option of a type, as a value. The compiler keeps the two in step. */
+/** Lists a type's option names at run time. The compiler checks that the list is complete. */
 export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
 
-/** Emits a process warning for each unknown option. @param where the call, such as `Broker.start` */
+/** Emits a process warning for each unknown option. @param caller name of the API, such as `Broker.start` */
 export function warnOfUnknownOptions(where: string, options: object, known: object): void {
   const names = Object.keys(known);
   for (const [name, value] of Object.entries(options)) {

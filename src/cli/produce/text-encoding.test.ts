@@ -6,7 +6,7 @@ import { encodingNamed, Utf8Converter } from './text-encoding.ts';
 
 const LINES = 'größe;€ 5\r\n\n“日本”;😀 and Latin letters enough to be known by\n';
 
-/** The input in pieces of one size, as UTF-8. */
+/** Feeds the content to a converter in chunks of `chunkBytes` and returns the result as a string. */
 function converted(content: Buffer, pieceBytes: number, encoding: string | null = null): string {
   const converter = new Utf8Converter(encoding);
   const pieces: Buffer[] = [];
