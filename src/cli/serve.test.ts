@@ -11,8 +11,8 @@ function setup(overrides: Record<string, string> = {}, human = true) {
   const lines: string[] = [];
   const errors: string[] = [];
   const exits: number[] = [];
-  let onSignal: (signal: EndSignal) => void = () => assert.fail('no handler of signals');
-  let onError: (error: unknown) => void = () => assert.fail('no handler of errors');
+  let onSignal: (signal: EndSignal) => void = () => assert.fail('no signal handler is registered');
+  let onError: (error: unknown) => void = () => assert.fail('no uncaught error handler is registered');
   const started = Promise.withResolvers<RunningBroker>();
   const closed = Promise.withResolvers<void>();
   const lost = Promise.withResolvers<Error>();
@@ -66,7 +66,7 @@ function setup(overrides: Record<string, string> = {}, human = true) {
 
 const turn = () => new Promise<void>((resolve) => setImmediate(resolve));
 
-test('readiness names the address to connect to, and a person gets a hint of two lines', async () => {
+test('logs the Ready line and prints two hints in human-readable mode', async () => {
   const process = setup();
   assert.equal(process.ready(), 0);
   process.started();
@@ -75,12 +75,12 @@ test('readiness names the address to connect to, and a person gets a hint of two
   assert.deepEqual(process.lines.slice(1), [
     'INFO  Ready connectTo=127.0.0.1:9092 data=/w/odradek-data startMs=123 event=node.ready',
     '  Connect Kafka clients to 127.0.0.1:9092, for example: echo hello | kcat -b 127.0.0.1:9092 -P -t greetings',
-    '  Data is in /w/odradek-data; Ctrl-C stops. What can be set: odradek --help',
+    '  Data directory: /w/odradek-data. Press Ctrl-C to stop, or run "odradek --help" for options.',
   ]);
   assert.deepEqual(process.exits, []);
 });
 
-test('ports that were left open are told as they were bound, and logs for programs have no hint', async () => {
+test('reports the bound ports for port 0 and prints no hints in JSON mode', async () => {
   const process = setup({ listeners: 'PLAINTEXT://127.0.0.1:0', 'odradek.admin.port': '0' }, false);
   process.started();
   await process.served;
@@ -89,14 +89,14 @@ test('ports that were left open are told as they were bound, and logs for progra
   ]);
 });
 
-test('settings without effect are told before the start', async () => {
+test('warns about unknown settings before startup', async () => {
   const process = setup({ 'num.partition': '1' }, false);
   process.started();
   await process.served;
   assert.match(process.lines[1] ?? '', /^WARN  Unknown setting num.partition .*num.partitions/);
 });
 
-test('the first signal closes the broker and exits with 0', async () => {
+test('the first signal closes the broker and exits with code 0', async () => {
   const process = setup();
   process.started();
   await process.served;
@@ -109,7 +109,7 @@ test('the first signal closes the broker and exits with 0', async () => {
   assert.match(process.lines.at(-1) ?? '', /^INFO .* event=node\.stopped$/);
 });
 
-test('a second signal exits at once with the number of the signal', async () => {
+test('a second signal exits immediately with 128 plus the signal number', async () => {
   for (const [signal, code] of [
     ['SIGINT', 130],
     ['SIGTERM', 143],
@@ -120,14 +120,18 @@ test('a second signal exits at once with the number of the signal', async () => 
     process.signal('SIGTERM');
     process.pass(20);
     process.signal('SIGTERM');
-    assert.deepEqual([process.closes(), process.exits], [1, []], 'it was sent to the group as well');
+    assert.deepEqual(
+      [process.closes(), process.exits],
+      [1, []],
+      'a duplicate signal sent to the process group must be ignored',
+    );
     process.pass(1000);
     process.signal(signal);
     assert.deepEqual([process.closes(), process.exits], [1, [code]]);
   }
 });
 
-test('a signal during the start lets it finish and closes', async () => {
+test('a signal during startup closes the broker once startup completes', async () => {
   const process = setup();
   process.signal('SIGINT');
   process.started();
@@ -139,28 +143,28 @@ test('a signal during the start lets it finish and closes', async () => {
   assert.ok(!process.lines.some((line) => line.includes('Ready')));
 });
 
-test('a start that fails says why and exits with 1', async () => {
+test('a startup failure prints the error and exits with code 1', async () => {
   const process = setup();
-  process.startFailed(new BrokerError('DIRECTORY_LOCKED', 'Another broker has /w'));
+  process.startFailed(new BrokerError('DIRECTORY_LOCKED', 'Directory /w is locked'));
   await process.served;
   assert.deepEqual(process.errors, [
-    'odradek: Another broker has /w; the option for another directory is --data-dir',
+    'odradek: Directory /w is locked; use --data-dir to choose a different directory',
   ]);
   assert.deepEqual(process.exits, [1]);
 });
 
-test('an end that fails exits with 1', async () => {
+test('a shutdown failure exits with code 1', async () => {
   const process = setup();
   process.started();
   await process.served;
   process.signal('SIGTERM');
-  process.closeFailed(new BrokerError('DISK', 'No room'));
+  process.closeFailed(new BrokerError('DISK', 'Disk full'));
   await turn();
   assert.deepEqual(process.exits, [1]);
   assert.match(process.lines.at(-1) ?? '', /^ERROR .* error="No room" event=node\.shutdown_failed$/);
 });
 
-test('an error that nothing caught is one line and exits with 1 without closing', async () => {
+test('an uncaught error is logged and exits with code 1 without closing the broker', async () => {
   const process = setup();
   process.started();
   await process.served;
@@ -169,7 +173,7 @@ test('an error that nothing caught is one line and exits with 1 without closing'
   assert.match(process.lines.at(-1) ?? '', /^ERROR .*TypeError: x.* event=node\.uncaught_error$/);
 });
 
-test('a broker that has lost its disks ends the process with status 1 and says why', async () => {
+test('a storage failure is logged and exits with code 1', async () => {
   const process = setup();
   process.started();
   await process.served;

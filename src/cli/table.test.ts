@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { counted, sizeText, tableLines } from './table.ts';
 
-test('columns are as wide as their widest cell; numbers stand at the right, nothing is a dash', () => {
+test('sizes columns to fit, right-aligns numbers and shows empty cells as a dash', () => {
   assert.deepEqual(
     tableLines(
       ['NAME', 'LAG', 'HOST'],
@@ -16,16 +16,16 @@ test('columns are as wide as their widest cell; numbers stand at the right, noth
   );
 });
 
-test('what others named cannot drive the terminal', () => {
+test('escapes terminal control characters in cells', () => {
   assert.deepEqual(tableLines(['A'], [['\u001b[2J\n']]), ['A', '\\u001b[2J\\n']);
 });
 
-test('an empty table is its head', () => {
+test('an empty table has only a header, and counts are pluralized', () => {
   assert.deepEqual(tableLines(['A', 'B'], []), ['A  B']);
   assert.deepEqual([counted(1, 'topic'), counted(0, 'topic')], ['1 topic', '0 topics']);
 });
 
-test('sizes have at most three digits and a unit', () => {
+test('formats byte sizes in binary units', () => {
   const sizes = [0, 1023, 1024, 1536, 102_348, 102_400, 1_048_063, 1_048_064, 5e9, 2 ** 60];
   assert.deepEqual(sizes.map(sizeText), [
     '0 B',

@@ -14,7 +14,7 @@ function recorder(): { readonly calls: unknown[][]; readonly logger: LoggerLike 
   return { calls, logger };
 }
 
-test('a logger like console gets the message, then the fields of the line and of its parents', () => {
+test('a console-style logger receives the message, then its own and inherited fields', () => {
   const { calls, logger } = recorder();
   const over = loggerOver(logger);
   over.info('plain');
@@ -25,14 +25,18 @@ test('a logger like console gets the message, then the fields of the line and of
   ]);
 });
 
-test('a logger like pino gets the fields first', () => {
+test('a pino-style logger receives the fields before the message', () => {
   const { calls, logger } = recorder();
-  const pino = { ...logger, fatal: () => undefined, child: () => assert.fail('its children differ') };
+  const pino = {
+    ...logger,
+    fatal: () => undefined,
+    child: () => assert.fail('the adapter must not call child()'),
+  };
   loggerOver(pino).child({ a: 1 }).error('broken', { b: 2 });
   assert.deepEqual(calls, [['error', { a: 1, b: 2 }, 'broken']]);
 });
 
-test("this package's loggers stay as they are, and none is needed", () => {
+test('returns a native Logger unchanged and defaults to the null logger', () => {
   const own = createLogger({ sink: () => undefined, wallMs: () => 0, format: 'human' });
   assert.equal(loggerOver(own), own);
   assert.equal(loggerOver(undefined), nullLogger);

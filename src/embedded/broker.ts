@@ -143,7 +143,10 @@ export class Broker {
    */
   async advanceRetention(aheadMs = 0): Promise<void> {
     if (!(Number.isFinite(aheadMs) && aheadMs >= 0))
-      throw new BrokerError('TIME_INVALID', `${String(aheadMs)} is not a number of milliseconds from 0`);
+      throw new BrokerError(
+        'TIME_INVALID',
+        `invalid aheadMs ${String(aheadMs)}: expected a non-negative number of milliseconds`,
+      );
     await this.#parts.hold.during(() => this.#parts.node.upkeep.retain(aheadMs));
   }
 

@@ -167,7 +167,7 @@ async function prepare(options: ClusterOptions, hold: LoopHold): Promise<Parts> 
   if (!Number.isInteger(nodeCount) || nodeCount < 1 || nodeCount > MAX_LOCAL_NODES)
     throw new BrokerError(
       'CONFIG_INVALID',
-      `nodes = ${String(nodeCount)} is not valid; allowed: whole numbers from 1 to ${MAX_LOCAL_NODES}`,
+      `Invalid value ${String(nodeCount)} for nodes: expected an integer from 1 to ${MAX_LOCAL_NODES}`,
     );
   const random = new Random(...entropy(3));
   const isTemporary = options.dataDirectory === undefined;

@@ -64,13 +64,16 @@ export function addFault(node: Node, apiName: string, options: FaultOptions): Pe
   if (error !== undefined && !Object.hasOwn(ErrorCode, error))
     throw unknown('error', error, Object.keys(ErrorCode));
   if (error === undefined && disconnect === null && delayMs === 0)
-    throw invalid('a fault has an error, a disconnect or a delayMs');
+    throw invalid('a fault requires at least one of error, disconnect and delayMs');
   if (error !== undefined && disconnect !== null)
-    throw invalid('a client whose connection is closed gets no error: leave out error or disconnect');
+    throw invalid(
+      'error and disconnect are mutually exclusive because a disconnected client receives no response',
+    );
   if (disconnect !== null && disconnect !== 'before' && disconnect !== 'after')
-    throw invalid(`disconnect is "before" or "after", not ${String(disconnect)}`);
-  if (!(Number.isFinite(delayMs) && delayMs >= 0)) throw invalid(`delayMs ${String(delayMs)} is no time`);
-  if (!(times >= 1)) throw invalid(`times ${String(times)} is not 1 or more`);
+    throw invalid(`invalid disconnect ${String(disconnect)}: expected "before" or "after"`);
+  if (!(Number.isFinite(delayMs) && delayMs >= 0))
+    throw invalid(`invalid delayMs ${String(delayMs)}: expected a non-negative number`);
+  if (!(times >= 1)) throw invalid(`invalid times ${String(times)}: expected 1 or more`);
   const isTopic = (nameOrId: unknown): boolean =>
     nameOrId === topic || nameOrId === node.topicId(topic ?? '');
   const fault: Fault = {
@@ -94,7 +97,7 @@ export function addFault(node: Node, apiName: string, options: FaultOptions): Pe
 
 function unknown(what: string, name: string, known: readonly string[]): BrokerError {
   const nearest = nearestName(String(name), known);
-  return invalid(`there is no ${what} ${name}${nearest === null ? '' : `; did you mean ${nearest}?`}`);
+  return invalid(`unknown ${what} ${name}${nearest === null ? '' : `; did you mean ${nearest}?`}`);
 }
 
 function invalid(problem: string): BrokerError {

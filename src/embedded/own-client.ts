@@ -137,7 +137,9 @@ export class OwnClient {
   async #spansOf(topic: string, { partition, from = 0 }: RecordsOptions): Promise<Span[]> {
     const all = await this.#partitionsOf(topic);
     if (partition !== undefined && !all.includes(partition))
-      throw unknown(`topic ${topic} has partitions 0 to ${all.length - 1}, not ${partition}`);
+      throw unknown(
+        `partition ${partition} does not exist; topic ${topic} has partitions 0 to ${all.length - 1}`,
+      );
     const partitions = partition === undefined ? all : [partition];
     const queries = partitions.flatMap((each) => [
       { topic, partition: each, timestampMs: OffsetSpec.EARLIEST },
@@ -155,7 +157,7 @@ export class OwnClient {
   async #partitionsOf(topic: string): Promise<number[]> {
     const [found] = await asBrokerErrors(() => this.#needAdmin().describeTopics([topic]));
     const errorCode = found?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
-    if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) throw unknown(`there is no topic ${topic}`);
+    if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) throw unknown(`topic ${topic} does not exist`);
     if (found === undefined || errorCode !== ErrorCode.NONE)
       throw new BrokerError(errorName(errorCode), `topic ${topic}: ${errorName(errorCode)}`);
     return found.partitions.map((_, partition) => partition);

@@ -56,7 +56,7 @@ export interface RecordsOptions {
 export function producerRecord(topic: string, given: Producible): ProducerRecord {
   if (typeof given === 'string' || given instanceof Uint8Array)
     return { topic, value: bytesOf('value', given) };
-  if (typeof given !== 'object' || given === null) throw invalid('a record', given);
+  if (typeof given !== 'object' || given === null) throw invalid('record', given);
   const { key = null, value, headers = [], timestamp, partition } = given;
   const pairs = isList(headers)
     ? headers
@@ -93,6 +93,7 @@ function bytesOf(what: string, given: Bytes | null): Buffer | null {
 /** JavaScript callers can pass values of any type. */
 function invalid(what: string, given: unknown): BrokerError {
   const shown = typeof given === 'number' ? String(given) : `of type ${typeof given}`;
-  const hint = typeof given === 'object' ? '; write JSON.stringify(…) for an object' : '';
-  return new BrokerError('RECORD_INVALID', `${what} ${shown} cannot be written${hint}`);
+  const hint =
+    typeof given === 'object' ? '; serialize objects first, for example with JSON.stringify()' : '';
+  return new BrokerError('RECORD_INVALID', `invalid ${what} ${shown}${hint}`);
 }

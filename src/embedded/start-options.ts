@@ -80,7 +80,7 @@ export function newTopics(topics: NonNullable<StartOptions['topics']>): NewTopic
     const unknown = Object.keys(texts).filter((config) => !Object.hasOwn(topicConfigs, config));
     const lines = [...problems, ...unknown.map(unknownTopicConfig)];
     if (partitions !== undefined && !(Number.isInteger(partitions) && partitions > 0))
-      lines.push(`partitions = ${String(partitions)} is not valid; allowed: whole numbers from 1`);
+      lines.push(`Invalid value ${String(partitions)} for partitions: expected a positive integer`);
     if (lines.length > 0) throw inTopic(name, lines);
     return { name, configs: texts, ...(partitions === undefined ? {} : { numPartitions: partitions }) };
   });
@@ -111,7 +111,8 @@ function textsOf(values: Readonly<Record<string, unknown>>): {
       texts[name] = String(value);
     else if (value !== undefined)
       problems.push(
-        `${name} is ${value === null ? 'null' : `of type ${typeof value}`}; allowed: strings, numbers and booleans`,
+        `${name} is ${value === null ? 'null' : `of type ${typeof value}`}; expected a string, number ` +
+          'or boolean',
       );
   }
   return { texts, problems };

@@ -12,7 +12,7 @@ export function warnOfUnknownOptions(where: string, options: object, known: obje
     if (value === undefined || names.includes(name)) continue;
     const nearest =
       names.find((one) => one.toLowerCase().startsWith(name.toLowerCase())) ?? nearestName(name, names);
-    const advice = nearest === null ? `known options are ${names.join(', ')}` : `did you mean ${nearest}?`;
+    const advice = nearest === null ? `valid options are ${names.join(', ')}` : `did you mean ${nearest}?`;
     emitWarning(`${where} ignores the unknown option ${name}; ${advice}`, 'ODRADEK_UNKNOWN_OPTION');
   }
 }

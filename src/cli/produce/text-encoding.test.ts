@@ -17,7 +17,7 @@ function converted(content: Buffer, pieceBytes: number, encoding: string | null 
 
 const bigEndian = (text: string) => Buffer.from(text, 'utf16le').swap16();
 
-test('byte-order marks say the encoding and are no part of the text, however the bytes arrive', () => {
+test('a BOM selects the encoding and is stripped, for any chunk size', () => {
   for (const size of [1, 2, 3, 5, 1000]) {
     assert.equal(converted(Buffer.from(LINES), size), LINES);
     assert.equal(converted(Buffer.from(`\uFEFF${LINES}`), size), LINES);
@@ -30,7 +30,7 @@ test('byte-order marks say the encoding and are no part of the text, however the
   assert.equal(converted(Buffer.alloc(0), 1), '');
 });
 
-test('UTF-16 without a mark is known by its zero bytes, which other text may have too', () => {
+test('detects UTF-16 without a BOM but not other text that contains zero bytes', () => {
   const text = 'key:a value\r\nkey:another\r\n';
   assert.equal(converted(Buffer.from(text, 'utf16le'), 1000), text);
   assert.equal(converted(bigEndian(text), 1000), text);
@@ -38,7 +38,7 @@ test('UTF-16 without a mark is known by its zero bytes, which other text may hav
     assert.equal(converted(Buffer.from(other), 1000), other);
 });
 
-test('UTF-8 and bytes that are none pass as they are', () => {
+test('passes both valid and invalid UTF-8 through unchanged', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 30 }), fc.integer({ min: 1, max: 30 }), (array, size) => {
       const content = Buffer.concat([Buffer.from('x'), array, Buffer.from('no text')]);
@@ -52,14 +52,14 @@ test('UTF-8 and bytes that are none pass as they are', () => {
   );
 });
 
-test('a code page that is named is converted', () => {
+test('converts from an explicitly named code page', () => {
   const windows = Buffer.from([0x80, 0x20, 0x93, 0xe9, 0x94, 0x9f, 0x0a]);
   assert.equal(converted(windows, 1, encodingNamed('--encoding', 'cp1252')), '€ “é”Ÿ\n');
   assert.equal(converted(Buffer.from([0xe4]), 1, encodingNamed('--encoding', 'windows-1251')), 'д');
   assert.throws(() => encodingNamed('--encoding', 'cp850'), /--encoding cp850 is not known/);
 });
 
-test('bytes that the encoding does not have are refused', () => {
+test('rejects bytes that are invalid in the encoding', () => {
   const half = Buffer.from('\uFEFFa\ud800b', 'utf16le');
   assert.throws(() => converted(half, 2), LineProblem);
   assert.throws(() => converted(Buffer.from('\uFEFFab', 'utf16le').subarray(0, -1), 2), LineProblem);
