@@ -1,5 +1,5 @@
 /**
- * One request of each kind about a topic, a group and a transactional id, to see what access rights do to it.
+ * One request per API, used to check how ACLs on topics, groups and transactional IDs affect the response.
  */
 import { errorName } from '../../src/base/errors.ts';
 import { AclOperation, ResourceType } from '../../src/security/authorizer.ts';
@@ -7,10 +7,10 @@ import { PortableCompute } from '../../src/io/node/portable/compute.ts';
 import { buildBatch } from '../../src/records/builder.ts';
 import { ApiKey } from '../../src/protocol/api-keys.ts';
 
-/** A request's, or an answer's. */
+/** The fields of a request or response. */
 type Fields = Readonly<Record<string, unknown>>;
 
-/** What a request is about. */
+/** The resources that a request refers to. */
 export interface CaseNames {
   readonly topic: string;
   readonly topicId: string;
@@ -18,7 +18,6 @@ export interface CaseNames {
   readonly transaction: string;
 }
 
-/** API key, version and body. */
 export type AclRequest = readonly [apiKey: number, version: number, body: Fields];
 
 const COMPUTE = new PortableCompute();
@@ -73,7 +72,7 @@ function offsets(topic: Fields): Fields[] {
   return [{ ...topic, partitions }];
 }
 
-/** Requests about records and offsets. */
+/** Requests that access records and log offsets. */
 const RECORDS = {
   Produce: (n) => produce(n, false),
   'Produce in a transaction': (n) => produce(n, true),
@@ -99,7 +98,7 @@ const RECORDS = {
   },
 } satisfies Cases;
 
-/** Requests of groups. */
+/** Group coordinator requests. */
 const GROUPS = {
   FindCoordinator: ({ group }) => [ApiKey.FIND_COORDINATOR, 4, { keyType: 0, coordinatorKeys: [group] }],
   'FindCoordinator of a transaction': ({ transaction }) => [
@@ -165,7 +164,7 @@ const GROUPS = {
   DeleteGroups: ({ group }) => [ApiKey.DELETE_GROUPS, 2, { groupsNames: [group] }],
 } satisfies Cases;
 
-/** Requests of transactional producers, and of brokers about them. */
+/** Transaction requests from producers and brokers. */
 const TRANSACTIONS = {
   'InitProducerId of an idempotent producer': () => [
     ApiKey.INIT_PRODUCER_ID,
@@ -225,7 +224,7 @@ const TRANSACTIONS = {
   },
 } satisfies Cases;
 
-/** Requests about topics and their settings. */
+/** Topic and config requests. */
 const TOPICS = {
   Metadata: ({ topic: name }) => [
     ApiKey.METADATA,
@@ -284,7 +283,7 @@ const TOPICS = {
   ListConfigResources: () => [ApiKey.LIST_CONFIG_RESOURCES, 1, { resourceTypes: [16] }],
 } satisfies Cases;
 
-/** Requests about the cluster. */
+/** Cluster-level requests. */
 const CLUSTER = {
   DescribeCluster: () => [
     ApiKey.DESCRIBE_CLUSTER,
@@ -370,17 +369,17 @@ const ANY_ACL = {
   permissionType: ANY,
 };
 
-/** All requests by what they do. */
+/** Request builders by case name. */
 export const ACL_CASES: Cases = { ...RECORDS, ...GROUPS, ...TRANSACTIONS, ...TOPICS, ...CLUSTER };
 
-/** APIs that need no access right: a connection begins with them. */
+/** APIs that require no authorization because they are part of connection setup. */
 export const OPEN_APIS: readonly number[] = [
   ApiKey.SASL_HANDSHAKE,
   ApiKey.API_VERSIONS,
   ApiKey.SASL_AUTHENTICATE,
 ];
 
-/** Everything to those at one address, and to those at another only to see what there is. */
+/** Builds a CreateAcls request that grants ALL to `allowedHost` and DESCRIBE to `describingHost`. */
 export function accessRights(allowedHost: string, describingHost: string): AclRequest {
   const { TOPIC, GROUP, TRANSACTIONAL_ID, CLUSTER: TYPE_CLUSTER } = ResourceType;
   const creations = [TOPIC, GROUP, TRANSACTIONAL_ID, TYPE_CLUSTER].flatMap((resourceType) =>
@@ -399,14 +398,17 @@ export function accessRights(allowedHost: string, describingHost: string): AclRe
   return [ApiKey.CREATE_ACLS, 3, { creations }];
 }
 
-/** Fields that differ between any two brokers. */
+/** Fields whose values differ between any two brokers. */
 const OWN_FIELDS = new Set(
   `errorMessage throttleTimeMs clusterId brokers nodeEndpoints controllerId host port producerId totalBytes
   usableBytes partitionSize memberId nodeId logDir leaderEpoch timestamp lastTimestamp leader currentLeader nodes
   logAppendTimeMs records`.split(/\s+/),
 );
 
-/** An answer as a text that two brokers share: errors by name, lists in one order, settings only counted. */
+/**
+ * Normalizes a response for comparison across brokers: replaces error codes with their names, sorts arrays,
+ * and reduces config lists to empty or non-empty.
+ */
 export function comparableAnswer(answer: object, { topic, topicId, group, transaction }: CaseNames): string {
   return JSON.stringify(comparable('', answer))
     .replaceAll(topic, 'TOPIC')

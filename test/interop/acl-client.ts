@@ -6,7 +6,8 @@ import { encodeRequest, responseBodyStart } from '../../src/protocol/headers.ts'
 import type { AclRequest } from './acl-cases.ts';
 
 /**
- * The answer to a request from an address, on a connection of its own; null when the broker ends it instead.
+ * Sends a request from `localAddress` on a new connection. Returns null if the broker closes the connection
+ * without responding.
  */
 export async function answerTo(
   port: number,

@@ -1,6 +1,6 @@
-// Every request from clients that may do everything, see everything, or do nothing, about what is there and
-// what is not: Odradek answers as Apache Kafka does, except where the table of deviations says why not.
-// Everyone is ANONYMOUS; the rights are those of addresses.
+// Sends every request to Odradek and Apache Kafka and compares the responses, except for the cases in
+// DEVIATIONS. Each request is sent with full, describe-only and no permissions, for existing and missing
+// resources. All clients are ANONYMOUS, so the ACLs distinguish them by source address.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -15,7 +15,7 @@ import { eventually } from '../harness/wait.ts';
 import { ACL_CASES, type AclRequest, accessRights, type CaseNames, comparableAnswer } from './acl-cases.ts';
 import { answerTo } from './acl-client.ts';
 
-/** Addresses of clients, by what they may do. The nodes have the first. */
+/** Client source addresses by permission level. The nodes themselves connect from `allowed`. */
 const CLIENTS = { allowed: '127.0.0.1', describing: '127.0.0.3', denied: '127.0.0.2' } as const;
 const NO_ID = 'AAAAAAAAAAAAAAAAAAAAAA';
 const WAIT = { timeoutMs: 60_000, intervalMs: 100 };
@@ -28,10 +28,7 @@ const SETTINGS = {
   'auto.create.topics.enable': 'false',
 };
 
-/**
- * Where Odradek answers otherwise, and why. By the name of the request, or with the client and what it is
- * about.
- */
+/** Known differences from Kafka and their reasons, keyed by `request` or `request | client | resource`. */
 const DEVIATIONS: Readonly<Record<string, string>> = {
   'DescribeUserScramCredentials | denied | missing':
     'the error stands once, not also for a user without a name',
@@ -63,7 +60,10 @@ test('Odradek refuses, allows and hides what Apache Kafka does', async (t) => {
   assert.deepEqual(settled, [], 'these agree: they are no deviations');
 });
 
-/** Starts a broker, asks everything, and stops it. @param wanted the requests, null for all that it serves */
+/**
+ * Starts the broker, collects its responses and stops it.
+ * @param caseNames the cases to run, or null for all cases whose API the broker supports
+ */
 async function answersOf(broker: BrokerProcess, wanted: string[] | null): Promise<Map<string, string>> {
   await broker.start();
   try {
@@ -112,7 +112,7 @@ const EVERY_ACL = {
   permissionType: 1,
 };
 
-/** The names of requests whose API is served. */
+/** Returns the names of the cases whose API the broker supports. */
 async function servedCases(ask: Ask): Promise<string[]> {
   const answer = await ask([
     ApiKey.API_VERSIONS,
@@ -128,7 +128,7 @@ async function servedCases(ask: Ask): Promise<string[]> {
 
 type Ask = (request: AclRequest) => Promise<object | null>;
 
-/** A topic and a group for each case, and the names of others that there are not. */
+/** Creates a topic and a group for each case. Returns their names along with names that do not exist. */
 async function worldsOf(count: number, ask: Ask): Promise<{ there: CaseNames; missing: CaseNames }[]> {
   const numbers = Array.from({ length: count }, (_, i) => String(i).padStart(3, '0'));
   const shape = { numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] };

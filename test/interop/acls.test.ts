@@ -1,4 +1,4 @@
-// Apache Kafka's AclCommand adds, lists and removes access rights, and clients are held to them.
+// Manages ACLs with Apache Kafka's AclCommand and with `odradek acls`, and checks that they are enforced.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
@@ -20,7 +20,7 @@ import { answerTo } from './acl-client.ts';
 const ACL_COMMAND = 'org.apache.kafka.tools.AclCommand';
 const TIMEOUT_MS = 60_000;
 
-/** Everyone is ANONYMOUS here, and may do what no access right is about. */
+/** All clients are ANONYMOUS and may access any resource that has no ACL. */
 const SETTINGS = {
   'authorizer.class.name': STANDARD_AUTHORIZER,
   'allow.everyone.if.no.acl.found': 'true',
@@ -119,7 +119,7 @@ test('in a cluster the controller decides by the client that a broker asks for',
   assert.match(await ask(stranger, create('own-a')), /"errorCode":0,/);
   assert.match(await ask(stranger, create('other')), /"errorCode":29,/);
   assert.match(await ask(stranger, [ApiKey.CREATE_ACLS, 3, { creations }]), /"errorCode":31,/);
-  // The topic behind it is the broker's own: the client may make none of that name.
+  // The broker creates the offsets topic as its own principal; the client is not allowed to create it.
   await eventually(
     'there is a coordinator',
     async () =>
@@ -132,7 +132,7 @@ test('in a cluster the controller decides by the client that a broker asks for',
     assert.match(await ask(stranger, request, controllerPort), /"errorCode":31\b/, `API ${request[0]}`);
 });
 
-/** What only nodes may ask a controller. */
+/** Controller requests that only cluster nodes are authorized to send. */
 const CONTROLLER_REQUESTS: readonly AclRequest[] = [
   [ApiKey.FETCH, 17, { maxWaitMs: 0, minBytes: 0, topics: [], forgottenTopicsData: [] }],
   [ApiKey.VOTE, 1, { clusterId: null, topics: [] }],
@@ -158,7 +158,7 @@ test('odradek acls adds, lists and removes access rights', async (t) => {
   const cli = new Cli(broker.bootstrap);
   const bare = await cli.call(['acls', 'list']);
   assert.match(bare.stderr, /There are no such access rights/);
-  // The next request changes who may do this: everyone is ANONYMOUS.
+  // All clients are ANONYMOUS, so the first cluster ACL must keep this client authorized.
   await cli.text(['acls', 'add', 'cluster', '-u', 'ANONYMOUS', '-o', 'alter,describe']);
   const added = await cli.text(['acls', 'add', 'topic', 'a', 'b', '--user', 'anna', '-o', 'read,write']);
   assert.equal(added, 'Added 4 access rights.\n');

@@ -1,5 +1,5 @@
-// Administrative requests, good and bad, sent to Apache Kafka and to Odradek: the answers and what becomes of
-// the topics agree, except where the table of deviations says why not.
+// Sends valid and invalid admin requests to Apache Kafka and Odradek, then compares the responses and the
+// resulting topics, except for the cases in DEVIATIONS.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -18,12 +18,12 @@ import { RawConnection } from '../harness/raw-connection.ts';
 import { groupsAreCoordinated } from '../harness/table-member.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 
-/** Cases that run side by side, where they may. */
+/** Maximum number of independent cases that run concurrently. */
 const CONCURRENCY = 10;
 
 const SETTINGS = { 'offsets.topic.num.partitions': '1' };
 
-/** Where Odradek answers otherwise, and why. By the name of the case. */
+/** Known differences from Kafka and their reasons, keyed by case name. */
 const DEVIATIONS: Readonly<Record<string, string>> = {
   'IncrementalAlterConfigs: an unknown operation': 'Kafka fails with UNKNOWN_SERVER_ERROR',
   'APPEND to a setting that nobody knows': 'Kafka fails with UNKNOWN_SERVER_ERROR',
@@ -69,7 +69,7 @@ test('Odradek answers administrative requests as Apache Kafka does', async (t) =
   assert.deepEqual(settled, [], 'these agree: they are no deviations');
 });
 
-/** Starts a broker, runs every case, and stops it. */
+/** Starts the broker, runs every case and stops it. */
 async function answersOf(broker: BrokerProcess, logDirectory: string): Promise<Map<string, string[]>> {
   const { ports, close } = realPorts();
   const admin = new Admin(ports, { bootstrap: [broker.bootstrap] });
@@ -80,7 +80,7 @@ async function answersOf(broker: BrokerProcess, logDirectory: string): Promise<M
     const names = separate.flatMap((_, i) => [`case${i}-a`, `case${i}-b`]);
     const topics = names.map((name) => ({ name, numPartitions: 2, replicationFactor: 1 }));
     for (const { error } of await admin.createTopics(topics)) assert.equal(error, null);
-    // Its topic comes after all others: when it is led, so are they.
+    // The offsets topic is created last, so once it has a leader the other topics do too.
     await groupsAreCoordinated(broker.port);
     const described = await admin.describeTopics(names);
     const topicIds = new Map(described.map(({ name, topicId }) => [name, topicId]));
@@ -106,7 +106,7 @@ async function answersOf(broker: BrokerProcess, logDirectory: string): Promise<M
     };
     await Promise.all(Array.from({ length: CONCURRENCY }, work));
     for (const [name, adminCase] of Object.entries(CLUSTER_CASES)) await run(name, adminCase, 'cluster');
-    // Kafka works through the changes of all cases one after the other.
+    // Inspect the topics last, because Kafka applies the changes from all cases sequentially.
     for (const [i, [name]] of separate.entries()) await look(name, `case${i}`);
   } finally {
     admin.close();

@@ -1,5 +1,5 @@
-// Batches that a leader must refuse: Kafka's error code, nothing appended, and the connection lives. What
-// Apache Kafka itself answers to many more of them is held against us in kafka-differences.test.ts.
+// The leader rejects invalid batches with Kafka's error code, appends nothing and keeps the connection open.
+// produce-differences.test.ts compares many more cases against a running Apache Kafka.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
@@ -13,7 +13,7 @@ import { startTarget } from '../harness/target.ts';
 
 const ANSWER_TIMEOUT_MS = 60_000;
 
-/** Names of cases and what is answered; the last ones depend on those before them. */
+/** Case names and expected error codes. Order matters: the last cases depend on earlier producer state. */
 const EXPECTED: readonly (readonly [string, ErrorCode])[] = [
   ['nothing', ErrorCode.INVALID_RECORD],
   ['a batch and another batch', ErrorCode.INVALID_RECORD],

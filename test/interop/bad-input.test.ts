@@ -1,4 +1,5 @@
-// Broken and hostile input over bare sockets: the connection it came on ends and no other one is touched.
+// Sends malformed input over raw sockets. The broker must close the offending connection without affecting
+// others.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';
@@ -23,7 +24,7 @@ function int32(value: number): Buffer {
   return out;
 }
 
-/** What is sent, and that it ends the connection. */
+/** Inputs that must cause the broker to close the connection. */
 const DEADLY: readonly (readonly [string, Buffer])[] = [
   ['a negative frame size', int32(-1)],
   ['a frame one byte over the limit', int32(MAX_FRAME_BYTES + 1)],
@@ -43,7 +44,7 @@ const DEADLY: readonly (readonly [string, Buffer])[] = [
   ['a client id past the end', frame(Buffer.from([0, 18, 0, 0, 0, 0, 0, 1, 0x7f, 0xff]))],
 ];
 
-/** A connection of somebody else, who must not notice anything. */
+/** Opens an unrelated connection and returns a function that asserts it is still served. */
 async function witness(t: TestContext, target: Target): Promise<() => Promise<void>> {
   const connection = await RawConnection.open(target.process.port);
   t.after(() => connection.close());
@@ -73,7 +74,7 @@ test('bad frames end their own connection and no other', async (t) => {
       await seesNothing();
     });
   }
-  // A line may come later than the end of its connection.
+  // Only an upper bound can be checked, because a log line may arrive after its connection has closed.
   const said = target.process.lines.slice(linesBefore);
   if (!TARGET_IS_KAFKA) assert.ok(said.length <= DEADLY.length, said.join('\n'));
   await t.test('an ApiVersions request in a version that does not exist is told which exist', () =>
@@ -131,12 +132,12 @@ async function tryManyPrefixes(target: Target, seesNothing: () => Promise<void>)
   await sleep(500);
   await seesNothing();
   const grown = residentBytes(target.process.pid) - before;
-  // 200 MiB were announced.
+  // The size prefixes add up to 200 MiB.
   if (!TARGET_IS_KAFKA) assert.ok(grown < 40 * 1024 * 1024, `${grown} bytes`);
   for (const connection of many) connection.close();
 }
 
-/** Sends valid requests with some bytes changed, each on a connection of its own, in batches. */
+/** Sends randomly corrupted copies of valid requests, each on a separate connection. */
 async function damage(target: Target): Promise<void> {
   const random = new Random(20_260_101);
   const encoded = <Q>(call: Call<Q, unknown>, version: number, body: Q) =>
@@ -163,7 +164,7 @@ async function damage(target: Target): Promise<void> {
     await Promise.all(
       valid.map(async (bytes) => {
         const damaged = Buffer.from(bytes);
-        // Past size, API key and version, so that the damage is seen by a handler or its decoder.
+        // Leave the size, API key and version intact so that the corruption reaches a decoder or handler.
         for (let i = random.between(1, 4); i > 0; i--)
           damaged[random.between(8, damaged.length - 1)] = random.below(256);
         const connection = await RawConnection.open(target.process.port);
@@ -180,7 +181,7 @@ function residentBytes(pid: number): number {
   return Number(match?.[1]) * 1024;
 }
 
-/** Sum of a metric over its labels, by the end of its name. */
+/** Returns the sum over all labels of the metric whose name ends with `name`. */
 async function metric(adminPort: number, name: string): Promise<number> {
   return await eventually(
     `/metrics has ${name}`,

@@ -1,4 +1,4 @@
-// The commands do the same against Apache Kafka itself.
+// Runs the CLI test cases against Apache Kafka.
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -16,10 +16,13 @@ import { KafkaTools } from '../harness/kafka-tools.ts';
 import type { RunOptions, RunResult } from '../harness/run.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 
-/** Commands that change metadata, after which another one may ask for it. */
+/** Subcommands that change metadata that a later command may read. */
 const CHANGES = new Set(['create', 'alter', 'delete']);
 
-/** Each command sees what those before have changed, as it does with Odradek. */
+/**
+ * Waits until Kafka has applied each metadata change, so that the next command sees it, as it would on
+ * Odradek.
+ */
 class KafkaCli extends Cli {
   readonly #port: number;
 

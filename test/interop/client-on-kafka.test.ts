@@ -1,5 +1,4 @@
-// The project's own client against Apache Kafka itself: what it gets wrong here is its own fault, not the
-// broker's.
+// Runs the built-in client against Apache Kafka, which separates client bugs from broker bugs.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
@@ -33,7 +32,6 @@ const HEADERS = [
   { key: 'a', value: null },
 ];
 
-/** What every step needs. */
 interface World {
   readonly address: string;
   readonly port: number;
@@ -102,7 +100,7 @@ async function tryTopics({ admin, port }: World): Promise<void> {
 
 async function tryCodec(world: World, compression: CompressionCodec, name: string): Promise<void> {
   const topic = `codec-${name}`;
-  // The records are from 1970: a broker would delete them at its next look.
+  // The timestamps are from 1970, so the next retention check would otherwise delete the records.
   await world.admin.createTopics([{ name: topic, numPartitions: 1, configs: { 'retention.ms': '-1' } }]);
   const producer = new Producer(world.ports, { bootstrap: world.bootstrap, compression });
   const record = (i: number) => ({
@@ -159,7 +157,7 @@ async function tryOffsets({ admin }: World): Promise<void> {
   );
 }
 
-/** Records of partition 0 from an offset on, at least `count`. */
+/** Reads at least `count` records from partition 0, starting at `offset`. */
 async function readRecords(
   { ports, bootstrap }: World,
   topic: string,

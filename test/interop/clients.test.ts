@@ -1,4 +1,4 @@
-// What foreign clients and Apache Kafka's tools ask of a broker besides records in and records out.
+// Covers admin, metadata and offset requests from third-party clients and Apache Kafka's tools.
 import { Admin as PlatformaticAdmin } from '@platformatic/kafka';
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
@@ -24,10 +24,10 @@ import { startTarget, TARGET_NODES } from '../harness/target.ts';
 
 const TOOL_TIMEOUT_MS = 60_000;
 
-/** Compressed records are fewer: each codec goes through every reader. */
+/** Lower than RECORD_COUNT because every codec is read by every consumer. */
 const CODEC_COUNT = Math.min(RECORD_COUNT, 5_000);
 
-/** What LogDirsCommand prints. */
+/** The JSON output of LogDirsCommand. */
 interface LogDirectories {
   readonly brokers: readonly {
     readonly logDirs: readonly {
@@ -189,7 +189,7 @@ test("Apache Kafka's tools make, list and describe topics, load them and count w
   });
 });
 
-/** Sum of the offsets that GetOffsetShell prints, one line `topic:partition:offset` a partition. */
+/** Sums the offsets from GetOffsetShell, which prints one `topic:partition:offset` line per partition. */
 async function countOf(tools: KafkaTools, server: readonly string[], time: string): Promise<number> {
   const args = [...server, '--topic', 'spools', '--time', time];
   const { stdout } = await tools.run('org.apache.kafka.tools.GetOffsetShell', args, {

@@ -1,4 +1,4 @@
-// odradek cluster changes the quorum of Apache Kafka's controllers as it does that of Odradek's.
+// Runs the quorum change cases of `odradek cluster` against Apache Kafka controllers.
 import { test } from 'node:test';
 import { changeQuorum } from '../cli/quorum-changes.ts';
 import { kafkaProgram } from '../harness/cluster/node-program.ts';
