@@ -21,7 +21,7 @@ export async function answerTo(
   const frame = await new Promise<Buffer | null>((resolve, reject) => {
     const socket = connect({ port, host: '127.0.0.1', localAddress });
     let received = Buffer.alloc(0);
-    const fail = (): void => reject(new Error(`no answer to ${api.name} within a minute`));
+    const fail = (): void => reject(new Error(`no ${api.name} response within 60 s`));
     const timer = setTimeout(fail, 60_000);
     const finish = (answer: Buffer | null): void => {
       clearTimeout(timer);

@@ -31,12 +31,12 @@ const SETTINGS = {
 /** Known differences from Kafka and their reasons, keyed by `request` or `request | client | resource`. */
 const DEVIATIONS: Readonly<Record<string, string>> = {
   'DescribeUserScramCredentials | denied | missing':
-    'the error stands once, not also for a user without a name',
+    'Odradek sets only the top-level error; Kafka repeats it for an empty user name',
   'DescribeUserScramCredentials | denied | there':
-    'the error stands once, not also for a user without a name',
+    'Odradek sets only the top-level error; Kafka repeats it for an empty user name',
 };
 
-test('Odradek refuses, allows and hides what Apache Kafka does', async (t) => {
+test('Odradek authorizes requests and hides resources the same way as Apache Kafka', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const directory = temporaryDirectory('acl-table');
@@ -49,7 +49,7 @@ test('Odradek refuses, allows and hides what Apache Kafka does', async (t) => {
   assert.equal(expected.size, actual.size);
 
   const different = [...expected].filter(([name, answer]) => actual.get(name) !== answer);
-  t.diagnostic(`${expected.size - different.length} of ${expected.size} answers agree`);
+  t.diagnostic(`${expected.size - different.length} of ${expected.size} responses match`);
   const reasonOf = (name: string) => DEVIATIONS[name] ?? DEVIATIONS[name.split(' | ', 1)[0] ?? ''];
   const unexpected = different
     .filter(([name]) => reasonOf(name) === undefined)
@@ -57,7 +57,7 @@ test('Odradek refuses, allows and hides what Apache Kafka does', async (t) => {
   assert.deepEqual(unexpected, [], unexpected.join('\n'));
   const used = new Set(different.flatMap(([name]) => [name, name.split(' | ', 1)[0]]));
   const settled = Object.keys(DEVIATIONS).filter((name) => !used.has(name));
-  assert.deepEqual(settled, [], 'these agree: they are no deviations');
+  assert.deepEqual(settled, [], 'these cases now match Kafka; remove them from DEVIATIONS');
 });
 
 /**
@@ -75,7 +75,7 @@ async function answersOf(broker: BrokerProcess, wanted: string[] | null): Promis
     await ask('allowed', rights);
     const [, , { creations }] = rights as [number, number, { creations: unknown[] }];
     await eventually(
-      'the broker has all access rights',
+      'the broker has applied all ACLs',
       async () => {
         const text = JSON.stringify(await ask('allowed', [ApiKey.DESCRIBE_ACLS, 3, { ...EVERY_ACL }]));
         return text.match(/"principal"/g)?.length === creations.length;
@@ -139,7 +139,7 @@ async function worldsOf(count: number, ask: Ask): Promise<{ there: CaseNames; mi
   const ids = new Map(created.topics.map(({ name, topicId }) => [name, topicId]));
   for (const keyType of [0, 1])
     await eventually(
-      'there is a coordinator',
+      'the coordinator is available',
       async () => {
         const answer = await ask([ApiKey.FIND_COORDINATOR, 4, { keyType, coordinatorKeys: ['any'] }]);
         return JSON.stringify(answer).includes('"errorCode":0');
@@ -147,7 +147,7 @@ async function worldsOf(count: number, ask: Ask): Promise<{ there: CaseNames; mi
       WAIT,
     );
   await eventually(
-    'there are producer ids',
+    'the broker can allocate producer IDs',
     async () => {
       const answer = await ask([
         ApiKey.INIT_PRODUCER_ID,
@@ -160,7 +160,7 @@ async function worldsOf(count: number, ask: Ask): Promise<{ there: CaseNames; mi
   );
   for (const number of numbers)
     await eventually(
-      'the group has an offset',
+      'the offset commit succeeds',
       async () => {
         const partitions = [{ partitionIndex: 0, committedOffset: 1, committedMetadata: '' }];
         const body = {

@@ -38,7 +38,7 @@ async function startBroker(t: TestContext): Promise<BrokerProcess> {
   return process;
 }
 
-test("Apache Kafka's AclCommand adds, lists and removes access rights, which kcat is held to", async (t) => {
+test("ACLs added and removed with Apache Kafka's AclCommand are listed and enforced for kcat", async (t) => {
   const tools = await KafkaTools.orSkip(t);
   const kcat = toolOrSkip(t, 'kcat');
   if (tools === null || kcat === null) return;
@@ -84,7 +84,7 @@ test("Apache Kafka's AclCommand adds, lists and removes access rights, which kca
   assert.equal((await produce('closed')).code, 0);
 });
 
-test('in a cluster the controller decides by the client that a broker asks for', async (t) => {
+test('the controller authorizes a forwarded request as the original client', async (t) => {
   const cluster = await NodeCluster.start(t, {
     voters: 'configured',
     settings: { ...SETTINGS, 'auto.create.topics.enable': 'false' },
@@ -121,7 +121,7 @@ test('in a cluster the controller decides by the client that a broker asks for',
   assert.match(await ask(stranger, [ApiKey.CREATE_ACLS, 3, { creations }]), /"errorCode":31,/);
   // The broker creates the offsets topic as its own principal; the client is not allowed to create it.
   await eventually(
-    'there is a coordinator',
+    'the coordinator is available',
     async () =>
       /"errorCode":0,/.test(
         await ask(stranger, [ApiKey.FIND_COORDINATOR, 4, { keyType: 0, coordinatorKeys: ['g'] }]),
@@ -153,7 +153,7 @@ const CONTROLLER_REQUESTS: readonly AclRequest[] = [
   [ApiKey.ALLOCATE_PRODUCER_IDS, 0, { brokerId: 2, brokerEpoch: 1 }],
 ];
 
-test('odradek acls adds, lists and removes access rights', async (t) => {
+test('odradek acls adds, lists and removes ACLs', async (t) => {
   const broker = await startBroker(t);
   const cli = new Cli(broker.bootstrap);
   const bare = await cli.call(['acls', 'list']);

@@ -27,21 +27,23 @@ const SETTINGS = { 'offsets.topic.num.partitions': '1' };
 const DEVIATIONS: Readonly<Record<string, string>> = {
   'IncrementalAlterConfigs: an unknown operation': 'Kafka fails with UNKNOWN_SERVER_ERROR',
   'APPEND to a setting that nobody knows': 'Kafka fails with UNKNOWN_SERVER_ERROR',
-  'AlterConfigs: one topic twice': 'Kafka gives no answer at all',
-  'Produce: one partition twice': 'Kafka drops all batches of the partition but the last, and says nothing',
-  'Fetch: one partition twice': 'Kafka looks at the last only; each is answered here',
-  'UpdateFeatures: one feature twice': 'Kafka takes the last level; two that differ are a mistake',
-  'a broker id with a sign or a zero before it': 'Kafka stores the config where no broker reads it',
-  'all brokers: config.providers=x': 'the providers are read at the start; a change would have no effect',
-  'one broker: config.providers=x': 'the providers are read at the start; a change would have no effect',
+  'AlterConfigs: one topic twice': 'Kafka never responds',
+  'Produce: one partition twice': 'Kafka silently drops all but the last batch for the partition',
+  'Fetch: one partition twice': 'Kafka uses only the last entry; Odradek responds to each',
+  'UpdateFeatures: one feature twice': 'Kafka uses the last level; Odradek rejects conflicting levels',
+  'a broker id with a sign or a zero before it': 'Kafka stores the config under a name that no broker reads',
+  'all brokers: config.providers=x': 'providers are loaded at startup, so a change would have no effect',
+  'one broker: config.providers=x': 'providers are loaded at startup, so a change would have no effect',
   'one broker: sasl.enabled.mechanisms=PLAIN':
-    'logins are set up at the start; a change would have no effect',
-  'one broker: sasl.jaas.config=secret': 'logins are set up at the start; a change would have no effect',
-  'one broker: listener.name.plaintext.sasl.enabled.mechanisms=PLAIN': 'the same',
-  'one broker: listener.name.internal.plain.sasl.jaas.config=secret': 'the same',
+    'SASL is configured at startup, so a change would have no effect',
+  'one broker: sasl.jaas.config=secret': 'SASL is configured at startup, so a change would have no effect',
+  'one broker: listener.name.plaintext.sasl.enabled.mechanisms=PLAIN':
+    'SASL is configured at startup, so a change would have no effect',
+  'one broker: listener.name.internal.plain.sasl.jaas.config=secret':
+    'SASL is configured at startup, so a change would have no effect',
 };
 
-test('Odradek answers administrative requests as Apache Kafka does', async (t) => {
+test('Odradek responds to admin requests the same way as Apache Kafka', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const directory = temporaryDirectory('admin-table');
@@ -53,7 +55,7 @@ test('Odradek answers administrative requests as Apache Kafka does', async (t) =
   assert.ok(expected.size > 200);
 
   const different = [...expected].filter(([name, answers]) => actual.get(name)?.join() !== answers.join());
-  t.diagnostic(`${expected.size - different.length} of ${expected.size} cases agree`);
+  t.diagnostic(`${expected.size - different.length} of ${expected.size} cases match`);
   const unexpected = different
     .filter(([name]) => DEVIATIONS[name] === undefined)
     .flatMap(([name, answers]) =>
@@ -66,7 +68,7 @@ test('Odradek answers administrative requests as Apache Kafka does', async (t) =
   assert.deepEqual(unexpected, [], unexpected.join('\n'));
   const names = new Set(different.map(([name]) => name));
   const settled = Object.keys(DEVIATIONS).filter((name) => !names.has(name));
-  assert.deepEqual(settled, [], 'these agree: they are no deviations');
+  assert.deepEqual(settled, [], 'these cases now match Kafka; remove them from DEVIATIONS');
 });
 
 /** Starts the broker, runs every case and stops it. */

@@ -33,7 +33,7 @@ const EXPECTED: readonly (readonly [string, ErrorCode])[] = [
   ['producer 7, epoch 0, sequence 0, again', ErrorCode.NONE],
 ];
 
-test('bad batches are refused with Kafka’s error codes, and nothing of them is in the log', async (t) => {
+test("invalid batches are rejected with Kafka's error codes and are not appended", async (t) => {
   const { ports, close } = realPorts();
   t.after(close);
   const target = await startTarget(t, { 'message.max.bytes': '10000' });
@@ -55,11 +55,11 @@ test('bad batches are refused with Kafka’s error codes, and nothing of them is
   for (const [name, expected] of EXPECTED) {
     await t.test(name, async () => {
       const bytes = cases.get(name);
-      assert.ok(bytes !== undefined, 'there is such a case');
+      assert.ok(bytes !== undefined, 'unknown case name');
       assert.equal(await produce(bytes), expected);
     });
   }
-  await t.test('the log holds the one good batch, and the connection lives', async () => {
+  await t.test('the log contains only the valid batch and the connection is still usable', async () => {
     const latest = { topic: 'strict', partition: 0, timestampMs: OffsetSpec.LATEST };
     const [end] = await admin.listOffsets([latest]);
     assert.equal(end?.offset, 3);

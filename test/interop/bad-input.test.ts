@@ -28,20 +28,20 @@ function int32(value: number): Buffer {
 const DEADLY: readonly (readonly [string, Buffer])[] = [
   ['a negative frame size', int32(-1)],
   ['a frame one byte over the limit', int32(MAX_FRAME_BYTES + 1)],
-  ['the largest frame size there is', int32(0x7fffffff)],
+  ['the maximum int32 frame size', int32(0x7fffffff)],
   ['an empty frame', int32(0)],
   ['a frame shorter than a header', frame(Buffer.from([0, 18, 0]))],
   ['HTTP', Buffer.from('GET /metrics HTTP/1.1\r\nHost: broker\r\n\r\n')],
   ['TLS', Buffer.from('16030100c8010000c40303', 'hex')],
-  ['an API that does not exist', frame(request(9_999, 0, 1, Buffer.alloc(0)))],
-  ['an API that was removed', frame(request(4, 0, 1, Buffer.alloc(0)))],
-  ['a negative API', frame(request(-1, 0, 1, Buffer.alloc(0)))],
-  ['a version past the highest', frame(request(METADATA.key, METADATA.maxVersion + 1, 1, Buffer.alloc(8)))],
+  ['an unknown API key', frame(request(9_999, 0, 1, Buffer.alloc(0)))],
+  ['a removed API', frame(request(4, 0, 1, Buffer.alloc(0)))],
+  ['a negative API key', frame(request(-1, 0, 1, Buffer.alloc(0)))],
+  ['a version above the maximum', frame(request(METADATA.key, METADATA.maxVersion + 1, 1, Buffer.alloc(8)))],
   ['a negative version', frame(request(METADATA.key, -1, 1, Buffer.alloc(8)))],
-  ['a body cut short', frame(request(METADATA.key, 1, 1, Buffer.from([0, 0, 0, 2, 0, 1, 0x61])))],
-  ['a count past the end', frame(request(METADATA.key, 1, 1, int32(0x7fffffff)))],
+  ['a truncated body', frame(request(METADATA.key, 1, 1, Buffer.from([0, 0, 0, 2, 0, 1, 0x61])))],
+  ['an array length that exceeds the frame', frame(request(METADATA.key, 1, 1, int32(0x7fffffff)))],
   ['a negative string length', frame(request(METADATA.key, 1, 1, Buffer.from([0, 0, 0, 1, 0xff, 0xf0])))],
-  ['a client id past the end', frame(Buffer.from([0, 18, 0, 0, 0, 0, 0, 1, 0x7f, 0xff]))],
+  ['a client ID length that exceeds the frame', frame(Buffer.from([0, 18, 0, 0, 0, 0, 0, 1, 0x7f, 0xff]))],
 ];
 
 /** Opens an unrelated connection and returns a function that asserts it is still served. */
@@ -57,7 +57,7 @@ async function witness(t: TestContext, target: Target): Promise<() => Promise<vo
   };
 }
 
-test('bad frames end their own connection and no other', async (t) => {
+test('a malformed frame closes only the connection that sent it', async (t) => {
   const adminPort = await freePort();
   const target = await startTarget(t, {
     'socket.request.max.bytes': String(MAX_FRAME_BYTES),
@@ -70,26 +70,28 @@ test('bad frames end their own connection and no other', async (t) => {
     await t.test(name, async () => {
       const connection = await RawConnection.open(target.process.port);
       connection.write(bytes);
-      assert.ok(await connection.waitClosed(ANSWER_TIMEOUT_MS), 'the connection ends');
+      assert.ok(await connection.waitClosed(ANSWER_TIMEOUT_MS), 'the connection must be closed');
       await seesNothing();
     });
   }
   // Only an upper bound can be checked, because a log line may arrive after its connection has closed.
   const said = target.process.lines.slice(linesBefore);
   if (!TARGET_IS_KAFKA) assert.ok(said.length <= DEADLY.length, said.join('\n'));
-  await t.test('an ApiVersions request in a version that does not exist is told which exist', () =>
+  await t.test('an unsupported ApiVersions version gets a response with the supported range', () =>
     tryUnknownApiVersions(target),
   );
-  await t.test('bytes after a request are ignored, and counted', async () => {
+  await t.test('trailing bytes after a request are ignored and counted', async () => {
     await tryTrailingBytes(target);
     if (!TARGET_IS_KAFKA) assert.equal(await metric(adminPort, 'trailing_bytes_total'), 30);
   });
-  await t.test('a frame that comes byte by byte is answered like any other', async () => {
+  await t.test('a frame that arrives one byte at a time is handled normally', async () => {
     await trySingleBytes(target);
     await seesNothing();
   });
-  await t.test('size prefixes alone take no memory', () => tryManyPrefixes(target, seesNothing));
-  await t.test('requests with random damage never make a handler fail', async () => {
+  await t.test('a size prefix alone does not allocate the frame buffer', () =>
+    tryManyPrefixes(target, seesNothing),
+  );
+  await t.test('randomly corrupted requests never cause a handler failure', async () => {
     await damage(target);
     await seesNothing();
     if (!TARGET_IS_KAFKA) assert.equal(await metric(adminPort, 'handler_failures_total'), 0);

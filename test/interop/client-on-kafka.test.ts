@@ -40,7 +40,7 @@ interface World {
   readonly admin: Admin;
 }
 
-test("Apache Kafka serves the project's client: topics, every codec both ways, exact offsets, crashes", async (t) => {
+test('the built-in client manages topics, produces and consumes on Apache Kafka', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const directory = temporaryDirectory('oracle');
@@ -55,20 +55,20 @@ test("Apache Kafka serves the project's client: topics, every codec both ways, e
   t.after(() => admin.close());
   const world: World = { address, port: kafka.process.port, bootstrap: [address], ports, admin };
 
-  await t.test('topics are made, described and deleted, and errors are told by topic', () =>
+  await t.test('topics are created, described and deleted, with errors reported per topic', () =>
     tryTopics(world),
   );
   for (const [codec, name] of CODECS) {
-    await t.test(`records with keys and headers go in and come out with codec ${name}`, () =>
+    await t.test(`records with keys and headers round-trip with codec ${name}`, () =>
       tryCodec(world, codec, name),
     );
   }
-  await t.test('kcat reads what the client compressed, the client what kcat compressed', async (step) => {
+  await t.test("kcat and the built-in client read each other's compressed batches", async (step) => {
     const kcat = toolOrSkip(step, 'kcat');
     if (kcat !== null) for (const [, name] of CODECS.slice(1)) await tryKcat(world, kcat, name);
   });
-  await t.test('offsets are found by place and by time', () => tryOffsets(world));
-  await t.test('an idempotent producer writes each record once while the broker is killed', async () => {
+  await t.test('listOffsets resolves special offsets and timestamps', () => tryOffsets(world));
+  await t.test('an idempotent producer writes each record exactly once across a broker crash', async () => {
     const topic = { bootstrap: address, topic: 'crash', count: 4_000, file: '', workDirectory: '' };
     await produceThroughCrashes(topic, kafka.process, { crashes: 1, batchBytes: 16_384 });
     assert.equal(await readWithOwnClient(topic), null);

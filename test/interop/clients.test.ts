@@ -44,7 +44,7 @@ interface Offsets {
   readonly high: string;
 }
 
-test('kafkajs makes topics, describes them and asks for their offsets', async (t) => {
+test('kafkajs creates and describes topics and fetches their offsets', async (t) => {
   const target = await startTarget(t);
   const kafka = new Kafka({ brokers: [target.process.bootstrap], logLevel: logLevel.NOTHING });
   const admin = kafka.admin();
@@ -56,7 +56,7 @@ test('kafkajs makes topics, describes them and asks for their offsets', async (t
     configEntries: [{ name: 'retention.ms', value: '5000000' }],
   };
   assert.equal(await admin.createTopics({ topics: [topic] }), true);
-  assert.equal(await admin.createTopics({ topics: [topic] }), false, 'it is there already');
+  assert.equal(await admin.createTopics({ topics: [topic] }), false, 'the topic already exists');
   assert.deepEqual(await admin.listTopics(), ['spools']);
   const { topics } = await admin.fetchTopicMetadata({ topics: ['spools'] });
   const ids = topics[0]?.partitions.map(({ partitionId }) => partitionId).sort((a, b) => a - b);
@@ -85,7 +85,7 @@ test('kafkajs makes topics, describes them and asks for their offsets', async (t
   assert.equal(after.find(({ partition }) => partition === 1)?.low, '2');
 });
 
-test('@platformatic/kafka makes topics, lists them and asks for their offsets', async (t) => {
+test('@platformatic/kafka creates and lists topics and fetches their offsets', async (t) => {
   const target = await startTarget(t);
   const admin = new PlatformaticAdmin({
     clientId: 'platformatic',
@@ -105,7 +105,7 @@ test('@platformatic/kafka makes topics, lists them and asks for their offsets', 
   assert.equal(listed[0]?.partitions[0]?.offset, 0n);
 });
 
-test("Apache Kafka's tools make, list and describe topics, load them and count what is there", async (t) => {
+test("Apache Kafka's tools create, describe, produce to and delete records from a topic", async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const target = await startTarget(t);
@@ -203,7 +203,7 @@ async function countOf(tools: KafkaTools, server: readonly string[], time: strin
   return offsets.reduce((sum, offset) => sum + offset, 0);
 }
 
-test('every codec goes in by kcat and by our client, and out by every reader', async (t) => {
+test('records produced with every codec by kcat and the built-in client can be consumed', async (t) => {
   const target = await startTarget(t);
   const { bootstrap } = target.process;
   const { workDirectory } = target;
@@ -216,14 +216,14 @@ test('every codec goes in by kcat and by our client, and out by every reader', a
     [3, 'lz4'],
     [4, 'zstd'],
   ] as const) {
-    await t.test(`our client writes ${name}`, async (step) => {
+    await t.test(`the built-in client produces with ${name}`, async (step) => {
       const topic = numbered(`own-${name}`);
       await produceWithOwnClient(topic, { compression: codec });
       assert.equal(await readWithOwnClient(topic), null);
       const kcat = toolOrSkip(step, 'kcat');
       if (kcat !== null) assert.equal(await readWithKcat(kcat, topic), null);
     });
-    await t.test(`kcat writes ${name}`, async (step) => {
+    await t.test(`kcat produces with ${name}`, async (step) => {
       const kcat = toolOrSkip(step, 'kcat');
       if (kcat === null) return;
       const topic = numbered(`kcat-${name}`);
@@ -236,7 +236,7 @@ test('every codec goes in by kcat and by our client, and out by every reader', a
   }
 });
 
-test('kcat sees the broker, makes topics by writing to them, and finds offsets by time', async (t) => {
+test('kcat lists brokers, auto-creates topics and looks up offsets by timestamp', async (t) => {
   const kcat = toolOrSkip(t, 'kcat');
   if (kcat === null) return;
   const target = await startTarget(t);
@@ -268,7 +268,7 @@ test('kcat sees the broker, makes topics by writing to them, and finds offsets b
   assert.match(await call(['-C', '-t', 'fresh', '-p', '0', '-o', '2', '-e', '-q']), /^three\n\n?$/);
 });
 
-test('a reader who waits is answered as soon as a record comes, and not before its time otherwise', async (t) => {
+test('a delayed fetch waits while there is no data and completes as soon as a record arrives', async (t) => {
   const target = await startTarget(t);
   const { ports, close } = realPorts();
   t.after(close);

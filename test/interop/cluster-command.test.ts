@@ -4,7 +4,7 @@ import { changeQuorum } from '../cli/quorum-changes.ts';
 import { kafkaProgram } from '../harness/cluster/node-program.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
 
-test('odradek cluster changes the controllers of Apache Kafka', async (t) => {
+test('odradek cluster adds and removes Apache Kafka controllers', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools !== null) await changeQuorum(t, kafkaProgram(tools));
 });
