@@ -23,5 +23,5 @@ test('integers must be in range and key-value pairs must contain "="', () => {
   for (const bad of ['0', '21', '1.5', 'x', ''])
     assert.throws(() => wholeNumber('--n', bad, 1, 20), UsageError);
   assert.deepEqual(settingsOf('--config', ['a=b=c', 'd=']), { a: 'b=c', d: '' });
-  assert.throws(() => settingsOf('--config', ['a']), /--config name=value/);
+  assert.throws(() => settingsOf('--config', ['a']), /invalid --config "a": expected name=value/);
 });

@@ -9,7 +9,7 @@ test('formats an operating error as one line with its cause and a hint', () => {
   assert.deepEqual(failureLines(error), [
     'odradek: Cannot listen on 127.0.0.1:9092 (because EADDRINUSE); use --port to choose a different port',
   ]);
-  assert.deepEqual(failureLines(new BrokerError('OTHER', 'No\nroom')), ['odradek: No\\nroom']);
+  assert.deepEqual(failureLines(new BrokerError('OTHER', 'Disk\nfull')), ['odradek: Disk\\nfull']);
 });
 
 test('formats an invalid configuration as one line per problem', () => {
@@ -20,7 +20,7 @@ test('formats an unexpected error as one line with its top stack frame', () => {
   const [line = '', ...more] = failureLines(new TypeError('x is\nundefined'));
   assert.match(
     line,
-    /^odradek: unexpected error, please report it: TypeError: x is\\nundefined at .*failure\.test\.ts/,
+    /^odradek: unexpected error, please report this as a bug: TypeError: x is\\nundefined at .*\/cli\/.*\.test\.ts/,
   );
   assert.deepEqual(more, []);
   assert.deepEqual(failureLines('text'), ['odradek: unexpected error: text']);

@@ -161,7 +161,7 @@ test('a shutdown failure exits with code 1', async () => {
   process.closeFailed(new BrokerError('DISK', 'Disk full'));
   await turn();
   assert.deepEqual(process.exits, [1]);
-  assert.match(process.lines.at(-1) ?? '', /^ERROR .* error="No room" event=node\.shutdown_failed$/);
+  assert.match(process.lines.at(-1) ?? '', /^ERROR .* error="Disk full" event=node\.shutdown_failed$/);
 });
 
 test('an uncaught error is logged and exits with code 1 without closing the broker', async () => {

@@ -7,49 +7,49 @@
 export const FILES_MARK = ':files';
 
 // Readline also splits words at "=" and ":", and replaces only the text after the last separator.
-const BASH = `# bash completion of odradek
+const BASH = `# bash completion for odradek
 _odradek() {
-  local line=\${COMP_LINE:0:COMP_POINT} answer cut word breaks=\${COMP_WORDBREAKS//[^=:]/}
+  local line=\${COMP_LINE:0:COMP_POINT} candidates prefix word breaks=\${COMP_WORDBREAKS//[^=:]/}
   COMPREPLY=()
-  answer=$(eval "\${COMP_WORDS[0]}" completion --line '"$line"' 2>/dev/null) || return 0
-  if [[ $answer == ${FILES_MARK} ]]; then
+  candidates=$(eval "\${COMP_WORDS[0]}" completion --line '"$line"' 2>/dev/null) || return 0
+  if [[ $candidates == ${FILES_MARK} ]]; then
     compopt -o default 2>/dev/null
     return 0
   fi
-  cut=\${line##*[[:space:]]}
-  if [[ -n $breaks ]]; then cut=\${cut%"\${cut##*[$breaks]}"}; else cut=; fi
+  prefix=\${line##*[[:space:]]}
+  if [[ -n $breaks ]]; then prefix=\${prefix%"\${prefix##*[$breaks]}"}; else prefix=; fi
   while IFS=$'\\t' read -r word _; do
     [[ -n $word ]] || continue
-    word=\${word#"$cut"}
+    word=\${word#"$prefix"}
     if [[ $word == *= ]]; then compopt -o nospace 2>/dev/null; else word=$(printf %q "$word"); fi
     COMPREPLY+=("$word")
-  done <<< "$answer"
+  done <<< "$candidates"
 }
 complete -F _odradek odradek
 `;
 
 const ZSH = `#compdef odradek
 _odradek() {
-  local line answer entry word
-  local -a words_to_end words_to_go_on texts_to_end
+  local line candidates entry word
+  local -a words_with_space words_without_space descriptions
   line="\${(j: :)words[1,CURRENT-1]} $PREFIX"
-  answer=$(eval "\${words[1]}" completion --line '"$line"' 2>/dev/null) || return 1
-  if [[ $answer == ${FILES_MARK} ]]; then
+  candidates=$(eval "\${words[1]}" completion --line '"$line"' 2>/dev/null) || return 1
+  if [[ $candidates == ${FILES_MARK} ]]; then
     _files
     return
   fi
-  for entry in "\${(@f)answer}"; do
+  for entry in "\${(@f)candidates}"; do
     word=\${entry%%$'\\t'*}
     [[ -n $word ]] || continue
     if [[ $word == *= ]]; then
-      words_to_go_on+=("$word")
+      words_without_space+=("$word")
     else
-      words_to_end+=("$word")
-      texts_to_end+=("\${entry/$'\\t'/  -- }")
+      words_with_space+=("$word")
+      descriptions+=("\${entry/$'\\t'/  -- }")
     fi
   done
-  (( $#words_to_go_on )) && compadd -S '' -a words_to_go_on
-  (( $#words_to_end )) && compadd -l -d texts_to_end -a words_to_end
+  (( $#words_without_space )) && compadd -S '' -a words_without_space
+  (( $#words_with_space )) && compadd -l -d descriptions -a words_with_space
 }
 if [[ \${funcstack[1]} == _odradek ]]; then
   _odradek "$@"
@@ -58,14 +58,14 @@ else
 fi
 `;
 
-const FISH = `# fish completion of odradek
+const FISH = `# fish completion for odradek
 function __odradek_complete
   set -l line (commandline -cp)
-  set -l answer (odradek completion --line "$line" 2>/dev/null)
-  if test "$answer" = ${FILES_MARK}
+  set -l candidates (odradek completion --line "$line" 2>/dev/null)
+  if test "$candidates" = ${FILES_MARK}
     __fish_complete_path (commandline -ct)
   else
-    printf '%s\\n' $answer
+    printf '%s\\n' $candidates
   end
 end
 complete -c odradek -f -a '(__odradek_complete)'

@@ -45,7 +45,7 @@ export async function alter(kind: string, names: readonly string[], flags: Alter
       session.out(JSON.stringify(rows, null, 2));
       return;
     }
-    const done = validateOnly ? 'Would update' : 'Altered';
+    const done = validateOnly ? 'Would update' : 'Updated';
     for (const { error, ...resource } of outcomes)
       if (error === null) session.out(`${done} configs for ${resourceText(resource)}.`);
   });

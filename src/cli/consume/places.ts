@@ -4,7 +4,7 @@ import type { Assignment } from '../../client/consumer.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { IsolationLevel, OffsetSpec } from '../../client/list-offsets.ts';
 import { durationMs, UsageError, wholeNumber } from '../command-options.ts';
-import { timeMs } from '../groups/reset-target.ts';
+import { parseTimestampMs } from '../groups/reset-target.ts';
 import type { Session } from '../session.ts';
 
 /** Mutually exclusive options that select the start position. */
@@ -33,7 +33,7 @@ export function parseStart({ offset, newest, since }: StartFlags): Start | null 
   if (since !== undefined) {
     return /^\d+(\.\d+)?(ms|s|m|h|d)$/.test(since)
       ? { kind: 'ago', ms: durationMs('--since', since) }
-      : { kind: 'time', timeMs: timeMs('--since', since) };
+      : { kind: 'time', timeMs: parseTimestampMs('--since', since) };
   }
   if (offset === undefined) return null;
   if (offset === 'earliest' || offset === 'latest') return { kind: offset };

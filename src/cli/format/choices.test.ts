@@ -51,25 +51,29 @@ test('rejects options that conflict with the configuration', () => {
     [
       {},
       DYNAMIC,
-      /^no option says .*: give --standalone, --initial-controllers or --no-initial-controllers$/,
+      /^no initial voters specified .*; use --standalone, --initial-controllers or --no-initial-controllers$/,
     ],
     [
       { standalone: true },
       FIXED,
-      /^--standalone keeps .* remove that setting and set controller\.quorum\.boot/,
+      /^--standalone creates a dynamic quorum.* replace that setting with controller\.quorum\.boot/,
     ],
-    [{ initialControllers: VOTER }, FIXED, /^--initial-controllers keeps/],
-    [{ standalone: true }, BROKER, /^--standalone is for controllers/],
-    [{ initialControllers: '2@kafka-2' }, DYNAMIC, /^--initial-controllers: "2@kafka-2" is not id@host/],
+    [{ initialControllers: VOTER }, FIXED, /^--initial-controllers creates a dynamic quorum/],
+    [{ standalone: true }, BROKER, /^--standalone requires a controller node/],
+    [
+      { initialControllers: '2@kafka-2' },
+      DYNAMIC,
+      /^invalid --initial-controllers: "2@kafka-2" is not id@host/,
+    ],
     [
       { standalone: true },
       { ...DYNAMIC, listeners: BROKER.listeners },
-      /: add CONTROLLER:\/\/:9093 to listeners$/,
+      /; add CONTROLLER:\/\/:9093 to listeners$/,
     ],
     [
       { standalone: true },
       { ...DYNAMIC, controllerListenerNames: [], listeners: BROKER.listeners },
-      /: add CONTROLLER:\/\/:9093 to listeners and set controller\.listener\.names=CONTROLLER$/,
+      /; add CONTROLLER:\/\/:9093 to listeners and set controller\.listener\.names=CONTROLLER$/,
     ],
   ] as const)
     assert.throws(() => votersOf(flags, config, new Random(1)), { code: 'USAGE', message });
@@ -89,12 +93,12 @@ test('feature levels can be set by release version or individually', () => {
   );
   assert.deepEqual(on({ feature: ['metadata.version=20'] }), { 'metadata.version': 20 });
   for (const [flags, message] of [
-    [{ releaseVersion: '2.8' }, /^--release-version 2\.8 is not supported; allowed: 3\.3, .*, 4\.2$/],
-    [{ releaseVersion: '4.0', feature: ['metadata.version=22'] }, /say the same/],
-    [{ feature: ['group.version'] }, /^--feature group\.version has no value/],
-    [{ feature: ['group.version=one'] }, /^--feature group\.version one is not a whole number/],
-    [{ feature: ['group.version=3'] }, /^--feature: group\.version 3 is not supported/],
-    [{ feature: ['kraft.version=1'] }, /^--feature: kraft\.version 1 keeps/],
+    [{ releaseVersion: '2.8' }, /^unsupported --release-version "2\.8": expected one of 3\.3, .*, 4\.2$/],
+    [{ releaseVersion: '4.0', feature: ['metadata.version=22'] }, /both set the metadata version/],
+    [{ feature: ['group.version'] }, /^invalid --feature "group\.version": expected name=value/],
+    [{ feature: ['group.version=one'] }, /^invalid --feature group\.version "one": expected an integer/],
+    [{ feature: ['group.version=3'] }, /^invalid --feature: group\.version 3 is not supported/],
+    [{ feature: ['kraft.version=1'] }, /^invalid --feature: kraft\.version 1 keeps/],
   ] as const)
     assert.throws(() => levelsOf(flags, FIXED), { code: 'USAGE', message });
 });

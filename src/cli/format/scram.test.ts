@@ -61,24 +61,24 @@ test('defaults to a random salt and 4096 iterations', async () => {
 
 test('rejects a malformed credential without echoing its password', async () => {
   for (const [text, message] of [
-    ['', /write SCRAM-SHA-256 or SCRAM-SHA-512, then =\[name=USER/],
-    ['SCRAM-SHA-1=[name=eve,password=hidden]', /another form/],
-    ['SCRAM-SHA-256=name=eve,password=hidden', /another form/],
-    ['SCRAM-SHA-256=[name=eve,password=hidden', /another form/],
-    ['SCRAM-SHA-256=[password=hidden]', /needs a name=USER/],
-    ['SCRAM-SHA-256=[name=eve]', /needs a password= or saltedpassword= for eve/],
-    ['SCRAM-SHA-256=[name=eve,password=]', /an empty password for eve/],
-    ['SCRAM-SHA-256=[name=eve,password=not,hidden]', /a password has no comma/],
+    ['', /expected SCRAM-SHA-256 or SCRAM-SHA-512 followed by =\[name=USER/],
+    ['SCRAM-SHA-1=[name=eve,password=hidden]', /invalid --add-scram value/],
+    ['SCRAM-SHA-256=name=eve,password=hidden', /invalid --add-scram value/],
+    ['SCRAM-SHA-256=[name=eve,password=hidden', /invalid --add-scram value/],
+    ['SCRAM-SHA-256=[password=hidden]', /requires name=USER/],
+    ['SCRAM-SHA-256=[name=eve]', /requires password= or saltedpassword= for eve/],
+    ['SCRAM-SHA-256=[name=eve,password=]', /password for eve must not be empty/],
+    ['SCRAM-SHA-256=[name=eve,password=not,hidden]', /passwords cannot contain commas/],
     [
       'SCRAM-SHA-256=[name=eve,password=hidden,iterations=4095]',
-      /iterations of eve: 4095 is not .* 4096 to 16384/,
+      /iteration count for eve "4095": expected an integer from 4096 to 16384/,
     ],
-    ['SCRAM-SHA-256=[name=eve,password=hidden,iterations=16385]', /16385 is not/],
-    ['SCRAM-SHA-256=[name=eve,password=hidden,salt=_-_-]', /a salt of eve that is not base64/],
-    ['SCRAM-SHA-256=[name=eve,saltedpassword=aGlkZGVu]', /needs the salt=/],
+    ['SCRAM-SHA-256=[name=eve,password=hidden,iterations=16385]', /"16385": expected an integer/],
+    ['SCRAM-SHA-256=[name=eve,password=hidden,salt=_-_-]', /salt for eve is not valid base64/],
+    ['SCRAM-SHA-256=[name=eve,saltedpassword=aGlkZGVu]', /requires salt=/],
     [
       'SCRAM-SHA-256=[name=eve,saltedpassword=hidden!,salt=aGlk]',
-      /a saltedpassword of eve that is not base64/,
+      /saltedpassword for eve is not valid base64/,
     ],
   ] as const)
     await assert.rejects(scramRecord(nodeSecrets, text), (error: Error) => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { UsageError } from '../command-options.ts';
-import { anyDurationMs, parseOffsetFile, parseReset, timeMs } from './reset-target.ts';
+import { anyDurationMs, parseOffsetFile, parseReset, parseTimestampMs } from './reset-target.ts';
 
 test('requires exactly one reset target', () => {
   assert.deepEqual(parseReset({ toEarliest: true }), { kind: 'earliest' });
@@ -23,9 +23,10 @@ test('a timestamp without a time zone is interpreted as UTC', () => {
     '2026-01-31T14:00:00.000+02',
     String(noon),
   ])
-    assert.equal(timeMs('--to-datetime', text), noon, text);
-  assert.equal(timeMs('--to-datetime', '2026-01-31'), Date.UTC(2026, 0, 31));
-  for (const bad of ['noon', '2026-13-01T00:00:00', '']) assert.throws(() => timeMs('--x', bad), UsageError);
+    assert.equal(parseTimestampMs('--to-datetime', text), noon, text);
+  assert.equal(parseTimestampMs('--to-datetime', '2026-01-31'), Date.UTC(2026, 0, 31));
+  for (const bad of ['noon', '2026-13-01T00:00:00', ''])
+    assert.throws(() => parseTimestampMs('--x', bad), UsageError);
 });
 
 test('parses short and ISO 8601 durations', () => {

@@ -38,7 +38,8 @@ export function parseReset(flags: ResetFlags): ResetTarget {
     targets.push({ kind: 'offset', offset: wholeNumber('--to-offset', toOffset, -max, max) });
   if (shiftBy !== undefined)
     targets.push({ kind: 'shift', count: wholeNumber('--shift-by', shiftBy, -max, max) });
-  if (toDatetime !== undefined) targets.push({ kind: 'time', timeMs: timeMs('--to-datetime', toDatetime) });
+  if (toDatetime !== undefined)
+    targets.push({ kind: 'time', timeMs: parseTimestampMs('--to-datetime', toDatetime) });
   if (byDuration !== undefined) targets.push({ kind: 'ago', ms: anyDurationMs('--by-duration', byDuration) });
   if (fromFile !== undefined) targets.push({ kind: 'file', path: fromFile });
   const [target] = targets;
@@ -51,7 +52,7 @@ export function parseReset(flags: ResetFlags): ResetTarget {
  * defaults to UTC, as in Kafka's tools.
  * @throws UsageError
  */
-export function timeMs(option: string, text: string): number {
+export function parseTimestampMs(option: string, text: string): number {
   if (/^\d+$/.test(text)) return wholeNumber(option, text, 0, Number.MAX_SAFE_INTEGER);
   const zoned = /T.*(Z|[+-]\d\d(:?\d\d)?)$/i.test(text) || !text.includes('T') ? text : `${text}Z`;
   const value = Date.parse(
@@ -77,7 +78,7 @@ export type PointInTime =
 export function parsePointInTime(option: string, text: string): PointInTime {
   return /^(\d+(\.\d+)?(ms|s|m|h|d)|P.*)$/i.test(text)
     ? { kind: 'ago', ms: anyDurationMs(option, text) }
-    : { kind: 'time', timeMs: timeMs(option, text) };
+    : { kind: 'time', timeMs: parseTimestampMs(option, text) };
 }
 
 /** Resolves a point in time to milliseconds since the Unix epoch. */

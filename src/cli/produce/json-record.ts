@@ -47,7 +47,7 @@ export function recordOfJson(line: Buffer, shape: LineShape): ProducerRecord {
   checkNames(fields, RECORD_FIELDS, '');
   for (const [name, type] of [['topic', 'string'] as const, ['offset', 'number'] as const])
     if (fields[name] !== undefined && typeof fields[name] !== type)
-      throw new LineProblem(`has an invalid ${name}: it cannot be ${kindOf(fields[name])}`);
+      throw new LineProblem(`has ${kindOf(fields[name])} as its ${name}; expected a ${type}`);
   const value = bytesOf(fields, 'value', 'a value');
   if (value === undefined)
     throw new LineProblem('has no value field; add "value":"text", or "value":null for a tombstone');
@@ -166,7 +166,7 @@ function kindOf(value: unknown): string {
   if (value === null) return 'null';
   if (Array.isArray(value)) return 'an array';
   if (typeof value === 'boolean') return String(value);
-  return typeof value === 'object' ? 'an object' : typeof value === 'string' ? 'text' : `a ${typeof value}`;
+  return typeof value === 'object' ? 'an object' : `a ${typeof value}`;
 }
 
 function shown(name: string): string {

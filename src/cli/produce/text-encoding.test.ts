@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { LineProblem } from './line-problem.ts';
 import { encodingNamed, Utf8Converter } from './text-encoding.ts';
 
-const LINES = 'größe;€ 5\r\n\n“日本”;😀 and Latin letters enough to be known by\n';
+const LINES = 'größe;€ 5\r\n\n“日本”;😀 followed by some plain ASCII text\n';
 
 /** Feeds the content to a converter in chunks of `chunkBytes` and returns the result as a string. */
 function converted(content: Buffer, pieceBytes: number, encoding: string | null = null): string {
@@ -56,7 +56,7 @@ test('converts from an explicitly named code page', () => {
   const windows = Buffer.from([0x80, 0x20, 0x93, 0xe9, 0x94, 0x9f, 0x0a]);
   assert.equal(converted(windows, 1, encodingNamed('--encoding', 'cp1252')), '€ “é”Ÿ\n');
   assert.equal(converted(Buffer.from([0xe4]), 1, encodingNamed('--encoding', 'windows-1251')), 'д');
-  assert.throws(() => encodingNamed('--encoding', 'cp850'), /--encoding cp850 is not known/);
+  assert.throws(() => encodingNamed('--encoding', 'cp850'), /unknown --encoding "cp850"/);
 });
 
 test('rejects bytes that are invalid in the encoding', () => {

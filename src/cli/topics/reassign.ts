@@ -128,7 +128,7 @@ async function move(
   const rate =
     flags.throttle === undefined
       ? null
-      : wholeNumber('--throttle:', flags.throttle, 1, Number.MAX_SAFE_INTEGER);
+      : wholeNumber('--throttle', flags.throttle, 1, Number.MAX_SAFE_INTEGER);
   const plan = await planned(session, wanted, flags);
   if (flags.dryRun !== true) {
     const journal = rate === null ? undefined : await startThrottle(session, plan, rate);
@@ -179,7 +179,7 @@ async function planned(
       planFor(partitions, brokers, configured),
     );
   const factor =
-    replicationFactor === undefined ? null : wholeNumber('--replication-factor:', replicationFactor);
+    replicationFactor === undefined ? null : wholeNumber('--replication-factor', replicationFactor);
   if (factor === 0) throw new UsageError('--replication-factor must be at least 1');
   return planFor(await placedPartitions(session, wanted), brokers, factor);
 }
@@ -215,8 +215,8 @@ async function allowedBrokers(
         );
       }),
     );
-  const chosen = named === undefined ? null : idsOf('--brokers:', named);
-  const left = awayFrom === undefined ? new Set<number>() : idsOf('--away-from:', awayFrom);
+  const chosen = named === undefined ? null : idsOf('--brokers', named);
+  const left = awayFrom === undefined ? new Set<number>() : idsOf('--away-from', awayFrom);
   // A fenced broker cannot replicate, so exclude it unless --brokers lists it explicitly.
   return registered
     .filter(({ nodeId, isFenced }) => !left.has(nodeId) && (chosen === null ? !isFenced : chosen.has(nodeId)))
