@@ -3,11 +3,21 @@ import { printable } from '../base/printable.ts';
 import { lineSink } from '../io/node/process.ts';
 import { UsageError } from './command-options.ts';
 import type { StartFlags } from './start-flags.ts';
+import { type Example, withExamples } from './help-examples.ts';
+
+const EXAMPLES: readonly Example[] = [
+  ['Start a development broker on 127.0.0.1:9092', 'odradek start'],
+  ['Start a three-node cluster with TLS and ACLs', 'odradek start --nodes 3 --secure'],
+  [
+    'Validate a Kafka properties file without starting the broker',
+    'odradek start --config server.properties --check',
+  ],
+];
 
 /** Defines `odradek start`, the default command. */
 export function startCommand(): Command {
   const collect = (value: string, former: string[] | undefined) => [...(former ?? []), value];
-  return new Command('start')
+  const command = new Command('start')
     .description('Start a broker (the default command).')
     .helpOption('-h, --help', 'show help')
     .option(
@@ -58,6 +68,7 @@ export function startCommand(): Command {
       if (flags.nodes === undefined) await (await import('./start.ts')).start(flags);
       else await (await import('./nodes/start-nodes.ts')).startNodes(flags, flags.nodes);
     });
+  return withExamples(command, EXAMPLES);
 }
 
 /** If `--config` is repeated, uses the last file and prints a warning. */

@@ -4,6 +4,16 @@ import { hostName, lineSink } from '../../io/node/process.ts';
 import { collected, wholeNumber } from '../command-options.ts';
 import { CertificateDirectory } from './directory.ts';
 import { LOCAL_HOSTS } from './local-hosts.ts';
+import { type Example, withExamples } from '../help-examples.ts';
+
+const EXAMPLES: readonly Example[] = [
+  ['Generate a CA, a node certificate and an admin certificate in ./certificates', 'odradek certificates'],
+  ['Issue a client certificate from the same CA', 'odradek certificates anna'],
+  [
+    'Reissue the node certificate with an additional host name',
+    'odradek certificates node --host kafka.example --force',
+  ],
+];
 
 interface CertificatesFlags {
   readonly directory: string;
@@ -17,7 +27,7 @@ const DEFAULT_NAMES = ['node', 'admin'];
 const MAX_DAYS = 3650;
 
 export function certificatesCommand(): Command {
-  return new Command('certificates')
+  const command = new Command('certificates')
     .description(
       'Generate a CA and PEM certificates for development. Each certificate is valid for both server ' +
         'and client authentication. In production, use your own CA.',
@@ -32,6 +42,7 @@ export function certificatesCommand(): Command {
     .option('--days <number>', 'validity period in days', '365')
     .option('-f, --force', 'overwrite existing certificates; running nodes reload them automatically')
     .action(makeCertificates);
+  return withExamples(command, EXAMPLES);
 }
 
 function makeCertificates(names: readonly string[], flags: CertificatesFlags): void {

@@ -6,6 +6,22 @@ import { describeCluster } from './describe.ts';
 import { unregisterBrokers } from './unregister.ts';
 import { upgradeFeatures } from './upgrade.ts';
 import { addControllers, removeControllers } from './voters.ts';
+import { type Example, withExamples } from '../help-examples.ts';
+
+const EXAMPLES: readonly Example[] = [
+  ['Describe the cluster', 'odradek cluster'],
+  [
+    'Query the controllers directly when no broker is available',
+    'odradek cluster --bootstrap-controller localhost:9093',
+  ],
+  ['Promote controller 4 from observer to voter', 'odradek cluster add-controller 4'],
+  ['Remove controller 1 from the quorum', 'odradek cluster remove-controller 1'],
+  ['Unregister a decommissioned broker', 'odradek cluster unregister 5'],
+  [
+    'Check whether the metadata version can be upgraded',
+    'odradek cluster upgrade metadata.version=4.2 --dry-run',
+  ],
+];
 
 export function clusterCommand(): Command {
   const cluster = withControllers(new Command('cluster'))
@@ -48,7 +64,7 @@ export function clusterCommand(): Command {
     .option('--downgrade', 'allow downgrades that do not lose metadata')
     .option('--dry-run', 'validate the change without applying it')
     .action(upgradeFeatures);
-  return cluster;
+  return withExamples(cluster, EXAMPLES);
 }
 
 function unknownVerb(cluster: Command, verb: string): UsageError {

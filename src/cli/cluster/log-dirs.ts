@@ -11,6 +11,12 @@ import { ResourceType } from '../../client/configs.ts';
 import { collected, type ConnectionFlags, withConnection } from '../command-options.ts';
 import { inSession, type Session } from '../session.ts';
 import { counted, sizeText, tableLines } from '../table.ts';
+import { type Example, withExamples } from '../help-examples.ts';
+
+const EXAMPLES: readonly Example[] = [
+  ['Show the used and free space of every log directory', 'odradek log-dirs --summary'],
+  ["Show the size of a topic's partitions on broker 1", 'odradek log-dirs --broker 1 --topic orders'],
+];
 
 export interface LogDirsFlags extends ConnectionFlags {
   readonly broker?: readonly string[];
@@ -19,7 +25,7 @@ export interface LogDirsFlags extends ConnectionFlags {
 }
 
 export function logDirsCommand(): Command {
-  return withConnection(new Command('log-dirs'))
+  const command = withConnection(new Command('log-dirs'))
     .description(
       'Show disk usage for each log directory, with the size and lag of its partitions (largest first).',
     )
@@ -28,6 +34,7 @@ export function logDirsCommand(): Command {
     .option('-s, --summary', 'show directory totals only')
     .allowExcessArguments(false)
     .action(printLogDirs);
+  return withExamples(command, EXAMPLES);
 }
 
 interface BrokerLogDir extends LogDirDescription {

@@ -4,14 +4,28 @@ import { joined, withConnection } from '../command-options.ts';
 import { JSON_HELP } from '../produce/json-help.ts';
 import { consume } from './consume.ts';
 import { FORMAT_HELP } from './format.ts';
+import { type Example, withExamples } from '../help-examples.ts';
+
+const EXAMPLES: readonly Example[] = [
+  ['Print all records in a topic', 'odradek consume orders'],
+  [
+    'Print the last ten records of each partition, then wait for more',
+    'odradek consume orders --newest 10 --follow',
+  ],
+  [
+    'Print the partition, offset and key of records from the last hour',
+    "odradek consume orders --since 1h -f '%p %o %k\\n'",
+  ],
+  ['Consume as a member of a group', 'odradek consume orders --group billing --follow'],
+];
 
 export function consumeCommand(): Command {
-  return withConnection(new Command('consume'))
+  const command = withConnection(new Command('consume'))
     .description(
       'Consume records and print them. By default, reads each partition from the beginning and exits ' +
         'at its current end offset.',
     )
-    .argument('<topic...>')
+    .argument('<topic...>', 'topics to consume')
     .option('-p, --partition <number,...>', 'consume only these partitions', joined)
     .option('-o, --offset <place>', 'where to start: earliest, latest or an offset (default: earliest)')
     .option('--newest <count>', 'start this many records before the end of each partition')
@@ -32,4 +46,5 @@ export function consumeCommand(): Command {
     .option('--isolation <level>', 'isolation level: read_uncommitted or read_committed', 'read_uncommitted')
     .addHelpText('after', `${FORMAT_HELP}\n${JSON_HELP}`)
     .action(consume);
+  return withExamples(command, EXAMPLES);
 }

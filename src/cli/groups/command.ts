@@ -6,6 +6,25 @@ import { deleteOffsets } from './delete-offsets.ts';
 import { describeGroups } from './describe.ts';
 import { listGroups } from './list.ts';
 import { resetOffsets } from './reset-offsets.ts';
+import { type Example, withExamples } from '../help-examples.ts';
+
+const EXAMPLES: readonly Example[] = [
+  ['List groups that have no members', 'odradek groups list --state Empty'],
+  ["Show a group's offsets and lag", 'odradek groups describe billing --offsets'],
+  [
+    'Preview rewinding a group by one hour',
+    'odradek groups reset-offsets billing --all-topics --by-duration 1h',
+  ],
+  [
+    'Reprocess a topic from the beginning',
+    'odradek groups reset-offsets billing -t orders --to-earliest --execute',
+  ],
+  ['Delete a group without prompting', 'odradek groups delete billing --yes'],
+  [
+    'Delete the offsets of a topic that the group no longer consumes',
+    'odradek groups delete-offsets billing -t orders',
+  ],
+];
 
 const TOPIC_OPTION = '-t, --topic <topic[:partition,...]>';
 
@@ -33,7 +52,7 @@ export function groupsCommand(): Command {
     .description("Delete a group's committed offsets for topics that it is not subscribed to.")
     .requiredOption(TOPIC_OPTION, 'topic, optionally with a list of partitions (repeatable)', collected)
     .action(deleteOffsets);
-  return groups;
+  return withExamples(groups, EXAMPLES);
 }
 
 function resetCommand(groups: Command): void {

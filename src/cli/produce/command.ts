@@ -3,6 +3,16 @@ import { Command } from 'commander';
 import { collected, withConnection } from '../command-options.ts';
 import { JSON_HELP } from './json-help.ts';
 import { produce } from './produce.ts';
+import { type Example, withExamples } from '../help-examples.ts';
+
+const EXAMPLES: readonly Example[] = [
+  ['Produce a single record', 'echo hello | odradek produce orders'],
+  ['Produce keyed records from a file of key:value lines', 'odradek produce orders -f orders.txt -K :'],
+  [
+    'Copy a topic, preserving keys, headers and timestamps',
+    'odradek consume orders --json | odradek produce backup --json',
+  ],
+];
 
 const TRANSACTION_HELP = `
 Transactions:
@@ -11,12 +21,12 @@ Transactions:
   stops the command. Starting another producer with the same ID fences this one.`;
 
 export function produceCommand(): Command {
-  return withConnection(new Command('produce'))
+  const command = withConnection(new Command('produce'))
     .description(
       'Produce one record per line of standard input or a file. With --json, each line is a record in ' +
         'the format printed by "odradek consume --json".',
     )
-    .argument('<topic>')
+    .argument('<topic>', 'topic to produce to')
     .option('-f, --file <file>', 'read from this file instead of standard input')
     .option('--whole', 'send the entire input as a single record')
     .option('--raw', 'send each line unmodified, keeping carriage returns and byte order marks')
@@ -47,4 +57,5 @@ export function produceCommand(): Command {
     .addHelpText('after', TRANSACTION_HELP)
     .addHelpText('after', JSON_HELP)
     .action(produce);
+  return withExamples(command, EXAMPLES);
 }

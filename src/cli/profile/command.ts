@@ -5,6 +5,17 @@ import { collected, parseAddresses, settingsOf, UsageError } from '../command-op
 import { tableLines } from '../table.ts';
 import { BOOTSTRAP_SERVERS, readClientProperties, securityOf, shownValue } from './client-properties.ts';
 import { Profiles } from './profiles.ts';
+import { type Example, withExamples } from '../help-examples.ts';
+
+const EXAMPLES: readonly Example[] = [
+  ['Create a profile for a local broker', 'odradek profile create local -b localhost:9092'],
+  [
+    'Create a profile from an existing client properties file',
+    'odradek profile create prod --from-file client.properties',
+  ],
+  ['Switch to another profile', 'odradek profile use local'],
+  ["Show a profile's properties", 'odradek profile show prod'],
+];
 
 interface CreateFlags {
   readonly bootstrapServer?: readonly string[];
@@ -52,7 +63,7 @@ export function profileCommand(): Command {
     .option('--json', 'print output as JSON')
     .action(showProfile);
   profile.command('delete <name...>').description('Delete profiles.').action(deleteProfiles);
-  return profile;
+  return withExamples(profile, EXAMPLES);
 }
 
 function createProfile(name: string, flags: CreateFlags): void {

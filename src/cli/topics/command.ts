@@ -12,6 +12,28 @@ import { REGEX_HELP } from './matching.ts';
 import { topicOffsets } from './offsets.ts';
 import { reassignTopics } from './reassign.ts';
 import { trimTopics } from './trim.ts';
+import { type Example, withExamples } from '../help-examples.ts';
+
+const EXAMPLES: readonly Example[] = [
+  ['List topics whose name starts with "orders"', "odradek topics list 'orders.*'"],
+  [
+    'Create a topic with six partitions and one day of retention',
+    'odradek topics create orders -p 6 -c retention.ms=86400000',
+  ],
+  ['Show all under-replicated partitions', 'odradek topics describe --under-replicated'],
+  ['Restore the preferred leaders after a broker restart', 'odradek topics elect-leaders --all'],
+  [
+    'Move all replicas off broker 3 at up to 10 MB/s',
+    'odradek topics reassign --all --away-from 3 --throttle 10000000',
+  ],
+  ['Find the offsets from one hour ago', 'odradek topics offsets orders --at 1h'],
+  ['Add partitions and enable compaction', 'odradek topics alter orders -p 12 -c cleanup.policy=compact'],
+  [
+    'Delete records older than seven days from partitions 0 and 1',
+    'odradek topics trim orders:0,1 --before 7d',
+  ],
+  ['Delete all topics whose name starts with "test-"', "odradek topics delete --regex 'test-.*'"],
+];
 
 export function topicsCommand(): Command {
   const topics = new Command('topics')
@@ -91,7 +113,7 @@ export function topicsCommand(): Command {
     .option('--regex', REGEX_HELP)
     .option('--if-exists', 'do not fail if a topic does not exist')
     .action(deleteTopics);
-  return topics;
+  return withExamples(topics, EXAMPLES);
 }
 
 function addReassign(topics: Command): void {

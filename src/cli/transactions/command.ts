@@ -6,6 +6,21 @@ import { describeTransactions } from './describe.ts';
 import { findHanging } from './find-hanging.ts';
 import { listTransactions } from './list.ts';
 import { listProducers } from './producers.ts';
+import { type Example, withExamples } from '../help-examples.ts';
+
+const EXAMPLES: readonly Example[] = [
+  [
+    'List transactions that have been open for more than five minutes',
+    'odradek transactions list --older-than 5m',
+  ],
+  ['Show the state of one transactional ID', 'odradek transactions describe billing-1'],
+  ['List the producers of partition 0', 'odradek transactions producers orders:0'],
+  ['Search all topics for hanging transactions', 'odradek transactions find-hanging'],
+  [
+    'Abort the transaction that starts at offset 1500 of partition 0',
+    'odradek transactions abort orders:0 1500',
+  ],
+];
 
 export function transactionsCommand(): Command {
   const transactions = new Command('transactions')
@@ -40,5 +55,5 @@ export function transactionsCommand(): Command {
   withConfirmation(withConnection(transactions.command('abort <topic:partition> <start-offset>')))
     .description('Abort a hanging transaction on one partition. Use find-hanging to get its start offset.')
     .action(abortTransaction);
-  return transactions;
+  return withExamples(transactions, EXAMPLES);
 }
