@@ -1,4 +1,4 @@
-/** Schemas of the APIs that tests speak. */
+/** Request and response schemas of the APIs that tests call. */
 import * as addPartitionsToTxn from '../../src/protocol/messages/add-partitions-to-txn.ts';
 import * as addRaftVoter from '../../src/protocol/messages/add-raft-voter.ts';
 import * as alterReplicaLogDirs from '../../src/protocol/messages/alter-replica-log-dirs.ts';
@@ -32,148 +32,116 @@ import * as saslAuthenticate from '../../src/protocol/messages/sasl-authenticate
 import * as saslHandshake from '../../src/protocol/messages/sasl-handshake.ts';
 import * as updateFeatures from '../../src/protocol/messages/update-features.ts';
 
-/** The two schemas of AddPartitionsToTxn. */
 export const AddPartitionsToTxn = {
   request: addPartitionsToTxn.AddPartitionsToTxnRequest,
   response: addPartitionsToTxn.AddPartitionsToTxnResponse,
 };
-/** The two schemas of ApiVersions. */
 export const ApiVersions = {
   request: apiVersions.ApiVersionsRequest,
   response: apiVersions.ApiVersionsResponse,
 };
-/** The two schemas of ConsumerGroupHeartbeat. */
 export const ConsumerGroupHeartbeat = {
   request: consumerGroupHeartbeat.ConsumerGroupHeartbeatRequest,
   response: consumerGroupHeartbeat.ConsumerGroupHeartbeatResponse,
 };
-/** The two schemas of CreateTopics. */
 export const CreateTopics = {
   request: createTopics.CreateTopicsRequest,
   response: createTopics.CreateTopicsResponse,
 };
-/** The two schemas of EndTxn. */
 export const EndTxn = { request: endTxn.EndTxnRequest, response: endTxn.EndTxnResponse };
-/** The two schemas of DeleteRecords. */
 export const DeleteRecords = {
   request: deleteRecords.DeleteRecordsRequest,
   response: deleteRecords.DeleteRecordsResponse,
 };
-/** The two schemas of DeleteTopics. */
 export const DeleteTopics = {
   request: deleteTopics.DeleteTopicsRequest,
   response: deleteTopics.DeleteTopicsResponse,
 };
-/** The two schemas of Fetch. */
 export const Fetch = { request: fetch.FetchRequest, response: fetch.FetchResponse };
-/** The two schemas of FindCoordinator. */
 export const FindCoordinator = {
   request: findCoordinator.FindCoordinatorRequest,
   response: findCoordinator.FindCoordinatorResponse,
 };
-/** The two schemas of InitProducerId. */
 export const InitProducerId = {
   request: initProducerId.InitProducerIdRequest,
   response: initProducerId.InitProducerIdResponse,
 };
-/** The two schemas of ListTransactions. */
 export const ListTransactions = {
   request: listTransactions.ListTransactionsRequest,
   response: listTransactions.ListTransactionsResponse,
 };
-/** The two schemas of DescribeTransactions. */
 export const DescribeTransactions = {
   request: describeTransactions.DescribeTransactionsRequest,
   response: describeTransactions.DescribeTransactionsResponse,
 };
-/** The two schemas of ListOffsets. */
 export const ListOffsets = {
   request: listOffsets.ListOffsetsRequest,
   response: listOffsets.ListOffsetsResponse,
 };
-/** The two schemas of Metadata. */
 export const Metadata = { request: metadata.MetadataRequest, response: metadata.MetadataResponse };
-/** The two schemas of OffsetCommit. */
 export const OffsetCommit = {
   request: offsetCommit.OffsetCommitRequest,
   response: offsetCommit.OffsetCommitResponse,
 };
-/** The two schemas of OffsetFetch. */
 export const OffsetFetch = {
   request: offsetFetch.OffsetFetchRequest,
   response: offsetFetch.OffsetFetchResponse,
 };
-/** The two schemas of OffsetForLeaderEpoch. */
 export const OffsetForLeaderEpoch = {
   request: offsetForLeaderEpoch.OffsetForLeaderEpochRequest,
   response: offsetForLeaderEpoch.OffsetForLeaderEpochResponse,
 };
-/** The two schemas of Produce. */
 export const Produce = { request: produce.ProduceRequest, response: produce.ProduceResponse };
-/** The two schemas of DescribeCluster. */
 export const DescribeCluster = {
   request: describeCluster.DescribeClusterRequest,
   response: describeCluster.DescribeClusterResponse,
 };
-/** The two schemas of DescribeConfigs. */
 export const DescribeConfigs = {
   request: describeConfigs.DescribeConfigsRequest,
   response: describeConfigs.DescribeConfigsResponse,
 };
-/** The two schemas of AlterReplicaLogDirs. */
 export const AlterReplicaLogDirs = {
   request: alterReplicaLogDirs.AlterReplicaLogDirsRequest,
   response: alterReplicaLogDirs.AlterReplicaLogDirsResponse,
 };
-/** The two schemas of DescribeLogDirs. */
 export const DescribeLogDirs = {
   request: describeLogDirs.DescribeLogDirsRequest,
   response: describeLogDirs.DescribeLogDirsResponse,
 };
-/** The two schemas of DescribeProducers. */
 export const DescribeProducers = {
   request: describeProducers.DescribeProducersRequest,
   response: describeProducers.DescribeProducersResponse,
 };
-/** The two schemas of DescribeTopicPartitions. */
 export const DescribeTopicPartitions = {
   request: describeTopicPartitions.DescribeTopicPartitionsRequest,
   response: describeTopicPartitions.DescribeTopicPartitionsResponse,
 };
-/** The two schemas of IncrementalAlterConfigs. */
 export const IncrementalAlterConfigs = {
   request: incrementalAlterConfigs.IncrementalAlterConfigsRequest,
   response: incrementalAlterConfigs.IncrementalAlterConfigsResponse,
 };
-/** The two schemas of DescribeQuorum. */
 export const DescribeQuorum = {
   request: describeQuorum.DescribeQuorumRequest,
   response: describeQuorum.DescribeQuorumResponse,
 };
-/** The two schemas of AddRaftVoter. */
 export const AddRaftVoter = {
   request: addRaftVoter.AddRaftVoterRequest,
   response: addRaftVoter.AddRaftVoterResponse,
 };
-/** The two schemas of RemoveRaftVoter. */
 export const RemoveRaftVoter = {
   request: removeRaftVoter.RemoveRaftVoterRequest,
   response: removeRaftVoter.RemoveRaftVoterResponse,
 };
-/** The two schemas of UpdateFeatures. */
 export const UpdateFeatures = {
   request: updateFeatures.UpdateFeaturesRequest,
   response: updateFeatures.UpdateFeaturesResponse,
 };
-/** The two schemas of SaslAuthenticate. */
 export const SaslAuthenticate = {
   request: saslAuthenticate.SaslAuthenticateRequest,
   response: saslAuthenticate.SaslAuthenticateResponse,
 };
-/** The two schemas of SaslHandshake. */
 export const SaslHandshake = {
   request: saslHandshake.SaslHandshakeRequest,
   response: saslHandshake.SaslHandshakeResponse,
 };
-/** The two schemas of Envelope. */
 export const Envelope = { request: envelope.EnvelopeRequest, response: envelope.EnvelopeResponse };

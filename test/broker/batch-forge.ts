@@ -1,4 +1,4 @@
-/** Batches as no client would build them. */
+/** Builders for malformed and unusual record batches. */
 import { writeVarint } from '../../src/base/varint.ts';
 import type { CompressionCodec } from '../../src/io/compute.ts';
 import { compressNow } from '../../src/io/node/compression.ts';
@@ -11,7 +11,7 @@ import {
 import type { BatchInput } from '../../src/records/builder.ts';
 import { batchOf, compute } from './records.ts';
 
-/** A changed batch whose checksum fits again. */
+/** Applies `change` to the batch in place and recomputes its CRC. */
 export function sealed(batch: Buffer, change: (batch: Buffer) => void): Buffer {
   change(batch);
   batch.writeUInt32BE(computeBatchCrc(compute, batch, 0, batch.length), BatchField.crc);
@@ -19,8 +19,8 @@ export function sealed(batch: Buffer, change: (batch: Buffer) => void): Buffer {
 }
 
 /**
- * A batch with the header of `batchOf(['x'])`, whose records block is whatever is given. The block is
- * compressed by `codec`, unless `raw`.
+ * Builds a batch from the header of `batchOf(['x'])` and an arbitrary records block. The block is compressed
+ * with `codec` unless `raw` is set.
  */
 export function forged(
   block: Buffer,
@@ -43,12 +43,12 @@ export function forged(
   });
 }
 
-/** The records block of an uncompressed batch. */
+/** Returns the records block of an uncompressed batch. */
 export function blockOf(batch: Buffer): Buffer {
   return batch.subarray(BATCH_HEADER_BYTES);
 }
 
-/** Varints one after the other; a `Buffer` is taken as it is. */
+/** Concatenates the parts, encoding numbers as varints. */
 export function bytesOf(...parts: readonly (number | Buffer)[]): Buffer {
   const out = Buffer.alloc(10);
   return Buffer.concat(
@@ -58,7 +58,7 @@ export function bytesOf(...parts: readonly (number | Buffer)[]): Buffer {
   );
 }
 
-/** Puts its length before the body of a record. */
+/** Encodes a record as its length, a zero attributes byte, and `body`. */
 export function recordOf(...body: readonly (number | Buffer)[]): Buffer {
   const bytes = Buffer.concat([Buffer.alloc(1), bytesOf(...body)]);
   return bytesOf(bytes.length, bytes);

@@ -16,7 +16,7 @@ testInWorlds('after a clean stop each partition is served from the first request
   const { errorCode } = await bench.produce('many', batchOf(['after']), last);
   assert.equal(errorName(errorCode), 'NONE');
   assert.deepEqual(await bench.readAll('many', PARTITIONS - 1), ['before', 'after']);
-  // All of them are there for who asks for all.
+  // DescribeLogDirs must also list the partitions that have not been accessed yet.
   const { results } = await world.wait(bench.client.call(DescribeLogDirs, 4, { topics: null }));
   assert.equal(results[0]?.topics.find(({ name }) => name === 'many')?.partitions.length, PARTITIONS);
   bench.broker.checkInvariants();

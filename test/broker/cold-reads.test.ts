@@ -5,7 +5,7 @@ import { Fetch, ListOffsets } from './apis.ts';
 import { batchOf, Bench, recordsIn, valuesOf } from './records.ts';
 import { virtualWorld } from './worlds.ts';
 
-/** A broker with a topic of several segments, none of which is in memory. */
+/** Runs a test against a topic with several segments, none of which is in the page cache. */
 async function withColdTopic(run: (bench: Bench, world: ReturnType<typeof virtualWorld>) => Promise<void>) {
   const world = virtualWorld();
   try {
@@ -154,7 +154,7 @@ test('a client has the device asked for a few partitions at a time, and gets all
   }
 });
 
-/** Counts what is being brought into memory at one time; gives the most there was. */
+/** Tracks concurrent `disk.warm` calls and returns a getter for the peak. */
 function watchWarming(disk: ReturnType<typeof virtualWorld>['disk']): () => number {
   const warm = disk.warm.bind(disk);
   let running = 0;

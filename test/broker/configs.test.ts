@@ -10,7 +10,7 @@ const TOPIC = 2;
 
 type Change = readonly [type: number, resource: string, config: string, value: string | null];
 
-/** Sets configs, or removes those whose value is null; the codes of the answers. */
+/** Sets configs, or deletes those whose value is null. Returns the error codes. */
 async function alter(bench: Bench, ...changes: readonly Change[]): Promise<number[]> {
   const resources = changes.map(([resourceType, resourceName, name, value]) => ({
     resourceType,

@@ -10,7 +10,7 @@ function ask(client: TestClient): Promise<unknown> {
   return client.call(ApiVersions, 3, PLAIN);
 }
 
-/** Whether a connection is served within some time; false also when it waits. */
+/** Whether a request on the connection gets a response within 200 ms. */
 async function isServed(world: TestWorld, client: TestClient): Promise<boolean> {
   let served = false;
   ask(client).then(
@@ -101,7 +101,7 @@ testInWorlds('the inter-broker listener takes the place of whoever was idle for 
 });
 
 testInWorlds('new connections beyond max.connection.creation.rate are served later', async (world) => {
-  // A burst of ten seconds is free; see `SampledRate`.
+  // The rate allows an initial burst of ten seconds' worth of connections; see `SampledRate`.
   const broker = await world.start({ 'max.connection.creation.rate': '2' });
   const clients = await connect(world, broker, 22);
   let served = 0;

@@ -15,7 +15,7 @@ import { expectErrors, reportLog } from '../harness/error-guard.ts';
 import { FakeNetwork } from './fake-network.ts';
 import { ManualClock } from './manual-clock.ts';
 
-/** Heartbeat stands for a serial API, Produce for one that overlaps; the test answers both by hand. */
+/** Heartbeat serves as the serial API and Produce as the overlapping one. Tests respond to both manually. */
 function listening() {
   const lines: { level: string; message: string; fields: LogFields | undefined }[] = [];
   const write = (level: string) => (message: string, fields?: LogFields) => {

@@ -8,34 +8,34 @@ import type {
   SendPart,
 } from '../../src/io/network.ts';
 
-/** A frame on its way in, without its size prefix. */
+/** An incoming frame, without its size prefix. */
 export interface FakeFrame {
   readonly connection: ConnectionId;
   readonly bytes: Buffer;
 }
 
-/** What the broker did with one connection. */
+/** The state of a connection, for tests to inspect and modify. */
 export interface FakeConnection {
   credits: number;
   /** Every buffer that was sent, in order. */
   readonly sent: Buffer[];
   closed: 'drain' | 'now' | null;
-  /** Reported as unsent until it is set to 0 again. */
+  /** Reported until the test resets it to 0. */
   unsentBytes: number;
-  /** Told by `idleMs`. */
+  /** Returned by `FakeNetwork.idleMs`. */
   idleMs: number;
 }
 
 /**
- * A network in the hand of a test: it decides which frames come in one wake-up, and overwrites them after the
- * call as the real ones do.
+ * A network driven by the test, which decides which frames arrive in each wake-up. Like the real networks, it
+ * overwrites the receive buffer after the handler returns.
  */
 export class FakeNetwork implements Network {
   readonly connections = new Map<ConnectionId, FakeConnection>();
   #nextId = 1;
   #handler: NetworkHandler | null = null;
 
-  /** Lets a client connect. */
+  /** Simulates an incoming connection. */
   open(handler: NetworkHandler): ConnectionId {
     this.#handler = handler;
     const id = this.#nextId++;
@@ -44,7 +44,7 @@ export class FakeNetwork implements Network {
     return id;
   }
 
-  /** One wake-up with these frames; as many as a connection has credits, the rest is returned. */
+  /** Delivers frames in a single wake-up, up to each connection's credits. Returns the undelivered frames. */
   wakeUp(frames: readonly FakeFrame[]): FakeFrame[] {
     const given: FakeFrame[] = [];
     const kept: FakeFrame[] = [];
@@ -80,19 +80,18 @@ export class FakeNetwork implements Network {
     return kept;
   }
 
-  /** The client or the network ends a connection. */
+  /** Reports the connection as closed to the handler. */
   end(id: ConnectionId, reason: CloseReason): void {
     this.#handler?.onClose(id, reason, 'in a test');
     this.connections.delete(id);
   }
 
-  /** Everything that was unsent has left. */
+  /** Reports that all unsent bytes have been written. */
   drained(id: ConnectionId): void {
     this.of(id).unsentBytes = 0;
     this.#handler?.onDrain(id);
   }
 
-  /** What is known of a connection. */
   of(id: ConnectionId): FakeConnection {
     const connection = this.connections.get(id);
     if (connection === undefined) throw new Error(`no connection ${id}`);

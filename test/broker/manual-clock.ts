@@ -1,6 +1,6 @@
 import type { Clock, TimerHandle } from '../../src/io/clock.ts';
 
-/** A clock that stands until a test moves it. */
+/** A clock that advances only when the test advances it. */
 export class ManualClock implements Clock {
   nowMs = 1_000_000;
   #timers: { readonly deadlineMs: number; readonly callback: () => void }[] = [];
@@ -28,12 +28,11 @@ export class ManualClock implements Clock {
     this.#deferred.push(callback);
   }
 
-  /** Runs what was deferred. */
   turn(): void {
     for (const callback of this.#deferred.splice(0)) callback();
   }
 
-  /** Lets time pass; timers run when they are due, in order. */
+  /** Advances the time, running due timers in deadline order. */
   advance(ms: number): void {
     const endMs = this.nowMs + ms;
     for (;;) {

@@ -1,4 +1,4 @@
-/** Batches to produce, and what came back. */
+/** Record batch helpers and a single-broker test harness. */
 import type { Broker } from '../../src/node/broker.ts';
 import { FastCompute } from '../../sim/virtual/compute.ts';
 import { BatchView } from '../../src/records/batch.ts';
@@ -8,10 +8,10 @@ import { CreateTopics, Fetch, Metadata, Produce } from './apis.ts';
 import type { TestClient } from './test-client.ts';
 import type { TestWorld } from './worlds.ts';
 
-/** Implementation of checksums for tests. */
+/** Checksum implementation shared by tests. */
 export const compute = new FastCompute();
 
-/** One uncompressed batch with a record per value, timestamps of now. */
+/** Builds an uncompressed batch with one record per value, all with the same timestamp. */
 export function batchOf(
   values: readonly string[],
   more: Partial<BatchInput> = {},
@@ -21,10 +21,7 @@ export function batchOf(
   return buildBatch({ records, ...more }, compute);
 }
 
-/**
- * The records in fetched bytes, from `fromOffset` on; a batch cut short at the end is left out, as clients
- * do.
- */
+/** Decodes fetched records starting at `fromOffset`. Like a client, it ignores a partial batch at the end. */
 export function recordsIn(bytes: Buffer | null, fromOffset = 0): RecordView[] {
   const found: RecordView[] = [];
   const view = new BatchView();
@@ -37,12 +34,11 @@ export function recordsIn(bytes: Buffer | null, fromOffset = 0): RecordView[] {
   return found;
 }
 
-/** Texts of the values of records. */
+/** Returns the record values as strings. */
 export function valuesOf(records: readonly RecordView[]): string[] {
   return records.map(({ value }) => value?.toString() ?? '');
 }
 
-/** How a request to produce is made; what is left out is what most tests want. */
 interface ProduceOptions {
   readonly partition?: number;
   readonly acks?: number;
@@ -51,7 +47,7 @@ interface ProduceOptions {
   readonly clientId?: string;
 }
 
-/** A world with one broker, one connection, and the calls that most tests make. */
+/** A single broker with one client connection and shortcuts for common requests. */
 export class Bench {
   readonly world: TestWorld;
   broker: Broker;
@@ -63,25 +59,25 @@ export class Bench {
     this.client = client;
   }
 
-  /** Starts a broker and connects. */
+  /** Starts a broker and connects to it. */
   static async open(world: TestWorld, settings: Readonly<Record<string, string>> = {}): Promise<Bench> {
     const broker = await world.start(settings);
     return new Bench(world, broker, await world.connect(broker));
   }
 
-  /** Stops the broker in good order and starts one on the same disk. */
+  /** Shuts the broker down cleanly and starts a new one on the same disk. */
   async restart(settings: Readonly<Record<string, string>> = {}): Promise<void> {
     await this.world.wait(this.broker.close());
     await this.startAgain(settings);
   }
 
-  /** Starts a broker after the last one has ended. */
+  /** Starts a new broker after the previous one was stopped or killed. */
   async startAgain(settings: Readonly<Record<string, string>> = {}): Promise<void> {
     this.broker = await this.world.start(settings);
     this.client = await this.world.connect(this.broker);
   }
 
-  /** Makes topics; returns their ids by name. */
+  /** Creates a topic and returns its topic ID. */
   async createTopic(
     name: string,
     numPartitions = 1,
@@ -106,7 +102,7 @@ export class Bench {
     return topic.topicId;
   }
 
-  /** Produces to one partition; returns its part of the answer. */
+  /** Produces to one partition and returns the partition response. */
   async produce(topic: string, records: Buffer | null, options: ProduceOptions = {}) {
     const answer = await this.world.wait(this.produceLater(topic, records, options));
     const result = answer.responses[0]?.partitionResponses[0];
@@ -114,7 +110,7 @@ export class Bench {
     return result;
   }
 
-  /** Like `produce`, without letting time pass; with the whole answer. */
+  /** Like `produce`, but does not advance time and resolves to the full response. */
   produceLater(topic: string, records: Buffer | null, options: ProduceOptions = {}, client = this.client) {
     const { partition = 0, acks = -1, version = 12, timeoutMs = 5000, clientId = 'test' } = options;
     const body = {
@@ -125,7 +121,7 @@ export class Bench {
     return client.call(Produce, version, body, clientId);
   }
 
-  /** Fetches one partition without a session; returns its part of the answer. */
+  /** Fetches one partition without a fetch session and returns the partition response. */
   async fetch(topic: string, fetchOffset: number, options: FetchOptions = {}) {
     const answer = await this.world.wait(this.fetchLater(topic, fetchOffset, options));
     const result = answer.responses[0]?.partitions[0];
@@ -133,7 +129,7 @@ export class Bench {
     return result;
   }
 
-  /** Like `fetch`, without letting time pass; with the whole answer. */
+  /** Like `fetch`, but does not advance time and resolves to the full response. */
   fetchLater(topic: string, fetchOffset: number, options: FetchOptions = {}, client = this.client) {
     const { partition = 0, version = 12, maxWaitMs = 0, minBytes = 1, maxBytes = 1 << 20, ...more } = options;
     return client.call(Fetch, version, {
@@ -151,7 +147,7 @@ export class Bench {
     });
   }
 
-  /** All values of a partition, by as many fetches as it takes. */
+  /** Fetches until the end of the partition and returns all values. */
   async readAll(topic: string, partition = 0): Promise<string[]> {
     const values: string[] = [];
     for (let offset = 0; ; ) {
@@ -166,7 +162,7 @@ export class Bench {
     }
   }
 
-  /** Metadata of topics by name. */
+  /** Requests metadata for the named topics, or for all topics if `names` is null. */
   metadata(names: readonly string[] | null, allowAutoTopicCreation = false, version = 12) {
     return this.world.wait(
       this.client.call(Metadata, version, {
@@ -177,7 +173,6 @@ export class Bench {
   }
 }
 
-/** What a fetch of one partition may say. */
 export interface FetchOptions {
   readonly partition?: number;
   readonly version?: number;

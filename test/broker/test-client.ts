@@ -4,7 +4,7 @@ import { codecOf } from '../../src/protocol/codec.ts';
 import { encodeRequest, readCorrelationId, responseBodyStart } from '../../src/protocol/headers.ts';
 import type { InputOf, MessageOf, MessageSpec } from '../../src/protocol/schema.ts';
 
-/** The two schemas of an API. */
+/** The request and response schemas of an API. */
 export interface TestApi<Q extends MessageSpec, R extends MessageSpec> {
   readonly request: Q;
   readonly response: R;
@@ -15,15 +15,15 @@ interface Expected {
   readonly reject: (error: Error) => void;
 }
 
-/** A client that does just what a test says: any API, any version, any bytes. */
+/** A low-level client that can send any API, version or raw bytes and never retries. */
 export class TestClient {
   readonly #network: Network;
   readonly #connection: ConnectionId;
   readonly #expected = new Map<number, Expected>();
   #nextCorrelationId = 1;
-  /** Correlation ids in the order in which answers came. */
+  /** Correlation IDs in the order their responses arrived. */
   readonly answered: number[] = [];
-  /** Why the connection ended; null while it is open. */
+  /** The close reason, or null while the connection is open. */
   closed: string | null = null;
   #onOpen: (() => void) | null = null;
   #onClosed: (() => void) | null = null;
@@ -62,17 +62,17 @@ export class TestClient {
     });
   }
 
-  /** Resolves when the connection is there, or cannot be made. */
+  /** Resolves when the connection is established or has failed. */
   open(): Promise<void> {
     return this.#opened;
   }
 
-  /** Resolves when the connection has ended. */
+  /** Resolves when the connection is closed. */
   ended(): Promise<void> {
     return this.#ended;
   }
 
-  /** Sends a request and gives the decoded answer; rejects when the connection ends first. */
+  /** Sends a request and returns the decoded response. Rejects if the connection closes first. */
   async call<Q extends MessageSpec, R extends MessageSpec>(
     api: TestApi<Q, R>,
     version: number,
@@ -84,7 +84,7 @@ export class TestClient {
     return codecOf(api.response, version).decode(frame, start, frame.length);
   }
 
-  /** Like `call`, with the answer's frame as it came. */
+  /** Like `call`, but returns the raw response frame. */
   exchange<Q extends MessageSpec, R extends MessageSpec>(
     api: TestApi<Q, R>,
     version: number,
@@ -100,7 +100,7 @@ export class TestClient {
     return answer;
   }
 
-  /** Sends without expecting an answer. */
+  /** Sends a request without waiting for a response. */
   tell<Q extends MessageSpec>(request: Q, version: number, body: InputOf<Q>): void {
     const parts = encodeRequest({ request }, version, this.#nextCorrelationId++, 'test', body);
     this.#network.send(
@@ -109,12 +109,11 @@ export class TestClient {
     );
   }
 
-  /** Sends bytes as they are. */
   sendRaw(bytes: Buffer): void {
     this.#network.send(this.#connection, [bytes]);
   }
 
-  /** The frame that will answer a correlation id. */
+  /** Waits for the response frame with the given correlation ID. */
   expect(correlationId: number): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       if (this.closed !== null) reject(new Error(`connection closed: ${this.closed}`));
@@ -122,12 +121,11 @@ export class TestClient {
     });
   }
 
-  /** Ends the connection. */
   close(): void {
     this.#network.close(this.#connection, 'now');
   }
 
-  /** Latest version of an API, of those the schemas have. */
+  /** Returns the highest version that the API's schema defines. */
   static latest(apiKey: number): number {
     return apiByKey(apiKey)?.maxVersion ?? -1;
   }

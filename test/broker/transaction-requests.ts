@@ -1,4 +1,6 @@
-/** Single transaction requests, without retries, that return error names. None of them lets time pass. */
+/**
+ * Helpers that each send one transaction request and return error names. They neither retry nor advance time.
+ */
 import { errorName } from '../../src/base/errors.ts';
 import {
   TxnOffsetCommitRequest,
@@ -23,7 +25,7 @@ import type { TestClient } from './test-client.ts';
 const TxnOffsetCommit = { request: TxnOffsetCommitRequest, response: TxnOffsetCommitResponse };
 const WriteTxnMarkers = { request: WriteTxnMarkersRequest, response: WriteTxnMarkersResponse };
 
-/** A transactional producer as requests identify it. */
+/** The identity of a transactional producer in requests. */
 export interface Producer {
   readonly transactionalId: string;
   readonly producerId: number;
@@ -38,7 +40,7 @@ export interface Write {
   readonly producer?: Producer;
 }
 
-/** InitProducerId for a new instance. */
+/** Sends InitProducerId for a new producer instance. */
 export async function init(
   client: TestClient,
   transactionalId: string,
@@ -48,7 +50,7 @@ export async function init(
   return { transactionalId, producerId, producerEpoch, error: errorName(errorCode) };
 }
 
-/** AddPartitionsToTxn as a client sends it, with one entry per element of `partitions`. */
+/** Sends the client form of AddPartitionsToTxn, with one topic entry per element of `partitions`. */
 export async function add(
   client: TestClient,
   producer: Producer,
@@ -63,7 +65,7 @@ export async function add(
   return errorName(response.resultsByTopicV3AndBelow[0]?.resultsByPartition[0]?.partitionErrorCode ?? -1);
 }
 
-/** Produce; the errors of all writes, separated by spaces. */
+/** Sends Produce and returns the error of each write, separated by spaces. */
 export async function produce(
   client: TestClient,
   version: number,
@@ -91,7 +93,6 @@ export async function produce(
     .join(' ');
 }
 
-/** EndTxn. */
 export async function end(
   client: TestClient,
   version: number,
@@ -101,7 +102,9 @@ export async function end(
   return errorName((await client.call(EndTxn, version, { ...producer, committed })).errorCode);
 }
 
-/** TxnOffsetCommit for partition 0 of each topic in group `g`; the errors separated by spaces. */
+/**
+ * Sends TxnOffsetCommit for partition 0 of each topic in group `g`. Returns the errors, separated by spaces.
+ */
 export async function commitOffsets(
   client: TestClient,
   version: number,
@@ -114,7 +117,7 @@ export async function commitOffsets(
   return response.topics.map((topic) => errorName(topic.partitions[0]?.errorCode ?? -1)).join(' ');
 }
 
-/** WriteTxnMarkers with an abort marker for partition 0 of a topic. */
+/** Sends WriteTxnMarkers with an abort marker for partition 0 of a topic. */
 export async function abortMarker(client: TestClient, producer: Producer, topic: string): Promise<string> {
   const topics = [{ name: topic, partitionIndexes: [0] }];
   const markers = [{ ...producer, transactionResult: false, topics, coordinatorEpoch: 0 }];
@@ -122,7 +125,7 @@ export async function abortMarker(client: TestClient, producer: Producer, topic:
   return errorName(response.markers[0]?.topics[0]?.partitions[0]?.errorCode ?? -1);
 }
 
-/** The state of a transaction and its partitions, such as `Ongoing a-0 a-1`. */
+/** Returns the transaction's state and partitions, such as `Ongoing a-0 a-1`. */
 export async function stateOf(client: TestClient, { transactionalId }: Producer): Promise<string> {
   const response = await client.call(DescribeTransactions, 0, { transactionalIds: [transactionalId] });
   const { transactionState, topics = [] } = response.transactionStates[0] ?? {};
@@ -130,7 +133,7 @@ export async function stateOf(client: TestClient, { transactionalId }: Producer)
   return [transactionState, ...names].join(' ');
 }
 
-/** Number of open transactions in partition 0 of a topic. */
+/** Counts the open transactions in partition 0 of a topic. */
 export async function openTransactions(client: TestClient, topic: string): Promise<number> {
   const response = await client.call(DescribeProducers, 0, {
     topics: [{ name: topic, partitionIndexes: [0] }],

@@ -4,19 +4,19 @@ import { AddPartitionsToTxn, EndTxn, FindCoordinator, InitProducerId, Produce } 
 import { batchOf, type Bench } from './records.ts';
 import type { TestClient } from './test-client.ts';
 
-/** Versions of requests by which clients add partitions to their transactions themselves. */
+/** Request versions with which the client adds partitions to the transaction explicitly. */
 export const FIRST_PROTOCOL = { produce: 11, endTxn: 4 };
-/** Versions with which leaders add them, and every transaction has an epoch of its own (KIP-890). */
+/** Request versions with which the leader adds partitions and each transaction bumps the epoch (KIP-890). */
 export const NEWER_PROTOCOL = { produce: 12, endTxn: 5 };
 
-/** A producer with a transactional id, which writes to partition 0 of topics. */
+/** A transactional producer that writes to partition 0 of each topic. */
 export class TransactionalProducer {
   readonly #bench: Bench;
   readonly #client: TestClient;
   readonly transactionalId: string;
   producerId = -1;
   producerEpoch = -1;
-  /** Of the next batch, by topic. */
+  /** Next sequence number by topic. */
   readonly #sequences = new Map<string, number>();
 
   private constructor(bench: Bench, client: TestClient, transactionalId: string) {
@@ -56,7 +56,7 @@ export class TransactionalProducer {
     return answer.resultsByTopicV3AndBelow[0]?.resultsByPartition[0]?.partitionErrorCode ?? -2;
   }
 
-  /** Lets no time pass. */
+  /** Does not advance time. */
   async write(topic: string, value: string, version: number): Promise<ErrorCode> {
     const { producerId, producerEpoch, transactionalId } = this;
     const baseSequence = this.#sequences.get(topic) ?? 0;
@@ -72,7 +72,7 @@ export class TransactionalProducer {
     return answer.responses[0]?.partitionResponses[0]?.errorCode ?? -2;
   }
 
-  /** Lets no time pass. */
+  /** Does not advance time. */
   async end(committed: boolean, version: number, client = this.#client): Promise<ErrorCode> {
     const { producerId, producerEpoch, transactionalId } = this;
     const request = { transactionalId, producerId, producerEpoch, committed };

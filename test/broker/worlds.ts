@@ -22,48 +22,43 @@ import { providerSources } from '../../src/io/node/provider-sources.ts';
 import { reportLog } from '../harness/error-guard.ts';
 import { TestClient } from './test-client.ts';
 
-/** A line that a broker logged. */
 export interface LoggedLine {
   readonly level: string;
   readonly message: string;
   readonly fields: LogFields;
 }
 
-/** A machine with a disk on which brokers are started, one after the other, and clients beside it. */
+/** A simulated or real test environment: a disk on which brokers are started one at a time, plus clients. */
 export interface TestWorld {
   readonly name: string;
-  /** Lines of all brokers so far. */
+  /** Log lines from all brokers started so far. */
   readonly lines: readonly LoggedLine[];
-  /** Starts a broker on what the disk holds. */
+  /** Starts a broker on the current contents of the disk. */
   start(settings?: Readonly<Record<string, string>>): Promise<Broker>;
-  /** Ports for the project's own clients. */
+  /** I/O ports for the built-in client. */
   readonly clientPorts: ClientPorts;
-  /** Address of the broker's first listener, for them. */
+  /** Returns the address of the broker's first listener as a bootstrap list. */
   bootstrap(broker: Broker): readonly string[];
-  /** A connection to the broker's first listener, or to the one of that name. */
+  /** Connects to the named listener, or to the first one by default. */
   connect(broker: Broker, listenerName?: string): Promise<TestClient>;
-  /** Waits for a promise, letting time pass. */
+  /** Advances time until the promise settles. */
   wait<T>(promise: Promise<T>): Promise<T>;
-  /** Lets time pass. */
   pass(durationMs: number): Promise<void>;
-  /** Wall clock of the broker. */
+  /** The broker's wall-clock time. */
   wallMs(): number;
-  /** Milliseconds, for durations. */
+  /** Monotonic time, for measuring durations. */
   nowMs(): number;
-  /** Asks the admin port of the last broker that was started with one. */
+  /** Sends a GET request to the broker's admin port. */
   http(broker: Broker, path: string): Promise<HttpResponse>;
-  /** Bytes of all segments of a partition, `topic-0`, in order: what is on the disk, or in its cache. */
+  /** Returns the concatenated segments of a partition such as `topic-0`, including unflushed data. */
   segmentBytes(partition: string): Buffer;
-  /** Ends the broker as a killed process does; the disk stays. Not in every world. */
+  /** Simulates a process kill, which preserves the disk. Only the virtual world supports it. */
   kill?(): void;
-  /** Stops what still runs and removes the disk. */
+  /** Stops any running broker and deletes its data. */
   end(): Promise<void>;
 }
 
-/**
- * Runs a test on virtual ports and on this machine's; without `worlds`, not on the portable ones, which
- * differ least.
- */
+/** Registers a test once per world. The portable world is skipped by default because it differs the least. */
 export function testInWorlds(
   title: string,
   run: (world: TestWorld) => Promise<void>,
@@ -81,10 +76,9 @@ export function testInWorlds(
   }
 }
 
-/** The implementations of the ports. */
+/** Selects the implementation of the I/O ports. */
 export type WorldName = 'virtual' | 'portable' | 'addon';
 
-/** All of them. */
 export const ALL_WORLDS: readonly WorldName[] = ['virtual', 'portable', 'addon'];
 
 function collector(lines: LoggedLine[]): Logger {
@@ -110,7 +104,7 @@ function addressOf(broker: Broker, listenerName?: string) {
   );
 }
 
-/** Answers in memory. */
+/** An in-memory HTTP server. */
 class MemoryHttp implements HttpServer {
   handler: HttpHandler | null = null;
 
@@ -143,7 +137,7 @@ function segmentsAmong(names: readonly string[]): string[] {
   return names.filter((name) => name.endsWith('.log')).sort();
 }
 
-/** A virtual world also gives its disk and network, to be made slow or to fail. */
+/** Exposes the virtual disk and network for fault injection. */
 export interface VirtualTestWorld extends TestWorld {
   readonly disk: VirtualDisk;
   readonly internet: VirtualInternet;
@@ -162,7 +156,7 @@ function virtualConfig(settings: Readonly<Record<string, string>>): BrokerConfig
   );
 }
 
-/** Virtual time, disk and network. */
+/** Creates a world with virtual time, disk and network. */
 export function virtualWorld(seed = 1, latency = SSD_LATENCY): VirtualTestWorld {
   const random = new Random(seed);
   const clock = new VirtualClock();
@@ -234,7 +228,7 @@ export function virtualWorld(seed = 1, latency = SSD_LATENCY): VirtualTestWorld 
   };
 }
 
-/** This machine, a directory of its own, and any free port. */
+/** Creates a world with real I/O, using a temporary directory and an ephemeral port. */
 export function realWorld(prefer: 'portable' | 'addon'): TestWorld {
   const directory = mkdtempSync(join(tmpdir(), 'odradek-test-'));
   const lines: LoggedLine[] = [];
