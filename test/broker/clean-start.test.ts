@@ -7,7 +7,7 @@ import { test } from 'node:test';
 
 const PARTITIONS = 300;
 
-testInWorlds('after a clean stop each partition is served from the first request on', async (world) => {
+testInWorlds('after a clean shutdown, every partition is available from the first request', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('many', PARTITIONS);
   const last = { partition: PARTITIONS - 1 };
@@ -22,7 +22,7 @@ testInWorlds('after a clean stop each partition is served from the first request
   bench.broker.checkInvariants();
 });
 
-test('a topic that is deleted right after a clean start leaves no files', async () => {
+test('a topic deleted right after a clean restart leaves no files behind', async () => {
   const world = virtualWorld();
   const bench = await Bench.open(world);
   await bench.createTopic('doomed', PARTITIONS, { 'file.delete.delay.ms': '1000' });
@@ -34,7 +34,7 @@ test('a topic that is deleted right after a clean start leaves no files', async 
   await world.end();
 });
 
-test('a clean start that stops at once is a clean start again', async () => {
+test('shutting down right after a clean restart is also a clean shutdown', async () => {
   const world = virtualWorld();
   const bench = await Bench.open(world);
   await bench.createTopic('many', PARTITIONS);

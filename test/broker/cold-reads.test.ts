@@ -24,21 +24,21 @@ async function withColdTopic(run: (bench: Bench, world: ReturnType<typeof virtua
   }
 }
 
-test('a fetch of data that is not in memory waits for it without holding up others', () =>
+test('a fetch of cold data waits for a background read', () =>
   withColdTopic(async (bench, world) => {
     const reader = await world.connect(bench.broker);
     const fetched = bench.fetchLater('old', 5, { maxWaitMs: 0, maxBytes: 60_000 }, reader);
     const answer = await world.wait(fetched);
     const values = valuesOf(recordsIn(answer.responses[0]?.partitions[0]?.records ?? null, 5));
     assert.match(values[0] ?? '', /^5 x/);
-    assert.ok(bench.broker.counters.coldLookups > 0, 'the device had to be asked');
+    assert.ok(bench.broker.counters.coldLookups > 0, 'the fetch needed a disk read');
     const before = bench.broker.counters.coldLookups;
     const again = await bench.fetch('old', 5, { maxWaitMs: 0, maxBytes: 60_000 });
     assert.equal(again.errorCode, ErrorCode.NONE);
-    assert.equal(bench.broker.counters.coldLookups, before, 'now it is in memory');
+    assert.equal(bench.broker.counters.coldLookups, before, 'the data is now cached');
   }));
 
-test('every offset of cold segments is found', () =>
+test('every offset in cold segments can be fetched', () =>
   withColdTopic(async (bench, world) => {
     for (let offset = 0; offset < 60; offset++) {
       world.disk.evict();
@@ -48,7 +48,7 @@ test('every offset of cold segments is found', () =>
     }
   }));
 
-test('a fetch whose connection ends while the device is asked is forgotten', () =>
+test('a fetch is dropped if its connection closes during the disk read', () =>
   withColdTopic(async (bench, world) => {
     const reader = await world.connect(bench.broker);
     void bench.fetchLater('old', 5, { maxWaitMs: 0 }, reader).catch(() => undefined);
@@ -60,7 +60,7 @@ test('a fetch whose connection ends while the device is asked is forgotten', () 
     assert.match(valuesOf(recordsIn(result.records, 7))[0] ?? '', /^7 x/);
   }));
 
-test('a timestamp is found in cold segments', () =>
+test('ListOffsets finds a timestamp in cold segments', () =>
   withColdTopic(async (bench, world) => {
     for (const index of [0, 17, 42, 59]) {
       world.disk.evict();
@@ -85,7 +85,7 @@ test('a timestamp is found in cold segments', () =>
     }
   }));
 
-test('a client has the device asked for a few partitions at a time, and gets all of them in the end', async () => {
+test('concurrent disk reads per client are limited, and all partitions are eventually served', async () => {
   const world = virtualWorld();
   try {
     const bench = await Bench.open(world);
@@ -114,12 +114,12 @@ test('a client has the device asked for a few partitions at a time, and gets all
     const { topics } = await world.wait(asked);
     assert.ok(topics[0]?.partitions.every(({ errorCode, offset }) => errorCode === 0 && offset === 0));
     assert.equal(topics[0]?.partitions.length, count);
-    assert.ok(peak() > 1 && peak() <= 16, `${peak()} searches at a time`);
+    assert.ok(peak() > 1 && peak() <= 16, `${peak()} concurrent lookups`);
 
     world.disk.evict();
     const left = new Set(Array.from({ length: count }, (_, partition) => partition));
     for (let fetches = 0; left.size > 0; fetches++) {
-      assert.ok(fetches < 10, 'each fetch gives what the one before had brought into memory');
+      assert.ok(fetches < 10, 'each fetch returns the data that the previous fetch loaded');
       const answer = await world.wait(
         bench.client.call(Fetch, 12, {
           maxWaitMs: 1000,
@@ -147,7 +147,7 @@ test('a client has the device asked for a few partitions at a time, and gets all
         left.delete(partitionIndex);
       }
     }
-    assert.ok(peak() > 16 && peak() <= 64, `${peak()} partitions at a time`);
+    assert.ok(peak() > 16 && peak() <= 64, `${peak()} concurrent partition reads`);
     assert.equal(world.disk.readsWaitedFor, 0);
   } finally {
     await world.end();

@@ -31,7 +31,7 @@ async function describe(bench: Bench, resourceType: number, resourceName: string
   return (await bench.world.wait(call)).results[0]?.configs ?? [];
 }
 
-testInWorlds('secrets, and what may be one, are never told', async (world) => {
+testInWorlds('DescribeConfigs hides the values of sensitive and unknown configs', async (world) => {
   const bench = await Bench.open(world);
   const secret = 'open-sesame';
   const names = ['listener.name.plaintext.ssl.keystore.password', 'some.plugin.password'] as const;
@@ -51,7 +51,7 @@ testInWorlds('secrets, and what may be one, are never told', async (world) => {
   assert.equal(ofListener.configSource, 2);
 });
 
-testInWorlds('broker.id is told with what node.id says', async (world) => {
+testInWorlds('broker.id is described with the value of node.id', async (world) => {
   const bench = await Bench.open(world);
   const configs = await describe(bench, BROKER, '1', 'broker.id', 'node.id');
   assert.deepEqual(
@@ -60,39 +60,36 @@ testInWorlds('broker.id is told with what node.id says', async (world) => {
   );
 });
 
-testInWorlds(
-  'a broker refuses what it cannot work with, and answers in the order of the request',
-  async (world) => {
-    const bench = await Bench.open(world);
-    await bench.createTopic('t', 1);
-    assert.deepEqual(
-      await alter(
-        bench,
-        [BROKER, '1', 'num.io.threads', '1000'],
-        [TOPIC, 't', 'retention.ms', '5'],
-        [BROKER, '9', 'log.retention.ms', '5'],
-        [BROKER, '', 'log.cleaner.dedupe.buffer.size', '1000'],
-        [TOPIC, 'no-such', 'retention.ms', '5'],
-      ),
-      [
-        ErrorCode.INVALID_REQUEST,
-        ErrorCode.NONE,
-        ErrorCode.INVALID_REQUEST,
-        ErrorCode.INVALID_REQUEST,
-        ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-      ],
-    );
-    assert.deepEqual(await alter(bench, [TOPIC, 't', 'retention.ms', '6'], [TOPIC, 't', 'flush.ms', '6']), [
+testInWorlds('invalid config changes are rejected, and results follow the request order', async (world) => {
+  const bench = await Bench.open(world);
+  await bench.createTopic('t', 1);
+  assert.deepEqual(
+    await alter(
+      bench,
+      [BROKER, '1', 'num.io.threads', '1000'],
+      [TOPIC, 't', 'retention.ms', '5'],
+      [BROKER, '9', 'log.retention.ms', '5'],
+      [BROKER, '', 'log.cleaner.dedupe.buffer.size', '1000'],
+      [TOPIC, 'no-such', 'retention.ms', '5'],
+    ),
+    [
+      ErrorCode.INVALID_REQUEST,
+      ErrorCode.NONE,
       ErrorCode.INVALID_REQUEST,
       ErrorCode.INVALID_REQUEST,
-    ]);
-    const [retention] = await describe(bench, TOPIC, 't', 'retention.ms');
-    assert.equal(retention?.value, '5');
-  },
-);
+      ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+    ],
+  );
+  assert.deepEqual(await alter(bench, [TOPIC, 't', 'retention.ms', '6'], [TOPIC, 't', 'flush.ms', '6']), [
+    ErrorCode.INVALID_REQUEST,
+    ErrorCode.INVALID_REQUEST,
+  ]);
+  const [retention] = await describe(bench, TOPIC, 't', 'retention.ms');
+  assert.equal(retention?.value, '5');
+});
 
 testInWorlds(
-  'a stored min.insync.replicas that overrides the file is reported',
+  'a warning is logged when a dynamic min.insync.replicas overrides the static config',
   async (world) => {
     const warnings = () =>
       world.lines.filter(isEvent('config.static_overridden')).map(({ fields }) => fields);

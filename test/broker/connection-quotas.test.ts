@@ -33,7 +33,7 @@ const connect = (world: TestWorld, broker: Broker, count: number, listenerName?:
   Promise.all(Array.from({ length: count }, () => world.connect(broker, listenerName)));
 
 testInWorlds(
-  'max.connections.per.ip closes what is over it, also when it changes while the broker runs',
+  'connections over max.connections.per.ip are closed, and the limit can be changed dynamically',
   async (world) => {
     const broker = await world.start({ 'max.connections.per.ip': '2' });
     const [first, second] = (await connect(world, broker, 2)) as [TestClient, TestClient];
@@ -42,15 +42,15 @@ testInWorlds(
     await world.wait(third.ended());
     first.close();
     await world.pass(50);
-    assert.ok(await isServed(world, await world.connect(broker)), 'there is a place again');
+    assert.ok(await isServed(world, await world.connect(broker)), 'closing a connection frees a slot');
     await setForAll(world, second, 'max.connections.per.ip', '3');
     await world.pass(50);
-    assert.ok(await isServed(world, await world.connect(broker)), 'three are allowed');
+    assert.ok(await isServed(world, await world.connect(broker)), 'the new limit allows three connections');
     await world.wait((await world.connect(broker)).ended());
   },
 );
 
-testInWorlds('an override for a host goes before max.connections.per.ip', async (world) => {
+testInWorlds('a per-host override takes precedence over max.connections.per.ip', async (world) => {
   const broker = await world.start({
     'max.connections.per.ip': '1',
     'max.connections.per.ip.overrides': 'client:3, 127.0.0.1:3',
@@ -59,7 +59,7 @@ testInWorlds('an override for a host goes before max.connections.per.ip', async 
   await world.wait((await world.connect(broker)).ended());
 });
 
-testInWorlds('connections over max.connections wait until there is a place', async (world) => {
+testInWorlds('connections over max.connections wait for a free slot', async (world) => {
   const broker = await world.start({ 'max.connections': '2' });
   const [first, second] = (await connect(world, broker, 2)) as [TestClient, TestClient];
   assert.ok((await isServed(world, first)) && (await isServed(world, second)));
@@ -82,25 +82,28 @@ testInWorlds('connections over max.connections wait until there is a place', asy
   assert.deepEqual(served, [true, true, true]);
 });
 
-testInWorlds('the inter-broker listener takes the place of whoever was idle for longest', async (world) => {
-  const broker = await world.start({
-    listeners: 'PUBLIC://127.0.0.1:0,INTERNAL://127.0.0.1:0,CONTROLLER://127.0.0.1:0',
-    'controller.listener.names': 'CONTROLLER',
-    'inter.broker.listener.name': 'INTERNAL',
-    'listener.security.protocol.map': 'PUBLIC:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT',
-    'max.connections': '2',
-  });
-  const idle = await world.connect(broker, 'PUBLIC');
-  assert.ok(await isServed(world, idle));
-  await world.pass(20);
-  const busy = await world.connect(broker, 'PUBLIC');
-  assert.ok(await isServed(world, busy));
-  assert.ok(await isServed(world, await world.connect(broker, 'INTERNAL')));
-  await world.wait(idle.ended());
-  assert.ok(await isServed(world, busy));
-});
+testInWorlds(
+  'at max.connections, an inter-broker connection evicts the least recently used connection',
+  async (world) => {
+    const broker = await world.start({
+      listeners: 'PUBLIC://127.0.0.1:0,INTERNAL://127.0.0.1:0,CONTROLLER://127.0.0.1:0',
+      'controller.listener.names': 'CONTROLLER',
+      'inter.broker.listener.name': 'INTERNAL',
+      'listener.security.protocol.map': 'PUBLIC:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT',
+      'max.connections': '2',
+    });
+    const idle = await world.connect(broker, 'PUBLIC');
+    assert.ok(await isServed(world, idle));
+    await world.pass(20);
+    const busy = await world.connect(broker, 'PUBLIC');
+    assert.ok(await isServed(world, busy));
+    assert.ok(await isServed(world, await world.connect(broker, 'INTERNAL')));
+    await world.wait(idle.ended());
+    assert.ok(await isServed(world, busy));
+  },
+);
 
-testInWorlds('new connections beyond max.connection.creation.rate are served later', async (world) => {
+testInWorlds('connections over max.connection.creation.rate are delayed', async (world) => {
   // The rate allows an initial burst of ten seconds' worth of connections; see `SampledRate`.
   const broker = await world.start({ 'max.connection.creation.rate': '2' });
   const clients = await connect(world, broker, 22);

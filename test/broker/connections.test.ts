@@ -61,7 +61,7 @@ function set(maxRetainedBytes = 1 << 20) {
       request: HeartbeatRequest,
       response: HeartbeatResponse,
       handle(context, request) {
-        if (request.groupId === 'throws') throw new Error('a bug');
+        if (request.groupId === 'throws') throw new Error('simulated handler bug');
         serial.push(context);
         if (request.groupId === 'at-once') context.respond({ errorCode: 0 });
       },
@@ -140,7 +140,7 @@ function answers(sent: readonly Buffer[]): number[] {
 
 const produced = { responses: [] };
 
-test('a serial request holds the next one back until it is answered, and mutes the connection', () => {
+test('a serial request mutes the connection and blocks the next request until it completes', () => {
   const { network, serial, open } = set();
   const id = open();
   network.wakeUp([heartbeat(id, 1, 'slow'), heartbeat(id, 2, 'at-once'), heartbeat(id, 3, 'at-once')]);
@@ -151,7 +151,7 @@ test('a serial request holds the next one back until it is answered, and mutes t
   assert.ok(network.of(id).credits > 0);
 });
 
-test('requests that overlap are all taken up, and their answers leave in order of arrival', () => {
+test('overlapping requests are handled concurrently, and responses are sent in request order', () => {
   const { network, overlapping, open } = set();
   const id = open();
   network.wakeUp([1, 2, 3].map((n) => produce(id, n, Buffer.from(`records ${n}`))));
@@ -163,7 +163,7 @@ test('requests that overlap are all taken up, and their answers leave in order o
   assert.deepEqual(answers(network.of(id).sent), [1, 2, 3]);
 });
 
-test('a serial request waits for all that overlap before it', () => {
+test('a serial request waits for all earlier overlapping requests', () => {
   const { network, overlapping, serial, open } = set();
   const id = open();
   network.wakeUp([
@@ -180,7 +180,7 @@ test('a serial request waits for all that overlap before it', () => {
   assert.deepEqual(answers(network.of(id).sent), [1, 2, 3]);
 });
 
-test('records stay readable after the call although the receive buffer is overwritten', () => {
+test('records remain readable after the receive buffer is overwritten', () => {
   const { network, overlapping, open } = set();
   const id = open();
   network.wakeUp([heartbeat(id, 1, 'slow'), produce(id, 2, Buffer.from('second'))]);
@@ -190,7 +190,7 @@ test('records stay readable after the call although the receive buffer is overwr
   assert.equal(overlapping[0]?.records.toString(), 'third');
 });
 
-test('one connection does not wait for another', () => {
+test('a slow request does not block other connections', () => {
   const { network, open } = set();
   const slow = open();
   const quick = open();
@@ -199,7 +199,7 @@ test('one connection does not wait for another', () => {
   assert.deepEqual(answers(network.of(quick).sent), [7]);
 });
 
-test('a handler that throws costs its connection and nothing else, with one line', () => {
+test('a handler that throws closes only its own connection and logs one error', () => {
   expectErrors('request.handler_failed');
   const { network, counters, lines, open } = set();
   const bad = open();
@@ -217,7 +217,7 @@ test('a handler that throws costs its connection and nothing else, with one line
   assert.equal(lines.filter(({ level }) => level === 'error').length, 1);
 });
 
-test('malformed requests close their connection with one line', () => {
+test('a malformed request closes the connection and logs one line', () => {
   const header = (apiKey: number, version: number) => {
     const bytes = Buffer.alloc(10);
     bytes.writeInt16BE(apiKey, 0);
@@ -228,14 +228,14 @@ test('malformed requests close their connection with one line', () => {
   const whole = heartbeat(0, 1, 'at-once').bytes;
   const cases: [string, Buffer][] = [
     ['an empty frame', Buffer.alloc(0)],
-    ['less than a header', Buffer.alloc(9)],
-    ['an unknown API', header(999, 0)],
-    ['a negative API', header(-1, 0)],
-    ['an API that is not in the table', header(3, 0)],
-    ['a version above', header(ApiKey.HEARTBEAT, 5)],
-    ['a version below', header(ApiKey.PRODUCE, 2)],
+    ['a partial header', Buffer.alloc(9)],
+    ['an unknown API key', header(999, 0)],
+    ['a negative API key', header(-1, 0)],
+    ['an API without a handler', header(3, 0)],
+    ['a version above the maximum', header(ApiKey.HEARTBEAT, 5)],
+    ['a version below the minimum', header(ApiKey.PRODUCE, 2)],
     ['a truncated body', whole.subarray(0, whole.length - 3)],
-    ['a client id that is longer than the frame', Buffer.from('000c0000000000017fff', 'hex')],
+    ['a client ID longer than the frame', Buffer.from('000c0000000000017fff', 'hex')],
   ];
   for (const [what, bytes] of cases) {
     const { network, counters, lines, serial, open } = set();
@@ -250,7 +250,7 @@ test('malformed requests close their connection with one line', () => {
   }
 });
 
-test('every truncation of a request closes the connection', () => {
+test('a request truncated at any length closes the connection', () => {
   const whole = produce(0, 1, Buffer.from('some records')).bytes;
   for (let length = 0; length < whole.length; length++) {
     const { network, counters, overlapping, open } = set();
@@ -272,7 +272,7 @@ test('trailing bytes are ignored and counted', () => {
   assert.equal(counters.trailingBytesFrames, 1);
 });
 
-test('a throttled answer leaves at once, then the connection is muted for that time', () => {
+test('a throttled response is sent immediately, then the connection is muted for the throttle time', () => {
   const { clock, network, serial, open } = set();
   const id = open();
   network.wakeUp([heartbeat(id, 1, 'slow'), heartbeat(id, 2, 'at-once')]);
@@ -288,7 +288,7 @@ test('a throttled answer leaves at once, then the connection is muted for that t
   assert.ok(network.of(id).credits > 0);
 });
 
-test('a connection that does not read its answers is not read from until it has', () => {
+test('a connection with too many unsent bytes is muted until they drain', () => {
   const { network, open } = set();
   const id = open();
   network.of(id).unsentBytes = 2 << 20;
@@ -298,7 +298,7 @@ test('a connection that does not read its answers is not read from until it has'
   assert.ok(network.of(id).credits > 0);
 });
 
-test('retained bytes are bounded over all connections', () => {
+test('retained bytes are bounded across all connections', () => {
   const { network, overlapping, connections, open } = set(100_000);
   const first = open();
   const second = open();
@@ -323,7 +323,7 @@ test('retained bytes are bounded over all connections', () => {
   assert.equal(connections.retainedBytes, 0);
 });
 
-test('a closed connection cancels what is pending for it, and late answers go nowhere', () => {
+test('closing a connection cancels its pending requests and discards late responses', () => {
   const { network, serial, overlapping, connections, open } = set();
   const id = open();
   network.wakeUp([heartbeat(id, 1, 'slow'), produce(id, 2, Buffer.from('x'))]);
@@ -338,7 +338,7 @@ test('a closed connection cancels what is pending for it, and late answers go no
   assert.equal(connections.retainedBytes, 0);
 });
 
-test('closing in place of an answer waits for the answers before it', () => {
+test("a handler's closeConnection takes effect after earlier responses are sent", () => {
   const { network, overlapping, open } = set();
   const id = open();
   network.wakeUp([produce(id, 1, Buffer.from('x')), produce(id, 2, Buffer.from('y'))]);
@@ -349,7 +349,7 @@ test('closing in place of an answer waits for the answers before it', () => {
   assert.equal(network.of(id).closed, 'drain');
 });
 
-test('an idle connection is closed after its time, not one with a pending request or one whose bytes still move', () => {
+test('an idle connection times out unless it has a pending request or is still transferring data', () => {
   const { clock, network, open } = set();
   const [idle, busy, slow] = [open(), open(), open()];
   network.wakeUp([heartbeat(busy, 1, 'slow')]);
@@ -367,7 +367,7 @@ test('an idle connection is closed after its time, not one with a pending reques
   assert.equal(network.of(slow).closed, 'now');
 });
 
-test('at a stop, a client that reads nothing of its answers is cut, one that does is waited for', () => {
+test('shutdown closes a client that has stopped reading and waits for one that is still reading', () => {
   const { clock, connections, network, open } = set();
   const [unread, slow] = [open(), open()];
   connections.drain(() => {});
@@ -380,7 +380,7 @@ test('at a stop, a client that reads nothing of its answers is cut, one that doe
   assert.equal(network.of(slow).closed, 'drain');
 });
 
-test('draining closes idle connections at once and the others after their answers', () => {
+test('draining closes idle connections immediately and busy ones after their responses', () => {
   const { network, serial, connections, open } = set();
   const idle = open();
   const busy = open();

@@ -82,7 +82,7 @@ export class FakeNetwork implements Network {
 
   /** Reports the connection as closed to the handler. */
   end(id: ConnectionId, reason: CloseReason): void {
-    this.#handler?.onClose(id, reason, 'in a test');
+    this.#handler?.onClose(id, reason, 'closed by the test');
     this.connections.delete(id);
   }
 
@@ -94,16 +94,16 @@ export class FakeNetwork implements Network {
 
   of(id: ConnectionId): FakeConnection {
     const connection = this.connections.get(id);
-    if (connection === undefined) throw new Error(`no connection ${id}`);
+    if (connection === undefined) throw new Error(`unknown connection ${id}`);
     return connection;
   }
 
   listen(): Listener {
-    throw new Error('not in this test');
+    throw new Error('not supported by FakeNetwork');
   }
 
   connect(): ConnectionId {
-    throw new Error('not in this test');
+    throw new Error('not supported by FakeNetwork');
   }
 
   send(id: ConnectionId, parts: readonly SendPart[]): number {
@@ -125,7 +125,7 @@ export class FakeNetwork implements Network {
   }
 
   addressOf(): never {
-    throw new Error('not in this test');
+    throw new Error('not supported by FakeNetwork');
   }
 
   idleMs(id: ConnectionId): number {

@@ -98,7 +98,7 @@ export class Bench {
     );
     const [topic] = answer.topics;
     if (topic === undefined || topic.errorCode !== 0)
-      throw new Error(`not created: ${JSON.stringify(topic)}`);
+      throw new Error(`topic creation failed: ${JSON.stringify(topic)}`);
     return topic.topicId;
   }
 
@@ -106,7 +106,7 @@ export class Bench {
   async produce(topic: string, records: Buffer | null, options: ProduceOptions = {}) {
     const answer = await this.world.wait(this.produceLater(topic, records, options));
     const result = answer.responses[0]?.partitionResponses[0];
-    if (result === undefined) throw new Error('no result');
+    if (result === undefined) throw new Error('Produce response has no partitions');
     return result;
   }
 
@@ -125,7 +125,7 @@ export class Bench {
   async fetch(topic: string, fetchOffset: number, options: FetchOptions = {}) {
     const answer = await this.world.wait(this.fetchLater(topic, fetchOffset, options));
     const result = answer.responses[0]?.partitions[0];
-    if (result === undefined) throw new Error('no result');
+    if (result === undefined) throw new Error('Fetch response has no partitions');
     return result;
   }
 
@@ -152,12 +152,14 @@ export class Bench {
     const values: string[] = [];
     for (let offset = 0; ; ) {
       const { errorCode, highWatermark, records } = await this.fetch(topic, offset, { partition });
-      if (errorCode !== 0) throw new Error(`fetch at ${offset}: ${errorCode}`);
+      if (errorCode !== 0) throw new Error(`fetch at offset ${offset} failed with error ${errorCode}`);
       const found = recordsIn(records, offset);
       values.push(...valuesOf(found));
       const last = found.at(-1);
       if (last === undefined)
-        return offset >= highWatermark ? values : Promise.reject(new Error('nothing read'));
+        return offset >= highWatermark
+          ? values
+          : Promise.reject(new Error('empty fetch below the high watermark'));
       offset = last.offset + 1;
     }
   }

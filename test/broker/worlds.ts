@@ -125,7 +125,7 @@ class MemoryHttp implements HttpServer {
 
   get(path: string): Promise<HttpResponse> {
     return new Promise((resolve, reject) => {
-      if (this.handler === null) reject(new Error('no admin port'));
+      if (this.handler === null) reject(new Error('the admin port is not enabled'));
       else this.handler({ method: 'GET', path }, resolve);
     });
   }
@@ -245,7 +245,7 @@ export function realWorld(prefer: 'portable' | 'addon'): TestWorld {
     pass: (durationMs) => sleep(durationMs),
     async start(settings = {}) {
       const ports = createPorts({ prefer, debugPoison: true });
-      assert.equal(ports.implementation, prefer, `the ${prefer} ports are there`);
+      assert.equal(ports.implementation, prefer, `the ${prefer} ports must be available`);
       const config = developmentConfig(
         { listeners: 'PLAINTEXT://127.0.0.1:0', 'log.dir': join(directory, 'data'), ...settings },
         { hostName: 'localhost', workingDirectory: directory },
