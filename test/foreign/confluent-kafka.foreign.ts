@@ -1,4 +1,5 @@
-// confluent-kafka for Python, in a group of either protocol; its wheel is kept outside the tree.
+// Runs confluent-kafka (Python) consumers with both group protocols. The wheel is cached outside the
+// repository.
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -16,7 +17,6 @@ const STEP_TIMEOUT_MS = 90_000;
 const PARTITIONS = 6;
 const MEMBER = join(ROOT_DIRECTORY, 'test', 'foreign', 'confluent-member.py');
 
-/** Protocols of groups. */
 const PROTOCOLS: readonly string[] = ['classic', 'consumer'];
 
 for (const protocol of PROTOCOLS) {
@@ -62,7 +62,7 @@ for (const protocol of PROTOCOLS) {
   });
 }
 
-/** A Python of its own with the wheel; its path. */
+/** Installs the wheel into a cached virtual environment and returns the path of its interpreter. */
 async function provide(): Promise<string> {
   const cache = process.env['ODRADEK_CACHE'] ?? join(homedir(), '.cache', 'odradek');
   const directory = join(cache, `confluent-kafka-${VERSION}`);

@@ -1,5 +1,6 @@
-// node-rdkafka's own end-to-end suite, as it ships in its npm package. Kept outside the tree and built from
-// source at first use (about six minutes); ODRADEK_TARGET=kafka runs it against Apache Kafka.
+// Runs the end-to-end suite shipped in node-rdkafka's npm package. The package is built from source on first
+// use (about six minutes) and cached outside the repository. ODRADEK_TARGET=kafka runs the suite against
+// Apache Kafka.
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,20 +11,20 @@ import { realPorts } from '../harness/own-client.ts';
 import { run } from '../harness/run.ts';
 import { startTarget } from '../harness/target.ts';
 
-/** Of one test, or of a hook. */
+/** Applies to each test and each hook. */
 const TEST_TIMEOUT_MS = 30_000;
 const PROCESS_TIMEOUT_MS = 3 * TEST_TIMEOUT_MS;
 
 /**
- * Each test runs in its own process, which ends before the `afterEach` hooks. In those this version often
- * hangs or crashes while it disconnects, also with Apache Kafka 4.2.1 (three runs of seven).
+ * Each test runs in its own process, and this reporter exits before the `afterEach` hooks. This version of
+ * node-rdkafka often hangs or crashes while disconnecting in those hooks, even against Apache Kafka 4.2.1.
  */
 const REPORTER = join(import.meta.dirname, 'first-result-reporter.cjs');
 
-/** What the suite's own set-up makes before it. */
+/** Topics that the suite expects to exist. */
 const TOPICS = ['test', 'test2', 'test3', 'test4', 'test5', 'test6'];
 
-/** Specs, with the titles of the tests whose result does not depend on the broker. */
+/** Specs to run, each with the titles to exclude because their result does not depend on the broker. */
 const SPECS: Readonly<Record<string, readonly RegExp[]>> = {
   // Expects a call with a timeout of 0 ms to lose a race against the client's own thread.
   consumer: [/should obey the timeout/],

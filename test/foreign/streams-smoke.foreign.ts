@@ -1,5 +1,5 @@
-// Kafka Streams with `exactly_once_v2`: the smoke test of Apache Kafka's own system tests. Three instances
-// work one after the other, and the first two are killed; the driver computes what they must have written.
+// Runs the Kafka Streams smoke test from Apache Kafka's system tests with `exactly_once_v2`. Three instances
+// run in sequence and the first two are killed. The driver then verifies their output.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,7 +12,7 @@ import { eventually } from '../harness/wait.ts';
 
 const PROGRAM = 'org.apache.kafka.streams.tests.StreamsSmokeTest';
 const JAVA_FLAGS = ['-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1'];
-/** Those that the driver expects; it reads all but the last. */
+/** Topics that the driver requires. It reads all but the last. */
 const TOPICS =
   'data echo max min min-suppressed min-raw dif sum sws-raw sws-suppressed cnt avg tagg fk'.split(' ');
 const WAIT = { timeoutMs: 120_000, intervalMs: 500 };

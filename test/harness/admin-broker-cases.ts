@@ -1,4 +1,4 @@
-/** Cases of configs of brokers, and of features. */
+/** Comparison cases for broker configs and feature updates. */
 import { kafkaBrokerConfigs } from '../../src/config/broker-configs.ts';
 import {
   UPDATE_FEATURES,
@@ -14,7 +14,7 @@ import {
   dryRun,
 } from './admin-requests.ts';
 
-/** Settings of brokers, each given alone. */
+/** Broker configs, each altered in a separate request. */
 const BROKER_SETTINGS: readonly Operation[] = [
   ['log.retention.ms', '1000000'],
   ['log.retention.ms', '0'],
@@ -134,8 +134,8 @@ const BROKER_SETTINGS: readonly Operation[] = [
 ];
 
 /**
- * Settings that both kinds of resource take, to be described. Fewer network threads would end connections on
- * Kafka.
+ * Configs that are valid both per broker and cluster-wide, set in order to be described. The network thread
+ * count is omitted because lowering it makes Kafka close connections.
  */
 const DESCRIBED_SETTINGS: readonly Operation[] = [
   ['log.retention.ms', '01000000'],
@@ -148,7 +148,7 @@ const DESCRIBED_SETTINGS: readonly Operation[] = [
   ['listener.name.plaintext.max.connections', '5000'],
 ];
 
-/** Settings that the two brokers are started with, each with its own value. */
+/** Static configs whose values differ between the two brokers under comparison. */
 const STARTED_WITH: ReadonlySet<string> = new Set([
   'advertised.listeners',
   'controller.quorum.voters',
@@ -202,7 +202,7 @@ function brokerCases(): Record<string, AdminCase> {
   return cases;
 }
 
-/** Cases of brokers that name no single setting. */
+/** Broker cases that are not generated from `BROKER_SETTINGS`. */
 const OTHER_CASES: Readonly<Record<string, AdminCase>> = {
   'brokers that are not there': () =>
     ['9', '-1', 'x', ' 1', '99999999999'].flatMap((name) => [
@@ -244,12 +244,15 @@ const OTHER_CASES: Readonly<Record<string, AdminCase>> = {
   ],
 };
 
-/** With eligible leader replicas the cluster keeps its `min.insync.replicas`. */
+/**
+ * Configs that AlterConfigs must retain. With eligible leader replicas enabled, the cluster-wide
+ * `min.insync.replicas` cannot be removed.
+ */
 function keep(name: string): readonly Operation[] {
   return name === '' ? [['min.insync.replicas', '1']] : [];
 }
 
-/** Cases of what all topics share: one runs after the other. */
+/** Cases that change cluster-wide state and must run sequentially. */
 export const CLUSTER_CASES: Readonly<Record<string, AdminCase>> = {
   'one broker: all configs after the start': () => [
     describe(

@@ -1,4 +1,4 @@
-/** Cases of the configs of topics, groups and client metrics. */
+/** Comparison cases for topic, group and client metrics configs. */
 import { DESCRIBE_CONFIGS } from '../../src/client/apis.ts';
 import {
   BROKER,
@@ -17,7 +17,7 @@ import {
   throttled,
 } from './admin-requests.ts';
 
-/** Cases that do not touch one another. */
+/** Independent cases, which may run concurrently. */
 export const CONFIG_CASES: Readonly<Record<string, AdminCase>> = {
   'ListConfigResources: types, known and unknown': () => [
     [LIST_CONFIG_RESOURCES, 1, { resourceTypes: [BROKER] }],

@@ -1,4 +1,4 @@
-/** Administrative requests, from which the cases that are compared between brokers are made. */
+/** Request builders for the admin comparison cases. */
 import {
   CREATE_TOPICS,
   DELETE_TOPICS,
@@ -41,50 +41,41 @@ import { PortableCompute } from '../../src/io/node/portable/compute.ts';
 import { buildBatch } from '../../src/records/builder.ts';
 import type { AnyCall, Fields } from './table-member.ts';
 
-/** Replaces all configs of a resource. */
 export const ALTER_CONFIGS = callOf(AlterConfigsRequest, AlterConfigsResponse);
-/** Changes single configs. */
 export const INCREMENTAL_ALTER_CONFIGS = callOf(
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
 );
-/** Adds partitions to topics. */
 export const CREATE_PARTITIONS = callOf(CreatePartitionsRequest, CreatePartitionsResponse);
-/** Elects leaders of partitions. */
 export const ELECT_LEADERS = callOf(ElectLeadersRequest, ElectLeadersResponse);
-/** Moves replicas between log directories. */
 export const ALTER_REPLICA_LOG_DIRS = callOf(AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse);
-/** Tells what is in log directories. */
 export const DESCRIBE_LOG_DIRS = callOf(DescribeLogDirsRequest, DescribeLogDirsResponse);
-/** Names what has configs. */
 export const LIST_CONFIG_RESOURCES = callOf(ListConfigResourcesRequest, ListConfigResourcesResponse);
-/** Tells where leader epochs end. */
 export const OFFSET_FOR_LEADER_EPOCH = callOf(OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse);
-/** Changes levels of features. */
 export const UPDATE_FEATURES = callOf(UpdateFeaturesRequest, UpdateFeaturesResponse);
 
-/** Configs of a topic. */
+/** Config resource type of a topic. */
 export const TOPIC = 2;
-/** The configs of a broker, or with an empty name of all. */
+/** Config resource type of a broker. An empty name selects the cluster-wide defaults. */
 export const BROKER = 4;
-/** The configs of a subscription to client metrics. */
+/** Config resource type of a client metrics subscription. */
 export const CLIENT_METRICS = 16;
-/** The configs of a group. */
+/** Config resource type of a group. */
 export const GROUP = 32;
 
-/** Sets a config. */
+/** IncrementalAlterConfigs operation, as are `DELETE`, `APPEND` and `SUBTRACT`. */
 export const SET = 0;
-/** Removes a config. */
 export const DELETE = 1;
-/** Adds to a list. */
 export const APPEND = 2;
-/** Takes away from a list. */
 export const SUBTRACT = 3;
 
-/** One request. */
+/** One request of a case. */
 export type Step = readonly [call: AnyCall, version: number, body: Fields];
 
-/** What a case may name: two topics of its own with two partitions each, their ids, and a log directory. */
+/**
+ * Resources available to a case: two dedicated topics with two partitions each, their IDs, and a log
+ * directory.
+ */
 export interface CaseNames {
   readonly a: string;
   readonly b: string;
@@ -92,43 +83,40 @@ export interface CaseNames {
   readonly dir: string;
 }
 
-/** One case: requests one after the other, each with the answer that it gets. */
+/** Returns the requests of a case, which are sent sequentially. */
 export type AdminCase = (names: CaseNames) => Step[];
 
 const COMPUTE = new PortableCompute();
 
-/** The id that stands for none. */
+/** The zero UUID, which means "no topic ID". */
 export const NO_ID = 'AAAAAAAAAAAAAAAAAAAAAA';
 
-/** A topic with one partition, or as `fields` have it. */
+/** A CreateTopics entry with one partition, unless `fields` overrides it. */
 export function createTopic(name: string, fields: Fields = {}): Fields {
   return { name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [], ...fields };
 }
 
-/** CreateTopics. */
 export function create(topics: readonly Fields[], validateOnly = false): Step {
   return [CREATE_TOPICS, 7, { topics, timeoutMs: 10_000, validateOnly }];
 }
 
-/** DeleteTopics. */
 export function remove(topics: readonly Fields[]): Step {
   return [DELETE_TOPICS, 6, { topics, topicNames: [], timeoutMs: 10_000 }];
 }
 
-/** CreatePartitions. */
 export function grow(topics: readonly Fields[], validateOnly = false): Step {
   return [CREATE_PARTITIONS, 3, { topics, timeoutMs: 10_000, validateOnly }];
 }
 
-/** A change of one config; it is set where no operation is given. */
+/** A change to one config. The operation defaults to `SET`. */
 export type Operation = readonly [name: string, value: string | null, operation?: number];
 
-/** IncrementalAlterConfigs of one resource. */
+/** IncrementalAlterConfigs for one resource. */
 export function alter(resourceType: number, resourceName: string, ...operations: readonly Operation[]): Step {
   return alterAll([resourceType, resourceName, operations]);
 }
 
-/** IncrementalAlterConfigs of several resources: type, name, changes. */
+/** IncrementalAlterConfigs for several resources, each given as `[type, name, changes]`. */
 export function alterAll(...resources: readonly (readonly [number, string, readonly Operation[]])[]): Step {
   return [
     INCREMENTAL_ALTER_CONFIGS,
@@ -144,7 +132,7 @@ export function alterAll(...resources: readonly (readonly [number, string, reado
   ];
 }
 
-/** AlterConfigs of several resources: type, name, configs. */
+/** AlterConfigs for several resources, each given as `[type, name, configs]`. */
 export function replace(...resources: readonly (readonly [number, string, readonly Operation[]])[]): Step {
   return [
     ALTER_CONFIGS,
@@ -160,7 +148,7 @@ export function replace(...resources: readonly (readonly [number, string, readon
   ];
 }
 
-/** DescribeConfigs of one resource, of all its configs or those named. */
+/** DescribeConfigs for one resource. Null `keys` selects all configs. */
 export function describe(
   resourceType: number,
   resourceName: string,
@@ -170,30 +158,29 @@ export function describe(
   return [DESCRIBE_CONFIGS, 4, { resources, includeSynonyms: true, includeDocumentation: false }];
 }
 
-/** The same request, which is to change nothing. */
+/** Returns the request with `validateOnly` set. */
 export function dryRun([call, version, body]: Step): Step {
   return [call, version, { ...body, validateOnly: true }];
 }
 
-/** A list of throttled replicas of that many characters. */
+/** Returns a throttled replica list of exactly `length` characters. */
 export function throttled(length: number): string {
   let text = '0:1';
   for (let partition = 1; text.length + 20 < length; partition++) text += `,${partition}:1`;
   return `${text},7:${'0'.repeat(length - text.length - 4)}1`;
 }
 
-/** Produce. */
 export function produce(topicData: readonly Fields[]): Step {
   return [PRODUCE, 9, { acks: -1, timeoutMs: 1_000, topicData }];
 }
 
-/** A partition of Produce with so many records. */
+/** A Produce partition entry with `count` records. */
 export function batch(index: number, count: number): Fields {
   const record = { key: null, value: Buffer.from('v'), timestampMs: 1_700_000_000_000 };
   return { index, records: buildBatch({ records: Array.from({ length: count }, () => record) }, COMPUTE) };
 }
 
-/** Fetch without a session. */
+/** A sessionless Fetch. */
 export function fetch(topics: readonly Fields[]): Step {
   const session = { sessionId: 0, sessionEpoch: -1, forgottenTopicsData: [], rackId: '' };
   return [
@@ -203,7 +190,6 @@ export function fetch(topics: readonly Fields[]): Step {
   ];
 }
 
-/** A partition of Fetch. */
 export function fetched(partition: number, fetchOffset: number): Fields {
   return {
     partition,
@@ -215,17 +201,16 @@ export function fetched(partition: number, fetchOffset: number): Fields {
   };
 }
 
-/** A partition of ListOffsets that asks for the end. */
+/** A ListOffsets partition entry that requests the latest offset. */
 export function listed(partitionIndex: number): Fields {
   return { partitionIndex, currentLeaderEpoch: -1, timestamp: -1 };
 }
 
-/** A partition of OffsetForLeaderEpoch. */
+/** An OffsetForLeaderEpoch partition entry for epoch 0. */
 export function epochOf(partition: number): Fields {
   return { partition, currentLeaderEpoch: -1, leaderEpoch: 0 };
 }
 
-/** A partition of OffsetCommit. */
 export function committed(partitionIndex: number, committedOffset: number): Fields {
   return { partitionIndex, committedOffset, committedLeaderEpoch: -1, committedMetadata: null };
 }

@@ -1,4 +1,4 @@
-/** Runs administrative requests against a broker so that the answers of two brokers can be compared. */
+/** Runs admin cases against a broker and normalizes the responses so that two brokers can be compared. */
 import { errorName } from '../../src/base/errors.ts';
 import { METADATA } from '../../src/client/apis.ts';
 import { type Step, type AdminCase, NO_ID } from './admin-requests.ts';
@@ -8,24 +8,24 @@ import type { AnyCall, Fields } from './table-member.ts';
 
 const ANSWER_TIMEOUT_MS = 60_000;
 
-/** Where a case runs: two topics of its own with two partitions each. */
+/** The environment of a case, which owns two topics with two partitions each. */
 export interface AdminWorld {
   readonly connection: RawConnection;
   readonly port: number;
-  /** A text that no other case has. */
+  /** Prefix of the case's topic names. */
   readonly unique: string;
   readonly topicIds: ReadonlyMap<string, string>;
   /** A directory in `log.dirs`. */
   readonly logDirectory: string;
 }
 
-/** True for a request that changes something unless it is refused. */
+/** Whether the request changes broker state when it succeeds. */
 function changes([, , body]: Step): boolean {
   if ('validateOnly' in body) return body['validateOnly'] !== true;
   return 'groupId' in body || 'dirs' in body || 'topicNames' in body;
 }
 
-/** Runs a case: each answer as a text that two brokers share. */
+/** Runs a case and returns its normalized responses. */
 export async function adminAnswers(world: AdminWorld, adminCase: AdminCase): Promise<string[]> {
   const { unique, topicIds, logDirectory } = world;
   const idOf = (name: string): string => topicIds.get(name) ?? NO_ID;
@@ -39,7 +39,7 @@ export async function adminAnswers(world: AdminWorld, adminCase: AdminCase): Pro
   return answers;
 }
 
-/** What is there of the topics of a case, once the broker has done all that came of it. */
+/** Returns the normalized metadata of the case's topics after the broker has applied all changes. */
 export async function topicsLeft(world: AdminWorld): Promise<string> {
   await untilApplied(world.port);
   const names = ['-a', '-b', '-ax', '-ay'].map((end) => `${world.unique}${end}`);
@@ -65,7 +65,7 @@ async function ask(
   return call.decode(version, frame, 0, frame.length);
 }
 
-/** Fields that differ between any two brokers. */
+/** Fields that are expected to differ between brokers. */
 const OWN_FIELDS = new Set([
   'errorMessage',
   'throttleTimeMs',
@@ -80,15 +80,15 @@ const OWN_FIELDS = new Set([
 ]);
 
 /**
- * A value without what differs between any two brokers: errors by name, lists in one order, topics without
- * their ids.
+ * Makes a value comparable across brokers: names error codes, sorts lists, masks topic IDs and drops
+ * broker-specific fields.
  */
 function comparable(key: string, value: unknown): unknown {
   if (key === 'errorCode') return errorName(value as number);
   if (key === 'topicId') return value === NO_ID ? 'none' : 'id';
   if (Array.isArray(value)) {
     const items = value.map((item) => comparable('', item));
-    // The order of synonyms tells which is in force.
+    // Synonyms are listed in order of precedence, so their order matters.
     return key === 'synonyms'
       ? items
       : items.sort((x, y) => (JSON.stringify(x) < JSON.stringify(y) ? -1 : 1));

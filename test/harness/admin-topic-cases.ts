@@ -1,4 +1,4 @@
-/** Cases of topics, their records and groups. */
+/** Comparison cases for topics, records and groups. */
 import { DELETE_RECORDS, DELETE_TOPICS, LIST_OFFSETS, METADATA } from '../../src/client/apis.ts';
 import { DELETE_GROUPS, OFFSET_COMMIT, OFFSET_DELETE } from '../../src/client/group-apis.ts';
 import {
@@ -24,7 +24,7 @@ import {
   committed,
 } from './admin-requests.ts';
 
-/** Cases that do not touch one another. */
+/** Independent cases, which may run concurrently. */
 export const TOPIC_CASES: Readonly<Record<string, AdminCase>> = {
   'CreateTopics: one name twice': ({ a }) => [
     create([createTopic(`${a}x`), createTopic(`${a}x`), createTopic(`${a}y`)]),

@@ -12,17 +12,17 @@ import { realPorts } from './own-client.ts';
 import { temporaryDirectory } from './temporary.ts';
 import { eventually } from './wait.ts';
 
-/** Cases that run side by side. */
+/** Number of cases that run concurrently. */
 const CONCURRENCY = 40;
 
-/** What a coordinator keeps: where it may stand, what it may be asked, and how one case runs. */
+/** A coordinator's states and requests. Every combination is one case, run against both Kafka and Odradek. */
 export interface AnswerTable {
   readonly settings: Readonly<Record<string, string>>;
-  /** Topics with their partitions. */
+  /** Partition counts by topic name. */
   readonly topics: Readonly<Record<string, number>>;
-  /** Topics with one partition each, on a second broker that has been killed. */
+  /** Single-partition topics assigned to a second broker, which is killed before the cases run. */
   readonly leaderless?: readonly string[];
-  /** Resolves once a broker coordinates what the table is about. */
+  /** Resolves when the coordinator under test is ready. */
   isReady(port: number): Promise<void>;
   readonly states: readonly string[];
   readonly requests: readonly string[];
@@ -31,11 +31,11 @@ export interface AnswerTable {
     state: string,
     request: string,
   ): Promise<string>;
-  /** Where Odradek does otherwise, and why. By `state | request`. */
+  /** Reasons for intentional differences from Kafka, keyed by `state | request`. */
   readonly deviations: Readonly<Record<string, string>>;
 }
 
-/** Runs every case on both, and compares what comes of it; each deviation has to be in the table. */
+/** Runs every case on both brokers and asserts that the results differ exactly where `deviations` says. */
 export async function compareTable(t: TestContext, table: AnswerTable): Promise<void> {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
@@ -65,7 +65,7 @@ export async function compareTable(t: TestContext, table: AnswerTable): Promise<
   assert.deepEqual(settled, [], 'these agree now: they are no deviations any more');
 }
 
-/** A broker whose only companion has been killed, and has the partitions that are leaderless. */
+/** Starts two brokers, creates the `leaderless` topics on the second, kills it, and returns the first. */
 async function survivorOf(
   t: TestContext,
   program: NodeProgram,

@@ -8,15 +8,15 @@ import { eventually } from './wait.ts';
 
 const CLIENT_METRICS = 16;
 const CONFIG = 'interval.ms';
-/** What the broker learns with the first may still be on its way through its other parts. */
+/** When the first change becomes visible, earlier changes may still be propagating within the broker. */
 const ROUNDS = 2;
 
 let next = 1_000;
 
 /**
- * Resolves once a broker acts on all that its controller has answered so far. Apache Kafka's controller
- * answers before the broker of the same node has heard of a change, and changes come to it in their order: a
- * config that nobody needs is set, and waited for.
+ * Resolves when the broker has applied every change that its controller has acknowledged. Kafka's controller
+ * responds before the co-located broker sees a change. Changes are applied in order, so this sets a sentinel
+ * config and waits for it to appear.
  */
 export async function untilApplied(port: number): Promise<void> {
   await withClient(port, async (client) => {

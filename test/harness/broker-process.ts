@@ -6,35 +6,33 @@ import { reportOutputLine } from './error-guard.ts';
 import { answers } from './raw-connection.ts';
 import { DeadlineError, eventually, PATIENCE } from './wait.ts';
 
-/** How many of the last lines of output are kept. */
+/** Older output lines are discarded. */
 const MAX_KEPT_LINES = 5_000;
-/** Of one try to reach it while it starts. */
+/** Timeout of each readiness probe during startup. */
 const ANSWER_TIMEOUT_MS = 1_000;
 
-/** How to start a broker. */
 export interface BrokerCommand {
-  /** For messages. */
+  /** Used in error messages. */
   readonly name: string;
   readonly command: string;
   readonly args: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
-  /** Port on which it answers when it is ready. */
+  /** Port that is probed for readiness. */
   readonly port: number;
-  /** Address of that port; 127.0.0.1 where it is not given. */
+  /** Defaults to 127.0.0.1. */
   readonly host?: string;
-  /** Deadline for the first answer, in ms; multiplied by `PATIENCE`, as all others here. */
+  /** Time allowed until the first response. Like all timeouts here, it is scaled by `TIMEOUT_FACTOR`. */
   readonly startTimeoutMs: number;
-  /** File that the lines of all its runs are added to. */
+  /** File that collects the output across restarts. */
   readonly logFile?: string;
 }
 
-/** How a process ended. */
 export interface ProcessEnd {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
 }
 
-/** A broker as a child process: started, killed, stopped and started again by a test. */
+/** A broker in a child process that a test can start, stop, kill and restart. */
 export class BrokerProcess {
   readonly #command: BrokerCommand;
   #child: ChildProcess | null = null;
@@ -57,7 +55,7 @@ export class BrokerProcess {
     return this.#command.port;
   }
 
-  /** Process id; only while it runs. */
+  /** Throws if the process has never been started. */
   get pid(): number {
     const pid = this.#child?.pid;
     if (pid === undefined) throw new Error(`${this.#command.name} is not running`);
@@ -68,14 +66,14 @@ export class BrokerProcess {
     return this.#child !== null && this.#ended === null;
   }
 
-  /** Lines of both outputs since the last start, oldest first. */
+  /** Lines of stdout and stderr since the last start, oldest first. */
   get lines(): readonly string[] {
     return this.#lines;
   }
 
   /**
-   * Starts it and waits until it answers. @throws Error with its output when it ends instead, or is not there
-   * in time.
+   * Starts the broker and waits until it responds.
+   * @throws Error with the broker's output if it exits or times out.
    */
   async start(): Promise<void> {
     this.launch();
@@ -95,7 +93,7 @@ export class BrokerProcess {
     if (this.#ended !== null) throw new Error(this.#withOutput(`ended at start with ${text(this.#ended)}`));
   }
 
-  /** Starts it without waiting for anything. */
+  /** Starts the broker without waiting for readiness. */
   launch(): void {
     if (this.running) throw new Error(`${this.#command.name} runs already`);
     this.#lines = [];
@@ -127,26 +125,32 @@ export class BrokerProcess {
     });
   }
 
-  /** Kills it as a crash would (SIGKILL) and waits until it is gone. Nothing happens when it does not run. */
+  /** Sends SIGKILL and waits for the exit. Does nothing if the broker is not running. */
   async kill(): Promise<void> {
     if (!this.running) return;
     this.#child?.kill('SIGKILL');
     await this.#end;
   }
 
-  /** Asks it to stop (SIGTERM) and waits. @throws Error when it is not gone in time; it is killed then. */
+  /**
+   * Sends SIGTERM and waits for the exit.
+   * @throws Error on timeout, after killing the process.
+   */
   async stop(timeoutMs = 20_000): Promise<ProcessEnd> {
     if (!this.running) return this.#ended ?? { code: null, signal: null };
     this.#child?.kill('SIGTERM');
     return await this.waitEnd(timeoutMs);
   }
 
-  /** Sends a signal and does not wait. */
+  /** Sends a signal without waiting. */
   signal(signal: NodeJS.Signals): void {
     this.#child?.kill(signal);
   }
 
-  /** Waits until it has ended by itself. @throws Error when it has not in time; it is killed then. */
+  /**
+   * Waits for the process to exit.
+   * @throws Error on timeout, after killing the process.
+   */
   async waitEnd(timeoutMs: number): Promise<ProcessEnd> {
     let timer: NodeJS.Timeout | undefined;
     const late = new Promise<null>((resolve) => {
@@ -161,7 +165,7 @@ export class BrokerProcess {
     return end;
   }
 
-  /** Stops it, however it is doing: for the end of a test. */
+  /** Stops the broker and ignores failures. Intended for test cleanup. */
   async dispose(): Promise<void> {
     await this.stop().catch(() => undefined);
   }
@@ -177,10 +181,13 @@ function text(end: ProcessEnd): string {
 }
 
 const children = new Set<ChildProcess>();
-/** Killed after their test; nodes that they started may still complain about it. */
+/**
+ * Processes killed during cleanup. Their remaining output is hidden from the error guard, because nodes that
+ * they started may log errors about the kill.
+ */
 const discarded = new WeakSet<ChildProcess>();
 
-/** A test that dies must not leave a broker behind. */
+/** Ensures that a crashing test process leaves no broker running. */
 function killAtExit(child: ChildProcess): void {
   if (children.size === 0) process.on('exit', killAll);
   children.add(child);
@@ -194,7 +201,7 @@ function killAll(): void {
   for (const child of children) child.kill('SIGKILL');
 }
 
-/** Kills the brokers of this process whose arguments name a path inside `directory`. */
+/** Kills every broker started by this process whose arguments contain `directory`. */
 export function killBrokersIn(directory: string): void {
   for (const child of children) {
     if (!child.spawnargs.some((arg) => arg.includes(directory))) continue;

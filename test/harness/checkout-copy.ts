@@ -5,7 +5,7 @@ import { run } from './run.ts';
 
 const TIMEOUT_MS = 60_000;
 
-/** Copies the checkout as it stands, without what git ignores. */
+/** Copies the working tree, including uncommitted changes but excluding files that git ignores. */
 export async function copyCheckout(target: string): Promise<void> {
   const { stdout } = await run('git', ['ls-files', '-z', '--cached', '--others', '--exclude-standard'], {
     timeoutMs: TIMEOUT_MS,

@@ -16,31 +16,31 @@ import type { RawConnection } from './raw-connection.ts';
 import { type Fields, type ProbeRequest, TableGroup, TableMember, tellAnswer } from './table-member.ts';
 import { eventually } from './wait.ts';
 
-/** Topics that a broker under this table has; the groups subscribe to the first. */
+/** Topics that the table requires. The groups subscribe to the first. */
 export const TABLE_TOPICS = ['subscribed', 'other'] as const;
-/** Settings that it has. */
+/** Broker settings that the table requires. */
 export const TABLE_SETTINGS = {
   'group.initial.rebalance.delay.ms': '0',
   'group.max.size': '5',
   'offsets.topic.num.partitions': '1',
-  // None may end while a case runs.
+  // Sessions must not expire during a case.
   'group.consumer.session.timeout.ms': '600000',
   'group.consumer.max.session.timeout.ms': '600000',
 } as const;
 
-/** Neither may end while a case runs. */
+/** Also used as the rebalance timeout. Neither may expire during a case. */
 const SESSION_TIMEOUT_MS = 600_000;
 /**
- * Where the group stands when the request comes. Members are A, which leads, B, and S, a static one; each has
- * come in a generation of its own.
+ * The group's state when the request arrives. Members A (the leader), B and S (static) each joined in a
+ * separate generation.
  *
- *     none                 there is no group
- *     simple               somebody without a group has committed under its name
- *     Empty                A was there
- *     PreparingRebalance   a fourth has come; the others have not joined anew
- *     CompletingRebalance  all have joined, nobody has synced
- *     Stable               all have their assignments
- *     pending              Stable, and P was given an id with which it has not joined
+ * - none: the group does not exist
+ * - simple: a standalone consumer has committed offsets under the group ID
+ * - Empty: A joined and left
+ * - PreparingRebalance: a fourth member has joined and the others have not rejoined
+ * - CompletingRebalance: all members have joined and none has synced
+ * - Stable: all members have their assignments
+ * - pending: Stable, and P has received a member ID but has not joined with it
  */
 export const TABLE_STATES = [
   'none',
@@ -51,7 +51,6 @@ export const TABLE_STATES = [
   'Stable',
   'pending',
 ] as const;
-/** One of them. */
 export type TableState = (typeof TABLE_STATES)[number];
 
 class ClassicTableGroup extends TableGroup<TableMember> {
@@ -91,7 +90,7 @@ class ClassicTableGroup extends TableGroup<TableMember> {
     this.#generation = answer['generationId'] as number;
   }
 
-  /** Somebody new joins, and those who are there join anew. */
+  /** Adds a member and makes the existing members rejoin. */
   async #arrive(name: string, instanceId: string | null = null): Promise<void> {
     const present = [...this.members.values()].filter(({ memberId }) => memberId !== '');
     const arrival = this.#join(await this.member(name, instanceId));
@@ -138,7 +137,7 @@ class ClassicTableGroup extends TableGroup<TableMember> {
     const answer = late.ask(JOIN_GROUP, state === 'pending' ? 9 : 3, this.joinBody({}));
     if (state === 'pending') late.memberId = (await answer)?.['memberId'] as string;
     else {
-      // It is parked for as long as the case runs.
+      // The JoinGroup stays pending for the rest of the case.
       answer.catch(() => undefined);
       await this.#reach('PreparingRebalance');
     }
@@ -199,7 +198,7 @@ function protocols(...names: readonly string[]): { readonly name: string; readon
   });
 }
 
-/** A request as of one member: who sends it, by which API and version, and with what. */
+/** Builds the request under test: sender, API, version and body. */
 type Probe = (group: ClassicTableGroup) => ProbeRequest;
 
 function join(sender: string, fields: (group: ClassicTableGroup) => Fields, version = 9): Probe {
@@ -230,7 +229,7 @@ function commit(sender: string, fields: Fields = {}, version = 9): Probe {
   ];
 }
 
-/** Every kind of request that a classic group may get. */
+/** The requests that are sent to a classic group in each state. */
 export const TABLE_PROBES: Readonly<Record<string, Probe>> = {
   'join: new': join('X', () => ({})),
   'join: new, before ids were required': join('X', () => ({}), 3),
@@ -358,7 +357,7 @@ export const TABLE_PROBES: Readonly<Record<string, Probe>> = {
   'delete the group': (group) => ['X', DELETE_GROUPS, 2, { groupsNames: [group.groupId] }],
 };
 
-/** Brings a group into a state, sends one request, and tells the answer and what the group is afterwards. */
+/** Drives a new group to `state`, sends one request, and describes the response and the resulting group. */
 export async function tableEntry(port: number, state: TableState, name: string): Promise<string> {
   const groupId = `${state} ${name}`;
   const group = new ClassicTableGroup(port, groupId);

@@ -7,22 +7,22 @@ import { ODRADEK_PROGRAM } from './odradek-broker.ts';
 import { type RunOptions, type RunResult, run } from './run.ts';
 
 const COMMAND_TIMEOUT_MS = 60_000;
-/** Keeps the developer's profiles out of the tests, and the tests' files out of the home directory. */
+/** Isolates the tests from the developer's CLI profiles and keeps their files out of the home directory. */
 const CONFIG_HOME = join(tmpdir(), `odradek-config-${process.pid}`);
 process.on('exit', () => rmSync(CONFIG_HOME, { recursive: true, force: true }));
 
-/** The commands as a user calls them, each a process of its own, towards one cluster. */
+/** Runs CLI commands against one cluster, each in a separate process. */
 export class Cli {
   readonly bootstrap: string;
   readonly #option: string;
 
-  /** @param option which kind of nodes `bootstrap` names. */
+  /** @param option the flag that `bootstrap` is passed with. */
   constructor(bootstrap: string, option = '--bootstrap-server') {
     this.bootstrap = bootstrap;
     this.#option = option;
   }
 
-  /** Runs `odradek WORDS`; every exit code is taken. */
+  /** Runs `odradek` with the given arguments. Accepts any exit code by default. */
   async call(words: readonly string[], options: Partial<RunOptions> = {}): Promise<RunResult> {
     return await run(process.execPath, this.arguments(words), {
       timeoutMs: COMMAND_TIMEOUT_MS,
@@ -32,37 +32,40 @@ export class Cli {
     });
   }
 
-  /** Arguments of `node` for a command line, with the broker's address. */
+  /** Returns the `node` arguments for a command, including the bootstrap address. */
   arguments(words: readonly string[]): string[] {
     return [ODRADEK_PROGRAM, ...words, this.#option, this.bootstrap];
   }
 
-  /** Standard output of a command that succeeds. @throws Error with all output when it does not. */
+  /**
+   * Runs a command and returns its stdout.
+   * @throws Error with the full output if the command fails.
+   */
   async text(words: readonly string[], options: Partial<RunOptions> = {}): Promise<string> {
     const { stdout } = await this.call(words, { ...options, expectCodes: [0] });
     return stdout;
   }
 
-  /** As `text`, of a command with `--json`. */
+  /** Runs a command with `--json` and returns the parsed output. */
   async json(words: readonly string[], options: Partial<RunOptions> = {}): Promise<unknown> {
     return JSON.parse(await this.text([...words, '--json'], options));
   }
 
-  /** Code and standard error of a command. */
+  /** Runs a command and returns its exit code and stderr. */
   async failure(words: readonly string[]): Promise<{ code: number | null; stderr: string }> {
     const { code, stderr } = await this.call(words);
     return { code, stderr };
   }
 }
 
-/** The commands that controllers answer, towards these. */
+/** Returns a CLI that connects directly to the controllers. */
 export function controllerCli(bootstrap: string): Cli {
   return new Cli(bootstrap, '--bootstrap-controller');
 }
 
-/** One thing that the commands do, whichever broker they talk to. */
+/** A CLI test case that can run against either Odradek or Kafka. */
 export interface CliCase {
   readonly title: string;
-  /** Topics and groups are named after the case, as all share a broker. */
+  /** All cases share a broker, so each must use unique topic and group names. */
   readonly run: (cli: Cli, t: TestContext) => Promise<void>;
 }

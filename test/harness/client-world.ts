@@ -5,13 +5,12 @@ import { PortableCompute } from '../../src/io/node/portable/compute.ts';
 import { ModelBroker } from './model-broker.ts';
 import { ScriptedNetwork } from './scripted-network.ts';
 
-/** Port of the model broker in the scripted network. */
+/** Port of the mock broker on the scripted network. */
 export const MODEL_PORT = 9_092;
 
-/** Its address, for clients. */
 export const MODEL_BOOTSTRAP: readonly string[] = [`model:${MODEL_PORT}`];
 
-/** A client's ports in virtual time, with a model broker at the other end. */
+/** Client ports that run in virtual time and connect to a mock broker. */
 export interface ClientWorld {
   readonly clock: VirtualClock;
   readonly network: ScriptedNetwork;
@@ -19,7 +18,7 @@ export interface ClientWorld {
   readonly ports: ClientPorts;
 }
 
-/** Makes one. `maxVersions`: highest version that the broker serves, by API key. */
+/** @param maxVersions the highest version that the broker supports, by API key. */
 export function clientWorld(maxVersions: Readonly<Record<number, number>> = {}): ClientWorld {
   const clock = new VirtualClock();
   const network = new ScriptedNetwork(clock);
