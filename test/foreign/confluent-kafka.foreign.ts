@@ -20,7 +20,7 @@ const MEMBER = join(ROOT_DIRECTORY, 'test', 'foreign', 'confluent-member.py');
 const PROTOCOLS: readonly string[] = ['classic', 'consumer'];
 
 for (const protocol of PROTOCOLS) {
-  test(`confluent-kafka members of a ${protocol} group come, go, pause and are killed`, async (t) => {
+  test(`confluent-kafka consumers in a ${protocol} group read every record as members join, leave, pause and are killed`, async (t) => {
     const python = await provide();
     const target = await startTarget(t, {
       'group.initial.rebalance.delay.ms': '0',

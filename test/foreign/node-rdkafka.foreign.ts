@@ -35,7 +35,7 @@ const SPECS: Readonly<Record<string, readonly RegExp[]>> = {
 };
 
 for (const [spec, excluded] of Object.entries(SPECS)) {
-  test(`node-rdkafka's ${spec} spec`, async (t) => {
+  test(`node-rdkafka's ${spec} spec passes`, async (t) => {
     const { node, directory } = await provideNodeRdkafka();
     const target = await startTarget(t, { 'group.initial.rebalance.delay.ms': '0' });
     await makeTopics(target.process.bootstrap);
@@ -51,7 +51,7 @@ for (const [spec, excluded] of Object.entries(SPECS)) {
     const titles = tests
       .map(({ fullTitle }) => fullTitle)
       .filter((title) => !excluded.some((one) => one.test(title)));
-    assert.ok(titles.length > 0, 'the spec has tests');
+    assert.ok(titles.length > 0, 'the spec has no tests');
     for (const [index, title] of titles.entries())
       await t.test(title, async () => {
         const result = join(target.workDirectory, `result-${index}.txt`);
@@ -64,7 +64,7 @@ for (const [spec, excluded] of Object.entries(SPECS)) {
           pattern,
           ...reporter,
         );
-        assert.ok(existsSync(result), `Mocha ended without a result (signal ${signal}): ${stderr}`);
+        assert.ok(existsSync(result), `Mocha exited without a result (signal ${signal}): ${stderr}`);
         assert.equal(readFileSync(result, 'utf8'), 'passed');
       });
   });

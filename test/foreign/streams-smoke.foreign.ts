@@ -18,7 +18,7 @@ const TOPICS =
 const WAIT = { timeoutMs: 120_000, intervalMs: 500 };
 const DRIVER_TIMEOUT_MS = 480_000;
 
-test('the smoke test of Kafka Streams succeeds while its instances are killed', async (t) => {
+test('the Kafka Streams smoke test passes while its instances are killed', async (t) => {
   const tools = await KafkaTools.orSkip(t, 'streams.xml');
   if (tools === null) return;
   const target = await startTarget(t, { 'group.initial.rebalance.delay.ms': '0' });
@@ -36,18 +36,22 @@ test('the smoke test of Kafka Streams succeeds while its instances are killed', 
     return new MemberProcess(t, tools.java, tools.javaArguments(PROGRAM, [file, command], JAVA_FLAGS));
   };
   const works = (instance: MemberProcess): Promise<unknown> =>
-    eventually('an instance works', () => instance.output.includes('processed'), WAIT);
+    eventually('the instance is processing records', () => instance.output.includes('processed'), WAIT);
   let instance = start('process', 'first');
   const driver = start('run', 'driver');
   for (const next of ['second', 'third']) {
     await works(instance);
-    assert.doesNotMatch(driver.output, /^(SUCCESS|FAILURE)$/m, 'there is something left to do');
+    assert.doesNotMatch(
+      driver.output,
+      /^(SUCCESS|FAILURE)$/m,
+      'the driver finished before the instance was killed',
+    );
     await instance.end('SIGKILL');
     instance = start('process', next);
   }
   await works(instance);
   const isVerified = (): boolean => /^(SUCCESS|FAILURE)$/m.test(driver.output);
-  await eventually('the driver has verified all', isVerified, {
+  await eventually('the driver has finished verifying', isVerified, {
     timeoutMs: DRIVER_TIMEOUT_MS,
     intervalMs: 1000,
   });

@@ -180,7 +180,7 @@ function brokerCases(): Record<string, AdminCase> {
       ),
       replace([BROKER, name, keep(name)]),
     ];
-    cases[`${where}: one setting twice`] = () => [
+    cases[`${where}: duplicate config`] = () => [
       alter(BROKER, name, ['log.retention.ms', '1000000'], ['log.retention.ms', '2000000']),
     ];
     cases[`${where}: a null value`] = () => [alter(BROKER, name, ['log.retention.ms', null])];
@@ -192,7 +192,7 @@ function brokerCases(): Record<string, AdminCase> {
       alter(BROKER, name, ['log.retention.ms', '1', APPEND]),
       replace([BROKER, name, keep(name)]),
     ];
-    cases[`${where}: DELETE of what is not set`] = () => [
+    cases[`${where}: DELETE of an unset config`] = () => [
       alter(BROKER, name, ['log.retention.ms', null, DELETE]),
       alter(BROKER, name, ['node.id', null, DELETE]),
       alter(BROKER, name, ['no.such', null, DELETE]),
@@ -204,7 +204,7 @@ function brokerCases(): Record<string, AdminCase> {
 
 /** Broker cases that are not generated from `BROKER_SETTINGS`. */
 const OTHER_CASES: Readonly<Record<string, AdminCase>> = {
-  'brokers that are not there': () =>
+  'nonexistent brokers': () =>
     ['9', '-1', 'x', ' 1', '99999999999'].flatMap((name) => [
       alter(BROKER, name, ['log.retention.ms', '1000000']),
       alter(BROKER, name),
@@ -215,14 +215,14 @@ const OTHER_CASES: Readonly<Record<string, AdminCase>> = {
     alter(BROKER, '+1', ['log.retention.ms', '1000000']),
   ],
   'APPEND to a setting that nobody knows': () => [alter(BROKER, '', ['no.such', '1', APPEND])],
-  'configs that belong together': () => [
+  'interdependent configs': () => [
     alter(BROKER, '', ['log.local.retention.ms', '1000'], ['log.retention.ms', '500']),
     alter(BROKER, '', ['log.cleaner.threads', '2'], ['log.cleaner.dedupe.buffer.size', '2000000']),
     alter(BROKER, '', ['log.cleaner.threads', '2'], ['log.cleaner.dedupe.buffer.size', '4000000']),
     alter(BROKER, '1', ['log.cleaner.threads', '4']),
     replace([BROKER, '', keep('')], [BROKER, '1', []]),
   ],
-  'synonyms of what is set for one and for all brokers': () => [
+  'synonyms of per-broker and cluster-wide configs': () => [
     alter(
       BROKER,
       '',
@@ -254,7 +254,7 @@ function keep(name: string): readonly Operation[] {
 
 /** Cases that change cluster-wide state and must run sequentially. */
 export const CLUSTER_CASES: Readonly<Record<string, AdminCase>> = {
-  'one broker: all configs after the start': () => [
+  'one broker: all configs after startup': () => [
     describe(
       BROKER,
       '1',

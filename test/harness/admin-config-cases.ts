@@ -19,13 +19,13 @@ import {
 
 /** Independent cases, which may run concurrently. */
 export const CONFIG_CASES: Readonly<Record<string, AdminCase>> = {
-  'ListConfigResources: types, known and unknown': () => [
+  'ListConfigResources: known and unknown resource types': () => [
     [LIST_CONFIG_RESOURCES, 1, { resourceTypes: [BROKER] }],
     [LIST_CONFIG_RESOURCES, 1, { resourceTypes: [BROKER, BROKER] }],
     [LIST_CONFIG_RESOURCES, 1, { resourceTypes: [0] }],
     [LIST_CONFIG_RESOURCES, 1, { resourceTypes: [BROKER, 7] }],
   ],
-  'IncrementalAlterConfigs: one topic twice': ({ a, b }) => [
+  'IncrementalAlterConfigs: duplicate topic': ({ a, b }) => [
     alterAll(
       [TOPIC, a, [['retention.ms', '1']]],
       [TOPIC, a, [['flush.ms', '1']]],
@@ -33,7 +33,7 @@ export const CONFIG_CASES: Readonly<Record<string, AdminCase>> = {
     ),
     describe(TOPIC, a, ['retention.ms', 'flush.ms']),
   ],
-  'IncrementalAlterConfigs: one setting twice': ({ a }) => [
+  'IncrementalAlterConfigs: duplicate config': ({ a }) => [
     alter(TOPIC, a, ['retention.ms', '1'], ['retention.ms', '2']),
     describe(TOPIC, a, ['retention.ms']),
   ],
@@ -46,14 +46,14 @@ export const CONFIG_CASES: Readonly<Record<string, AdminCase>> = {
     alter(0, 'x', ['retention.ms', '1']),
     alter(77, 'x', ['retention.ms', '1']),
   ],
-  'IncrementalAlterConfigs: bad topic names': () => [
+  'IncrementalAlterConfigs: invalid topic names': () => [
     alter(TOPIC, '', ['retention.ms', '1']),
     alter(TOPIC, 'a b', ['retention.ms', '1']),
     alter(TOPIC, 'no-such', ['retention.ms', '1']),
     alter(TOPIC, 'no-such', ['retention.ms', 'x']),
     alter(TOPIC, 'no-such'),
   ],
-  'IncrementalAlterConfigs: bad values': ({ a }) => [
+  'IncrementalAlterConfigs: invalid values': ({ a }) => [
     alter(TOPIC, a, ['retention.ms', 'x']),
     alter(TOPIC, a, ['no.such', '1']),
     alter(TOPIC, a, ['segment.bytes', '1']),
@@ -65,7 +65,7 @@ export const CONFIG_CASES: Readonly<Record<string, AdminCase>> = {
     alter(TOPIC, a, ['cleanup.policy', '']),
     describe(TOPIC, a, ['cleanup.policy']),
   ],
-  'IncrementalAlterConfigs: repeated elements of a list': ({ a }) => [
+  'IncrementalAlterConfigs: duplicate list elements': ({ a }) => [
     alter(TOPIC, a, ['cleanup.policy', 'delete,delete']),
     alter(TOPIC, a, ['cleanup.policy', 'compact,delete,compact']),
     alter(TOPIC, a, ['cleanup.policy', 'delete,compact'], ['flush.ms', ' 7 ']),
@@ -85,7 +85,7 @@ export const CONFIG_CASES: Readonly<Record<string, AdminCase>> = {
     ),
     describe(TOPIC, a, ['retention.ms', 'flush.ms']),
   ],
-  'AlterConfigs: one setting twice, null, bad names': ({ a }) => [
+  'AlterConfigs: duplicate config, null value, invalid names': ({ a }) => [
     replace([
       TOPIC,
       a,
@@ -105,7 +105,7 @@ export const CONFIG_CASES: Readonly<Record<string, AdminCase>> = {
     alter(TOPIC, a, ['flush.ms', '5'], ['retention.bytes', '77']),
     describe(TOPIC, a),
   ],
-  'DescribeConfigs: one topic twice': ({ a }) => [
+  'DescribeConfigs: duplicate topic': ({ a }) => [
     [
       DESCRIBE_CONFIGS,
       4,
@@ -120,7 +120,7 @@ export const CONFIG_CASES: Readonly<Record<string, AdminCase>> = {
       },
     ],
   ],
-  'DescribeConfigs: nothing there, empty keys': ({ a }) => [
+  'DescribeConfigs: unknown topics and keys, empty key list': ({ a }) => [
     describe(TOPIC, 'no-such'),
     describe(TOPIC, ''),
     describe(TOPIC, 'a b'),
@@ -147,7 +147,7 @@ export const CONFIG_CASES: Readonly<Record<string, AdminCase>> = {
     describe(CLIENT_METRICS, a),
     describe(CLIENT_METRICS, a, ['match']),
   ],
-  'configs of a group': ({ a }) => [
+  'group configs': ({ a }) => [
     describe(GROUP, a),
     describe(GROUP, ''),
     alter(GROUP, a, ['consumer.session.timeout.ms', '1']),

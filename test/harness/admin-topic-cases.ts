@@ -26,19 +26,19 @@ import {
 
 /** Independent cases, which may run concurrently. */
 export const TOPIC_CASES: Readonly<Record<string, AdminCase>> = {
-  'CreateTopics: one name twice': ({ a }) => [
+  'CreateTopics: duplicate name': ({ a }) => [
     create([createTopic(`${a}x`), createTopic(`${a}x`), createTopic(`${a}y`)]),
   ],
-  'CreateTopics: one name three times': ({ a }) => [
+  'CreateTopics: the same name three times': ({ a }) => [
     create([createTopic(`${a}x`), createTopic(`${a}x`), createTopic(`${a}x`)]),
   ],
-  'CreateTopics: one that exists, twice': ({ a }) => [create([createTopic(a), createTopic(a)])],
+  'CreateTopics: duplicate name of an existing topic': ({ a }) => [create([createTopic(a), createTopic(a)])],
   'CreateTopics: an empty name': () => [create([createTopic('')])],
   'CreateTopics: malformed names': () => [
     create([createTopic('a b'), createTopic('..'), createTopic('x'.repeat(250))]),
   ],
   'CreateTopics: the metadata topic': () => [create([createTopic('__cluster_metadata')])],
-  'CreateTopics: a config twice': ({ a }) => [
+  'CreateTopics: duplicate config': ({ a }) => [
     create([
       createTopic(`${a}x`, {
         configs: [
@@ -55,11 +55,11 @@ export const TOPIC_CASES: Readonly<Record<string, AdminCase>> = {
   'CreateTopics: an unknown config': ({ a }) => [
     create([createTopic(`${a}x`, { configs: [{ name: 'no.such', value: '1' }] })]),
   ],
-  'CreateTopics: internal.segment.bytes is told when given': ({ a }) => [
+  'CreateTopics: internal.segment.bytes is returned when set': ({ a }) => [
     create([createTopic(`${a}x`, { configs: [{ name: 'internal.segment.bytes', value: '4096' }] })]),
     describe(TOPIC, `${a}x`, ['internal.segment.bytes']),
   ],
-  'CreateTopics: told configs': ({ a }) => [
+  'CreateTopics: configs in the response': ({ a }) => [
     create([
       createTopic(`${a}x`, {
         configs: [
@@ -81,7 +81,7 @@ export const TOPIC_CASES: Readonly<Record<string, AdminCase>> = {
       }),
     ]),
   ],
-  'CreateTopics: a broker twice in a partition': ({ a }) => [
+  'CreateTopics: duplicate broker in an assignment': ({ a }) => [
     create([
       createTopic(`${a}x`, {
         numPartitions: -1,
@@ -90,64 +90,64 @@ export const TOPIC_CASES: Readonly<Record<string, AdminCase>> = {
       }),
     ]),
   ],
-  'DeleteTopics: one name twice': ({ a, b }) => [
+  'DeleteTopics: duplicate name': ({ a, b }) => [
     remove([
       { name: a, topicId: NO_ID },
       { name: a, topicId: NO_ID },
       { name: b, topicId: NO_ID },
     ]),
   ],
-  'DeleteTopics: one name three times': ({ a }) => [
+  'DeleteTopics: the same name three times': ({ a }) => [
     remove([
       { name: a, topicId: NO_ID },
       { name: a, topicId: NO_ID },
       { name: a, topicId: NO_ID },
     ]),
   ],
-  'DeleteTopics 5: one name twice': ({ a, b }) => [
+  'DeleteTopics v5: duplicate name': ({ a, b }) => [
     [DELETE_TOPICS, 5, { topics: [], topicNames: [a, a, b], timeoutMs: 10_000 }],
   ],
-  'DeleteTopics: one id twice': ({ a, b, idOf }) => [
+  'DeleteTopics: duplicate ID': ({ a, b, idOf }) => [
     remove([
       { name: null, topicId: idOf(a) },
       { name: null, topicId: idOf(a) },
       { name: null, topicId: idOf(b) },
     ]),
   ],
-  'DeleteTopics: a name and its id': ({ a, b, idOf }) => [
+  'DeleteTopics: the same topic by name and by ID': ({ a, b, idOf }) => [
     remove([
       { name: a, topicId: NO_ID },
       { name: null, topicId: idOf(a) },
       { name: b, topicId: NO_ID },
     ]),
   ],
-  'DeleteTopics: an id twice and its name': ({ a, idOf }) => [
+  'DeleteTopics: twice by ID and once by name': ({ a, idOf }) => [
     remove([
       { name: null, topicId: idOf(a) },
       { name: null, topicId: idOf(a) },
       { name: a, topicId: NO_ID },
     ]),
   ],
-  'DeleteTopics: a name twice and its id': ({ a, idOf }) => [
+  'DeleteTopics: twice by name and once by ID': ({ a, idOf }) => [
     remove([
       { name: a, topicId: NO_ID },
       { name: a, topicId: NO_ID },
       { name: null, topicId: idOf(a) },
     ]),
   ],
-  'DeleteTopics: both name and id, neither': ({ a, idOf }) => [
+  'DeleteTopics: entries with both or neither of name and ID': ({ a, idOf }) => [
     remove([
       { name: a, topicId: idOf(a) },
       { name: null, topicId: NO_ID },
     ]),
   ],
-  'DeleteTopics: unknown ones': () => [
+  'DeleteTopics: unknown topics': () => [
     remove([
       { name: 'no-such', topicId: NO_ID },
       { name: null, topicId: 'BBBBBBBBBBBBBBBBBBBBBA' },
     ]),
   ],
-  'DeleteTopics: an unknown one twice': () => [
+  'DeleteTopics: duplicate unknown topic': () => [
     remove([
       { name: 'no-such', topicId: NO_ID },
       { name: 'no-such', topicId: NO_ID },
@@ -159,22 +159,22 @@ export const TOPIC_CASES: Readonly<Record<string, AdminCase>> = {
       { name: '', topicId: NO_ID },
     ]),
   ],
-  'CreatePartitions: one topic twice': ({ a, b }) => [
+  'CreatePartitions: duplicate topic': ({ a, b }) => [
     grow([
       { name: a, count: 3, assignments: null },
       { name: a, count: 4, assignments: null },
       { name: b, count: 3, assignments: null },
     ]),
   ],
-  'CreatePartitions: bad counts': ({ a, b }) => [
+  'CreatePartitions: invalid counts': ({ a, b }) => [
     grow([
       { name: a, count: 2, assignments: null },
       { name: b, count: -1, assignments: null },
       { name: '', count: 3, assignments: null },
     ]),
   ],
-  'CreatePartitions: only a check': ({ a }) => [grow([{ name: a, count: 3, assignments: null }], true)],
-  'ListOffsets: one partition twice': ({ a }) => [
+  'CreatePartitions: validate only': ({ a }) => [grow([{ name: a, count: 3, assignments: null }], true)],
+  'ListOffsets: duplicate partition': ({ a }) => [
     [
       LIST_OFFSETS,
       10,
@@ -199,7 +199,7 @@ export const TOPIC_CASES: Readonly<Record<string, AdminCase>> = {
       },
     ],
   ],
-  'OffsetForLeaderEpoch: one partition twice': ({ a }) => [
+  'OffsetForLeaderEpoch: duplicate partition': ({ a }) => [
     [
       OFFSET_FOR_LEADER_EPOCH,
       4,
@@ -212,7 +212,7 @@ export const TOPIC_CASES: Readonly<Record<string, AdminCase>> = {
       },
     ],
   ],
-  'DeleteRecords: one partition twice': ({ a }) => [
+  'DeleteRecords: duplicate partition': ({ a }) => [
     [
       DELETE_RECORDS,
       2,
@@ -241,7 +241,7 @@ export const TOPIC_CASES: Readonly<Record<string, AdminCase>> = {
       },
     ],
   ],
-  'AlterReplicaLogDirs: one partition twice': ({ a, dir }) => [
+  'AlterReplicaLogDirs: duplicate partition': ({ a, dir }) => [
     [
       ALTER_REPLICA_LOG_DIRS,
       2,
@@ -278,7 +278,7 @@ export const TOPIC_CASES: Readonly<Record<string, AdminCase>> = {
       },
     ],
   ],
-  'DescribeLogDirs: one partition twice': ({ a }) => [
+  'DescribeLogDirs: duplicate partition': ({ a }) => [
     [
       DESCRIBE_LOG_DIRS,
       4,
@@ -316,13 +316,13 @@ export const TOPIC_CASES: Readonly<Record<string, AdminCase>> = {
       { topicId: idOf(a), partitions: [fetched(0, 0)] },
     ]),
   ],
-  'ElectLeaders: preferred, of partitions that have it, and of none': ({ a }) => [
+  'ElectLeaders: preferred election that is not needed, unknown partitions': ({ a }) => [
     elect(0, { [a]: [0, 1, 7], [`${a}x`]: [0] }),
     elect(0, { [a]: [0, 0] }),
     elect(0, { [a]: [] }),
     elect(0, {}),
   ],
-  'ElectLeaders: unclean, of partitions that have a leader, and of none': ({ a }) => [
+  'ElectLeaders: unclean election that is not needed, unknown partitions': ({ a }) => [
     elect(1, { [a]: [0, 1, 7], [`${a}x`]: [0] }),
     elect(1, { [a]: [0, 0] }),
   ],
@@ -333,10 +333,10 @@ export const TOPIC_CASES: Readonly<Record<string, AdminCase>> = {
     elect(1, { [a]: [0, 7] }, 1),
     elect(5, { [a]: [0, 7] }, 1),
   ],
-  'Metadata: one topic twice': ({ a }) => [
+  'Metadata: duplicate topic': ({ a }) => [
     [METADATA, 4, { topics: [{ name: a }, { name: a }], allowAutoTopicCreation: false }],
   ],
-  'OffsetCommit, OffsetDelete and DeleteGroups: named twice': ({ a, b }) => [
+  'OffsetCommit, OffsetDelete and DeleteGroups: duplicate entries': ({ a, b }) => [
     [
       OFFSET_COMMIT,
       8,

@@ -55,14 +55,14 @@ export async function compareTable(t: TestContext, table: AnswerTable): Promise<
   assert.equal(expected.size, table.states.length * table.requests.length);
 
   const different = [...expected].filter(([name, entry]) => actual.get(name) !== entry);
-  t.diagnostic(`${expected.size - different.length} of ${expected.size} entries agree`);
+  t.diagnostic(`${expected.size - different.length} of ${expected.size} entries match`);
   const unexpected = different
     .filter(([name]) => table.deviations[name] === undefined)
     .map(([name, entry]) => `${name}\n    Kafka   ${entry}\n    Odradek ${actual.get(name)}`);
   assert.deepEqual(unexpected, [], unexpected.join('\n'));
   const names = new Set(different.map(([name]) => name));
   const settled = Object.keys(table.deviations).filter((name) => !names.has(name));
-  assert.deepEqual(settled, [], 'these agree now: they are no deviations any more');
+  assert.deepEqual(settled, [], 'these cases now match Kafka; remove them from the deviations');
 }
 
 /** Starts two brokers, creates the `leaderless` topics on the second, kills it, and returns the first. */
@@ -92,7 +92,7 @@ async function survivorOf(
     const topics = await admin.describeTopics([...leaderless]);
     return topics.every(({ partitions }) => partitions[0]?.leader === -1);
   };
-  await eventually('no partition of the killed broker has a leader', isDone, { timeoutMs: 30_000 });
+  await eventually('the partitions of the killed broker are leaderless', isDone, { timeoutMs: 30_000 });
   admin.close();
   await close();
   return cluster.node(1).process;

@@ -35,6 +35,9 @@ async function follow(client: TestClient, value: string): Promise<void> {
     });
     return results[0]?.configs[0]?.value === value;
   };
-  await eventually('the broker knows the last change', isKnown, { timeoutMs: 20_000, intervalMs: 5 });
+  await eventually('the broker has applied the sentinel config', isKnown, {
+    timeoutMs: 20_000,
+    intervalMs: 5,
+  });
   await setConfig(client, resource, CONFIG, null);
 }

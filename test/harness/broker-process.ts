@@ -79,7 +79,7 @@ export class BrokerProcess {
     this.launch();
     try {
       await eventually(
-        `${this.#command.name} answers on ${this.bootstrap}`,
+        `${this.#command.name} responds on ${this.bootstrap}`,
         async () => {
           if (this.#ended !== null) return 'ended';
           return await answers(this.port, ANSWER_TIMEOUT_MS, this.#command.host);
@@ -90,12 +90,13 @@ export class BrokerProcess {
       await this.kill();
       throw new DeadlineError(this.#withOutput('did not start in time'), { cause: error });
     }
-    if (this.#ended !== null) throw new Error(this.#withOutput(`ended at start with ${text(this.#ended)}`));
+    if (this.#ended !== null)
+      throw new Error(this.#withOutput(`exited during startup with ${text(this.#ended)}`));
   }
 
   /** Starts the broker without waiting for readiness. */
   launch(): void {
-    if (this.running) throw new Error(`${this.#command.name} runs already`);
+    if (this.running) throw new Error(`${this.#command.name} is already running`);
     this.#lines = [];
     this.#ended = null;
     const child = spawn(this.#command.command, this.#command.args, {
@@ -160,7 +161,7 @@ export class BrokerProcess {
     clearTimeout(timer);
     if (end === null) {
       await this.kill();
-      throw new DeadlineError(this.#withOutput(`had not ended after ${timeoutMs * PATIENCE} ms`));
+      throw new DeadlineError(this.#withOutput(`did not exit within ${timeoutMs * PATIENCE} ms`));
     }
     return end;
   }

@@ -65,7 +65,7 @@ class ClassicTableGroup extends TableGroup<TableMember> {
   }
 
   idOf(name: string): string {
-    return this.members.get(name)?.memberId || `${name} is nobody`;
+    return this.members.get(name)?.memberId || `${name} is unknown`;
   }
 
   joinBody(fields: Fields): Fields {
@@ -232,40 +232,40 @@ function commit(sender: string, fields: Fields = {}, version = 9): Probe {
 /** The requests that are sent to a classic group in each state. */
 export const TABLE_PROBES: Readonly<Record<string, Probe>> = {
   'join: new': join('X', () => ({})),
-  'join: new, before ids were required': join('X', () => ({}), 3),
+  'join: new, version 3 (no member ID required)': join('X', () => ({}), 3),
   'join: new static': join('X', () => ({ groupInstanceId: 'x' })),
-  'join: static, back without its id': join('X', () => ({ groupInstanceId: 's' })),
-  'join: static, back without its id, version 8': join('X', () => ({ groupInstanceId: 's' }), 8),
-  'join: static, back with other protocols': join('X', () => ({
+  'join: static, rejoins without a member ID': join('X', () => ({ groupInstanceId: 's' })),
+  'join: static, rejoins without a member ID, version 8': join('X', () => ({ groupInstanceId: 's' }), 8),
+  'join: static, rejoins with different protocols': join('X', () => ({
     groupInstanceId: 's',
     protocols: protocols('sticky'),
   })),
-  'join: static, as it is': join('S', (group) => ({ groupInstanceId: 's', memberId: group.idOf('S') })),
-  'join: static, by the id of another': join('X', (group) => ({
+  'join: static, unchanged': join('S', (group) => ({ groupInstanceId: 's', memberId: group.idOf('S') })),
+  'join: static, wrong member ID': join('X', (group) => ({
     groupInstanceId: 's',
     memberId: group.idOf('A'),
   })),
-  'join: member, by an instance that nobody has': join('X', (group) => ({
+  'join: member, unknown instance ID': join('X', (group) => ({
     groupInstanceId: 'x',
     memberId: group.idOf('A'),
   })),
-  'join: leader, as it is': join('A', (group) => ({ memberId: group.idOf('A') })),
-  'join: leader, with something new': join('A', (group) => ({
+  'join: leader, unchanged': join('A', (group) => ({ memberId: group.idOf('A') })),
+  'join: leader, changed metadata': join('A', (group) => ({
     memberId: group.idOf('A'),
     protocols: protocols('range:new', 'sticky'),
   })),
-  'join: follower, as it is': join('B', (group) => ({ memberId: group.idOf('B') })),
-  'join: follower, with something new': join('B', (group) => ({
+  'join: follower, unchanged': join('B', (group) => ({ memberId: group.idOf('B') })),
+  'join: follower, changed metadata': join('B', (group) => ({
     memberId: group.idOf('B'),
     protocols: protocols('range:new', 'sticky'),
   })),
-  'join: an id that nobody has': join('X', () => ({ memberId: 'nobody' })),
-  'join: an id that was given out': join('P', (group) => ({ memberId: group.idOf('P') })),
-  'join: an id that was given out, as a static member': join('P', (group) => ({
+  'join: unknown member ID': join('X', () => ({ memberId: 'nobody' })),
+  'join: pending member ID': join('P', (group) => ({ memberId: group.idOf('P') })),
+  'join: pending member ID, as a static member': join('P', (group) => ({
     memberId: group.idOf('P'),
     groupInstanceId: 'p',
   })),
-  'join: another protocol type': join('X', () => ({ protocolType: 'connect' }), 3),
+  'join: different protocol type': join('X', () => ({ protocolType: 'connect' }), 3),
   'join: no protocol type': join('X', () => ({ protocolType: '' })),
   'join: no protocols': join('X', () => ({ protocols: [] })),
   'join: no protocol in common': join('X', () => ({ protocols: protocols('own') })),
@@ -273,8 +273,8 @@ export const TABLE_PROBES: Readonly<Record<string, Probe>> = {
     memberId: group.idOf('B'),
     protocols: protocols('own'),
   })),
-  'join: too short a session': join('X', () => ({ sessionTimeoutMs: 1 })),
-  'join: no group id': join('X', () => ({ groupId: '' })),
+  'join: session timeout too short': join('X', () => ({ sessionTimeoutMs: 1 })),
+  'join: no group ID': join('X', () => ({ groupId: '' })),
   'sync: leader': (group) => [
     'A',
     SYNC_GROUP,
@@ -285,38 +285,36 @@ export const TABLE_PROBES: Readonly<Record<string, Probe>> = {
   ],
   'sync: follower': sync('B'),
   'sync: static': sync('S'),
-  'sync: static, by the id of another': sync('A', { groupInstanceId: 's' }),
-  'sync: an older generation': sync('B', { generationId: 0 }),
-  'sync: a generation to come': sync('B', { generationId: 99 }),
-  'sync: an id that nobody has': sync('X'),
-  'sync: an id that was given out': sync('P'),
-  'sync: another protocol type': sync('B', { protocolType: 'connect' }),
-  'sync: another protocol': sync('B', { protocolName: 'own' }),
+  'sync: static, wrong member ID': sync('A', { groupInstanceId: 's' }),
+  'sync: older generation': sync('B', { generationId: 0 }),
+  'sync: future generation': sync('B', { generationId: 99 }),
+  'sync: unknown member ID': sync('X'),
+  'sync: pending member ID': sync('P'),
+  'sync: different protocol type': sync('B', { protocolType: 'connect' }),
+  'sync: different protocol': sync('B', { protocolName: 'own' }),
   'sync: no protocol': sync('B', { protocolType: null, protocolName: null }),
   'heartbeat: leader': heartbeat('A'),
   'heartbeat: static': heartbeat('S'),
-  'heartbeat: static, by the id of another': heartbeat('A', { groupInstanceId: 's' }),
-  'heartbeat: an instance that nobody has': heartbeat('A', { groupInstanceId: 'x' }),
-  'heartbeat: an older generation': heartbeat('A', { generationId: 0 }),
-  'heartbeat: an id that nobody has': heartbeat('X'),
-  'heartbeat: an id that was given out': heartbeat('P'),
+  'heartbeat: static, wrong member ID': heartbeat('A', { groupInstanceId: 's' }),
+  'heartbeat: unknown instance ID': heartbeat('A', { groupInstanceId: 'x' }),
+  'heartbeat: older generation': heartbeat('A', { generationId: 0 }),
+  'heartbeat: unknown member ID': heartbeat('X'),
+  'heartbeat: pending member ID': heartbeat('P'),
   'leave: follower': leave((group) => [{ memberId: group.idOf('B') }]),
   'leave: leader': leave((group) => [{ memberId: group.idOf('A') }]),
-  'leave: static, by its instance': leave(() => [{ memberId: '', groupInstanceId: 's' }]),
-  'leave: static, by the id of another': leave((group) => [
-    { memberId: group.idOf('A'), groupInstanceId: 's' },
-  ]),
-  'leave: an instance that nobody has': leave(() => [{ memberId: '', groupInstanceId: 'x' }]),
-  'leave: an id that nobody has': leave(() => [{ memberId: 'nobody' }]),
-  'leave: an id that was given out': leave((group) => [{ memberId: group.idOf('P') }]),
-  'leave: all, and one that nobody has': leave((group) => [
+  'leave: static, by instance ID': leave(() => [{ memberId: '', groupInstanceId: 's' }]),
+  'leave: static, wrong member ID': leave((group) => [{ memberId: group.idOf('A'), groupInstanceId: 's' }]),
+  'leave: unknown instance ID': leave(() => [{ memberId: '', groupInstanceId: 'x' }]),
+  'leave: unknown member ID': leave(() => [{ memberId: 'nobody' }]),
+  'leave: pending member ID': leave((group) => [{ memberId: group.idOf('P') }]),
+  'leave: all members and an unknown member': leave((group) => [
     { memberId: group.idOf('A') },
     { memberId: 'nobody' },
     { memberId: group.idOf('B') },
     { memberId: group.idOf('S'), groupInstanceId: 's' },
   ]),
-  'leave: nobody': leave(() => []),
-  'leave: before there were lists': (group) => [
+  'leave: empty member list': leave(() => []),
+  'leave: version 2 (single member)': (group) => [
     'X',
     LEAVE_GROUP,
     2,
@@ -324,19 +322,19 @@ export const TABLE_PROBES: Readonly<Record<string, Probe>> = {
   ],
   'commit: member': commit('B'),
   'commit: static': commit('S', { groupInstanceId: 's' }),
-  'commit: static, by the id of another': commit('A', { groupInstanceId: 's' }),
-  'commit: an older generation': commit('B', { generationIdOrMemberEpoch: 0 }),
-  'commit: an id that nobody has': commit('X'),
-  'commit: an id that nobody has, version 8': commit('X', {}, 8),
-  'commit: an id without a generation': commit('B', { generationIdOrMemberEpoch: -1 }),
-  'commit: outside of groups': commit('X', { generationIdOrMemberEpoch: -1, memberId: '' }),
+  'commit: static, wrong member ID': commit('A', { groupInstanceId: 's' }),
+  'commit: older generation': commit('B', { generationIdOrMemberEpoch: 0 }),
+  'commit: unknown member ID': commit('X'),
+  'commit: unknown member ID, version 8': commit('X', {}, 8),
+  'commit: member ID without a generation': commit('B', { generationIdOrMemberEpoch: -1 }),
+  'commit: standalone consumer': commit('X', { generationIdOrMemberEpoch: -1, memberId: '' }),
   'offsets: all': (group) => [
     'X',
     OFFSET_FETCH,
     9,
     { groups: [{ groupId: group.groupId, topics: null }], requireStable: false },
   ],
-  'offsets: some, stable': (group) => [
+  'offsets: selected partitions, stable only': (group) => [
     'X',
     OFFSET_FETCH,
     9,
