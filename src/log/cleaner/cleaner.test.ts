@@ -13,7 +13,7 @@ import { expectErrors } from '../../../test/harness/error-guard.ts';
 
 const CHECKPOINT = '/data/cleaner-offset-checkpoint';
 
-function opened(config: Partial<LogConfig> = {}, cleaner: Partial<CleanerSettings> = {}): LogHarness {
+function openHarness(config: Partial<LogConfig> = {}, cleaner: Partial<CleanerSettings> = {}): LogHarness {
   const harness = new LogHarness({
     config: {
       cleanupPolicy: ['compact'],
@@ -72,7 +72,7 @@ function contents(log: PartitionLog): string[] {
 }
 
 test('the latest record of each key is retained at its original offset', () => {
-  const harness = opened();
+  const harness = openHarness();
   put(harness, 'a', '1');
   put(harness, 'b', '1');
   const last = put(harness, 'a', '2');
@@ -84,7 +84,7 @@ test('the latest record of each key is retained at its original offset', () => {
 });
 
 test('a compressed batch with trailing bytes is cleaned normally', () => {
-  const harness = opened();
+  const harness = openHarness();
   const log = harness.log();
   put(harness, 'a', '1');
   const plain = harness.batch(
@@ -114,7 +114,7 @@ test('a compressed batch with trailing bytes is cleaned normally', () => {
 });
 
 test('a tombstone gets a delete horizon on its first cleaning and is removed after the horizon', () => {
-  const harness = opened();
+  const harness = openHarness();
   put(harness, 'a', '1');
   put(harness, 'a', null);
   roll(harness);
@@ -136,7 +136,7 @@ test('a tombstone gets a delete horizon on its first cleaning and is removed aft
 });
 
 test('aborted records are removed immediately, and their marker after its delete horizon', () => {
-  const harness = opened();
+  const harness = openHarness();
   const log = harness.log();
   const producer = { producerId: 7, producerEpoch: 0 };
   const record = {
@@ -169,7 +169,7 @@ test('aborted records are removed immediately, and their marker after its delete
 });
 
 test("a producer's last batch keeps its header, so a duplicate is detected after a restart", () => {
-  const harness = opened();
+  const harness = openHarness();
   const ids = { producerId: 3, producerEpoch: 0, baseSequence: 5 };
   const record = { key: Buffer.from('a'), value: Buffer.from('1'), timestampMs: harness.clock.wallMs() };
   const batch = harness.batch([record], ids);
@@ -189,7 +189,7 @@ test("a producer's last batch keeps its header, so a duplicate is detected after
 });
 
 test("the checkpoint uses Kafka's format, survives a restart and drops deleted logs", () => {
-  const harness = opened();
+  const harness = openHarness();
   put(harness, 'a', '1');
   put(harness, 'a', '2');
   roll(harness);
@@ -207,7 +207,7 @@ test("the checkpoint uses Kafka's format, survives a restart and drops deleted l
 
 test('a corrupt log is marked uncleanable while other logs are still cleaned', () => {
   expectErrors('cleaner.uncleanable');
-  const harness = opened();
+  const harness = openHarness();
   for (const topic of ['bad', 'worse', 'good']) {
     put(harness, 'a', '1', topic);
     put(harness, 'a', '2', topic);
@@ -230,7 +230,7 @@ test('a corrupt log is marked uncleanable while other logs are still cleaned', (
 });
 
 test('cleanup.policy can be changed on an open log', () => {
-  const harness = opened({ cleanupPolicy: ['delete'] });
+  const harness = openHarness({ cleanupPolicy: ['delete'] });
   put(harness, 'a', '1');
   put(harness, 'a', '2');
   roll(harness);
@@ -247,7 +247,11 @@ test('cleanup.policy can be changed on an open log', () => {
 });
 
 test('min.compaction.lag.ms delays compaction, and max.compaction.lag.ms forces it regardless of the dirty ratio', () => {
-  const harness = opened({ minCompactionLagMs: 500, maxCompactionLagMs: 2_000, minCleanableDirtyRatio: 1 });
+  const harness = openHarness({
+    minCompactionLagMs: 500,
+    maxCompactionLagMs: 2_000,
+    minCleanableDirtyRatio: 1,
+  });
   put(harness, 'a', '1');
   put(harness, 'a', '2');
   roll(harness);
@@ -260,7 +264,7 @@ test('min.compaction.lag.ms delays compaction, and max.compaction.lag.ms forces 
 });
 
 test('cleaning stops at the high watermark and at the first open transaction', () => {
-  const harness = opened();
+  const harness = openHarness();
   const log = harness.log();
   put(harness, 'a', '1');
   put(harness, 'a', '2');
@@ -271,7 +275,7 @@ test('cleaning stops at the high watermark and at the first open transaction', (
   clean(harness);
   assert.deepEqual(contents(harness.log()), ['a=1', 'a=2']);
   const record = { key: Buffer.from('x'), value: Buffer.from('open'), timestampMs: harness.clock.wallMs() };
-  const open = opened();
+  const open = openHarness();
   open.produce(
     open.log(),
     open.batch([record], { producerId: 1, producerEpoch: 0, baseSequence: 0, transactional: true }),
@@ -284,7 +288,7 @@ test('cleaning stops at the high watermark and at the first open transaction', (
 });
 
 test('a lease acquired before a segment is replaced still reads the original bytes', () => {
-  const harness = opened({ fileDeleteDelayMs: 0 });
+  const harness = openHarness({ fileDeleteDelayMs: 0 });
   put(harness, 'a', '1');
   put(harness, 'a', '2');
   roll(harness);
@@ -300,7 +304,7 @@ test('a lease acquired before a segment is replaced still reads the original byt
 });
 
 test('small segments are merged, and their offsets remain readable', () => {
-  const harness = opened({ segmentBytes: 1_000 });
+  const harness = openHarness({ segmentBytes: 1_000 });
   for (let i = 0; i < 200; i++) put(harness, `k${i % 5}`, `${i}`);
   harness.log().highWatermark = harness.log().logEndOffset;
   const { segmentCount } = harness.log();
@@ -326,7 +330,7 @@ test('small segments are merged, and their offsets remain readable', () => {
 });
 
 test('cleaning takes several passes if the dirty keys do not fit in the offset map', () => {
-  const harness = opened({}, { dedupeBufferBytes: 64 * 24, loadFactor: 0.1 });
+  const harness = openHarness({}, { dedupeBufferBytes: 64 * 24, loadFactor: 0.1 });
   for (let round = 0; round < 3; round++) for (let i = 0; i < 30; i++) put(harness, `k${i}`, `${round}`);
   roll(harness);
   clean(harness, 1_000);
@@ -335,7 +339,7 @@ test('cleaning takes several passes if the dirty keys do not fit in the offset m
 });
 
 test('cleaner I/O is throttled', () => {
-  const harness = opened({}, { maxBytesPerSecond: 1_000 });
+  const harness = openHarness({}, { maxBytesPerSecond: 1_000 });
   put(harness, 'a', '1');
   put(harness, 'a', '2');
   roll(harness);
@@ -351,7 +355,7 @@ test('cleaner I/O is throttled', () => {
 
 test('reconfiguration takes effect during a backoff and during a throttle delay', () => {
   const settings = { ...DEFAULT_CLEANER_SETTINGS, backoffMs: 86_400_000, maxBytesPerSecond: 0.1 };
-  const harness = opened({}, settings);
+  const harness = openHarness({}, settings);
   put(harness, 'a', '1');
   put(harness, 'a', '2');
   roll(harness);
@@ -368,7 +372,7 @@ test('reconfiguration takes effect during a backoff and during a throttle delay'
 });
 
 test('legacy message sets are converted to the current format at the same offsets', () => {
-  const harness = opened();
+  const harness = openHarness();
   roll(harness);
   harness.close();
   // Replace the log with one that contains only messages of magic 0 and 1.
