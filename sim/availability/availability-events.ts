@@ -1,6 +1,6 @@
-/** What the availability checkers are told. */
+/** Events consumed by the availability checkers. */
 export type AvailabilityEvent =
-  /** A fault begins. All other nodes are healthy, and they are a majority of the controllers. */
+  /** A fault begins. All other nodes are healthy and include a majority of the controllers. */
   | {
       readonly kind: 'fault-begins';
       readonly fault: string;
@@ -8,9 +8,9 @@ export type AvailabilityEvent =
       /** Longest write outage allowed for a partition with a replica on an unhealthy node. */
       readonly recoveryMs: number;
     }
-  /** All nodes are healthy: at the start, and whenever the cluster has recovered from a fault. */
+  /** All nodes are healthy. Emitted at startup and after the cluster recovers from each fault. */
   | { readonly kind: 'all-healthy' }
-  /** A partition has been asked to take a write for `waitedMs` and has not acknowledged one. */
+  /** Writes to a partition have gone unacknowledged for `waitedMs`. */
   | {
       readonly kind: 'write-pending';
       readonly partition: string;
@@ -19,7 +19,7 @@ export type AvailabilityEvent =
       readonly waitedMs: number;
     };
 
-/** One line for the trace. */
+/** Formats an event as a trace line. */
 export function describeAvailabilityEvent(event: AvailabilityEvent): string {
   switch (event.kind) {
     case 'fault-begins':

@@ -4,7 +4,7 @@ import type { ClusterFaults } from '../cluster/cluster-scenario.ts';
 import { NODE_FAULTS } from '../cluster/node-fault-kinds.ts';
 import { REPLICATION_FACTOR, type ReplicationScenario } from '../replication/replication-scenario.ts';
 
-/** Name of the scenario with default timeouts and one fault at a time, in which availability is checked. */
+/** Scenario that checks availability with default timeouts and one fault at a time. */
 export const AVAILABILITY_SCENARIO = 'availability' as const;
 
 const CONTROLLERS = 3;
@@ -26,8 +26,9 @@ const NO_RANDOM_FAULTS: ClusterFaults = {
 };
 
 /**
- * Draws a run. No timeout is changed, and clients are slow, so that minutes of virtual time stay cheap.
- * @param brokers at least `REPLICATION_FACTOR`; left out, the generator picks
+ * Generates a scenario with default timeouts. Clients are slow so that minutes of virtual time are cheap to
+ * simulate.
+ * @param brokers at least `REPLICATION_FACTOR`; chosen at random if undefined
  */
 export function drawAvailabilityScenario(brokers: number | undefined, random: Random): ReplicationScenario {
   const dedicated = random.pick([0, 0, CONTROLLERS]);
@@ -47,7 +48,7 @@ export function drawAvailabilityScenario(brokers: number | undefined, random: Ra
     episodes: [...NODE_FAULTS, 'graceful-restart', 'freeze', 'kill', 'power'],
     settings: { 'metadata.max.idle.interval.ms': random.pick(['2000', '5000']) },
     replicationFactor: REPLICATION_FACTOR,
-    // A node loses data only while all others are in sync, so everything acknowledged is promised.
+    // A node loses data only while all other replicas are in sync, so every acknowledged write must survive.
     losses: 'kills',
     hasElr,
     topics: [{ name: TOPIC, partitions, minInsyncReplicas, hasUncleanElections: false }],

@@ -3,13 +3,16 @@ import type { ClusterFaults } from '../cluster/cluster-scenario.ts';
 import { drawFaults, isPromised, type ReplicationScenario } from '../replication/replication-scenario.ts';
 import { drawAvailabilityScenario } from './availability-scenario.ts';
 
-/** Name of the scenario with default timeouts and overlapping faults. */
+/** Scenario with default timeouts and overlapping faults. */
 export const DEFAULT_TIMEOUTS_SCENARIO = 'default-timeouts' as const;
 
-/** Roughly how much longer the default timeouts are than those of the other replicated scenarios. */
+/** Approximate ratio of the default timeouts to those of the other replicated scenarios. */
 export const DEFAULT_TIMEOUTS_SCALE = 15;
 
-/** The cluster and clients of the availability scenario under the faults of `replication`, slowed down. */
+/**
+ * Combines the availability scenario's cluster and clients with a slowed-down version of the `replication`
+ * scenario's faults.
+ */
 export function drawDefaultTimeoutsScenario(
   brokers: number | undefined,
   random: Random,

@@ -9,17 +9,20 @@ import type { World } from '../world.ts';
 import { type EpisodeKind, recoveryBoundMs } from './recovery-bounds.ts';
 import { WriteProbe } from './write-probe.ts';
 
-/** Above the numbers of all writers. */
+/** Greater than every writer ID. */
 const FIRST_PROBE_ID = 100;
-/** Every fault begins while writes are in flight. */
+/** Length of the write burst that ensures writes are in flight when a fault begins. */
 const BURST_MS = 30;
 const ACTIVE_CONTROLLER_SHARE = 0.4;
-/** The longest ones outlast every recovery bound, so that lifting the fault cannot be what ends an outage. */
+/**
+ * The longest durations exceed every recovery bound, so the cluster must recover while the fault is still
+ * active.
+ */
 const DURATIONS_MS = [1_000, 8_000, 30_000, 30_000, 70_000] as const;
 
 /**
  * Injects one fault at a time and lets the cluster recover in between. A majority is therefore always
- * healthy, which is what allows availability to be checked while a fault is in effect.
+ * healthy, so availability can be checked while a fault is active.
  */
 export class FaultEpisodes {
   readonly #world: World;
@@ -39,7 +42,10 @@ export class FaultEpisodes {
       .map((plan, i) => new WriteProbe({ ...plan, id: FIRST_PROBE_ID + i }, host, () => this.#newestImage()));
   }
 
-  /** Runs episodes of these kinds until `events` have happened; the last one runs to its end. */
+  /**
+   * Runs episodes of the given kinds until `events` events have been simulated, then finishes the last
+   * episode.
+   */
   async run(kinds: readonly EpisodeKind[], events: number): Promise<void> {
     const world = this.#world;
     const endEvent = world.clock.eventsRun + events;
@@ -61,7 +67,7 @@ export class FaultEpisodes {
     this.#world.emit({
       kind: 'fault-begins',
       fault: kind,
-      // A dead connection is no excuse for either end: it can be replaced.
+      // Both ends remain healthy, because they can replace a dead connection.
       unhealthy: kind === 'idle-connections-dropped' ? [] : affected.map(({ id }) => id),
       recoveryMs: recoveryBoundMs(kind, node.machine.config, affected.includes(active)),
     });
@@ -118,7 +124,7 @@ function offsetOf(image: MetadataImage | null): number {
   return image?.provenance.offset ?? -1;
 }
 
-/** A replica that stepped aside may be in sync again and still not be electable. */
+/** A replica that was reported as lost may be back in sync but still ineligible for election. */
 function findLostReplica(image: MetadataImage | null): string | null {
   for (const { name, partitions } of image?.topics.all() ?? [])
     for (const [index, { directories }] of partitions)

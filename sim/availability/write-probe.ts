@@ -15,9 +15,8 @@ const TIMEOUT_MS = 5_000;
 /** The last version that addresses topics by name. */
 const PRODUCE_BY_NAME = 12;
 
-/** What a probe writes to. */
 export interface WriteProbePlan {
-  /** Producer number in the keys of its records. */
+  /** Producer ID used in the record keys. */
   readonly id: number;
   readonly topic: string;
   readonly partition: number;
@@ -25,8 +24,8 @@ export interface WriteProbePlan {
 }
 
 /**
- * Measures the write outages of one partition with acks=all. It takes the leader from the newest metadata of
- * any node and never waits for a former leader, so it measures the cluster and not a client's timeouts.
+ * Measures the write outages of one partition with acks=all. The probe looks up the leader in the newest
+ * metadata on any node and never waits for a former leader, so client timeouts do not affect the result.
  */
 export class WriteProbe {
   readonly name: string;
@@ -50,18 +49,17 @@ export class WriteProbe {
     this.#links = new PeerLinks({ ...host.ports, ...host.options, requestTimeoutMs: TIMEOUT_MS });
   }
 
-  /** True while a write is due and not acknowledged. */
+  /** Whether a write is due and has not been acknowledged. */
   get isPending(): boolean {
     return this.#pendingSinceMs !== null;
   }
 
-  /** Writes back to back for a while, then at intervals. The first call starts the probe. */
+  /** Writes back to back for `durationMs`, then at intervals. The first call starts the probe. */
   burst(durationMs: number): void {
     this.#burstEndMs = this.#host.world.clock.monotonicMs() + durationMs;
     this.#tick();
   }
 
-  /** Writes nothing more. */
   stop(): void {
     this.#isStopped = true;
     this.#links.close();

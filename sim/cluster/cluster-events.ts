@@ -2,38 +2,38 @@ import type { Uuid } from '../../src/base/uuid.ts';
 import type { MetadataImage } from '../../src/metadata/metadata-image.ts';
 
 /**
- * A change of the metadata that a client asks for. Each can be done once: a request whose answer was lost may
- * be carried out later, and twice.
+ * A metadata change requested by a client. Each change can take effect only once, because a request whose
+ * response was lost may be executed late or twice.
  */
 export type MetadataChange =
   | { readonly type: 'create'; readonly topicId: Uuid; readonly name: string; readonly partitions: number }
   | { readonly type: 'delete'; readonly topicId: Uuid }
-  /** The topic has at least so many partitions. */
+  /** The topic has at least `count` partitions. */
   | { readonly type: 'partitions'; readonly topicId: Uuid; readonly count: number }
-  /** A config that is never altered again. */
+  /** Sets a config that is never altered again. */
   | { readonly type: 'config'; readonly topicId: Uuid; readonly key: string; readonly value: string };
 
-/** What the clients and the nodes of a cluster show. */
+/** Events emitted by the clients and nodes of a cluster. */
 export type ClusterEvent =
-  /** A client is about to ask a broker for a change. */
+  /** A client is about to request a change from a broker. */
   | { readonly kind: 'change-asked'; readonly change: MetadataChange; readonly broker: string }
-  /** A broker said that it is done. */
+  /** A broker acknowledged the change. */
   | { readonly kind: 'change-acknowledged'; readonly change: MetadataChange; readonly broker: string }
-  /** A node begins to start. */
+  /** A node begins startup. */
   | { readonly kind: 'node-starts'; readonly node: string; readonly atMs: number }
-  /** A node has an image of the metadata and acts on it. */
+  /** A node has published a metadata image. */
   | {
       readonly kind: 'image';
       readonly node: string;
       readonly image: MetadataImage;
       readonly atMs: number;
     }
-  /** Trouble is over, and the cluster has recovered from it. */
+  /** All faults have been lifted and the cluster has recovered. */
   | { readonly kind: 'healed' }
-  /** The controller of a node is active in an epoch. */
+  /** A node became the active controller in this epoch. */
   | { readonly kind: 'controller-leads'; readonly node: string; readonly epoch: number };
 
-/** One line for the trace. */
+/** Formats an event as a trace line. */
 export function describeClusterEvent(event: ClusterEvent): string {
   switch (event.kind) {
     case 'change-asked':
@@ -51,7 +51,6 @@ export function describeClusterEvent(event: ClusterEvent): string {
   }
 }
 
-/** A change in words. */
 export function describeChange(change: MetadataChange): string {
   switch (change.type) {
     case 'create':

@@ -13,32 +13,32 @@ import { ClusterTrouble } from './cluster-trouble.ts';
 import { isDestructive, type NodeFaultPlan } from './node-fault-kinds.ts';
 import { injectNodeFault } from './node-faults.ts';
 
-/** How a node ends that does not shut down in good order; `disk` is a loss of power and of the disk. */
+/** A kind of unclean shutdown. `disk` is a power failure that also destroys the disk. */
 export type UncleanStop = CrashKind | 'disk';
 
-/** How long a node that lost a part of its disk goes on before somebody starts it again. */
+/** Maximum time that a node runs with a partially failed disk before it is restarted. */
 const LIMP_MS = 2_000;
 const OPERATIONS_AHEAD = 30;
 const AT_OPERATION = 0.3;
 /** Virtual time in which a healed cluster must have converged. */
 const HEAL_LIMIT_MS = 90_000;
-/** Events between two looks at the brokers' own invariants. */
+/** Number of events between checks of the brokers' internal invariants. */
 const EVENTS_BETWEEN_LOOKS = 100;
 const LIVENESS = 'a healed cluster serves everybody';
 
-/** What a run adds to its machines. */
+/** Hooks that let a run restrict and observe node failures. */
 export interface MachineRules {
-  /** Whether a node may end in this way now; any may by default. */
+  /** Whether the node may crash in this way now. By default, any crash is allowed. */
   readonly mayStop?: (node: ClusterNode, kind: UncleanStop) => boolean;
-  /** Told of each end of a node that was not in good order. */
+  /** Called on every unclean shutdown. */
   readonly onCrash?: (node: ClusterNode, kind: UncleanStop) => void;
-  /** Told when a node loses records while it keeps running. */
+  /** Called when a running node loses records. */
   readonly onDataLoss?: (node: ClusterNode) => void;
-  /** Called now and then, to look at what the nodes have. */
+  /** Called periodically to inspect the state of the nodes. */
   readonly look?: () => void;
 }
 
-/** The machines of a cluster: starts and ends them, plans what happens to them, and heals them at the end. */
+/** Starts and stops the machines of a cluster, schedules their faults, and heals them at the end of a run. */
 export class ClusterMachines {
   readonly nodes: readonly ClusterNode[];
   readonly internet: VirtualInternet;
@@ -48,14 +48,17 @@ export class ClusterMachines {
   readonly #random: Random;
   readonly #trouble: ClusterTrouble;
   readonly #rules: MachineRules;
-  /** Ends the fault that a node has; it has at most one of `NodeFaultPlan` at a time. */
+  /**
+   * Callbacks that lift each node's active `NodeFaultPlan` fault. A node has at most one such fault at a
+   * time.
+   */
   readonly #nodeFaults = new Map<ClusterNode, () => void>();
   /** Nodes that must not be started yet. */
   readonly #heldDown = new Set<ClusterNode>();
   #lookAt = 0;
   #healing = false;
 
-  /** @param clients hosts of clients, which may be cut off as well */
+  /** @param clients client hosts, which network partitions can also affect */
   constructor(world: World, plan: ClusterPlan, clients: readonly string[], rules: MachineRules = {}) {
     this.#world = world;
     this.#plan = plan;
@@ -78,13 +81,13 @@ export class ClusterMachines {
     return this.nodes.filter(({ plan }) => plan.isBroker).map(({ host }) => host);
   }
 
-  /** Formats all nodes and starts them. */
+  /** Formats and starts all nodes. */
   async start(): Promise<void> {
     for (const node of this.nodes) await node.format();
     for (const node of this.nodes) this.#start(node);
   }
 
-  /** Runs events until `condition` holds, time is over (false) or the run has failed. */
+  /** Runs events until `condition` holds or the run fails. Returns false if `limitMs` elapses first. */
   async drive(condition: () => boolean, limitMs: number): Promise<boolean> {
     const { clock } = this.#world;
     const endMs = clock.monotonicMs() + limitMs;
@@ -110,9 +113,9 @@ export class ClusterMachines {
     this.#rules.look?.();
   }
 
-  // Trouble.
+  // Fault injection
 
-  /** Does something again and again until all is healed; 0 means never. */
+  /** Runs `step` at random intervals averaging `meanMs` until healing begins. A mean of 0 disables it. */
   every(meanMs: number, step: () => void, random = this.#random): void {
     if (meanMs === 0) return;
     const { clock } = this.#world;
@@ -123,11 +126,11 @@ export class ClusterMachines {
     });
   }
 
-  /** From now on everything goes wrong that the scenario has. */
+  /** Starts injecting the scenario's faults. */
   planFaults(): void {
     const { stopEveryMs, cutEveryMs, freezeEveryMs, dropConnectionEveryMs } = this.#plan.faults;
     const { diskTroubleEveryMs, diskTroubles, isolateEveryMs = 0 } = this.#plan.faults;
-    // These faults overlap, so they can take the majority away from any node.
+    // These faults overlap, so any node can lose contact with the quorum.
     for (const { machine } of this.nodes) machine.logCheck.injected('no-quorum');
     this.every(this.#plan.faults.directoryFailsEveryMs ?? 0, () =>
       this.#failDirectory(this.#random.pick(this.nodes)),
@@ -169,7 +172,7 @@ export class ClusterMachines {
     this.every(everyMs, inject, random);
   }
 
-  /** Stops a node and keeps it down. @returns lets it start again */
+  /** Stops a node and keeps it down. Returns a callback that restarts it. */
   takeDown(node: ClusterNode, kind: 'clean' | CrashKind): () => void {
     this.#heldDown.add(node);
     if (kind !== 'clean') this.#crash(node, kind);
@@ -180,7 +183,7 @@ export class ClusterMachines {
     };
   }
 
-  /** Removes a directory under a running broker. */
+  /** Deletes a directory while the broker is running. */
   removeDirectory(node: ClusterNode, path: string): void {
     const { tree } = node.machine.disk;
     const directory = tree.find(path);
@@ -188,7 +191,7 @@ export class ClusterMachines {
     this.#rules.onDataLoss?.(node);
   }
 
-  /** The node may be offline in part: somebody starts it again. */
+  /** Simulates an operator restarting a node whose storage may be partially offline. */
   #restartSoon(node: ClusterNode): void {
     const { clock } = this.#world;
     clock.schedule(clock.monotonicMs() + this.#random.below(LIMP_MS), () => {
@@ -197,8 +200,8 @@ export class ClusterMachines {
   }
 
   /**
-   * The second log directory of a broker fails under it, which goes on with the first. Later it is started
-   * again: with the directory as it was, or, where data may be lost, with an empty one.
+   * Fails a broker's second log directory while the broker keeps running on the first. The broker is later
+   * restarted with the directory intact or, if the scenario allows data loss, empty.
    */
   #failDirectory(node: ClusterNode): void {
     const { machine, plan } = node;
@@ -233,7 +236,7 @@ export class ClusterMachines {
       if (node.machine.state === 'up') node.machine.stop(() => this.#startLater(node));
       return;
     }
-    // The disk of a controller holds its votes.
+    // Controllers never lose their disk, because it stores their votes.
     const losesDisk =
       kind === 'power' && diskLossShare > 0 && !node.plan.isController && random.chance(diskLossShare);
     const how = losesDisk ? 'disk' : kind;
@@ -251,7 +254,7 @@ export class ClusterMachines {
   }
 
   #replaceDisk(node: ClusterNode, what: 'disk' | 'directory'): void {
-    // The new disk has none of the faults of the old one.
+    // Faults on the old disk do not carry over to the new one.
     node.isWithoutDisk = true;
     this.#nodeFaults.get(node)?.();
     node.replaceDisk(what, () => this.#startLater(node));
@@ -272,9 +275,9 @@ export class ClusterMachines {
     });
   }
 
-  // The end.
+  // Healing
 
-  /** Ends all trouble, and waits until all nodes are up and no broker is fenced. */
+  /** Lifts all faults and waits until every node is up and no broker is fenced. */
   async heal(): Promise<void> {
     this.#healing = true;
     this.#world.note('heal');
@@ -282,7 +285,7 @@ export class ClusterMachines {
     for (const end of this.#nodeFaults.values()) end();
     for (const node of this.nodes) {
       liftTroubles(node.machine, this.internet);
-      // What the disk broke stays broken until the next start.
+      // Storage that went offline after a disk fault stays offline until a restart.
       if (node.machine.spoiled && node.machine.state !== 'down') this.#crash(node, 'kill');
       else this.#start(node);
     }
@@ -290,14 +293,14 @@ export class ClusterMachines {
     this.#world.emit({ kind: 'healed' });
   }
 
-  /** Waits until `findProblem` finds none; else the run has failed. */
+  /** Waits until `findProblem` returns null, and fails the run on timeout. */
   async expect(findProblem: () => string | null): Promise<void> {
     if (this.#world.failure !== null) return;
     const isWell = await this.drive(() => findProblem() === null, HEAL_LIMIT_MS);
     if (!isWell) this.#world.fail(new Violation(LIVENESS, findProblem() ?? 'it came too late'));
   }
 
-  /** Why the cluster is not whole, null if it is. */
+  /** Returns the reason the cluster is unhealthy, or null if it is healthy. */
   findUnhealed(): string | null {
     const down = this.nodes.find(({ machine }) => machine.state !== 'up');
     if (down !== undefined) return `${down.host} is not up`;

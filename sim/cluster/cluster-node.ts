@@ -14,30 +14,28 @@ import type { World } from '../world.ts';
 import type { ClusterNodePlan, ClusterPlan } from './cluster-scenario.ts';
 import { isWrongDenial } from './cluster-security.ts';
 
-/** Where each broker listens, and each controller. */
 export const BROKER_PORT = 9092;
 const CONTROLLER_PORT = 9093;
 const CALM_CHORES = { checkpointMs: 60_000, highWatermarkMs: 5_000, retentionMs: 60_000 };
 
-/** What all nodes of a cluster know of each other. */
+/** Identity shared by all nodes of a cluster. */
 export interface ClusterIdentity {
   readonly clusterId: string;
   readonly voters: readonly InitialVoter[];
 }
 
-/** Name of the machine of a node. */
 export function hostOf(nodeId: number): string {
   return `n${nodeId}`;
 }
 
-/** The controllers, each with a directory of its own. */
+/** Returns the controllers as initial voters, each with a new directory ID. */
 export function votersOf(nodes: readonly ClusterNodePlan[], directoryId: () => Uuid): InitialVoter[] {
   return nodes
     .filter(({ isController }) => isController)
     .map(({ id }) => ({ nodeId: id, host: hostOf(id), port: CONTROLLER_PORT, directoryId: directoryId() }));
 }
 
-/** A node of a cluster on a machine of its own. */
+/** A cluster node running on a dedicated simulated machine. */
 export class ClusterNode {
   readonly id: number;
   readonly plan: ClusterNodePlan;
@@ -46,11 +44,11 @@ export class ClusterNode {
   readonly #cluster: { readonly plan: ClusterPlan; readonly identity: ClusterIdentity };
   readonly #settings: Readonly<Record<string, string>>;
   readonly #random: Random;
-  /** The newest metadata that it acts on; null while it has none. */
+  /** The latest metadata image published on this node, or null if there is none yet. */
   image: MetadataImage | null = null;
-  /** The last epoch in which it was the active controller; -1 if it never was. */
+  /** The last epoch in which this node was the active controller, or -1. */
   controllerEpoch = -1;
-  /** True while its disk is being replaced. */
+  /** Whether the node's disk is being replaced. */
   isWithoutDisk = false;
   /** Called when the broker asks to be shut down because it has lost its storage. */
   onStorageLost: () => void = () => undefined;
@@ -91,15 +89,15 @@ export class ClusterNode {
     return this.machine.host;
   }
 
-  /** Formats its directory as the command does. */
+  /** Formats the node's storage in the same way as the format command. */
   async format(): Promise<void> {
     const { plan, identity } = this.#cluster;
     await this.#world.clock.drive(this.#format(plan.hasDynamicVoters ? identity.voters : null));
   }
 
   /**
-   * The machine, which is down, gets an empty disk, formatted as that of a node that joins; or only that of
-   * its second log directory.
+   * Wipes the whole disk or only the second log directory, then formats it as for a node joining the cluster.
+   * The machine must be down.
    */
   replaceDisk(what: 'disk' | 'directory', done: () => void): void {
     const { disk } = this.machine;
@@ -157,7 +155,9 @@ export class ClusterNode {
     this.#world.emit({ kind: 'image', node: this.host, image, atMs: this.#world.clock.monotonicMs() });
   }
 
-  /** Denials, and that its controller is active, are seen only in its log. */
+  /**
+   * Watches for authorization denials and controller activation, which are visible only in the node's log.
+   */
   #read(line: string): void {
     if (isWrongDenial(line))
       this.#world.fail(new Violation('an authorized user is never denied', `${this.host}: ${line}`));

@@ -5,9 +5,9 @@ import { MetadataClient } from './metadata-client.ts';
 import { VoterAdmin } from './voter-admin.ts';
 
 /**
- * A run of a whole cluster: clients change metadata all the time while nodes stop, crash and stand still and
- * the ways between them are cut. Then all that ends: every node must have the newest metadata, every broker
- * be unfenced, and every client be served.
+ * Simulates a whole cluster. Clients change metadata continuously while nodes shut down, crash, freeze and
+ * are partitioned. After the faults are lifted, every node must catch up to the latest metadata, every broker
+ * must be unfenced, and every client must make progress.
  */
 export class ClusterRun {
   readonly #world: World;
@@ -34,7 +34,7 @@ export class ClusterRun {
     );
   }
 
-  /** Runs until `events` have happened and everything has healed. What is broken is in `world.failure`. */
+  /** Simulates `events` events, then heals the cluster. Any violation is recorded in `world.failure`. */
   async run(events: number): Promise<void> {
     const { clock } = this.#world;
     await this.#machines.start();
@@ -72,7 +72,10 @@ export class ClusterRun {
     await this.#machines.expect(() => this.#findUnled());
   }
 
-  /** A partition that the broker does not lead that leads it by the metadata, null if there is none. */
+  /**
+   * Describes a partition whose leader according to the metadata is not acting as leader, or returns null if
+   * there is none.
+   */
   #findUnled(): string | null {
     const { nodes } = this.#machines;
     const images = nodes.map(({ image }) => image);

@@ -4,19 +4,17 @@ import type { NodeFaultPlan } from './node-fault-kinds.ts';
 import { BREAKING, type DiskPace, type DiskTrouble, SHORTAGES } from '../scenario.ts';
 
 /**
- * Names of the scenarios in which several nodes form a cluster; in `cluster-disks` their disks are full now
- * and then, or fail; in `cluster-voters` controllers leave the quorum and join it.
+ * Multi-node scenarios. `cluster-disks` adds full and failing disks, and `cluster-voters` adds controllers
+ * that leave and join the quorum.
  */
 export const CLUSTER_SCENARIOS = ['cluster', 'cluster-disks', 'cluster-voters'] as const;
 
-/** Name of such a scenario. */
 export type ClusterScenarioName = (typeof CLUSTER_SCENARIOS)[number];
 
-/** Nodes of a cluster where nothing else is asked for. */
+/** Default cluster size. */
 export const DEFAULT_NODES = 5;
 const CONTROLLERS = 3;
 
-/** A node of the cluster. */
 export interface ClusterNodePlan {
   readonly id: number;
   readonly isController: boolean;
@@ -24,69 +22,70 @@ export interface ClusterNodePlan {
   readonly rack?: string;
 }
 
-/** What goes wrong in a cluster. Means are in virtual ms; 0 means never. */
+/** The faults injected into a cluster. Mean intervals are in virtual milliseconds; 0 disables the fault. */
 export interface ClusterFaults {
-  /** Mean time between stops of a node. */
+  /** Mean time between node stops. */
   readonly stopEveryMs: number;
-  /** Of the stops: shares of a loss of power and of a killed process; the rest are in good order. */
+  /** Fractions of stops that are power failures and process kills. The rest are clean shutdowns. */
   readonly powerShare: number;
   readonly killShare: number;
-  /** Of the losses of power: share of those after which a node that is no controller has an empty disk. */
+  /** Fraction of power failures after which a broker-only node restarts with an empty disk. */
   readonly diskLossShare?: number;
-  /** Mean time between failures of the second log directory of a broker; only where brokers have one. */
+  /**
+   * Mean time between failures of a broker's second log directory. Requires brokers with two log directories.
+   */
   readonly directoryFailsEveryMs?: number;
-  /** A stopped node is down for up to one of these times. */
+  /** Upper bounds on a stopped node's downtime; one is picked for each stop. */
   readonly downMs: readonly number[];
-  /** Mean time between periods in which a way between nodes is cut, or all is slow. */
+  /** Mean time between network partitions or periods of high latency. */
   readonly cutEveryMs: number;
-  /** Mean time between periods in which a node reaches no other and clients reach it. */
+  /** Mean time between partitions that isolate a node from the other nodes but not from clients. */
   readonly isolateEveryMs?: number;
   /** Mean time between partitions that isolate the active controller until another has replaced it. */
   readonly deposeEveryMs?: number;
-  /** Mean time between outages that kill all controllers together. */
+  /** Mean time between outages that kill all controllers simultaneously. */
   readonly controllerOutageEveryMs?: number;
   readonly freezeEveryMs: number;
   readonly dropConnectionEveryMs: number;
   readonly disk: DiskPace;
-  /** Mean time between periods in which the disk of a node fails. */
+  /** Mean time between disk faults. */
   readonly diskTroubleEveryMs: number;
   readonly diskTroubles: readonly DiskTrouble[];
-  /** Mean time between changes of the voters. */
+  /** Mean time between voter set changes. */
   readonly changeVotersEveryMs: number;
-  /** Faults that a node has to ride out while it keeps running; none if left out. */
+  /** Faults that a node must tolerate while it keeps running. None by default. */
   readonly nodeFaults?: NodeFaultPlan;
 }
 
-/** The nodes of a run and what happens to them. */
+/** The nodes of a run and the faults injected into them. */
 export interface ClusterPlan {
   readonly nodes: readonly ClusterNodePlan[];
-  /** True if the voters are in the metadata log, and not in the settings of each node. */
+  /** Whether the voter set is stored in the metadata log rather than in each node's config. */
   readonly hasDynamicVoters: boolean;
-  /** Levels of features that the cluster begins with; the newest where none is named. */
+  /** Initial feature levels. Features that are not listed start at their latest level. */
   readonly features?: Readonly<Record<string, number>>;
-  /** What the cluster is formatted with, besides its features. */
+  /** Additional records written when the cluster is formatted. */
   readonly bootstrapRecords?: readonly MetadataRecord[];
   readonly faults: ClusterFaults;
-  /** Of every node. */
+  /** Settings applied to every node. */
   readonly settings: Readonly<Record<string, string>>;
 }
 
-/** Everything about a run that is decided before it starts. */
+/** All parameters of a run, fixed before it starts. */
 export interface ClusterScenario extends ClusterPlan {
   readonly name: ClusterScenarioName;
   readonly clients: number;
-  /** Mean pause of a client between two requests, ms. */
+  /** Mean pause between a client's requests. */
   readonly pauseMs: number;
-  /** For so long a leader that lost its followers may take itself for one, ms. */
+  /** How long a leader that has lost its followers may keep acting as leader. */
   readonly staleLeaderMs: number;
 }
 
-/** True for the name of such a scenario. */
 export function isClusterScenario(name: string): name is ClusterScenarioName {
   return CLUSTER_SCENARIOS.some((scenario) => scenario === name);
 }
 
-/** Draws a scenario's details; the same generator state gives the same. */
+/** Generates a scenario deterministically from the state of `random`. */
 export function drawClusterScenario(
   name: ClusterScenarioName,
   nodeCount: number,
@@ -94,7 +93,7 @@ export function drawClusterScenario(
 ): ClusterScenario {
   const fetchTimeoutMs = random.pick([800, 2_000]);
   const disk = random.pick(['fast', 'fast', 'busy', 'slow'] as const);
-  // An election on a disk that flushes for longer than its timeout has no end.
+  // An election never completes if a flush takes longer than the election timeout.
   const electionTimeoutMs = disk === 'fast' ? random.pick([200, 1_000]) : 1_000;
   const scenario: ClusterScenario = {
     name,
@@ -146,7 +145,7 @@ function drawDiskTrouble(
   return { diskTroubleEveryMs: random.pick([300, 1_500]), diskTroubles };
 }
 
-/** The first nodes are controllers; there is always a broker. */
+/** The first nodes are controllers. At least one node is a broker. */
 function drawNodes(count: number, random: Random): ClusterNodePlan[] {
   const controllers = Math.min(CONTROLLERS, count);
   return Array.from({ length: count }, (_, i) => {

@@ -11,7 +11,7 @@ const JAAS = [
   ...USERS.map((user) => `user_${user}="${user}-secret"`),
 ].join(' ');
 
-/** SASL/PLAIN on every listener, and the standard authorizer. */
+/** Enables SASL/PLAIN on every listener, and the standard authorizer. */
 export const SECURED_SETTINGS: Readonly<Record<string, string>> = {
   'listener.security.protocol.map': 'PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
   'inter.broker.listener.name': 'PLAINTEXT',
@@ -24,7 +24,7 @@ export const SECURED_SETTINGS: Readonly<Record<string, string>> = {
   'super.users': 'User:node',
 };
 
-/** Topic, group, cluster and transactional id, by their codes in the protocol. */
+/** Protocol codes for the topic, group, cluster and transactional ID resource types. */
 const RESOURCES = [
   { resourceType: 2, resourceName: '*' },
   { resourceType: 3, resourceName: '*' },
@@ -35,7 +35,7 @@ const LITERAL = 3;
 const ALL_OPERATIONS = 2;
 const ALLOW = 3;
 
-/** The ACLs of `app`, as records that a cluster is formatted with. */
+/** Returns the ACLs for `app` as bootstrap records. */
 export function aclRecords(): MetadataRecord[] {
   return RESOURCES.map((resource, i) =>
     metadataRecord('AccessControlEntryRecord', {
@@ -50,12 +50,12 @@ export function aclRecords(): MetadataRecord[] {
   );
 }
 
-/** How a client authenticates as a user. */
+/** Returns the client security settings for authenticating as `user`. */
 export function securityOf(user: (typeof USERS)[number]): PeerSecurity {
   return { tls: null, login: () => new PlainLogin(user, `${user}-secret`) };
 }
 
-/** True for the audit log's line about a request that was denied although its principal is authorized. */
+/** Whether `line` is an audit log entry that denies a request from an authorized principal. */
 export function isWrongDenial(line: string): boolean {
   return line.includes('"result":"denied"') && !line.includes('"User:intruder"');
 }

@@ -9,7 +9,7 @@ const FROZEN_MS = [200, 1_000, 5_000] as const;
 const USUAL_LATENCY_MS = [0.05, 1.5] as const;
 const SLOW_LATENCY_MS = [1, 150] as const;
 
-/** What happens to the ways between the machines of a cluster, and to machines that stand still. */
+/** Injects network faults between the machines of a cluster, and freezes machines. */
 export class ClusterTrouble {
   readonly #world: World;
   readonly #internet: VirtualInternet;
@@ -18,7 +18,7 @@ export class ClusterTrouble {
   readonly #random: Random;
   #isDeposing = false;
 
-  /** @param machines the nodes, and the hosts of clients */
+  /** @param machines the nodes and the client hosts */
   constructor(
     world: World,
     internet: VirtualInternet,
@@ -32,7 +32,10 @@ export class ClusterTrouble {
     this.#random = random.fork();
   }
 
-  /** For a while: cuts a host off from one other or from all, one way or both, or makes all ways slow. */
+  /**
+   * Temporarily partitions a node from one or all other hosts, in one or both directions, or slows down the
+   * whole network.
+   */
   cut(): void {
     const random = this.#random;
     const internet = this.#internet;
@@ -59,12 +62,15 @@ export class ClusterTrouble {
     });
   }
 
-  /** For a while: cuts a node off from all other nodes, while clients reach it. */
+  /** Temporarily isolates a node from all other nodes. Clients can still reach it. */
   isolate(): void {
     this.#after(CUT_MS, this.#isolate(this.#random.pick(this.#nodes)));
   }
 
-  /** Isolates the active controller, which goes on appending, for long enough to elect a successor. */
+  /**
+   * Isolates the active controller for long enough that a successor is elected. It keeps appending in the
+   * meantime.
+   */
   deposeController(): void {
     const epoch = Math.max(...this.#nodes.map(({ controllerEpoch }) => controllerEpoch));
     const active = this.#nodes.find(({ controllerEpoch }) => controllerEpoch === epoch);
@@ -78,7 +84,7 @@ export class ClusterTrouble {
     });
   }
 
-  /** @returns ends the partition */
+  /** Returns a callback that heals the partition. */
   #isolate({ host }: ClusterNode): () => void {
     const others = this.#nodes.filter((node) => node.host !== host);
     this.#world.note(`network trouble: ${host} is cut off from all nodes`);
@@ -88,7 +94,7 @@ export class ClusterTrouble {
     };
   }
 
-  /** A machine stands still for a while. */
+  /** Temporarily freezes a machine. */
   freeze(): void {
     const { machine } = this.#random.pick(this.#nodes);
     if (machine.state === 'down') return;
@@ -96,14 +102,14 @@ export class ClusterTrouble {
     this.#after(FROZEN_MS, () => machine.thaw());
   }
 
-  /** All connections between two machines are lost. */
+  /** Drops all connections between two machines. */
   dropConnections(): void {
     const { host } = this.#random.pick(this.#nodes);
     const other = this.#random.pick(this.#hosts);
     if (host !== other) this.#internet.dropConnections(host, other);
   }
 
-  /** All is well again. */
+  /** Lifts all network faults and thaws all machines. */
   lift(): void {
     for (const { machine } of this.#nodes) machine.thaw();
     this.#internet.latencyMs = USUAL_LATENCY_MS;

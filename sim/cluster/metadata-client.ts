@@ -20,12 +20,12 @@ import { BROKER_PORT } from './cluster-node.ts';
 const ALTER_CONFIGS = callOf(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse);
 const SET = 0;
 const CALM_TIMEOUT_MS = 12_000;
-/** Pause after a request that reached nobody, beside the usual one. */
+/** Additional backoff after a request that got no response. */
 const RETRY_MS = 100;
-/** Topics that one client looks after. */
+/** Number of topics owned by each client. */
 const TOPICS = 4;
 const MOST_PARTITIONS = 6;
-/** Each is set once in the life of a topic. */
+/** Each config is set at most once in a topic's lifetime. */
 const CONFIGS: readonly (readonly [string, string])[] = [
   ['retention.ms', '7777777'],
   ['retention.bytes', '123456789'],
@@ -35,18 +35,17 @@ const CONFIGS: readonly (readonly [string, string])[] = [
   ['index.interval.bytes', '5000'],
 ];
 
-/** A topic as its client knows it. */
+/** The client's view of one of its topics. */
 interface OwnTopic {
   readonly name: string;
-  /** Null while it is not known whether there is one. */
+  /** Null while it is unknown whether the topic exists. */
   id: Uuid | null;
   partitions: number;
   configs: number;
-  /** It was to be deleted and is still there. */
+  /** Whether the topic still exists after its deletion was requested. */
   isGoing: boolean;
 }
 
-/** What a client is made with. */
 export interface MetadataClientOptions {
   readonly world: World;
   readonly name: string;
@@ -59,9 +58,9 @@ export interface MetadataClientOptions {
 }
 
 /**
- * Changes metadata without an end: creates and deletes topics, adds partitions, alters configs, one request
- * at a time, each to any broker. Each client has topics of its own. After an answer that was lost it asks
- * what became of the topic.
+ * Continuously creates and deletes topics, adds partitions and alters configs, sending one request at a time
+ * to a random broker. Clients do not share topics. After a lost response, the client refreshes the topic's
+ * metadata.
  */
 export class MetadataClient {
   readonly name: string;
@@ -71,7 +70,7 @@ export class MetadataClient {
   #timeoutMs = 0;
   #isStopped = false;
   readonly #toGo = new Set<Uuid>();
-  /** Changes that were acknowledged. */
+  /** Number of acknowledged changes. */
   acknowledged = 0;
 
   constructor(options: MetadataClientOptions) {
@@ -95,17 +94,15 @@ export class MetadataClient {
     }));
   }
 
-  /** Waits for answers as long as a cluster may take whose disks are slow. */
+  /** Raises the request timeout enough for a cluster with slow disks to respond. */
   calm(): void {
     this.#timeoutMs = CALM_TIMEOUT_MS;
   }
 
-  /** Asks nothing more. */
   stop(): void {
     this.#isStopped = true;
   }
 
-  /** Begins to ask. */
   start(): void {
     this.#later();
   }
@@ -195,14 +192,14 @@ export class MetadataClient {
     });
   }
 
-  /** Asks whether there is a topic, and takes it as it is. */
+  /** Fetches the topic's metadata and updates the client's view to match. */
   #find(topic: OwnTopic, broker: string): void {
     const request = { topics: [{ topicId: ZERO_UUID, name: topic.name }], allowAutoTopicCreation: false };
     this.#send(broker, METADATA, request, (response) => {
       const found = response?.topics[0];
       if (found === undefined) return null;
       if (found.errorCode !== ErrorCode.NONE || found.topicId === topic.id) return found.errorCode;
-      // What of its configs is set is not known.
+      // It is unknown which configs have been set, so treat them all as used.
       topic.id = found.topicId;
       topic.partitions = found.partitions.length;
       topic.configs = CONFIGS.length;
@@ -220,7 +217,7 @@ export class MetadataClient {
     this.#options.world.emit({ kind: 'change-acknowledged', change, broker });
   }
 
-  /** `take` gets the answer, null if there is none, and tells its error. */
+  /** `onResponse` receives the response, or null if there was none, and returns its error code. */
   #send<Request, Response>(
     broker: string,
     call: Call<Request, Response>,

@@ -1,4 +1,4 @@
-/** Faults that a node, and the cluster around it, must ride out; see `injectNodeFault`. */
+/** Faults that a node and the rest of the cluster must tolerate. See `injectNodeFault`. */
 export const NODE_FAULTS = [
   'metadata-lag',
   'freeze',
@@ -14,20 +14,19 @@ export const NODE_FAULTS = [
   'graceful-restart',
 ] as const;
 
-/** One of `NODE_FAULTS`. */
 export type NodeFaultKind = (typeof NODE_FAULTS)[number];
 
-/** Which of `NODE_FAULTS` a run injects, on top of its other faults. */
+/** Selects the `NODE_FAULTS` that a run injects in addition to its other faults. */
 export interface NodeFaultPlan {
   readonly seed: number;
   readonly kinds: readonly NodeFaultKind[];
-  /** Mean time between two faults. */
+  /** Mean time between faults. */
   readonly everyMs: number;
-  /** A fault lasts for up to one of these times. */
+  /** Upper bounds on a fault's duration; one is picked for each fault. */
   readonly durationsMs: readonly number[];
 }
 
-/** True if the node loses records that it had written. */
+/** Whether the fault destroys records that the node has written. */
 export function isDestructive(kind: NodeFaultKind): boolean {
   return kind === 'partition-directory-lost';
 }

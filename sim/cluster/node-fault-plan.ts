@@ -3,16 +3,16 @@ import type { Losses } from '../replication/replication-scenario.ts';
 import type { ClusterPlan } from './cluster-scenario.ts';
 import { isDestructive, NODE_FAULTS, type NodeFaultKind } from './node-fault-kinds.ts';
 
-/** Separates these draws from the stream that decides the rest of a run. */
+/** Separate random stream, so that these draws do not affect the rest of the run. */
 const STREAM = 0x6661756c;
 const SHARE_OF_RUNS = 0.6;
 
 type Plan = ClusterPlan & { readonly losses: Losses; readonly damageEveryMs?: number };
 
 /**
- * Adds node faults to most runs that have none. Each gets a few kinds rather than all (swarm testing), so
- * that one kind strikes often enough to meet a narrow race.
- * @param timeScale stretches their intervals and durations, for clusters with longer timeouts
+ * Adds node faults to most runs that have none. Each run gets only a few kinds (swarm testing), so that each
+ * kind occurs often enough to hit a narrow race.
+ * @param timeScale multiplies intervals and durations, for clusters with longer timeouts
  */
 export function withNodeFaults<P extends Plan>(plan: P, seed: number, timeScale = 1): P {
   const random = new Random(seed, STREAM);
@@ -29,10 +29,12 @@ export function withNodeFaults<P extends Plan>(plan: P, seed: number, timeScale 
   return { ...plan, faults: { ...plan.faults, nodeFaults } };
 }
 
-/** False if the fault could lose records that the run promises to keep, with no bug involved. */
+/**
+ * Returns false if the fault could make even a correct broker lose records that the run expects to survive.
+ */
 function isAllowed(kind: NodeFaultKind, { losses, damageEveryMs = 0 }: Plan): boolean {
   if (isDestructive(kind)) return losses !== 'kills';
   if (!/-(full|eio)$/.test(kind)) return true;
-  // A node may exit over these: an unclean shutdown that `FaultBudget` has not granted.
+  // These faults can make a node exit, causing an unclean shutdown that `FaultBudget` has not allowed.
   return losses !== 'losses' && damageEveryMs === 0;
 }

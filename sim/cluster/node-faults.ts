@@ -6,7 +6,7 @@ import type { World } from '../world.ts';
 import type { ClusterNode } from './cluster-node.ts';
 import type { NodeFaultKind } from './node-fault-kinds.ts';
 
-/** What faults need of `ClusterMachines`. */
+/** The part of `ClusterMachines` that fault injectors use. */
 interface FaultyCluster {
   readonly nodes: readonly ClusterNode[];
   readonly internet: VirtualInternet;
@@ -14,7 +14,6 @@ interface FaultyCluster {
   removeDirectory(node: ClusterNode, path: string): void;
 }
 
-/** Where a fault strikes. */
 export interface FaultTarget {
   readonly world: World;
   readonly cluster: FaultyCluster;
@@ -23,16 +22,16 @@ export interface FaultTarget {
   readonly random: Random;
 }
 
-/** A fault in effect. */
+/** An active fault. */
 export interface NodeFault {
-  /** A second node that cannot be called healthy: the other end of a broken link. */
+  /** The node at the other end of a broken link, which is also considered unhealthy. */
   readonly peer?: ClusterNode;
-  /** Lifts the fault. To be called once. */
+  /** Lifts the fault. Must be called only once. */
   end(): void;
 }
 
 const METADATA_LOG = `${DATA_DIRECTORY}/__cluster_metadata`;
-/** Longer than any periodic request between nodes, except heartbeats, leaves a connection idle. */
+/** Idle timeouts of the simulated NAT, which drops connections that have carried no traffic for this long. */
 const NAT_IDLE_MS = [1_000, 3_000] as const;
 const LOOKUP_MS = [200, 1_000, 5_000] as const;
 const FSYNC_MS = [100, 500, 3_000] as const;
@@ -47,7 +46,8 @@ const isMetadata = (path: string): boolean => path.startsWith(METADATA_LOG);
 const isData = (path: string): boolean => !isMetadata(path);
 
 const INJECTORS: Readonly<Record<NodeFaultKind, (target: FaultTarget) => NodeFault>> = {
-  // Only the Raft connections stall: the broker goes on heartbeating and serving with what it knows.
+  // Only the Raft connections stall, so the broker keeps heartbeating and serves requests from stale
+  // metadata.
   'metadata-lag': ({ cluster, node }) => ({ end: cluster.internet.stallResponses(`raft-${node.id}`) }),
   freeze,
   'one-way-partition': partitionOneWay,
@@ -62,7 +62,6 @@ const INJECTORS: Readonly<Record<NodeFaultKind, (target: FaultTarget) => NodeFau
   'graceful-restart': ({ cluster, node }) => ({ end: cluster.takeDown(node, 'clean') }),
 };
 
-/** Puts a fault into effect. */
 export function injectNodeFault(kind: NodeFaultKind, target: FaultTarget): NodeFault {
   const { world, node } = target;
   world.note(`fault on ${node.host}: ${kind}`);
@@ -102,7 +101,7 @@ function dropIdleConnections({ cluster, node, random }: FaultTarget): NodeFault 
   return { end: () => reset?.() };
 }
 
-/** Lookups matter only for new connections, so those to one peer are reset as well. */
+/** DNS lookups affect only new connections, so the connections to one peer are also reset. */
 function slowDownLookups({ cluster: { nodes, internet }, node, random }: FaultTarget): NodeFault {
   internet.lookupDelaysMs.set(node.host, random.pick(LOOKUP_MS));
   const peer = random.pick(nodes.filter((other) => other !== node));
@@ -119,7 +118,7 @@ function slowDownFsync({ world, node, random }: FaultTarget): NodeFault {
   return { end: () => void (disk.flushDelayMs = null) };
 }
 
-/** Nobody restarts the node afterwards: it has to recover by itself, or exit. */
+/** The node is not restarted afterwards, so it must either recover or exit. */
 function fillDisk({ node: { machine } }: FaultTarget, isFull: (path: string) => boolean): NodeFault {
   machine.logCheck.injected('storage');
   machine.disk.isFull = isFull;
@@ -136,7 +135,8 @@ function failDisk(target: FaultTarget, matches: (path: string) => boolean): Node
   const lift = node.machine.disk.faults.add({ operation, matches });
   const end = (): void => {
     lift();
-    // Data logs stay offline until a restart. A node whose metadata log went offline has to exit by itself.
+    // Data logs stay offline until a restart. A node whose metadata log is offline must exit without
+    // intervention.
     if (matches === isData) restart(target);
   };
   return { end };
@@ -158,7 +158,7 @@ function losePartitionDirectory(target: FaultTarget): NodeFault {
   return { end: () => restart(target) };
 }
 
-/** What an operator does after repairing a disk. */
+/** Simulates an operator restarting the node after a disk repair. */
 function restart({ cluster, node }: FaultTarget): void {
   if (node.machine.state !== 'down') cluster.takeDown(node, 'kill')();
 }

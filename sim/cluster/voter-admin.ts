@@ -19,7 +19,7 @@ const ADD = callOf(AddRaftVoterRequest, AddRaftVoterResponse);
 const REMOVE = callOf(RemoveRaftVoterRequest, RemoveRaftVoterResponse);
 const TIMEOUT_MS = 5_000;
 
-/** Takes controllers out of the voters and puts them back, through any broker. */
+/** Removes controllers from the voter set and adds them back, sending each request to a random broker. */
 export class VoterAdmin {
   readonly #world: World;
   readonly #random: Random;
@@ -46,7 +46,7 @@ export class VoterAdmin {
     });
   }
 
-  /** Adds or removes one, whether or not it votes. */
+  /** Adds or removes a random controller, regardless of whether it is currently a voter. */
   change(): void {
     const { nodeId: voterId, directoryId: voterDirectoryId, host, port } = this.#random.pick(this.#voters);
     const one = { clusterId: null, voterId, voterDirectoryId };

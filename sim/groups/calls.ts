@@ -20,25 +20,14 @@ import { OffsetDeleteRequest, OffsetDeleteResponse } from '../../src/protocol/me
 import { OffsetFetchRequest, OffsetFetchResponse } from '../../src/protocol/messages/offset-fetch.ts';
 import { SyncGroupRequest, SyncGroupResponse } from '../../src/protocol/messages/sync-group.ts';
 
-/** Asks who coordinates a group. */
 export const FIND_COORDINATOR = callOf(FindCoordinatorRequest, FindCoordinatorResponse);
-/** Joins a classic group. */
 export const JOIN_GROUP = callOf(JoinGroupRequest, JoinGroupResponse);
-/** Gives or gets an assignment. */
 export const SYNC_GROUP = callOf(SyncGroupRequest, SyncGroupResponse);
-/** Says that a member lives. */
 export const HEARTBEAT = callOf(HeartbeatRequest, HeartbeatResponse);
-/** Takes members out. */
 export const LEAVE_GROUP = callOf(LeaveGroupRequest, LeaveGroupResponse);
-/** Commits offsets. */
 export const OFFSET_COMMIT = callOf(OffsetCommitRequest, OffsetCommitResponse);
-/** Reads committed offsets. */
 export const OFFSET_FETCH = callOf(OffsetFetchRequest, OffsetFetchResponse);
-/** Deletes committed offsets. */
 export const OFFSET_DELETE = callOf(OffsetDeleteRequest, OffsetDeleteResponse);
-/** Deletes groups. */
 export const DELETE_GROUPS = callOf(DeleteGroupsRequest, DeleteGroupsResponse);
-/** Gives topics more partitions. */
 export const CREATE_PARTITIONS = callOf(CreatePartitionsRequest, CreatePartitionsResponse);
-/** Joins, lives and leaves by the consumer protocol. */
 export const CONSUMER_GROUP_HEARTBEAT = callOf(ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse);
