@@ -23,10 +23,13 @@ export type AvailabilityEvent =
 export function describeAvailabilityEvent(event: AvailabilityEvent): string {
   switch (event.kind) {
     case 'fault-begins':
-      return `${event.fault} on ${event.unhealthy.join(' and ') || 'no node'}: recovery within ${event.recoveryMs} ms`;
+      return (
+        `${event.fault} on ${event.unhealthy.join(' and ') || 'no node'}: must recover within ` +
+        `${event.recoveryMs} ms`
+      );
     case 'all-healthy':
       return 'all nodes are healthy';
     case 'write-pending':
-      return `${event.partition} has taken no write for ${Math.round(event.waitedMs)} ms`;
+      return `${event.partition} has not acknowledged a write for ${Math.round(event.waitedMs)} ms`;
   }
 }

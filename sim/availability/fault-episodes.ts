@@ -98,9 +98,9 @@ export class FaultEpisodes {
     const offset = offsetOf(this.#newestImage());
     await machines.expect(() => {
       const behind = machines.nodes.find(({ image }) => offsetOf(image) < offset);
-      if (behind !== undefined) return `${behind.host} does not reach metadata offset ${offset}`;
+      if (behind !== undefined) return `${behind.host} has not reached metadata offset ${offset}`;
       const pending = this.#probes.find(({ isPending }) => isPending);
-      if (pending !== undefined) return `${pending.name} takes no writes`;
+      if (pending !== undefined) return `${pending.name} is not accepting writes`;
       return machines.findUnhealed() ?? this.#cluster.findOutOfSync() ?? findLostReplica(this.#newestImage());
     });
   }
@@ -128,6 +128,7 @@ function offsetOf(image: MetadataImage | null): number {
 function findLostReplica(image: MetadataImage | null): string | null {
   for (const { name, partitions } of image?.topics.all() ?? [])
     for (const [index, { directories }] of partitions)
-      if (directories.includes(LOST_DIRECTORY)) return `a replica of ${name}-${index} stays lost`;
+      if (directories.includes(LOST_DIRECTORY))
+        return `a replica of ${name}-${index} is still marked as lost`;
   return null;
 }

@@ -37,17 +37,17 @@ export type ClusterEvent =
 export function describeClusterEvent(event: ClusterEvent): string {
   switch (event.kind) {
     case 'change-asked':
-      return `${event.broker} is asked to ${describeChange(event.change)}`;
+      return `request to ${event.broker}: ${describeChange(event.change)}`;
     case 'change-acknowledged':
-      return `${event.broker} has done: ${describeChange(event.change)}`;
+      return `${event.broker} acknowledged: ${describeChange(event.change)}`;
     case 'node-starts':
       return `${event.node} starts`;
     case 'image':
-      return `${event.node} is at offset ${event.image.provenance.offset} of epoch ${event.image.provenance.epoch}`;
+      return `${event.node} is at offset ${event.image.provenance.offset}, epoch ${event.image.provenance.epoch}`;
     case 'healed':
       return 'healed';
     case 'controller-leads':
-      return `${event.node} leads the controllers in epoch ${event.epoch}`;
+      return `${event.node} is the active controller in epoch ${event.epoch}`;
   }
 }
 
@@ -58,7 +58,7 @@ export function describeChange(change: MetadataChange): string {
     case 'delete':
       return `delete ${change.topicId}`;
     case 'partitions':
-      return `give ${change.topicId} ${change.count} partitions`;
+      return `expand ${change.topicId} to ${change.count} partitions`;
     case 'config':
       return `set ${change.key} of ${change.topicId} to ${change.value}`;
   }

@@ -24,7 +24,7 @@ const AT_OPERATION = 0.3;
 const HEAL_LIMIT_MS = 90_000;
 /** Number of events between checks of the brokers' internal invariants. */
 const EVENTS_BETWEEN_LOOKS = 100;
-const LIVENESS = 'a healed cluster serves everybody';
+const LIVENESS = 'a healed cluster serves all clients';
 
 /** Hooks that let a run restrict and observe node failures. */
 export interface MachineRules {
@@ -297,7 +297,8 @@ export class ClusterMachines {
   async expect(findProblem: () => string | null): Promise<void> {
     if (this.#world.failure !== null) return;
     const isWell = await this.drive(() => findProblem() === null, HEAL_LIMIT_MS);
-    if (!isWell) this.#world.fail(new Violation(LIVENESS, findProblem() ?? 'it came too late'));
+    if (!isWell)
+      this.#world.fail(new Violation(LIVENESS, findProblem() ?? 'the cluster recovered after the deadline'));
   }
 
   /** Returns the reason the cluster is unhealthy, or null if it is healthy. */
@@ -308,7 +309,7 @@ export class ClusterMachines {
       const fenced = this.nodes.find(
         ({ id, plan }) => plan.isBroker && image?.cluster.isUnfenced(id) !== true,
       );
-      if (fenced !== undefined) return `${fenced.host} is fenced, as ${host} has it`;
+      if (fenced !== undefined) return `${fenced.host} is fenced in the metadata of ${host}`;
     }
     return null;
   }

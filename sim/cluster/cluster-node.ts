@@ -101,7 +101,7 @@ export class ClusterNode {
    */
   replaceDisk(what: 'disk' | 'directory', done: () => void): void {
     const { disk } = this.machine;
-    this.#world.note(`${this.host} gets another ${what}`);
+    this.#world.note(`${this.host} gets a replacement ${what}`);
     this.isWithoutDisk = true;
     disk.faults.clear();
     disk.faults.disarm();

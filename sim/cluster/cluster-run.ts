@@ -62,11 +62,11 @@ export class ClusterRun {
     const before = this.#clients.map(({ acknowledged }) => acknowledged);
     await this.#machines.expect(() => {
       const behind = nodes.find(({ image }) => (image?.provenance.offset ?? -1) < offset);
-      if (behind !== undefined) return `${behind.host} does not reach offset ${offset}`;
+      if (behind !== undefined) return `${behind.host} has not reached offset ${offset}`;
       const idle = this.#clients.find(({ acknowledged }, i) => acknowledged === before[i]);
       return idle === undefined
         ? this.#machines.findUnhealed()
-        : `nothing that ${idle.name} asks for is done`;
+        : `no request from ${idle.name} has succeeded`;
     });
     for (const client of this.#clients) client.stop();
     await this.#machines.expect(() => this.#findUnled());
@@ -86,7 +86,7 @@ export class ClusterRun {
         const broker = nodes.find((node) => node.id === leader)?.machine.broker;
         const partition = broker?.partition(topic.name, id);
         if (partition?.isLeader !== true || partition.topicId !== topic.id)
-          return `${leader} does not lead ${topic.name}-${id}`;
+          return `broker ${leader} is not acting as leader of ${topic.name}-${id}`;
       }
     }
     return null;

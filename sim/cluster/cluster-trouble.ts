@@ -44,14 +44,14 @@ export class ClusterTrouble {
     const others = this.#hosts.filter((other) => other !== host);
     const cutOff = kind === 'alone' || random.chance(0.3) ? others : [random.pick(others)];
     if (kind === 'slow') {
-      this.#world.note('network trouble: all is slow');
+      this.#world.note('network fault: high latency');
       internet.latencyMs = SLOW_LATENCY_MS;
       this.#after(CUT_MS, () => {
         internet.latencyMs = USUAL_LATENCY_MS;
       });
       return;
     }
-    this.#world.note(`network trouble: ${host} is ${kind} for ${cutOff.join(' ')}`);
+    this.#world.note(`network fault: ${kind} partition between ${host} and ${cutOff.join(' ')}`);
     for (const other of cutOff) {
       if (kind === 'mute') internet.block(host, other, 'one-way');
       else if (kind === 'deaf') internet.block(other, host, 'one-way');
@@ -87,7 +87,7 @@ export class ClusterTrouble {
   /** Returns a callback that heals the partition. */
   #isolate({ host }: ClusterNode): () => void {
     const others = this.#nodes.filter((node) => node.host !== host);
-    this.#world.note(`network trouble: ${host} is cut off from all nodes`);
+    this.#world.note(`network fault: ${host} is isolated from all other nodes`);
     for (const other of others) this.#internet.block(host, other.host);
     return () => {
       for (const other of others) this.#internet.heal(host, other.host);

@@ -228,8 +228,8 @@ export class MetadataClient {
     const to = { host: broker, port: BROKER_PORT };
     this.#links.send(to, call, request, { timeoutMs: this.#timeoutMs }, (outcome) => {
       const error = take(outcome instanceof ClientError ? null : outcome);
-      const told = error === null ? 'no answer' : errorName(error);
-      if (error !== ErrorCode.NONE) world.note(`${this.name}: ${call.name} of ${broker}: ${told}`);
+      const told = error === null ? 'no response' : errorName(error);
+      if (error !== ErrorCode.NONE) world.note(`${this.name}: ${call.name} to ${broker}: ${told}`);
       this.#later(error === null ? RETRY_MS : 0);
     });
   }

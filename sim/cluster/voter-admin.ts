@@ -68,8 +68,8 @@ export class VoterAdmin {
       request,
       { timeoutMs: TIMEOUT_MS },
       (outcome) => {
-        const told = outcome instanceof ClientError ? 'no answer' : errorName(outcome.errorCode);
-        this.#world.note(`${what} by ${broker}: ${told}`);
+        const told = outcome instanceof ClientError ? 'no response' : errorName(outcome.errorCode);
+        this.#world.note(`${what} via ${broker}: ${told}`);
       },
     );
   }
