@@ -9,7 +9,7 @@ import { IndexMemory } from './index-memory.ts';
 import { LogHarness, readAll } from './log-harness.test.ts';
 
 const ENTRY_BYTES = 8;
-/** What a table keeps whatever is asked of it: room for 16 entries. */
+/** A table always keeps space for 16 entries, even under memory pressure. */
 const LEAST_TAIL_BYTES = 16 * ENTRY_BYTES;
 
 class CountingOwner implements IndexOwner {
@@ -27,7 +27,7 @@ class CountingOwner implements IndexOwner {
   }
 }
 
-/** A table beside an array of what it should hold. */
+/** An entry table paired with an array of its expected contents. */
 class ModelTable {
   readonly table: EntryTable;
   readonly owner = new CountingOwner();
@@ -62,7 +62,9 @@ class ModelTable {
   }
 }
 
-/** One random history of some tables with little memory, on a disk that is slow and sometimes refuses. */
+/**
+ * Applies random operations to several tables under a small memory limit, on a slow disk with write faults.
+ */
 class History {
   readonly random: Random;
   readonly clock = new VirtualClock();
@@ -137,7 +139,7 @@ test('what tables hold stays within the maximum, however many grow, the largest 
   const tables = Array.from({ length: 200 }, (_, i) => new ModelTable(disk, `/x${i}`, memory));
   let most = 0;
   for (let i = 0; i < 200_000; i++) {
-    // Some grow faster than others.
+    // Skew the choice so that some tables grow faster than others.
     const one = tables[Math.min(random.below(200), random.below(200))] as ModelTable;
     one.grow(i);
     if (i % 5 === 0) one.check(random.below(one.model.length));

@@ -12,7 +12,7 @@ const increments = fc.array(fc.tuple(fc.integer({ min: 1, max: 50 }), fc.integer
   maxLength: 1500,
 });
 
-/** Both ways an index is held: in memory, and in its file. */
+/** Persists the index and returns both the in-memory instance and one reopened from the file. */
 function bothWays(disk: VirtualDisk, index: OffsetIndex): OffsetIndex[] {
   index.table.persist((error) => assert.equal(error, null));
   const reopened = OffsetIndex.open(
@@ -163,10 +163,7 @@ test('whatever grows, is cut and written in whatever order ends up in the file',
   }
 });
 
-/**
- * An index of a hundred thousand entries in its file, with the offsets that `offsetOf` gives, and how often
- * the file was read.
- */
+/** Opens an on-disk index of 100,000 entries with offsets from `offsetOf`, and counts the file reads. */
 function largeIndex(offsetOf: (i: number) => number): { index: OffsetIndex; reads: () => number } {
   const disk = new VirtualDisk();
   const built = OffsetIndex.create(disk, '/large', 0);

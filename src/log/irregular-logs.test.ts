@@ -1,4 +1,4 @@
-// Legal logs that a leader's own appends never produce: imported, formerly compacted, or in an old format.
+// Valid logs that a leader's own appends never produce: imported, formerly compacted, or in a legacy format.
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { crc32 } from 'node:zlib';
@@ -34,7 +34,7 @@ function watchCorruption(harness: LogHarness): number[] {
   return offsets;
 }
 
-/** Starts on segments that another broker wrote, given by their base offsets and those of their batches. */
+/** Opens a log written by another broker. `segments` maps each segment's base offset to its batch offsets. */
 function openSegments(segments: Record<number, number[]>): LogHarness {
   const harness = new LogHarness().open();
   harness.log();
@@ -46,7 +46,7 @@ function openSegments(segments: Record<number, number[]>): LogHarness {
   return harness.open();
 }
 
-/** Repairs the log from a leader that has the same batches. @returns the number of fetches */
+/** Repairs the log from the given leader batches and returns the number of fetches needed. */
 function repair(harness: LogHarness, leader: ReadonlyMap<number, Buffer>): number {
   const repairing = harness.log().damage.repairFrom(0, new Map());
   let fetches = -1;
@@ -230,7 +230,7 @@ suite('a gap before the next segment', () => {
   const pathOf = (baseOffset: number): string => `${DIRECTORY}/${String(baseOffset).padStart(20, '0')}.log`;
   const BATCH_BYTES = 300;
 
-  /** A stopped log with three batches per segment, and the batches by offset. */
+  /** Returns a cleanly closed log with three batches per segment, and its batches by offset. */
   function written(indexIntervalBytes: number): { harness: LogHarness; batches: Map<number, Buffer> } {
     const harness = new LogHarness({ config: { segmentBytes: 3 * BATCH_BYTES, indexIntervalBytes } }).open();
     const batches = new Map<number, Buffer>();
@@ -392,7 +392,7 @@ suite('a follower', () => {
 
   test('copies messages of magic 0 and 1 unchanged', () => {
     const harness = new LogHarness().open();
-    // The third stands for a compressed wrapper, whose offset is that of its last inner message.
+    // The third entry simulates a compressed wrapper, which carries the offset of its last inner message.
     const entries = [legacyMessage(0, 0), legacyMessage(1, 1), legacyMessage(1, 5)];
     assert.equal(replicate(harness, entries).endOffset, 6);
     entries.push(batchAt(harness, 6));

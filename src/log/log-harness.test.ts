@@ -18,7 +18,7 @@ import type { PartitionLog } from './partition-log.ts';
 
 export const TOPIC_ID = 'AQIDBAUGBwgJCgsMDQ4PEA';
 
-/** A machine with a virtual disk on which log managers come and go. */
+/** Runs a log manager on a virtual disk and clock. The disk persists across restarts and crashes. */
 export class LogHarness {
   readonly clock = new VirtualClock();
   readonly disk: VirtualDisk;
@@ -41,7 +41,7 @@ export class LogHarness {
     this.#host = this.clock.forHost();
   }
 
-  /** Starts; the clock runs until the logs are there. */
+  /** Starts a log manager and runs the clock until its logs are loaded. */
   open(): this {
     const environment = {
       clock: this.#host,
@@ -74,7 +74,7 @@ export class LogHarness {
     return this;
   }
 
-  /** Stops well. */
+  /** Shuts down cleanly. */
   close(brokerEpoch = 7): void {
     let done = false;
     this.manager?.close({ clean: true, brokerEpoch }, () => {
@@ -87,7 +87,7 @@ export class LogHarness {
     this.#host = this.clock.forHost();
   }
 
-  /** Stops badly. */
+  /** Simulates a power loss or a process crash. */
   crash(kind: 'power' | 'process'): void {
     this.manager = null;
     this.#host.stop();
@@ -105,7 +105,7 @@ export class LogHarness {
     return buildBatch({ records: list, ...rest }, this.compute);
   }
 
-  /** A batch of just so many bytes, with one record. */
+  /** Builds a single-record batch of exactly `sizeBytes`. */
   batchOf(
     sizeBytes: number,
     rest: Partial<BatchInput> & { key?: string; timestampMs?: number } = {},
@@ -124,13 +124,13 @@ export class LogHarness {
       );
     let valueBytes = sizeBytes - of(0).length;
     let batch = of(valueBytes);
-    // Lengths are varints, which grow with the value.
+    // The varint length fields grow with the value, so the first estimate may be too large.
     while (batch.length > sizeBytes) batch = of((valueBytes -= batch.length - sizeBytes));
     assert.equal(batch.length, sizeBytes);
     return batch;
   }
 
-  /** A batch whose records are compressed with gzip. */
+  /** Builds a gzip-compressed batch. */
   compressedBatch(records: number): Buffer {
     let packed: Buffer | null = null;
     const input = { records: this.records(records) };
@@ -162,7 +162,7 @@ export class LogHarness {
     };
   }
 
-  /** Appends and waits for the outcome. */
+  /** Appends a copy of `bytes` and waits for the result. */
   append(log: PartitionLog, bytes: Buffer, rest: Partial<AppendRequest> = {}): AppendOutcome {
     let outcome = null as AppendOutcome | null;
     log.append(this.request(Buffer.from(bytes), rest), (result) => {
@@ -174,7 +174,7 @@ export class LogHarness {
     return outcome as AppendOutcome;
   }
 
-  /** Appends what must be accepted. */
+  /** Appends and asserts success. */
   produce(log: PartitionLog, bytes: Buffer, rest: Partial<AppendRequest> = {}): AppendOutcome {
     const outcome = this.append(log, bytes, rest);
     assert.equal(errorName(outcome.errorCode), 'NONE', outcome.errorMessage ?? '');
@@ -199,14 +199,15 @@ export class LogHarness {
   }
 }
 
-/** A record as a reader of the log sees it. */
 export interface ReadRecord {
   readonly offset: number;
   readonly value: string;
   readonly epoch: number;
 }
 
-/** Reads `[from, upperBound)` as a consumer does: range after range, ignoring what is cut or below. */
+/**
+ * Reads `[from, upperBound)` like a consumer, skipping partial batches and records below the fetch offset.
+ */
 export function readAll(
   log: PartitionLog,
   from = log.logStartOffset,
@@ -238,7 +239,7 @@ export function readAll(
   return records;
 }
 
-/** The whole batches of one read. */
+/** Performs one read and returns its complete batches. */
 export function readBatches(
   log: PartitionLog,
   offset: number,
@@ -261,7 +262,7 @@ export function readBatches(
   return batches;
 }
 
-/** Values of the records of a batch, as `readAll` gives them. */
+/** Returns the record values of a batch, hex-encoded as in `readAll`. */
 export function valuesOf(batch: Buffer): string[] {
   return readRecords(batch, 0).map((record) => record.value?.toString('hex') ?? '');
 }

@@ -236,7 +236,7 @@ suite('the log manager', () => {
     harness.manager?.create('u', 0, TOPIC_ID);
     harness.close();
     lift();
-    // What was acknowledged in the directory that was offline is there again.
+    // The logs of the directory that was offline are loaded again.
     harness.open();
     assert.equal(harness.manager?.count, 5);
     harness.close();

@@ -14,19 +14,19 @@ import { expectErrors } from '../../test/harness/error-guard.ts';
 const MAX_BATCH_BYTES = BATCH_SIZE_LIMITS.at(-1) as number;
 
 /**
- * A random history of one log beside a model that is an array of records. What a crash may do to the model:
- * keep a prefix of what was published, at least what was flushed; or, after a cut that was not flushed, of
- * what stood there before it.
+ * Applies random operations to a log and compares it with an array of records. A crash must leave a prefix of
+ * the published records that includes all flushed ones. After an unflushed truncation, it may instead leave a
+ * prefix of the records before the truncation.
  */
 class Model {
   readonly harness: LogHarness;
   readonly #random: Random;
-  /** How likely a batch is about as large as a buffer of the log: in every fifth history some are. */
+  /** Probability of a batch about as large as a read buffer. Nonzero for every fifth seed. */
   readonly #largeBatches: number;
   #records: ReadRecord[] = [];
-  /** What the records were at earlier moments since the last flush. */
+  /** Earlier contents of the log since the last flush, which a power loss may bring back. */
   #former: ReadRecord[][] = [];
-  /** Records of the appends that failed since one succeeded. */
+  /** Records of the appends that have failed since the last successful one. */
   #failed: ReadRecord[] = [];
   #flushed = 0;
   #start = 0;
@@ -48,7 +48,7 @@ class Model {
         preallocate: this.#random.chance(0.5),
       },
     });
-    // Every other history writes its indexes whenever they grow.
+    // For even seeds, spill the indexes whenever they grow.
     if (seed % 2 === 0) this.harness.managerOptions = { maxIndexBytes: 0 };
     this.harness.open();
   }
@@ -74,7 +74,7 @@ class Model {
     if (this.harness.manager !== null) this.log.checkInvariants();
   }
 
-  /** Uncompressed: what goes in is what comes out, byte for byte. */
+  /** Batches are uncompressed, so reads return the appended bytes unchanged. */
   #batch(): Buffer {
     if (this.#largeBatches > 0 && this.#random.chance(this.#largeBatches))
       return this.harness.batchOf(drawLargeValueBytes(this.#random, MAX_BATCH_BYTES) + BATCH_HEADER_BYTES);
@@ -110,7 +110,7 @@ class Model {
     });
   }
 
-  /** What was written and taken back may come back with a crash that takes back the taking back. */
+  /** A failed write is truncated, but its records can reappear if a crash loses that truncation. */
   #noteFailure(values: readonly string[], epoch: number): void {
     const base = (this.#failed.at(-1) ?? this.#records.at(-1))?.offset ?? -1;
     this.#failed = [...this.#failed, ...values.map((value, i) => ({ offset: base + 1 + i, value, epoch }))];
@@ -143,7 +143,7 @@ class Model {
     assert.deepEqual(readAll(log, from, bound, maxBytes), expected);
   }
 
-  /** A bound such as high watermarks are: where a batch ends. */
+  /** Rounds `offset` to a batch boundary, like a high watermark. */
   #boundary(offset: number): number {
     const { log } = this;
     const found = log.read(Math.max(offset, log.logStartOffset), {
@@ -205,8 +205,8 @@ class Model {
   }
 
   /**
-   * Retention by size or time, up to a high watermark: of the first segments some go, and of what stays not
-   * one could.
+   * Applies size or time retention up to a random high watermark. Exactly the eligible segments must be
+   * deleted.
    */
   #retain(): void {
     this.#settle();
@@ -236,7 +236,7 @@ class Model {
       assert.ok(nowMs - first.maxTimestampMs <= retentionMs, 'nothing old stays');
   }
 
-  /** The disk is full for a while: appends fail or not, and the log goes on. */
+  /** Injects write faults for a few appends. They may fail, but the log must stay usable. */
   #fail(): void {
     this.#settle();
     const { faults } = this.harness.disk;
@@ -262,7 +262,7 @@ class Model {
     assert.equal(log.config.segmentBytes, segmentBytes);
     const found = readAll(log);
     if (kind === 'process') {
-      // Appends in flight at the crash may be there or not; what was told is.
+      // Acknowledged appends must survive; in-flight appends may or may not.
       const told = this.#visible();
       assert.deepEqual(found.filter((record) => record.offset >= this.#start).slice(0, told.length), told);
     } else {
@@ -277,7 +277,7 @@ class Model {
     this.#checkEpochs();
   }
 
-  /** What a loss of power left is a beginning of the log as it was at some moment since the last flush. */
+  /** After a power loss, the log must be a prefix of one of its states since the last flush. */
   #checkSurvivors(found: ReadRecord[], flushed: number): void {
     const { log } = this;
     assert.ok(

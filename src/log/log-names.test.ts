@@ -8,7 +8,7 @@ const KAFKA_STORAGE_ERROR = 56;
 const SLOW = { appendMs: [1, 1], flushMs: [2, 2], flushDirectoryMs: [2, 2], inlineAppends: 0 } as const;
 const METADATA = '/data/t-0/partition.metadata';
 
-/** Codes of the appends that were answered, in order. */
+/** Starts `count` appends. The returned array receives their error codes as they complete. */
 function answers(harness: LogHarness, log: PartitionLog, count: number): number[] {
   const codes: number[] = [];
   for (let i = 0; i < count; i++)
@@ -29,7 +29,7 @@ suite('a log, its name and what the checkpoints say of it', () => {
     harness.close();
     harness.open();
     for (const partition of [0, 1]) harness.manager?.delete('t', partition);
-    // The first has the checkpoints written, the second comes while they are.
+    // The first log starts a checkpoint write, and the second is created while it is in flight.
     harness.log('t', 0);
     const log = harness.log('t', 1);
     harness.produce(log, harness.batch(1));
