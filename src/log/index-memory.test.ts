@@ -108,7 +108,7 @@ class History {
   }
 }
 
-test('tables that give their memory back while they grow, are cut, written and refused hold what was put into them', () => {
+test('tables keep their contents across spills, truncations and failed writes', () => {
   let failures = 0;
   for (let seed = 0; seed < 200; seed++) {
     const history = new History(seed);
@@ -117,7 +117,7 @@ test('tables that give their memory back while they grow, are cut, written and r
     history.settle();
     for (const [i, one] of history.tables.entries()) {
       one.checkAll();
-      assert.equal(one.owner.running, 0, 'what began has ended');
+      assert.equal(one.owner.running, 0, 'every spill has finished');
       failures += one.owner.failures;
       const bytes = history.disk.readFile(`/x${i}`);
       const found = Array.from({ length: bytes.length / ENTRY_BYTES }, (_, n) =>
@@ -126,13 +126,13 @@ test('tables that give their memory back while they grow, are cut, written and r
       assert.deepEqual(found, one.model, `seed ${seed}`);
       one.table.close();
     }
-    assert.equal(history.memory.heldBytes, 0, 'nothing is counted twice or never');
+    assert.equal(history.memory.heldBytes, 0, 'memory accounting returns to zero');
     assert.equal(history.memory.leavingBytes, 0);
   }
-  assert.ok(failures > 100, 'writes were refused');
+  assert.ok(failures > 100, 'the run exercised failed writes');
 });
 
-test('what tables hold stays within the maximum, however many grow, the largest tails first', () => {
+test('the memory of many growing tables stays within the limit', () => {
   const memory = new IndexMemory(100_000);
   const disk = new VirtualDisk();
   const random = new Random(5);
@@ -145,12 +145,12 @@ test('what tables hold stays within the maximum, however many grow, the largest 
     if (i % 5 === 0) one.check(random.below(one.model.length));
     most = Math.max(most, memory.heldBytes);
   }
-  assert.ok(most > 90_000, 'the memory that there is is used');
+  assert.ok(most > 90_000, 'most of the available memory is used');
   assert.ok(most <= 100_000, `${most} bytes`);
   for (const one of tables) one.checkAll();
 });
 
-test('a single table gives back what it holds beyond its own bound', () => {
+test('a single table spills when it exceeds the per-table limit', () => {
   const memory = new IndexMemory();
   const one = new ModelTable(new VirtualDisk(), '/x', memory);
   let most = 0;
@@ -163,7 +163,7 @@ test('a single table gives back what it holds beyond its own bound', () => {
   one.checkAll();
 });
 
-test('an entry can be added after a disk that does not answer reads any more', () => {
+test('entries can still be appended after disk reads start to fail', () => {
   const disk = new VirtualDisk();
   const one = new ModelTable(disk, '/x', new IndexMemory(0));
   for (let i = 0; i < 17; i++) one.grow(i);
@@ -174,7 +174,7 @@ test('an entry can be added after a disk that does not answer reads any more', (
   one.check(17);
 });
 
-test('the indexes of many logs with many entries stay within one maximum, and find every record', () => {
+test('the indexes of many large logs share one memory limit and still find every record', () => {
   const harness = new LogHarness({ config: { indexIntervalBytes: 0, segmentBytes: 40_000 } });
   const maxIndexBytes = 100_000;
   harness.managerOptions = { maxIndexBytes };
@@ -196,14 +196,14 @@ test('the indexes of many logs with many entries stay within one maximum, and fi
     for (const segment of log.segments) entries += segment.offsetIndex.count + segment.timeIndex.count;
     assert.equal(readAll(log).length, 120);
   }
-  assert.ok(entries * 10 > 3 * maxIndexBytes, 'all of it would not have room');
+  assert.ok(entries * 10 > 3 * maxIndexBytes, 'the entries would not all fit in memory');
   assert.ok(most <= maxIndexBytes, `${most} bytes`);
   harness.close();
   harness.open();
   for (let i = 0; i < 150; i++) assert.equal(readAll(harness.log('t', i)).length, 120);
 });
 
-test('the indexes of a log that took the place of another are written where it lies now', () => {
+test('a promoted future log writes its indexes to its new directory', () => {
   const harness = new LogHarness({ paths: ['/a', '/b'], config: { indexIntervalBytes: 0 } }).open();
   const { manager, directories } = harness;
   assert.ok(manager !== null);

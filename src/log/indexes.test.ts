@@ -25,7 +25,7 @@ function bothWays(disk: VirtualDisk, index: OffsetIndex): OffsetIndex[] {
   return [index, reopened];
 }
 
-test('an offset index finds what a walk over its entries finds', () => {
+test('offset index lookups match a linear scan', () => {
   fc.assert(
     fc.property(increments, fc.array(fc.nat(80_000), { maxLength: 20 }), (steps, targets) => {
       const disk = new VirtualDisk();
@@ -56,7 +56,7 @@ test('an offset index finds what a walk over its entries finds', () => {
   );
 });
 
-test('a time index finds what a walk over its entries finds', () => {
+test('time index lookups match a linear scan', () => {
   fc.assert(
     fc.property(increments, fc.array(fc.nat(14_000_000), { maxLength: 20 }), (steps, targets) => {
       const index = TimeIndex.create(new VirtualDisk(), '/t', 0);
@@ -84,7 +84,7 @@ test('a time index finds what a walk over its entries finds', () => {
   );
 });
 
-test('timestamps past 2^53 are told apart in the index', () => {
+test('the time index distinguishes timestamps above 2^53', () => {
   const index = TimeIndex.create(new VirtualDisk(), '/t', 0);
   index.maybeAppend(0x7fffffff, 0xfffffff0, 5);
   index.maybeAppend(0x7fffffff, 0xfffffff0, 6);
@@ -93,13 +93,13 @@ test('timestamps past 2^53 are told apart in the index', () => {
   assert.equal(index.lowAt(1), 0xfffffff1);
 });
 
-test('records without timestamp make no time index entry', () => {
+test('records without a timestamp add no time index entry', () => {
   const index = TimeIndex.create(new VirtualDisk(), '/t', 0);
   index.maybeAppend(-1, 0xffffffff, 5);
   assert.equal(index.count, 0);
 });
 
-test('an index file of a wrong size or before its base is not trusted', () => {
+test('an index file is rejected if its size is invalid or an entry is below the base offset', () => {
   const disk = new VirtualDisk();
   disk.replaceFile('/i', Buffer.alloc(12), () => {});
   assert.equal(OffsetIndex.open(disk, '/i', 5, 12), null);
@@ -111,7 +111,7 @@ test('an index file of a wrong size or before its base is not trusted', () => {
   assert.equal(OffsetIndex.open(disk, '/n', 5, 8), null);
 });
 
-test('an index is full when its file would be', () => {
+test('an index is full when another entry would exceed the maximum file size', () => {
   const disk = new VirtualDisk();
   const offsets = OffsetIndex.create(disk, '/i', 0);
   const times = TimeIndex.create(disk, '/t', 0);
@@ -121,7 +121,7 @@ test('an index is full when its file would be', () => {
   assert.ok(!times.isFull(36) && times.isFull(35));
 });
 
-test('whatever grows, is cut and written in whatever order ends up in the file', () => {
+test('the file matches the table after any sequence of appends, truncations and writes', () => {
   for (let seed = 0; seed < 300; seed++) {
     const random = new Random(seed);
     const clock = new VirtualClock();
@@ -185,7 +185,7 @@ function largeIndex(offsetOf: (i: number) => number): { index: OffsetIndex; read
   return { index, reads: () => reads };
 }
 
-test('a lookup in a file of two hundred pages reads the page where the entry should be, and few more where entries stand unevenly', () => {
+test('a lookup in a 200-page index reads one page, or a few if the offsets are unevenly distributed', () => {
   const random = new Random(1, 2, 3);
   const lookups = 200;
   const shapes: { offsetOf: (i: number) => number; most: number }[] = [
@@ -201,11 +201,11 @@ test('a lookup in a file of two hundred pages reads the page where the entry sho
       assert.equal(index.floorOfOffset(offsetOf(entry)), entry);
     }
     const perLookup = (reads() - before) / lookups;
-    assert.ok(perLookup > 0 && perLookup <= most, `${perLookup} reads for each lookup`);
+    assert.ok(perLookup > 0 && perLookup <= most, `${perLookup} reads per lookup`);
   }
 });
 
-test('readers at other places of a large index take turns without reading its pages again', () => {
+test('interleaved readers at different positions of a large index do not reread pages', () => {
   const { index, reads } = largeIndex((i) => 15 * i + 14);
   const places = Array.from({ length: 12 }, (_, i) => 8000 * i + 7);
   for (const entry of places) assert.equal(index.floorOfOffset(15 * entry + 14), entry);

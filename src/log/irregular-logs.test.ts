@@ -51,7 +51,7 @@ function repair(harness: LogHarness, leader: ReadonlyMap<number, Buffer>): numbe
   const repairing = harness.log().damage.repairFrom(0, new Map());
   let fetches = -1;
   for (; !repairing.isWhole; fetches++) {
-    assert.ok(fetches < 10, 'the repair ends');
+    assert.ok(fetches < 10, 'the repair terminates');
     let isDone = false;
     const done = (): void => void (isDone = true);
     const batches = [...leader].filter(([offset]) => offset >= repairing.wantedOffset);
@@ -73,7 +73,7 @@ suite('an imported log whose leader epochs decrease', () => {
     return harness;
   }
 
-  test('keeps its records and epochs after a kill', () => {
+  test('keeps its records and epochs after a process crash', () => {
     const harness = imported();
     const records = readAll(harness.log());
     const ends = [0, 1, 2].map((epoch) => harness.log().endOffsetForEpoch(epoch));
@@ -183,7 +183,7 @@ suite('offset gaps with cleanup.policy=delete', () => {
     assert.equal(repair(gapped(), new Map()), 0);
   });
 
-  test('between the segments of a replica that Apache Kafka copied are not corruption', () => {
+  test('between segments written by an Apache Kafka follower are not corruption', () => {
     const harness = openSegments({ 0: [0, 3], 8: [8, 10], 12: [12, 13] });
     const reported = watchCorruption(harness);
     assert.deepEqual(offsetsOf(harness.log()), [0, 3, 8, 10, 12, 13]);
@@ -250,15 +250,19 @@ suite('a gap before the next segment', () => {
   }
 
   const LOSSES: Record<string, [indexIntervalBytes: number, firstLost: number, (h: LogHarness) => void]> = {
-    'the offset index has entries in it': [1, 4, (harness) => truncate(harness, BATCH_BYTES)],
-    'only the time index has an entry in it': [4096, 5, (harness) => truncate(harness, 2 * BATCH_BYTES)],
+    'the offset index has entries in the gap': [1, 4, (harness) => truncate(harness, BATCH_BYTES)],
+    'only the time index has an entry in the gap': [4096, 5, (harness) => truncate(harness, 2 * BATCH_BYTES)],
     'the segment was emptied': [4096, 3, (harness) => truncate(harness, 0)],
     'the segment ends in a partial batch': [1, 4, (harness) => truncate(harness, BATCH_BYTES + 20)],
-    'indexes without a segment file lie in it': [4096, 3, (harness) => harness.disk.remove(pathOf(3))],
+    'the gap contains index files without a segment file': [
+      4096,
+      3,
+      (harness) => harness.disk.remove(pathOf(3)),
+    ],
   };
 
   for (const [evidence, [indexIntervalBytes, firstLost, lose]] of Object.entries(LOSSES))
-    test(`is corruption, also after a restart, if ${evidence}`, () => {
+    test(`is reported as corruption, even after a restart, if ${evidence}`, () => {
       expectErrors(
         'log.records_missing_in_segment',
         'log.records_missing_at_end',
@@ -275,7 +279,7 @@ suite('a gap before the next segment', () => {
       assert.deepEqual(reported, [firstLost]);
     });
 
-  test('is corruption if recovery finds index entries in it', () => {
+  test('is reported as corruption if recovery finds index entries in the gap', () => {
     expectErrors(
       'log.records_missing_in_segment',
       'log.records_missing_at_end',
@@ -291,7 +295,7 @@ suite('a gap before the next segment', () => {
   });
 
   for (const recoveryPoint of ['kept', 'lost'])
-    test(`is corruption after a kill if indexes lie in it, with the recovery point ${recoveryPoint}`, () => {
+    test(`is reported as corruption after a process crash if it contains index files, with the recovery point ${recoveryPoint}`, () => {
       expectErrors(
         'log.records_missing_in_segment',
         'log.records_missing_at_end',
@@ -308,8 +312,8 @@ suite('a gap before the next segment', () => {
       assert.deepEqual(offsetsOf(harness.log()), [...batches.keys()]);
     });
 
-  for (const when of ['at once', 'after a restart'])
-    test(`is corruption ${when} if a timestamp lookup rebuilt the index that had an entry in it`, () => {
+  for (const when of ['immediately', 'after a restart'])
+    test(`is reported as corruption ${when} if a timestamp lookup rebuilt an index that had an entry in the gap`, () => {
       expectErrors(
         'log.records_missing_in_segment',
         'log.records_missing_at_end',
@@ -332,7 +336,7 @@ suite('a gap before the next segment', () => {
       assert.deepEqual(offsetsOf(harness.log()), [...batches.keys()]);
     });
 
-  test('is only logged, once, if a segment was removed with its indexes', (t) => {
+  test('only logs a single warning if a segment was removed together with its indexes', (t) => {
     const warn = t.mock.method(nullLogger, 'warn');
     const { harness } = written(1);
     for (const suffix of ['.log', '.index', '.timeindex'])
@@ -381,7 +385,7 @@ suite('a gap before the next segment', () => {
 });
 
 suite('a follower', () => {
-  test('skips batches from the first one with a higher epoch than it fetched in', () => {
+  test('stops at the first batch whose epoch is higher than the epoch of the fetch', () => {
     const harness = new LogHarness().open();
     const batches = [3, 4, 5, 4].map((epoch, offset) => batchAt(harness, offset, epoch));
     assert.equal(errorName(replicate(harness, batches, 4).errorCode), 'NONE');
@@ -413,7 +417,7 @@ suite('a follower', () => {
     }
   });
 
-  test('rejects a legacy message with a wrong CRC', () => {
+  test('rejects a legacy message with an invalid CRC', () => {
     const harness = new LogHarness().open();
     const message = legacyMessage(1, 0);
     message[20] = 1;

@@ -9,7 +9,7 @@ function cacheOf(...pairs: [number, number][]): LeaderEpochCache {
   return new LeaderEpochCache(pairs.map(([epoch, startOffset]) => ({ epoch, startOffset })));
 }
 
-test('the end of an epoch is the start of the next, of the last one the log end', () => {
+test('an epoch ends where the next one starts, and the latest epoch ends at the log end offset', () => {
   const cache = cacheOf([2, 0], [4, 10], [7, 25]);
   assert.deepEqual(cache.endOffsetFor(2, 40), { epoch: 2, endOffset: 10 });
   assert.deepEqual(cache.endOffsetFor(3, 40), { epoch: 2, endOffset: 10 });
@@ -21,7 +21,7 @@ test('the end of an epoch is the start of the next, of the last one the log end'
   assert.equal(cacheOf().endOffsetFor(0, 40), null);
 });
 
-test('the epoch of an offset is that of the last entry at or below it', () => {
+test('an offset belongs to the last epoch that starts at or below it', () => {
   const cache = cacheOf([2, 5], [4, 10]);
   assert.deepEqual(
     [4, 5, 9, 10, 99].map((offset) => cache.epochOf(offset)),
@@ -29,7 +29,7 @@ test('the epoch of an offset is that of the last entry at or below it', () => {
   );
 });
 
-test('an epoch that ended without a record leaves no trace', () => {
+test('an epoch without records is replaced by the next one', () => {
   const cache = cacheOf([2, 0]);
   cache.assign(3, 10);
   cache.assign(4, 10);
@@ -45,13 +45,13 @@ test('an epoch that ended without a record leaves no trace', () => {
   ]);
 });
 
-test('records of an older epoch come behind one in which this broker led without a record', () => {
+test('records of an older epoch replace an epoch in which this broker led without writing', () => {
   const cache = cacheOf([1, 0]);
   cache.assign(0, 0);
   assert.deepEqual(entries(cache), [[0, 0]]);
   cache.assign(3, 20);
   cache.assign(0, 20);
-  assert.deepEqual(entries(cache), [[0, 0]], 'it goes on, and keeps its start');
+  assert.deepEqual(entries(cache), [[0, 0]], 'the older epoch continues and keeps its start offset');
   cache.assign(2, 30);
   assert.deepEqual(entries(cache), [
     [0, 0],
@@ -59,7 +59,7 @@ test('records of an older epoch come behind one in which this broker led without
   ]);
 });
 
-test('cutting at either end keeps what the log still holds', () => {
+test('truncating from either end keeps the epochs of the remaining records', () => {
   const cache = cacheOf([2, 0], [4, 10], [7, 25]);
   let changes = 0;
   cache.onChange(() => changes++);
@@ -80,7 +80,7 @@ test('cutting at either end keeps what the log still holds', () => {
   assert.equal(changes, 3);
 });
 
-test('whatever is assigned in the order of a log, every offset has the epoch it was written with', () => {
+test('every offset maps to the epoch it was written in, for any sequence of appends and truncations', () => {
   const step = fc.tuple(fc.nat(2), fc.nat(3), fc.nat(20));
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
@@ -105,7 +105,7 @@ test('whatever is assigned in the order of a log, every offset has the epoch it 
   );
 });
 
-test('recovery keeps where epochs began in offsets that compaction removed, if the checkpoint fits the batches', () => {
+test('recovery keeps checkpointed epoch starts within a compacted gap if they are consistent with the batches', () => {
   const recovered = (...checkpointed: [number, number][]): number[][] => {
     const cache = cacheOf([2, 0]);
     cache.recover(5, 40, 10, cacheOf(...checkpointed));

@@ -258,7 +258,7 @@ export function readBatches(
     batches.push(bytes.subarray(at, at + sizeBytes));
     at += sizeBytes;
   }
-  assert.ok(!options.minOneBatch || batches.length > 0, 'a read that must give a batch gives one');
+  assert.ok(!options.minOneBatch || batches.length > 0, 'a read with minOneBatch must return a batch');
   return batches;
 }
 

@@ -10,7 +10,7 @@ function twoDirectories(): { harness: LogHarness; manager: LogManager } {
   return { harness, manager: harness.manager };
 }
 
-test('directories of new logs are made beforehand, as many in each log directory, and the logs go there', () => {
+test('prepare spreads partition directories evenly over the log directories, and create uses them', () => {
   const { harness, manager } = twoDirectories();
   const { disk } = harness;
   let prepared = 0;
@@ -18,12 +18,12 @@ test('directories of new logs are made beforehand, as many in each log directory
   assert.equal(prepared, 10);
   const found = (path: string) => disk.list(path).filter(({ kind }) => kind === 'directory');
   assert.deepEqual([found('/a').length, found('/b').length], [5, 5]);
-  disk.makeDirectory = () => assert.fail('it is there');
+  disk.makeDirectory = () => assert.fail('the directory already exists');
   for (let i = 0; i < 10; i++) harness.produce(manager.create('t', i, TOPIC_ID), harness.batch(1));
   assert.deepEqual([found('/a').length, found('/b').length], [5, 5]);
 });
 
-test('what was prepared for a log that is not made after all is taken away, and none is left by a log that goes elsewhere', () => {
+test('a prepared directory is removed if the log is canceled or created in another log directory', () => {
   const { harness, manager } = twoDirectories();
   const [a, b] = manager.directories;
   assert.ok(a && b);
@@ -34,7 +34,7 @@ test('what was prepared for a log that is not made after all is taken away, and 
   assert.deepEqual([harness.disk.exists('/a/t-0'), harness.disk.exists('/a/t-1')], [false, false]);
 });
 
-test('a log directory that is gone is not made anew with a log: it goes offline', () => {
+test('a missing log directory goes offline instead of being recreated for a new log', () => {
   expectErrors('log_dir.failed');
   const { harness, manager } = twoDirectories();
   harness.disk.removeTree('/a');

@@ -30,7 +30,7 @@ function openDirectories(
 }
 
 suite('log directories', () => {
-  test('blank ones are formatted alike: one cluster id, a directory id each', () => {
+  test('blank directories are formatted with one cluster ID and distinct directory IDs', () => {
     const harness = new LogHarness(TWO);
     const { directories } = openDirectories(harness);
     assert.equal(directories.length, 2);
@@ -46,7 +46,7 @@ suite('log directories', () => {
     );
   });
 
-  test('a new directory beside a formatted one joins its cluster', () => {
+  test('a new directory takes the cluster ID of an already formatted one', () => {
     const harness = new LogHarness(TWO);
     const [a] = openDirectories(harness, { paths: ['/a'], clusterId: 'the-cluster' }).directories;
     a?.release();
@@ -57,7 +57,7 @@ suite('log directories', () => {
     );
   });
 
-  test('a directory in use is refused, and the ones locked before it are let go', () => {
+  test('opening fails if a directory is locked, and releases the locks already acquired', () => {
     const harness = new LogHarness(TWO);
     const [held] = openDirectories(harness, { paths: ['/b'] }).directories;
     const refused = openDirectories(harness);
@@ -74,7 +74,7 @@ suite('log directories', () => {
     return harness;
   };
 
-  test('a directory of another node, of another cluster, not formatted or not readable is refused', () => {
+  test('opening fails if a directory belongs to another node or cluster, is unformatted, or is unreadable', () => {
     const codeOf = (harness: LogHarness, options: Partial<OpenDirectoriesOptions> = {}): string | undefined =>
       openDirectories(harness, options).error?.code;
     assert.equal(codeOf(meta('version=1\ncluster.id=c\nnode.id=2\n')), 'DIRECTORY_MISMATCH');
@@ -92,14 +92,14 @@ suite('log directories', () => {
     assert.equal(codeOf(interrupted), 'DIRECTORY_NOT_FORMATTED');
   });
 
-  test('a directory without an id is given one', () => {
+  test('a directory without an ID is assigned one', () => {
     const harness = meta('version=1\ncluster.id=c\nnode.id=1\n');
     const [directory] = openDirectories(harness).directories;
     directory?.release();
     assert.equal(openDirectories(harness).directories[0]?.directoryId, directory?.directoryId);
   });
 
-  test('the clean marker is taken away for good when the directory is opened', () => {
+  test('opening a directory durably removes the clean shutdown marker', () => {
     const harness = new LogHarness().open();
     harness.close(42);
     const first = openDirectories(harness).directories[0];
@@ -109,7 +109,7 @@ suite('log directories', () => {
     assert.deepEqual([second?.wasClean, second?.markerBrokerEpoch], [false, -1]);
   });
 
-  test('a disk that fails under the opening is an error that names the directory', () => {
+  test("a disk error while opening is reported with the directory's path", () => {
     const harness = new LogHarness();
     harness.disk.faults.add({ operation: 'append' });
     const { error } = openDirectories(harness);
@@ -118,8 +118,8 @@ suite('log directories', () => {
   });
 });
 
-suite('the log manager', () => {
-  test('a new log goes where the fewest are, or where it is told', () => {
+suite('log manager', () => {
+  test('a new log is placed in the requested directory, or else in the one with the fewest logs', () => {
     const harness = new LogHarness(TWO).open();
     const { manager } = harness;
     assert.ok(manager);
@@ -136,7 +136,7 @@ suite('the log manager', () => {
     });
   });
 
-  test('logs of several directories are there again after a restart', () => {
+  test('logs in all directories are loaded after a restart', () => {
     const harness = new LogHarness(TWO).open();
     for (let i = 0; i < 10; i++) harness.produce(harness.log('t', i), harness.batch(i + 1));
     harness.close();
@@ -146,7 +146,7 @@ suite('the log manager', () => {
     assert.equal(harness.manager?.previousBrokerEpoch, 7);
   });
 
-  test('the previous broker epoch is unknown if the markers do not agree', () => {
+  test('the previous broker epoch is unknown if the clean shutdown markers disagree', () => {
     const harness = new LogHarness(TWO).open();
     harness.close();
     harness.disk.remove('/b/.kafka_cleanshutdown');
@@ -158,7 +158,7 @@ suite('the log manager', () => {
     );
   });
 
-  test('a deleted log is gone at once, its name free, and its files go later, also after a restart', () => {
+  test('deleting a log frees its name immediately and removes its files after the delay, even across a restart', () => {
     const harness = new LogHarness({ config: { fileDeleteDelayMs: 1000 } }).open();
     const log = harness.log();
     harness.produce(log, harness.batch(2));
@@ -182,7 +182,7 @@ suite('the log manager', () => {
     assert.equal(deleted(), 0);
   });
 
-  test('appends in flight to a log that is deleted fail', () => {
+  test('deleting a log fails its in-flight appends', () => {
     const harness = new LogHarness({
       disk: { latency: { appendMs: [1, 1], flushMs: [1, 1], flushDirectoryMs: [1, 1], inlineAppends: 0 } },
     }).open();
@@ -196,7 +196,7 @@ suite('the log manager', () => {
     assert.equal(code, 56);
   });
 
-  test('a log that is deleted under its flush takes nobody offline', () => {
+  test('deleting a log during a flush does not take the directory offline', () => {
     const harness = new LogHarness({
       disk: { latency: { appendMs: [1, 1], flushMs: [1, 1], flushDirectoryMs: [1, 1], inlineAppends: 0 } },
     }).open();
@@ -212,7 +212,7 @@ suite('the log manager', () => {
     }
   });
 
-  test('two copies of one log are refused', () => {
+  test('startup fails if a log exists in two directories', () => {
     const harness = new LogHarness(TWO).open();
     harness.log();
     harness.close();
@@ -220,7 +220,7 @@ suite('the log manager', () => {
     assert.throws(() => harness.open(), { code: 'LOG_DUPLICATED' });
   });
 
-  test('a directory that cannot be read goes offline, the others serve; without any the start fails', () => {
+  test('an unreadable directory goes offline, and startup fails only if no directory is left', () => {
     expectErrors('log_dir.failed');
     const harness = new LogHarness(TWO).open();
     for (let i = 0; i < 4; i++) harness.produce(harness.log('t', i), harness.batch(1));
@@ -251,7 +251,7 @@ suite('the log manager', () => {
     ['open', '/b/recovery-point'],
     ['open', '/b/meta'],
   ] as const) {
-    test(`without descriptors there is no start, and the next one has every log: ${operation} ${path}`, () => {
+    test(`startup fails without losing logs if file descriptors run out on ${operation} ${path}`, () => {
       expectErrors('log_dir.failed');
       const harness = new LogHarness(TWO).open();
       for (let i = 0; i < 4; i++) harness.produce(harness.log('t', i), harness.batch(i + 1));
@@ -276,7 +276,7 @@ suite('the log manager', () => {
     });
   }
 
-  test('a directory that vanishes is noticed within seconds', () => {
+  test('a removed directory is detected within seconds', () => {
     expectErrors('log_dir.failed');
     const harness = new LogHarness(TWO);
     const gone: string[] = [];
@@ -294,7 +294,7 @@ suite('the log manager', () => {
     assert.equal(harness.disk.exists('/b/.kafka_cleanshutdown'), true);
   });
 
-  test('no marker is left in a directory of which a log could not be closed well', () => {
+  test('no clean shutdown marker is written to a directory in which a log failed to close', () => {
     expectErrors('log_dir.failed', 'log.close_failed');
     const harness = new LogHarness(TWO).open();
     for (let i = 0; i < 2; i++) harness.produce(harness.log('t', i), harness.batch(1));
@@ -304,7 +304,7 @@ suite('the log manager', () => {
     assert.equal(harness.disk.exists('/b/.kafka_cleanshutdown'), true);
   });
 
-  test('a log whose checkpoints cannot be written for lack of room refuses records until there is room, and can be closed', () => {
+  test('a log rejects appends while there is no space for its checkpoints, and can still be closed', () => {
     const harness = new LogHarness().open();
     harness.produce(harness.log(), harness.batch(3));
     harness.close();
@@ -334,7 +334,7 @@ suite('the log manager', () => {
     assert.deepEqual(codes, [56, 0, 56]);
   });
 
-  test('nothing stays open after a close', () => {
+  test('closing the manager closes all files', () => {
     const harness = new LogHarness({ config: { segmentBytes: 300, fileDeleteDelayMs: 0 } }).open();
     for (let i = 0; i < 10; i++) harness.produce(harness.log(), harness.batch(harness.records(2, 80)));
     harness.log().advanceLogStart(9);
@@ -345,7 +345,7 @@ suite('the log manager', () => {
     assert.equal(harness.disk.openFiles, 0);
   });
 
-  test('a clean start with a thousand logs lets the loop have its turns', () => {
+  test('a clean startup with many logs yields to the event loop', () => {
     const harness = new LogHarness().open();
     for (let i = 0; i < 300; i++) harness.log('t', i);
     harness.close();

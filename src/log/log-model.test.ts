@@ -106,7 +106,7 @@ class Model {
       for (const [i, value] of values.entries())
         this.#records.push({ offset: outcome.baseOffset + i, value, epoch });
       assert.equal(outcome.endOffset, this.#end);
-      assert.ok(log.logEndOffset >= outcome.endOffset, 'told after it was published');
+      assert.ok(log.logEndOffset >= outcome.endOffset, 'the append completes after it is published');
     });
   }
 
@@ -187,7 +187,7 @@ class Model {
       cut = true;
     });
     assert.ok(this.harness.clock.runUntilTrue(() => cut));
-    assert.ok(bytes.range === null || bytes.range.revoked, 'a lease does not survive the cut of its bytes');
+    assert.ok(bytes.range === null || bytes.range.revoked, 'truncation revokes leases on the removed bytes');
     bytes.range?.release();
     this.#records = this.#records.filter((record) => record.offset < offset);
     this.#flushed = Math.min(this.#flushed, offset);
@@ -226,14 +226,21 @@ class Model {
     log.updateConfig(config);
     this.#start = log.logStartOffset;
     assert.ok(this.#start >= logStartOffset && this.#start <= Math.max(log.highWatermark, logStartOffset));
-    assert.equal(log.logEndOffset, logEndOffset, 'retention takes nothing from the end');
+    assert.equal(log.logEndOffset, logEndOffset, 'retention does not change the log end offset');
     if (retentionBytes >= 0)
-      assert.ok(log.sizeBytes >= Math.min(retentionBytes, sizeBytes), 'no more than is too much');
+      assert.ok(
+        log.sizeBytes >= Math.min(retentionBytes, sizeBytes),
+        'size retention does not delete too much',
+      );
     const [first, next] = log.segments;
     if (first === undefined || next === undefined || next.baseOffset > log.highWatermark) return;
-    if (bySize) assert.ok(log.sizeBytes - retentionBytes < first.sizeBytes, 'nothing too much stays');
+    if (bySize)
+      assert.ok(
+        log.sizeBytes - retentionBytes < first.sizeBytes,
+        'size retention deletes every eligible segment',
+      );
     else if (first.maxTimestampMs >= 0)
-      assert.ok(nowMs - first.maxTimestampMs <= retentionMs, 'nothing old stays');
+      assert.ok(nowMs - first.maxTimestampMs <= retentionMs, 'time retention deletes every expired segment');
   }
 
   /** Injects write faults for a few appends. They may fail, but the log must stay usable. */
@@ -280,23 +287,20 @@ class Model {
   /** After a power loss, the log must be a prefix of one of its states since the last flush. */
   #checkSurvivors(found: ReadRecord[], flushed: number): void {
     const { log } = this;
-    assert.ok(
-      log.logEndOffset >= Math.min(flushed, ...this.#former.map(() => 0)),
-      'what was flushed is there',
-    );
-    if (this.#former.length === 0) assert.ok(log.logEndOffset >= flushed, 'what was flushed is there');
+    assert.ok(log.logEndOffset >= Math.min(flushed, ...this.#former.map(() => 0)), 'flushed records survive');
+    if (this.#former.length === 0) assert.ok(log.logEndOffset >= flushed, 'flushed records survive');
     const timelines = [this.#records, ...this.#former];
     const matches = timelines.some((timeline) => {
       const shared = timeline.filter((record) => record.offset >= log.logStartOffset);
       const least = Math.min(shared.length, found.length);
       return found.slice(0, least).every((record, i) => record.value === shared[i]?.value);
     });
-    assert.ok(matches, 'what is left is what was written, from the beginning');
+    assert.ok(matches, 'the surviving records are a prefix of the written records');
   }
 
   #checkEpochs(): void {
     for (const record of this.#visible()) {
-      assert.equal(this.log.epochOfOffset(record.offset), record.epoch, `epoch of ${record.offset}`);
+      assert.equal(this.log.epochOfOffset(record.offset), record.epoch, `epoch of offset ${record.offset}`);
     }
   }
 
@@ -326,12 +330,12 @@ function run(seed: number, steps: number, disk: VirtualDiskOptions): void {
 
 const [first, last] = (process.env['LOG_SEEDS'] ?? `0-${rounds(30)}`).split('-').map(Number);
 
-test('a log on an instant disk is the model of it, whatever happens', () => {
+test('a log on a zero-latency disk matches the model under random operations and faults', () => {
   expectErrors('log.append_failed');
   for (let seed = first as number; seed < (last as number); seed++) run(seed, 80, {});
 });
 
-test('a log on a slow disk is the model of it, whatever happens', () => {
+test('a log on a slow disk matches the model under random operations and faults', () => {
   expectErrors('log.append_failed');
   for (let seed = first as number; seed < (last as number); seed++) {
     run(seed, 80, { latency: SSD_LATENCY, shortWrites: 0.1 });

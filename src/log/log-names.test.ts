@@ -16,8 +16,8 @@ function answers(harness: LogHarness, log: PartitionLog, count: number): number[
   return codes;
 }
 
-suite('a log, its name and what the checkpoints say of it', () => {
-  test('a log of a deleted one’s name takes records only once the checkpoints have forgotten it, also when they are being written already', () => {
+suite('log names, topic IDs and checkpoints', () => {
+  test('a recreated log accepts records only after its old checkpoint entries are removed, even if a checkpoint write is in flight', () => {
     const harness = new LogHarness({ disk: { latency: SLOW } }).open();
     for (const partition of [0, 1]) {
       const log = harness.log('t', partition);
@@ -39,7 +39,7 @@ suite('a log, its name and what the checkpoints say of it', () => {
     assert.equal(readAll(harness.log('t', 1)).length, 1);
   });
 
-  test('a log without records has its identity after a clean stop, as Apache Kafka demands', () => {
+  test('an empty log has partition.metadata after a clean shutdown, as Apache Kafka requires', () => {
     const harness = new LogHarness({ disk: { latency: SLOW } }).open();
     const { topicId } = harness.log();
     assert.equal(harness.disk.exists(METADATA), false);
@@ -49,7 +49,7 @@ suite('a log, its name and what the checkpoints say of it', () => {
     assert.equal(harness.log().topicId, topicId);
   });
 
-  test('records of a log that cannot be given its identity for lack of room are refused, until there is room', () => {
+  test('appends are rejected while there is no space for partition.metadata', () => {
     const harness = new LogHarness({ disk: { latency: SLOW } }).open();
     const lift = harness.disk.faults.add({ operation: 'append', code: 'ENOSPC', pathPrefix: METADATA });
     const log = harness.log();
@@ -63,7 +63,7 @@ suite('a log, its name and what the checkpoints say of it', () => {
     assert.equal(harness.disk.exists(METADATA), true);
   });
 
-  test('what a producer sent behind a batch that was refused does not come before it', () => {
+  test("a producer's later batch cannot overtake a rejected batch", () => {
     const harness = new LogHarness({ disk: { latency: SLOW } }).open();
     const lift = harness.disk.faults.add({ operation: 'append', code: 'ENOSPC', pathPrefix: METADATA });
     const log = harness.log();
@@ -77,7 +77,7 @@ suite('a log, its name and what the checkpoints say of it', () => {
     harness.produce(log, second);
   });
 
-  test('a disk that fails under the identity of a log takes the directory offline, and nothing is acknowledged', () => {
+  test('a disk error on partition.metadata takes the directory offline and fails pending appends', () => {
     expectErrors('log_dir.failed');
     const harness = new LogHarness({ disk: { latency: SLOW } }).open();
     harness.disk.faults.add({ operation: 'flush', pathPrefix: METADATA });
