@@ -39,10 +39,10 @@ export class ClusterTrouble {
   cut(): void {
     const random = this.#random;
     const internet = this.#internet;
-    const kind = random.pick(['slow', 'mute', 'deaf', 'apart', 'alone', 'alone'] as const);
+    const kind = random.pick(['slow', 'outbound', 'inbound', 'two-way', 'full', 'full'] as const);
     const { host } = random.pick(this.#nodes);
     const others = this.#hosts.filter((other) => other !== host);
-    const cutOff = kind === 'alone' || random.chance(0.3) ? others : [random.pick(others)];
+    const cutOff = kind === 'full' || random.chance(0.3) ? others : [random.pick(others)];
     if (kind === 'slow') {
       this.#world.note('network fault: high latency');
       internet.latencyMs = SLOW_LATENCY_MS;
@@ -53,8 +53,8 @@ export class ClusterTrouble {
     }
     this.#world.note(`network fault: ${kind} partition between ${host} and ${cutOff.join(' ')}`);
     for (const other of cutOff) {
-      if (kind === 'mute') internet.block(host, other, 'one-way');
-      else if (kind === 'deaf') internet.block(other, host, 'one-way');
+      if (kind === 'outbound') internet.block(host, other, 'one-way');
+      else if (kind === 'inbound') internet.block(other, host, 'one-way');
       else internet.block(host, other);
     }
     this.#after(CUT_MS, () => {
