@@ -1,5 +1,5 @@
-// Apache Kafka's tools for topics, leaders, groups and reassignments print the same against three nodes of
-// Odradek and three of Apache Kafka: with all nodes, with one that was killed, and after its return.
+// Compares the output of Apache Kafka's topic, leader election, group and reassignment tools on three-node
+// Odradek and Kafka clusters: with all nodes up, after one is killed, and after it restarts.
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
@@ -22,7 +22,6 @@ import { eventually } from '../harness/wait.ts';
 
 const WAIT = { timeoutMs: 90_000, intervalMs: 250 };
 const NODES = [1, 2, 3];
-/** The node that is killed. */
 const KILLED = 3;
 
 const SETTINGS = {
@@ -32,7 +31,7 @@ const SETTINGS = {
   'offsets.topic.replication.factor': '3',
 };
 
-/** A tool and its options, with the names of `FILES`. */
+/** A tool and its arguments. Keys of `FILES` in the arguments are replaced with file paths. */
 type Step = readonly [tool: keyof typeof TOOLS, options: string];
 
 const TOOLS = {
@@ -42,17 +41,17 @@ const TOOLS = {
   moves: 'org.apache.kafka.tools.reassign.ReassignPartitionsCommand',
 } as const;
 
-/** Moves of the topic `moved`. */
+/** Builds a reassignment plan for the topic `moved`. */
 function moves(...replicas: readonly number[][]): unknown {
   const partitions = replicas.map((to, partition) => ({ topic: 'moved', partition, replicas: to }));
   return { version: 1, partitions };
 }
 
-/** What the tools are given as files. */
+/** Contents of the JSON files passed to the tools. */
 const FILES = {
   ELECTED: { partitions: [0, 2].map((partition) => ({ topic: 'placed', partition })) },
   MOVED: moves([3, 2], [2]),
-  /** One of them is dead by then. */
+  /** Targets broker 3, which is down when this plan is executed. */
   STUCK: moves([1, 3], [2]),
   STRANGE: moves([1, 9], [1, 1], [1]),
 } as const;
@@ -178,7 +177,7 @@ function ordered(ids: readonly number[]): string {
   return ids.toSorted((a, b) => a - b).join();
 }
 
-/** Three nodes, each broker and controller, with a client. */
+/** A cluster of three combined broker and controller nodes, with admin clients. */
 class Side {
   readonly #cluster: NodeCluster;
   readonly #admin: Admin;
@@ -206,13 +205,16 @@ class Side {
     return side;
   }
 
-  /** Addresses of the nodes that run all the time. */
+  /** Addresses of the nodes that are never killed. */
   get bootstrap(): string {
     const lasting = NODES.filter((id) => id !== KILLED);
     return lasting.map((id) => this.#cluster.node(id).process.bootstrap).join(',');
   }
 
-  /** Writes records, and has a group of one member and one without any read them. */
+  /**
+   * Produces records and sets up two groups with committed offsets: `live` has one member and `read` is
+   * empty.
+   */
   async fill(kcat: string): Promise<void> {
     const producer = new Producer(this.#ports, { bootstrap: this.bootstrap.split(',') });
     for (let i = 0; i < 9; i++) await producer.send({ topic: 'placed', partition: i % 3, value: String(i) });
@@ -228,23 +230,23 @@ class Side {
     await this.#untilRead();
   }
 
-  /** Waits until no partition is on its way to other brokers. */
   async settle(): Promise<void> {
     await this.#until('all moves have ended', async () => (await movesUnderWay(this.#admin)).length === 0);
   }
 
-  /** Kills a node, and waits until the others lead its partitions and the group goes on. */
+  /** Kills a node, then waits for leadership to move to the others and for the group to stabilize. */
   async lose(): Promise<void> {
     await this.#cluster.node(KILLED).process.kill();
     await this.#untilInSync(NODES.filter((id) => id !== KILLED));
     await this.#untilRead();
   }
 
-  /** Starts it again, and waits until it has all records. */
+  /** Restarts the killed node and waits until it rejoins every ISR. */
   async regain(): Promise<void> {
     await this.#cluster.start([KILLED]);
     await this.#untilInSync(NODES);
-    // Whether these need an election depends on where they are.
+    // These partitions are placed at random. Elect their preferred leaders now so that later output is
+    // deterministic.
     const topic = '__consumer_offsets';
     await electLeaders(
       this.#admin,

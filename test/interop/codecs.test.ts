@@ -1,5 +1,5 @@
-// Every codec as clients send it and as a topic stores it: kcat and Apache Kafka's console producer write,
-// every reader reads, and DumpLogSegments says what is stored.
+// Tests every combination of producer codec and topic `compression.type`. kcat and the console producer
+// write, the consumers read the records back, and DumpLogSegments verifies the stored codec.
 import assert from 'node:assert/strict';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,13 +18,16 @@ import { realPorts } from '../harness/own-client.ts';
 import { startTarget } from '../harness/target.ts';
 
 const COUNT = 300;
-/** librdkafka sends what does not shrink as it is: these lines do. */
+/**
+ * Lines must be compressible, because librdkafka sends a batch uncompressed if compression does not shrink
+ * it.
+ */
 const line = (i: number): string => `${i}: ${`the thread of record ${i} is long, `.repeat(20)}`;
 const DUMP_TIMEOUT_MS = 120_000;
 const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const;
 type CodecName = (typeof CODECS)[number];
 
-/** What topics store, with levels that are not the defaults. */
+/** Extra topic configs for each `compression.type`, which select non-default compression levels. */
 const STORED: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   producer: {},
   uncompressed: {},
@@ -128,8 +131,8 @@ test('every codec is taken from foreign clients, stored as the topic says, and r
       assert.equal(dumped.match(/^\| offset: /gm)?.length, COUNT, topic);
       const codecs = new Set([...dumped.matchAll(/compresscodec: (\w+)/g)].map(([, codec]) => codec));
       const expected = stored === 'producer' ? sent : stored === 'uncompressed' ? 'none' : stored;
-      // librdkafka takes a broker that has no FindCoordinator for one without LZ4, and sends such batches as
-      // they are.
+      // librdkafka infers LZ4 support from FindCoordinator and sends uncompressed batches if that API is not
+      // advertised.
       if (topic === 'kcat-lz4-as-producer' && codecs.has('none')) continue;
       assert.deepEqual([...codecs], [expected], topic);
     }

@@ -1,5 +1,5 @@
-// Compacted logs: Apache Kafka's LogCompactionTester against the broker, and partition directories that one
-// cleaned and the other serves and cleans again.
+// Runs Apache Kafka's LogCompactionTester against Odradek, and checks that each broker can serve and further
+// compact a partition directory that the other has compacted.
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,7 +16,7 @@ import { run } from '../harness/run.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 import { eventually } from '../harness/wait.ts';
 
-/** Small segments, cleaned at once; Apache Kafka's names. */
+/** Small segments and an aggressive cleaner. Both brokers accept these settings. */
 const SETTINGS = {
   'log.segment.bytes': '1048576',
   'log.cleaner.backoff.ms': '200',
@@ -42,7 +42,8 @@ for (const codec of ['none', 'zstd']) {
     const odradek = await prepareOdradek(join(directory.path, 'odradek'), SETTINGS);
     t.after(() => odradek.process.dispose());
     await odradek.process.start();
-    // More than a segment in the largest batches too, which take 8 bytes a record by zstd.
+    // Enough records to fill more than one segment even with zstd, which needs only 8 bytes per record in
+    // large batches.
     const given = ['--messages', '400000', '--duplicates', '20', '--percent-deletes', '20', '--sleep', '5'];
     const { stdout } = await tools.run(
       'org.apache.kafka.tools.LogCompactionTester',
@@ -81,7 +82,7 @@ test('a compacted log that Odradek cleaned is served and cleaned by Kafka, and t
   await odradek.process.start();
   for (const node of [kafka, odradek])
     await withClient(node.process.port, (client) => createTopics(client, [TOPIC], configs));
-  // A log has its identity in a file from its first record on.
+  // Produce one record so that partition.metadata is written.
   await run(kcat, ['-b', kafka.process.bootstrap, '-P', '-t', TOPIC, '-p', '0', '-K', '|'], {
     input: 'k0|first\n',
     timeoutMs: TIMEOUT_MS,
@@ -129,7 +130,7 @@ test('segments behind a gap that Kafka’s cleaner left are served after kills, 
   const configs = { 'segment.bytes': '1048576', 'min.cleanable.dirty.ratio': '0.01' };
   const compacted = { ...configs, 'cleanup.policy': 'compact' };
   await withClient(kafka.process.port, (client) => createTopics(client, [TOPIC], compacted));
-  // Each record is a batch. The last ones of the first segment are superseded in the second.
+  // One record per batch. The last records of the first segment are superseded in the second.
   const written = ['k0', 'k1', 'k2', 'x', 'x', 'x', 'x', 'k3', 'k4', 'k5'];
   for (const [i, key] of written.entries()) {
     const value = new Random(i).bytes(i > 2 && i < 6 ? 15_000 : 150_000).toString('hex');
@@ -173,7 +174,7 @@ test('segments behind a gap that Kafka’s cleaner left are served after kills, 
   }
 });
 
-/** Writes by kcat, in several codecs; notes what is the last of each key. */
+/** Produces records with kcat in several codecs and tracks the latest value of each key in `expected`. */
 async function write(
   kcat: string,
   node: Node,
@@ -220,7 +221,7 @@ async function read(kcat: string, node: Node): Promise<Line[]> {
     });
 }
 
-/** Waits until all but the last segments are clean. */
+/** Waits until every segment except the active one is compacted, then reads and verifies the log. */
 async function cleanAndRead(kcat: string, node: Node, expected: Map<string, string | null>): Promise<Line[]> {
   const directory = join(node.dataDirectory, `${TOPIC}-0`);
   const lastBase = (): number =>
@@ -236,7 +237,7 @@ async function cleanAndRead(kcat: string, node: Node, expected: Map<string, stri
   return lines;
 }
 
-/** Each key once below `cleanedOffset`, and in all the last value. */
+/** Asserts that keys are unique below `cleanedOffset` and that each key ends with its expected value. */
 function check(
   lines: readonly Line[],
   expected: ReadonlyMap<string, string | null>,
@@ -267,11 +268,11 @@ function moveIn(from: Node, to: Node): void {
   rmSync(target, { recursive: true });
   cpSync(join(from.dataDirectory, `${TOPIC}-0`), target, { recursive: true });
   writeFileSync(join(target, 'partition.metadata'), identity);
-  // What these say of the log that was there before is not true of this one.
+  // The checkpoint describes the log that was just replaced.
   rmSync(join(to.dataDirectory, 'cleaner-offset-checkpoint'), { force: true });
 }
 
-/** Has Apache Kafka look at every record and every index. */
+/** Validates every record and index with DumpLogSegments. */
 async function dump(tools: KafkaTools, directory: string): Promise<void> {
   const files = readdirSync(directory).map((name) => join(directory, name));
   const of = (suffix: string): string[] => files.filter((file) => file.endsWith(suffix));
@@ -284,7 +285,7 @@ async function dump(tools: KafkaTools, directory: string): Promise<void> {
       [...args, '--files', names.join(',')],
       { timeoutMs: TIMEOUT_MS },
     );
-    // Which is what compaction is about.
+    // Offset gaps are expected in a compacted log.
     const others = stderr
       .split('\n')
       .filter((line) => !/^(Non-consecutive offsets in|  \d+ is followed by) /.test(line));

@@ -1,5 +1,5 @@
-// The same steps with Apache Kafka's ConsumerGroupCommand against Apache Kafka and against Odradek print the
-// same, after a filter whose every rule has its reason.
+// Runs the same ConsumerGroupCommand steps against Apache Kafka and Odradek and compares the normalized
+// output.
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
@@ -19,13 +19,13 @@ import { eventually } from '../harness/wait.ts';
 
 const COMMAND = 'org.apache.kafka.tools.consumer.group.ConsumerGroupCommand';
 const SETTINGS = { 'group.initial.rebalance.delay.ms': '0' };
-/** Long ago, so that no duration reaches it; a second lies between two records. */
+/** Older than any --by-duration value used below. Subsequent records are one second apart. */
 const FIRST_TIMESTAMP_MS = Date.UTC(2024, 0, 1);
 
-/** Records of long ago stay. */
+/** Keeps retention from deleting the old records. */
 const KEPT = { 'retention.ms': '-1' };
 
-/** Of the member of the group `live`. */
+/** Consumer properties for the member of the group `live`. */
 const MEMBER_PROPERTIES = [
   'auto.offset.reset=earliest',
   'client.id=reader',
@@ -34,8 +34,8 @@ const MEMBER_PROPERTIES = [
 ];
 
 /**
- * Options of the tool, one step a line; FILE is a file of offsets. They are taken in this order, as some
- * change what others see.
+ * Tool arguments, one invocation per entry. FILE is replaced with the path of an offsets file. Order matters
+ * because some steps change state that later steps read.
  */
 const STEPS: readonly string[] = [
   '--list',
@@ -90,10 +90,10 @@ const STEPS: readonly string[] = [
   '--list --state',
 ];
 
-/** Both brokers with what the steps work on. */
+/** A broker with the topics and groups that the steps use. */
 interface Side {
   readonly bootstrap: string;
-  /** Removes what was begun. */
+  /** Stops the consumers and releases the client resources. */
   readonly end: () => Promise<void>;
 }
 
@@ -136,7 +136,7 @@ test('ConsumerGroupCommand prints the same against Odradek and against Apache Ka
   assert.deepEqual(different.join('\n\n'), '');
 });
 
-/** Topics with records, groups that have read some of them, and one of each protocol with a member. */
+/** Creates topics with records, empty groups with committed offsets, and one active group per protocol. */
 async function prepare(bootstrap: string, kcat: string, tools: KafkaTools): Promise<Side> {
   const { ports, close } = realPorts();
   const options = { bootstrap: [bootstrap] };
@@ -183,7 +183,7 @@ async function prepare(bootstrap: string, kcat: string, tools: KafkaTools): Prom
 
 const CONSOLE_CONSUMER = 'org.apache.kafka.tools.consumer.ConsoleConsumer';
 
-/** A member by the consumer protocol (KIP-848). */
+/** ConsoleConsumer arguments for a member that uses the consumer protocol (KIP-848). */
 function modernArguments(bootstrap: string): string[] {
   const properties = [
     'group.protocol=consumer',

@@ -1,5 +1,5 @@
-// Java consumers of both protocols share a group: it goes from classic to consumer and back while they live
-// (KIP-848, online migration).
+// Online group migration (KIP-848): a group with running Java consumers of both protocols converts from
+// classic to consumer and back.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Kafka, logLevel } from 'kafkajs';

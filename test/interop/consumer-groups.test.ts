@@ -1,5 +1,5 @@
-// Java consumers that speak the consumer protocol (KIP-848) share a group; Apache Kafka's tools say what they
-// say of one of its own.
+// Runs Java consumers with the consumer protocol (KIP-848) and inspects their groups with Apache Kafka's
+// tools.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { committed, filledTopic, PARTITIONS } from '../harness/group-topics.ts';

@@ -1,5 +1,5 @@
-// The life of a group of the consumer protocol (KIP-848), seen through ConsumerGroupCommand: the same steps
-// print the same against Odradek and against Apache Kafka.
+// Follows the lifecycle of a consumer protocol (KIP-848) group with ConsumerGroupCommand and compares the
+// output for Odradek and Apache Kafka.
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { filledTopic, PARTITIONS } from '../harness/group-topics.ts';
@@ -13,7 +13,7 @@ import { eventually } from '../harness/wait.ts';
 const TIMEOUT_MS = 60_000;
 const SETTINGS = { 'offsets.topic.num.partitions': '5' };
 
-/** What may differ, and why. */
+/** Substitutions that mask expected differences in the output. */
 const RULES: readonly (readonly [pattern: RegExp, replacement: string, why: string])[] = [
   [/\b[A-Za-z0-9_-]{22}(?=\s)/g, 'ID', 'members make their ids at random'],
   [/(localhost|127\.0\.0\.1):\d+/g, 'HOST:PORT', 'each broker has a port of its own'],
@@ -21,7 +21,9 @@ const RULES: readonly (readonly [pattern: RegExp, replacement: string, why: stri
   [/[ \t]+/g, ' ', 'columns are as wide as what stands in them'],
 ];
 
-/** Lines in order: members and partitions come in the order of a hash. */
+/**
+ * Applies the substitutions and sorts the lines, because members and partitions are printed in hash order.
+ */
 function filtered(text: string): string[] {
   const lines = text.split('\n').map((line) => {
     let kept = line;
@@ -31,7 +33,7 @@ function filtered(text: string): string[] {
   return lines.filter((line) => line !== '').sort();
 }
 
-/** Plays the steps; what each printed. */
+/** Runs the steps and returns the normalized output of each. */
 async function play(t: TestContext, tools: KafkaTools, bootstrap: string): Promise<Record<string, string[]>> {
   await filledTopic(bootstrap, 't', 20);
   const told: Record<string, string[]> = {};

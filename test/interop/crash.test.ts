@@ -1,4 +1,5 @@
-// kill -9 in the middle of the work: what was acknowledged is there, once, and in order.
+// Kills the broker with SIGKILL during a produce run. Every acknowledged record must appear exactly once, in
+// order.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CHUNK_BYTES } from '../../src/log/log-resources.ts';
@@ -9,7 +10,7 @@ import { startTarget } from '../harness/target.ts';
 const COUNT = Math.min(RECORD_COUNT, 20_000);
 const CRASHES = 3;
 
-/** Small batches, batches just above the buffer of recovery, and nearly the largest that a broker takes. */
+/** Batch sizes: small, just above the recovery read buffer, and close to the broker's maximum. */
 for (const batchBytes of [16_384, CHUNK_BYTES + 2_048, 1_000_000]) {
   test(`an idempotent producer writes each record once through kills, in batches of ${batchBytes} bytes`, async (t) => {
     const target = await startTarget(t);

@@ -1,5 +1,4 @@
-// Where a broker runs: the Dockerfile's steps give an image that serves, and systemd hears when the broker is
-// ready.
+// Checks that the Dockerfile builds a working image and that the broker reports readiness to systemd.
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,7 +15,10 @@ import { eventually } from '../harness/wait.ts';
 const TIMEOUT_MS = 60_000;
 const PROGRAM = join(ROOT_DIRECTORY, 'dist/odradek.mjs');
 
-/** Prints one datagram that comes to a socket of the local domain, which Node cannot. */
+/**
+ * Receives and prints one datagram on a Unix domain socket. Written in Python because Node has no Unix
+ * datagram sockets.
+ */
 const RECEIVER = `
 import socket, sys
 s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)

@@ -1,5 +1,5 @@
-// Apache Kafka's LogDirsCommand, and its ReassignPartitionsCommand with log directories, print the same
-// against nodes of Odradek and of Apache Kafka with two log directories each.
+// Compares the output of LogDirsCommand, and of ReassignPartitionsCommand with log directories, on Odradek
+// and Apache Kafka clusters that have two log directories per node.
 import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,14 +16,14 @@ import { expectErrors } from '../harness/error-guard.ts';
 
 const WAIT = { timeoutMs: 90_000, intervalMs: 250 };
 const NODES = [1, 2, 3];
-/** How often a step that only looks is repeated while the outputs differ. */
+/** Maximum retries of a read-only step while the outputs differ. */
 const LOOKS = 5;
 const SETTINGS = {
   'auto.leader.rebalance.enable': 'false',
   'broker.heartbeat.interval.ms': '500',
   'broker.session.timeout.ms': '3000',
   'offsets.topic.replication.factor': '3',
-  // How soon a directory is written to in which nothing happens.
+  // Checkpointing writes to idle directories, so this bounds the time to detect a failed one.
   'replica.high.watermark.checkpoint.interval.ms': '1000',
 };
 
@@ -32,14 +32,17 @@ const TOOLS = {
   dirs: 'org.apache.kafka.tools.LogDirsCommand',
   moves: 'org.apache.kafka.tools.reassign.ReassignPartitionsCommand',
 } as const;
-/** A tool and its options, with the names of files of `Side.writeFiles`. */
+/** A tool and its arguments. Keys of `PLANS` in the arguments are replaced with file paths. */
 type Step = readonly [tool: keyof typeof TOOLS, options: string];
 
-/** Where replicas of the topic `placed` are to go: a broker and the last part of the path, or `any`. */
+/**
+ * Reassignment plans for the topic `placed`, one string per partition. Each replica is a broker ID followed
+ * by a log directory name or `any`.
+ */
 const PLACES = {
   FIRST: ['1a 2b', '2a 3b', '3a 1b'],
   SECOND: ['1b 2b', '2any 3a', '3a 1b'],
-  /** One replica goes to another broker, into a directory that is chosen for it. */
+  /** Moves one replica to a specific directory on another broker. */
   AWAY: ['3b 2b'],
   NOWHERE: ['1c 2b'],
 } as const;
@@ -107,7 +110,7 @@ test('tools for log directories print the same against nodes of both kinds', asy
           ),
         );
       let [ofKafka = '', ofOdradek = ''] = await take();
-      // The nodes of a cluster hear of a change one after the other.
+      // Metadata changes reach the nodes at different times.
       for (let again = 0; again < LOOKS && ofKafka !== ofOdradek && ONLY_LOOKS.test(options); again++)
         [ofKafka = '', ofOdradek = ''] = await take();
       count++;
@@ -131,7 +134,7 @@ test('tools for log directories print the same against nodes of both kinds', asy
   assert.deepEqual(different.join('\n\n'), '');
 });
 
-/** What is printed, with the log directories in order and without the sizes of their logs. */
+/** Sorts the JSON in the output and reduces each log size to zero or non-zero. */
 function comparable(text: string): string {
   return text
     .split('\n')
@@ -152,7 +155,7 @@ function ordered(value: unknown): unknown {
   return Object.fromEntries(entries.sort(([a], [b]) => (String(a) < String(b) ? -1 : 1)));
 }
 
-/** Three nodes with two log directories each. */
+/** A cluster of three nodes with two log directories each. */
 class Side {
   readonly #cluster: DirectoryCluster;
   readonly #name: string;
@@ -180,11 +183,13 @@ class Side {
     return this.#cluster.nodes.bootstrap;
   }
 
-  /** A file with the paths of this cluster. */
+  /**
+   * Returns the path of a plan file. Each cluster has separate files because plans contain absolute paths.
+   */
   readonly pathOf = (file: string): string =>
     join(this.#cluster.nodes.node(1).place.directory, '..', `${file}.json`);
 
-  /** Waits until all replicas are where a file has them, and nowhere else. */
+  /** Waits until the replica placement matches the plan exactly. */
   async untilIn(file: keyof typeof PLACES): Promise<void> {
     await this.#until(`the replicas are in their directories: ${file}`, async () => {
       const partitions = await this.#cluster.partitions('placed');
@@ -203,7 +208,7 @@ class Side {
     });
   }
 
-  /** Writes a record of half a megabyte to each partition, and some of a few bytes. */
+  /** Produces one 500 KB record and a few small ones to each partition. */
   async fill(): Promise<void> {
     const { ports, close } = realPorts();
     const producer = new Producer(ports, { bootstrap: this.bootstrap.split(',') });
@@ -213,7 +218,7 @@ class Side {
     await close();
   }
 
-  /** Takes a directory away from a broker, and waits until the broker has noticed. */
+  /** Deletes a log directory of broker 3 and waits until the failure is detected. */
   async loseDirectory(): Promise<void> {
     rmSync(this.#cluster.pathOf(3, 'a'), { recursive: true });
     await this.#until('the replica in it is in sync no more', async () => {
@@ -242,7 +247,7 @@ class Side {
   }
 }
 
-/** `1a 2any` as ids of brokers and names of directories. */
+/** Parses a string such as `1a 2any` into broker IDs and directory names. */
 function placesIn(text: string): { readonly id: number; readonly name: string }[] {
   return text.split(' ').map((word) => ({ id: Number(word[0]), name: word.slice(1) }));
 }

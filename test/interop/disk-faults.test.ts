@@ -1,5 +1,5 @@
-// Disks that fail under the real broker: clients get Kafka's code, the log says it in one line, nothing
-// acknowledged is lost, and what is on other disks is served.
+// Injects disk faults into a running broker. Clients must get Kafka's error code, the failure must be logged
+// once, no acknowledged record may be lost, and partitions on other disks must stay available.
 import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -42,8 +42,7 @@ test('a full disk refuses records, stays readable and takes records again when t
   const ballast = join(full, 'ballast');
   writeFileSync(ballast, Buffer.alloc(8 * MEGABYTE));
   const partition = bench.partitionIn(full);
-  // Larger than a page many times over: the last one that is tried fits in part, which the system writes
-  // before it says so.
+  // The value spans many pages, so the last write succeeds partially before the kernel reports ENOSPC.
   const value = 'x'.repeat(700_000);
   let refused = 0;
   for (let i = 0; i < 40 && refused < 3; i++) {
@@ -74,9 +73,9 @@ test('a full disk under the metadata refuses changes, and takes them again when 
   await bench.createTopic();
   const ballast = join(bench.directories[0], '..', 'metadata', 'ballast');
   assert.throws(() => writeFileSync(ballast, Buffer.alloc(8 * MEGABYTE)), { code: 'ENOSPC' });
-  // More records than the last page of the log has room for.
+  // Needs more metadata records than fit in the last allocated page of the log.
   await assert.rejects(bench.makeTopic('later', 80), { errorCode: ErrorCode.NOT_CONTROLLER });
-  // The line comes by another pipe than the answer, which may be read first.
+  // The response may arrive before the log line, which is read from a separate pipe.
   await eventually('the log says why', () => bench.lines('metadata.log_write_failed').length > 0, {
     timeoutMs: 5_000,
   });
@@ -105,7 +104,7 @@ test('a file system that turns read-only takes no records, and all that it has i
   });
   const fragile = disk as FragileDisk | null;
   if (fragile === null) return;
-  // What was not flushed is lost, as with a machine's power.
+  // Flush every record, because this fault discards unflushed data like a power failure.
   await bench.createTopic({ 'flush.messages': '1' });
   const [bad, good] = bench.directories;
   const partition = bench.partitionIn(bad);
@@ -193,7 +192,7 @@ test('a flush that fails takes its directory offline and no other; it is back af
   if (injection === null) return;
   assert.equal((await bench.produce(partition, 'not durable')).errorCode, KAFKA_STORAGE_ERROR);
   await injection.lift();
-  // A flush is not tried again: what the device has after a failed one is unknown.
+  // A failed flush is never retried, because the state of the data on the device is unknown.
   await eventually(
     'the partition has no leader',
     async () => (await bench.leaderOf(partition)) === -1 && bench.lines('log_dir.failed').length > 0,
@@ -213,7 +212,8 @@ test('reads that fail end connections, not the data: clients that come again rea
   const bench = await FaultBench.start(t);
   await bench.createTopic();
   for (let i = 0; i < 20; i++) await bench.mustProduce(0, `${i} ${'y'.repeat(100_000)}`);
-  // While others are active a megabyte takes sixteen calls: one answer must get through between two failures.
+  // With other connections active, sending 1 MiB takes 16 calls. The failure interval must let a full
+  // response through.
   const injection = await injected(t, bench, { calls: 'sendfile', what: 'error=EIO:when=2+25' });
   if (injection === null) return;
   await bench.checkAcknowledged(0);
@@ -223,7 +223,7 @@ test('reads that fail end connections, not the data: clients that come again rea
 });
 
 test('a slow disk holds up its own partitions only', async (t) => {
-  // Threads are per device.
+  // Mount a separate device, because I/O threads are allocated per device.
   let unmount: (() => void) | null = null;
   const bench = await FaultBench.start(t, (parent) => {
     unmount = mountSmallDisk(t, join(parent, 'a'), 64);
@@ -242,7 +242,7 @@ test('a slow disk holds up its own partitions only', async (t) => {
   });
   if (injection === null) return;
   const order: string[] = [];
-  // Over a connection of its own: one connection's answers come in the order of its requests.
+  // Use a separate connection, because responses on one connection are sent in request order.
   const other = bench.produceApart(slowPartition, 'slow').then(() => order.push('slow'));
   for (let i = 0; i < 10; i++) {
     await bench.mustProduce(fastPartition, `fast ${i}`);

@@ -1,4 +1,4 @@
-// The examples do what they say.
+// Runs the programs in examples/ and checks their output.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -8,7 +8,10 @@ import { run } from '../harness/run.ts';
 
 const TIMEOUT_MS = 60_000;
 
-/** The test runner tells its children that they are tests; an example is run as a user runs it. */
+/**
+ * Unsets the variable that the test runner passes to child processes, so that examples run as they would for
+ * a user.
+ */
 const AS_A_USER = { NODE_TEST_CONTEXT: undefined };
 
 test('a broker inside a process serves kafkajs', async () => {

@@ -1,5 +1,5 @@
-// What the broker leaves on disk is read by Apache Kafka's own tools: every segment, index and snapshot, and
-// the metadata log.
+// Checks that Apache Kafka's tools can read every segment, index and snapshot that Odradek writes, and the
+// metadata log.
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ import { KafkaTools } from '../harness/kafka-tools.ts';
 import { produceWithOwnClient } from '../harness/numbered-clients.ts';
 import { startTarget, type Target, TARGET_IS_KAFKA } from '../harness/target.ts';
 
-/** Small segments and dense indexes, so that there are many of each. */
+/** Small segments and dense indexes, to produce many files and index entries. */
 const SETTINGS = {
   'log.segment.bytes': '1048576',
   'log.index.interval.bytes': '4096',
@@ -20,7 +20,7 @@ const COUNT = Math.min(RECORD_COUNT, 5_000);
 const DUMP_TIMEOUT_MS = 120_000;
 const METADATA_LOG = '__cluster_metadata-0';
 
-/** Topic by codec of what is written into it; compressed ones hold fewer segments. */
+/** Topic names and their codecs. Compressed topics have fewer segments. */
 const TOPICS = [
   ['plain', 0],
   ['gzip', 1],
@@ -87,8 +87,8 @@ test('DumpLogSegments reads every segment, index and snapshot, after a clean sto
 });
 
 /**
- * Reads everything in the directories of partition 0 of these topics and checks what the tool says of it; few
- * runs, for a JVM starts slowly.
+ * Dumps and verifies every file in partition 0 of each topic. Files are batched into few runs because JVM
+ * startup is slow.
  */
 async function readAll(tools: KafkaTools, dataDirectory: string, topics: readonly string[]): Promise<void> {
   const directories = topics.map((topic) => join(dataDirectory, `${topic}-0`));
@@ -126,7 +126,7 @@ async function readAll(tools: KafkaTools, dataDirectory: string, topics: readonl
   }
 }
 
-/** What the tool printed about the files whose path begins with `prefix`. */
+/** Returns the dump output for the files whose path starts with `prefix`. */
 function sectionsOf(dumped: string, prefix: string): string {
   const sections = dumped.split(/^Dumping /m);
   return sections.filter((section) => section.startsWith(prefix)).join('');
