@@ -125,7 +125,7 @@ const AFTER_RETURN: readonly Step[] = [
   ['topics', '--list --exclude-internal'],
 ];
 
-test('tools for topics, leaders and groups print the same against three nodes of both kinds', async (t) => {
+test('topic, leader, group and reassignment tools print the same output on Odradek and Kafka clusters', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   const kcat = toolOrSkip(t, 'kcat');
   if (tools === null || kcat === null) return;
@@ -168,8 +168,8 @@ test('tools for topics, leaders and groups print the same against three nodes of
   await all((side) => side.lose());
   await compare('two nodes', WITH_TWO);
   await all((side) => side.regain());
-  await compare('three again', AFTER_RETURN);
-  t.diagnostic(`${count - different.length} of ${count} steps print the same`);
+  await compare('after restart', AFTER_RETURN);
+  t.diagnostic(`${count - different.length} of ${count} steps have matching output`);
   assert.deepEqual(different.join('\n\n'), '');
 });
 
@@ -198,7 +198,7 @@ class Side {
     const cluster = await NodeCluster.start(t, { voters: 'initial', settings: SETTINGS, nodes });
     const side = new Side(cluster, ports);
     t.after(() => side.#end());
-    await side.#until('all brokers run', async () => {
+    await side.#until('all brokers are registered', async () => {
       const { brokers } = await side.#admin.describeCluster();
       return brokers.length === NODES.length;
     });
@@ -231,7 +231,10 @@ class Side {
   }
 
   async settle(): Promise<void> {
-    await this.#until('all moves have ended', async () => (await movesUnderWay(this.#admin)).length === 0);
+    await this.#until(
+      'all reassignments have completed',
+      async () => (await movesUnderWay(this.#admin)).length === 0,
+    );
   }
 
   /** Kills a node, then waits for leadership to move to the others and for the group to stabilize. */
@@ -256,7 +259,7 @@ class Side {
   }
 
   async #untilRead(): Promise<void> {
-    await this.#until('the member has committed all it has read', async () => {
+    await this.#until('the consumer has committed all records', async () => {
       const [group] = await this.#groups.describeGroups(['live']);
       const committed = await this.#groups.committedOffsets('live');
       return group?.state === 'Stable' && committed.reduce((sum, { offset }) => sum + offset, 0) === 9;

@@ -42,7 +42,7 @@ interface Written extends NumberedTopic {
   readonly stored: string;
 }
 
-test('every codec is taken from foreign clients, stored as the topic says, and read by all', async (t) => {
+test("batches from third-party clients in every codec are stored in the topic's codec and can be consumed", async (t) => {
   const target = await startTarget(t);
   const { bootstrap } = target.process;
   const { workDirectory } = target;
@@ -74,7 +74,7 @@ test('every codec is taken from foreign clients, stored as the topic says, and r
     written.push(...topics);
   };
 
-  await t.test('kcat writes', async (step) => {
+  await t.test('kcat produces with every codec', async (step) => {
     const kcat = toolOrSkip(step, 'kcat');
     if (kcat === null) return;
     const topics = CODECS.flatMap((sent) =>
@@ -89,7 +89,7 @@ test('every codec is taken from foreign clients, stored as the topic says, and r
 
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
-  await t.test('the console producer writes', async (step) => {
+  await t.test('the console producer produces with every codec', async (step) => {
     const others = ['zstd', 'lz4', 'uncompressed', 'snappy', 'gzip'];
     const topics = CODECS.flatMap((sent, i) => [
       nameOf('java', sent, 'producer'),
@@ -110,7 +110,7 @@ test('every codec is taken from foreign clients, stored as the topic says, and r
       assert.equal(await readWithConsoleConsumer(tools, topic), null, topic.topic);
   });
 
-  await t.test('DumpLogSegments finds every record, in the codec of the topic', async () => {
+  await t.test("DumpLogSegments finds every record stored in the topic's codec", async () => {
     await target.process.stop();
     const files = written.flatMap(({ topic }) => {
       const directory = join(target.dataDirectory, `${topic}-0`);

@@ -34,7 +34,7 @@ interface Node {
 }
 
 for (const codec of ['none', 'zstd']) {
-  test(`Apache Kafka’s LogCompactionTester finds the last value of every key, ${codec}`, async (t) => {
+  test(`Apache Kafka's LogCompactionTester finds the latest value of every key with codec ${codec}`, async (t) => {
     const tools = await KafkaTools.orSkip(t);
     if (tools === null) return;
     const directory = temporaryDirectory('compaction');
@@ -54,7 +54,7 @@ for (const codec of ['none', 'zstd']) {
     assert.match(stdout, /Data verification is completed/);
     t.diagnostic(reduction?.[0] ?? stdout.trim().split('\n').at(-1) ?? '');
     const cleaned = await eventually(
-      'most of the log is cleaned',
+      'the cleaner checkpoint has advanced',
       () => checkpointOf(odradek).find(({ offset }) => offset > 10_000),
       { timeoutMs: TIMEOUT_MS },
     );
@@ -63,7 +63,7 @@ for (const codec of ['none', 'zstd']) {
   });
 }
 
-test('a compacted log that Odradek cleaned is served and cleaned by Kafka, and the reverse', async (t) => {
+test('a log compacted by Odradek can be served and compacted by Kafka, and vice versa', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   const kcat = toolOrSkip(t, 'kcat');
   if (tools === null || kcat === null) return;
@@ -91,13 +91,13 @@ test('a compacted log that Odradek cleaned is served and cleaned by Kafka, and t
   const expected = new Map<string, string | null>();
   const random = new Random(11);
 
-  t.diagnostic('Odradek cleans');
+  t.diagnostic('Odradek compacts the log');
   await write(kcat, odradek, random, expected);
   const byOdradek = await cleanAndRead(kcat, odradek, expected);
   await odradek.process.stop();
   await dump(tools, join(odradek.dataDirectory, `${TOPIC}-0`));
 
-  t.diagnostic('Kafka serves the same, and cleans what comes');
+  t.diagnostic('Kafka serves the same records and compacts new ones');
   moveIn(odradek, kafka);
   await kafka.process.start();
   assert.deepEqual(await read(kcat, kafka), byOdradek);
@@ -105,7 +105,7 @@ test('a compacted log that Odradek cleaned is served and cleaned by Kafka, and t
   const byKafka = await cleanAndRead(kcat, kafka, expected);
   await kafka.process.stop();
 
-  t.diagnostic('Odradek serves the same, and cleans what comes');
+  t.diagnostic('Odradek serves the same records and compacts new ones');
   moveIn(kafka, odradek);
   await odradek.process.start();
   assert.deepEqual(await read(kcat, odradek), byKafka);
@@ -118,7 +118,7 @@ test('a compacted log that Odradek cleaned is served and cleaned by Kafka, and t
   await dump(tools, join(odradek.dataDirectory, `${TOPIC}-0`));
 });
 
-test('segments behind a gap that Kafka’s cleaner left are served after kills, whatever the policy of the topic has become', async (t) => {
+test("segments after an offset gap left by Kafka's cleaner survive crashes under either cleanup policy", async (t) => {
   const tools = await KafkaTools.orSkip(t);
   const kcat = toolOrSkip(t, 'kcat');
   if (tools === null || kcat === null) return;
@@ -141,7 +141,7 @@ test('segments behind a gap that Kafka’s cleaner left are served after kills, 
   }
   const isClean = async (): Promise<boolean> =>
     (await read(kcat, kafka)).filter(([, key]) => key === 'x').length === 1;
-  await eventually('the older values are gone', isClean, { timeoutMs: TIMEOUT_MS, intervalMs: 200 });
+  await eventually('the superseded values are removed', isClean, { timeoutMs: TIMEOUT_MS, intervalMs: 200 });
   const lines = await read(kcat, kafka);
   assert.deepEqual(
     lines.map(([offset]) => offset),
@@ -231,7 +231,7 @@ async function cleanAndRead(kcat: string, node: Node, expected: Map<string, stri
         .map((name) => Number.parseInt(name, 10)),
     );
   const isClean = (): boolean => (checkpointOf(node)[0]?.offset ?? 0) >= lastBase();
-  await eventually('the log is clean', isClean, { timeoutMs: TIMEOUT_MS, intervalMs: 200 });
+  await eventually('the log is compacted', isClean, { timeoutMs: TIMEOUT_MS, intervalMs: 200 });
   const lines = await read(kcat, node);
   check(lines, expected, lastBase());
   return lines;
@@ -246,13 +246,13 @@ function check(
   const clean = new Set<string>();
   const last = new Map<string, string | null>();
   for (const [offset, key, value] of lines) {
-    if (offset < cleanedOffset) assert.ok(!clean.has(key), `${key} is there once in the clean part`);
+    if (offset < cleanedOffset) assert.ok(!clean.has(key), `duplicate key ${key} in the compacted range`);
     if (offset < cleanedOffset) clean.add(key);
     last.set(key, value);
   }
   for (const [key, value] of expected) {
     if (value === null && !last.has(key)) continue;
-    assert.equal(last.get(key), value, `the last value of ${key}`);
+    assert.equal(last.get(key), value, `latest value of ${key}`);
   }
 }
 

@@ -97,7 +97,7 @@ interface Side {
   readonly end: () => Promise<void>;
 }
 
-test('ConsumerGroupCommand prints the same against Odradek and against Apache Kafka', async (t) => {
+test('ConsumerGroupCommand prints the same output for Odradek and Apache Kafka', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   const kcat = toolOrSkip(t, 'kcat');
   if (tools === null || kcat === null) return;
@@ -132,7 +132,7 @@ test('ConsumerGroupCommand prints the same against Odradek and against Apache Ka
     );
     if (ofKafka !== ofOdradek) different.push(differenceOf(step, ofKafka, ofOdradek));
   }
-  t.diagnostic(`${STEPS.length - different.length} of ${STEPS.length} steps print the same`);
+  t.diagnostic(`${STEPS.length - different.length} of ${STEPS.length} steps have matching output`);
   assert.deepEqual(different.join('\n\n'), '');
 });
 
@@ -168,7 +168,7 @@ async function prepare(bootstrap: string, kcat: string, tools: KafkaTools): Prom
   });
   for (const group of ['live', 'modern']) {
     await eventually(
-      `the member of ${group} has read all and committed it`,
+      `the member of ${group} has committed all records`,
       async () => (await groups.committedOffsets(group)).reduce((sum, { offset }) => sum + offset, 0) === 10,
       { timeoutMs: 60_000 },
     );

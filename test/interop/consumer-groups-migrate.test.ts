@@ -17,7 +17,7 @@ const SETTINGS = {
 
 async function settled(members: readonly VerifiableMember[], sizes: readonly number[]): Promise<void> {
   await eventually(
-    `the members have ${sizes.join(' and ')} partitions`,
+    `the members own ${sizes.join(' and ')} partitions`,
     () => {
       const all = new Set(members.flatMap(({ owned }) => [...owned]));
       return all.size === PARTITIONS && members.every(({ owned }, i) => owned.size === sizes[i]);
@@ -26,7 +26,7 @@ async function settled(members: readonly VerifiableMember[], sizes: readonly num
   );
 }
 
-test('a classic group becomes a consumer group and the reverse while Java consumers of both protocols are in it', async (t) => {
+test('a group converts between the classic and consumer protocols as Java consumers join and leave', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const target = await startTarget(t, SETTINGS);

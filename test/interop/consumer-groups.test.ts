@@ -18,7 +18,7 @@ async function consumerGroups(tools: KafkaTools, bootstrap: string, ...args: str
   return stdout;
 }
 
-test('ConsoleConsumer reads in a consumer group, by name and by pattern; ConsumerGroupCommand lists, describes and deletes it', async (t) => {
+test('ConsoleConsumer subscribes by name and by pattern, and ConsumerGroupCommand lists, describes and deletes its group', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const target = await startTarget(t, SETTINGS);
@@ -59,7 +59,7 @@ test('ConsoleConsumer reads in a consumer group, by name and by pattern; Consume
   );
 });
 
-test('two VerifiableConsumers of the consumer protocol share all partitions, read all, commit and leave', async (t) => {
+test('two VerifiableConsumers using the consumer protocol share the partitions, commit all records and leave', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const target = await startTarget(t, SETTINGS);

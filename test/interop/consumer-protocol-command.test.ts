@@ -15,10 +15,10 @@ const SETTINGS = { 'offsets.topic.num.partitions': '5' };
 
 /** Substitutions that mask expected differences in the output. */
 const RULES: readonly (readonly [pattern: RegExp, replacement: string, why: string])[] = [
-  [/\b[A-Za-z0-9_-]{22}(?=\s)/g, 'ID', 'members make their ids at random'],
-  [/(localhost|127\.0\.0\.1):\d+/g, 'HOST:PORT', 'each broker has a port of its own'],
-  [/HOST:PORT +\(\d+\)/g, 'HOST:PORT (NODE)', 'any node of a cluster may be the coordinator'],
-  [/[ \t]+/g, ' ', 'columns are as wide as what stands in them'],
+  [/\b[A-Za-z0-9_-]{22}(?=\s)/g, 'ID', 'member IDs are random'],
+  [/(localhost|127\.0\.0\.1):\d+/g, 'HOST:PORT', 'each broker listens on a different port'],
+  [/HOST:PORT +\(\d+\)/g, 'HOST:PORT (NODE)', 'any node may be the coordinator'],
+  [/[ \t]+/g, ' ', 'column widths depend on the content'],
 ];
 
 /**
@@ -46,7 +46,9 @@ async function play(t: TestContext, tools: KafkaTools, bootstrap: string): Promi
     told[`${Object.keys(told).length} ${args.join(' ')}`] = filtered(`${stdout}\n${stderr}`);
   };
   const member = new VerifiableMember(t, tools, bootstrap, 'consumer');
-  await eventually('the member has all', () => member.owned.size === PARTITIONS, { timeoutMs: TIMEOUT_MS });
+  await eventually('the member owns all partitions', () => member.owned.size === PARTITIONS, {
+    timeoutMs: TIMEOUT_MS,
+  });
   await eventually('the member has committed', () => member.committed >= 20, { timeoutMs: TIMEOUT_MS });
   await groups('--list', '--state', '--type');
   await groups('--describe', '--group', 'g', '--verbose');
@@ -66,7 +68,7 @@ async function play(t: TestContext, tools: KafkaTools, bootstrap: string): Promi
   return told;
 }
 
-test('ConsumerGroupCommand says the same of a consumer group of Odradek as of one of Apache Kafka', async (t) => {
+test('ConsumerGroupCommand prints the same output for a consumer protocol group on Odradek and Apache Kafka', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const directory = temporaryDirectory('consumer-groups-command');

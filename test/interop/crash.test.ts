@@ -12,7 +12,7 @@ const CRASHES = 3;
 
 /** Batch sizes: small, just above the recovery read buffer, and close to the broker's maximum. */
 for (const batchBytes of [16_384, CHUNK_BYTES + 2_048, 1_000_000]) {
-  test(`an idempotent producer writes each record once through kills, in batches of ${batchBytes} bytes`, async (t) => {
+  test(`an idempotent producer writes each record exactly once across crashes with ${batchBytes}-byte batches`, async (t) => {
     const target = await startTarget(t);
     const { bootstrap } = target.process;
     const topic = { bootstrap, topic: 'crash', count: COUNT, file: '', workDirectory: '' };

@@ -27,7 +27,7 @@ s.settimeout(200)
 print(s.recv(4096).decode())
 `;
 
-test('the steps of the Dockerfile give an image that serves clients', async (t) => {
+test('the Dockerfile builds an image that serves clients', async (t) => {
   if (toolOrSkip(t, 'unshare') === null || toolOrSkip(t, 'kcat') === null) return;
   const work = temporaryDirectory('image');
   t.after(work.remove);
@@ -63,14 +63,16 @@ test('the steps of the Dockerfile give an image that serves clients', async (t) 
   assert.match(readFileSync(join(image.upper, 'var/lib/odradek/meta.properties'), 'utf8'), /cluster\.id=/);
 });
 
-test('systemd is told when clients are served, and takes the unit', async (t) => {
+test('the broker notifies systemd when it is ready, and the unit file is valid', async (t) => {
   for (const tool of ['systemd-notify', 'systemd-analyze', 'python3'])
     if (toolOrSkip(t, tool) === null) return;
   const work = temporaryDirectory('service');
   t.after(work.remove);
   const socket = join(work.path, 'notify');
   const received = run('python3', ['-c', RECEIVER, socket], { timeoutMs: TIMEOUT_MS });
-  await eventually('the socket is there', async () => existsSync(socket), { timeoutMs: TIMEOUT_MS });
+  await eventually('the notification socket exists', async () => existsSync(socket), {
+    timeoutMs: TIMEOUT_MS,
+  });
   const port = await freePort();
   const broker = new BrokerProcess({
     name: 'the service',

@@ -83,7 +83,7 @@ const FAILED: readonly Step[] = [
   ['topics', '--describe --topic placed'],
 ];
 
-test('tools for log directories print the same against nodes of both kinds', async (t) => {
+test('log directory tools print the same output on Odradek and Kafka clusters', async (t) => {
   expectErrors('log_dir.failed', 'broker.log_dir_offline');
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
@@ -129,8 +129,8 @@ test('tools for log directories print the same against nodes of both kinds', asy
   await all((side) => side.untilIn('AWAY'));
   await compare('away', AWAY);
   await all((side) => side.loseDirectory());
-  await compare('a directory has failed', FAILED);
-  t.diagnostic(`${count - different.length} of ${count} steps print the same`);
+  await compare('failed directory', FAILED);
+  t.diagnostic(`${count - different.length} of ${count} steps have matching output`);
   assert.deepEqual(different.join('\n\n'), '');
 });
 
@@ -172,7 +172,7 @@ class Side {
     await cluster.nodes.format();
     await cluster.nodes.start();
     const side = new Side(cluster, program.name);
-    await side.#until('all brokers run', async () => {
+    await side.#until('all brokers are registered', async () => {
       const { brokers } = await cluster.admin.describeCluster();
       return brokers.length === NODES.length;
     });
@@ -191,7 +191,7 @@ class Side {
 
   /** Waits until the replica placement matches the plan exactly. */
   async untilIn(file: keyof typeof PLACES): Promise<void> {
-    await this.#until(`the replicas are in their directories: ${file}`, async () => {
+    await this.#until(`the replica placement matches ${file}`, async () => {
       const partitions = await this.#cluster.partitions('placed');
       return PLACES[file].every((text, partition) => {
         const { isr = [], replicas = [] } = partitions[partition] ?? {};
@@ -221,7 +221,7 @@ class Side {
   /** Deletes a log directory of broker 3 and waits until the failure is detected. */
   async loseDirectory(): Promise<void> {
     rmSync(this.#cluster.pathOf(3, 'a'), { recursive: true });
-    await this.#until('the replica in it is in sync no more', async () => {
+    await this.#until('the replica in the failed directory has left the ISR', async () => {
       const partitions = await this.#cluster.partitions('placed');
       return partitions.some(({ isr }) => !isr.includes(3)) && partitions.every(({ leader }) => leader > 0);
     });

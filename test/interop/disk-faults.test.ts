@@ -30,7 +30,7 @@ function injected(
   return injection;
 }
 
-test('a full disk refuses records, stays readable and takes records again when there is room', async (t) => {
+test('a full disk rejects writes, stays readable and accepts writes again once space is freed', async (t) => {
   let unmount: (() => void) | null = null;
   const bench = await FaultBench.start(t, (parent) => {
     unmount = mountSmallDisk(t, join(parent, 'a'), 16);
@@ -53,7 +53,7 @@ test('a full disk refuses records, stays readable and takes records again when t
   }
   assert.equal(refused, 3);
   await bench.checkAcknowledged(partition);
-  await bench.mustProduce(bench.partitionIn(other), 'there is room here');
+  await bench.mustProduce(bench.partitionIn(other), 'other disk');
   rmSync(ballast);
   await bench.untilWritable(partition);
   await bench.mustProduce(partition, value);
@@ -63,7 +63,7 @@ test('a full disk refuses records, stays readable and takes records again when t
   await bench.checkAcknowledged(bench.partitionIn(other));
 });
 
-test('a full disk under the metadata refuses changes, and takes them again when there is room', async (t) => {
+test('a full metadata disk rejects metadata changes until space is freed', async (t) => {
   let unmount: (() => void) | null = null;
   const bench = await FaultBench.start(t, (parent) => {
     unmount = mountSmallDisk(t, join(parent, 'metadata'), 4);
@@ -76,13 +76,13 @@ test('a full disk under the metadata refuses changes, and takes them again when 
   // Needs more metadata records than fit in the last allocated page of the log.
   await assert.rejects(bench.makeTopic('later', 80), { errorCode: ErrorCode.NOT_CONTROLLER });
   // The response may arrive before the log line, which is read from a separate pipe.
-  await eventually('the log says why', () => bench.lines('metadata.log_write_failed').length > 0, {
+  await eventually('the write failure is logged', () => bench.lines('metadata.log_write_failed').length > 0, {
     timeoutMs: 5_000,
   });
-  await bench.mustProduce(0, 'served all the while');
+  await bench.mustProduce(0, 'during the fault');
   rmSync(ballast);
   await eventually(
-    'topics can be made again',
+    'topic creation succeeds again',
     () =>
       bench.makeTopic('later', 80).then(
         () => true,
@@ -90,13 +90,13 @@ test('a full disk under the metadata refuses changes, and takes them again when 
       ),
     { timeoutMs: 20_000, intervalMs: 200 },
   );
-  await bench.mustProduce(1, 'and afterwards');
+  await bench.mustProduce(1, 'after the fault');
   await bench.restart();
   await bench.checkAcknowledged(0);
   await bench.checkAcknowledged(1);
 });
 
-test('a file system that turns read-only takes no records, and all that it has is there once it is repaired', async (t) => {
+test('a file system that becomes read-only rejects writes and keeps all acknowledged records after repair', async (t) => {
   let disk: FragileDisk | null = null;
   const bench = await FaultBench.start(t, (parent) => {
     disk = mountFragileDisk(t, join(parent, 'a'), 32);
@@ -112,11 +112,11 @@ test('a file system that turns read-only takes no records, and all that it has i
   for (let i = 0; i < 5; i++) await bench.mustProduce(partition, `before ${i}`);
   fragile.turnReadOnly();
   for (let i = 0; i < 3; i++) {
-    assert.equal((await bench.produce(partition, `refused ${i}`)).errorCode, KAFKA_STORAGE_ERROR);
+    assert.equal((await bench.produce(partition, `rejected ${i}`)).errorCode, KAFKA_STORAGE_ERROR);
     await bench.mustProduce(goodPartition, `good ${i}`);
   }
   await eventually(
-    'the log says why, and the partition has no leader',
+    'the failure is logged and the partition has no leader',
     async () => {
       const [line] = bench.lines('log_dir.failed');
       return line?.includes('EROFS') === true && (await bench.leaderOf(partition)) === -1;
@@ -131,7 +131,7 @@ test('a file system that turns read-only takes no records, and all that it has i
   await bench.checkAcknowledged(goodPartition);
 });
 
-test('a broker at rest ends when both its data directories have turned read-only', async (t) => {
+test('an idle broker exits when both log directories become read-only', async (t) => {
   const disks: FragileDisk[] = [];
   const bench = await FaultBench.start(t, (parent) => {
     for (const name of ['a', 'b']) {
@@ -143,7 +143,7 @@ test('a broker at rest ends when both its data directories have turned read-only
   const [first, second] = disks;
   if (first === undefined || second === undefined) return;
   first.turnReadOnly();
-  await eventually('the first is offline', () => bench.lines('log_dir.failed').length > 0, {
+  await eventually('the first directory is offline', () => bench.lines('log_dir.failed').length > 0, {
     timeoutMs: 15_000,
   });
   assert.equal(bench.broker.running, true);
@@ -153,7 +153,7 @@ test('a broker at rest ends when both its data directories have turned read-only
   for (const disk of disks) disk.repair();
 });
 
-test('a write that fails is answered with the storage error; other directories go on, and nothing is lost', async (t) => {
+test('a failed write returns KAFKA_STORAGE_ERROR, loses no data and does not affect other directories', async (t) => {
   const bench = await FaultBench.start(t);
   await bench.createTopic();
   const [bad, good] = bench.directories;
@@ -167,7 +167,7 @@ test('a write that fails is answered with the storage error; other directories g
     });
     if (injection === null) return;
     for (let i = 0; i < 3; i++) {
-      assert.equal((await bench.produce(partition, `refused ${i}`)).errorCode, KAFKA_STORAGE_ERROR);
+      assert.equal((await bench.produce(partition, `rejected ${i}`)).errorCode, KAFKA_STORAGE_ERROR);
       await bench.mustProduce(bench.partitionIn(good), `good ${code} ${i}`);
     }
     await injection.lift();
@@ -178,7 +178,7 @@ test('a write that fails is answered with the storage error; other directories g
   await bench.checkAcknowledged(bench.partitionIn(good));
 });
 
-test('a flush that fails takes its directory offline and no other; it is back after a start', async (t) => {
+test('a failed flush takes only the affected directory offline until the broker restarts', async (t) => {
   const bench = await FaultBench.start(t);
   await bench.createTopic({ 'flush.messages': '1' });
   const [bad, good] = bench.directories;
@@ -198,7 +198,7 @@ test('a flush that fails takes its directory offline and no other; it is back af
     async () => (await bench.leaderOf(partition)) === -1 && bench.lines('log_dir.failed').length > 0,
     { timeoutMs: 15_000 },
   );
-  assert.equal((await bench.produce(partition, 'still not')).errorCode, KAFKA_STORAGE_ERROR);
+  assert.equal((await bench.produce(partition, 'still offline')).errorCode, KAFKA_STORAGE_ERROR);
   await bench.checkAcknowledged(bench.partitionIn(good));
   await bench.mustProduce(bench.partitionIn(good), 'good');
   assert.equal(bench.lines('log_dir.failed').length, 1);
@@ -208,7 +208,7 @@ test('a flush that fails takes its directory offline and no other; it is back af
   await bench.checkAcknowledged(bench.partitionIn(good));
 });
 
-test('reads that fail end connections, not the data: clients that come again read everything', async (t) => {
+test('a failed read closes the connection, and a client that reconnects reads every record', async (t) => {
   const bench = await FaultBench.start(t);
   await bench.createTopic();
   for (let i = 0; i < 20; i++) await bench.mustProduce(0, `${i} ${'y'.repeat(100_000)}`);
@@ -222,7 +222,7 @@ test('reads that fail end connections, not the data: clients that come again rea
   await bench.mustProduce(0, 'after');
 });
 
-test('a slow disk holds up its own partitions only', async (t) => {
+test('a slow disk delays only the partitions stored on it', async (t) => {
   // Mount a separate device, because I/O threads are allocated per device.
   let unmount: (() => void) | null = null;
   const bench = await FaultBench.start(t, (parent) => {
@@ -256,15 +256,15 @@ test('a slow disk holds up its own partitions only', async (t) => {
   await bench.checkAcknowledged(fastPartition);
 });
 
-test('a directory that is removed under the broker is noticed, and nothing is acknowledged in it after that', async (t) => {
+test('the broker detects a deleted log directory and stops acknowledging writes to it', async (t) => {
   const bench = await FaultBench.start(t);
   await bench.createTopic();
   const [gone, good] = bench.directories;
   const partition = bench.partitionIn(gone);
   const goodPartition = bench.partitionIn(good);
-  await bench.mustProduce(partition, 'gone with it');
+  await bench.mustProduce(partition, 'before deletion');
   rmSync(gone, { recursive: true });
-  await eventually('it is noticed', () => bench.lines('log_dir.failed').length === 1, {
+  await eventually('the directory failure is logged', () => bench.lines('log_dir.failed').length === 1, {
     timeoutMs: 15_000,
   });
   assert.notEqual((await bench.produce(partition, 'nowhere')).errorCode, NONE);

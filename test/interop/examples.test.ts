@@ -14,7 +14,7 @@ const TIMEOUT_MS = 60_000;
  */
 const AS_A_USER = { NODE_TEST_CONTEXT: undefined };
 
-test('a broker inside a process serves kafkajs', async () => {
+test('the embedded broker example serves kafkajs', async () => {
   const { stdout } = await run(process.execPath, [join('examples', 'embedded-broker.mjs')], {
     timeoutMs: TIMEOUT_MS,
     cwd: ROOT_DIRECTORY,
@@ -26,7 +26,7 @@ test('a broker inside a process serves kafkajs', async () => {
   }
 });
 
-test('a broker for the tests of a file', async () => {
+test('the example of a broker in a test file passes', async () => {
   const { stdout } = await run(process.execPath, ['--test', join('examples', 'broker-in-a-test.test.mjs')], {
     timeoutMs: TIMEOUT_MS,
     cwd: ROOT_DIRECTORY,

@@ -29,7 +29,7 @@ const TOPICS = [
   ['zstd', 4],
 ] as const;
 
-test('DumpLogSegments reads every segment, index and snapshot, after a clean stop and after a kill', async (t) => {
+test('DumpLogSegments reads every segment, index and snapshot after a clean shutdown and after a crash', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const target = await startTarget(t, SETTINGS);
@@ -37,7 +37,7 @@ test('DumpLogSegments reads every segment, index and snapshot, after a clean sto
   const topicOf = (topic: string) => ({ bootstrap, topic, count: COUNT, file: '', workDirectory: '' });
   for (const [topic, compression] of TOPICS) await produceWithOwnClient(topicOf(topic), { compression });
 
-  await t.test('after a clean stop', async () => {
+  await t.test('after a clean shutdown', async () => {
     await target.process.stop();
     await readAll(
       tools,
@@ -50,7 +50,7 @@ test('DumpLogSegments reads every segment, index and snapshot, after a clean sto
     assert.ok(segments.length > 3, `${segments.length} segments`);
   });
 
-  await t.test('after a kill and the recovery from it', async () => {
+  await t.test('after crash recovery', async () => {
     await target.process.start();
     await produceWithOwnClient({ ...topicOf('later') });
     await target.process.kill();
@@ -59,7 +59,7 @@ test('DumpLogSegments reads every segment, index and snapshot, after a clean sto
     await readAll(tools, target.dataDirectory, ['plain', 'later']);
   });
 
-  await t.test('the metadata log', async () => {
+  await t.test('the metadata log can be decoded', async () => {
     const directory = join(target.dataDirectory, METADATA_LOG);
     const files = readdirSync(directory).filter((name) => /\.(log|checkpoint)$/.test(name));
     const dumped = await dump(tools, ['--cluster-metadata-decoder'], paths(directory, files));
@@ -78,7 +78,7 @@ test('DumpLogSegments reads every segment, index and snapshot, after a clean sto
     assert.ok(topics.length >= TOPICS.length + 1);
   });
 
-  await t.test('the directory as StorageTool sees it', async () => {
+  await t.test('StorageTool accepts the log directory', async () => {
     const out = await storageInfo(tools, target);
     assert.match(out, new RegExp(`Found log directory:\\s+${target.dataDirectory}`));
     assert.match(out, /Found metadata: .*"?node\.id"?=\d+/);
