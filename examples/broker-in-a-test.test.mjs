@@ -6,7 +6,7 @@ import { Kafka, logLevel } from 'kafkajs';
 import { Broker } from 'odradek';
 
 /** The code under test: publishes an order to the `orders` topic. */
-async function announce(bootstrapServers, order) {
+async function publishOrder(bootstrapServers, order) {
   const kafka = new Kafka({ brokers: [bootstrapServers], logLevel: logLevel.NOTHING });
   const producer = kafka.producer();
   await producer.connect();
@@ -21,7 +21,7 @@ before(async () => {
 after(() => broker.close());
 
 test('publishes an order', async () => {
-  await announce(broker.bootstrapServers, { id: 'a-1', items: 3 });
+  await publishOrder(broker.bootstrapServers, { id: 'a-1', items: 3 });
   const [record] = await broker.records('orders');
   assert.equal(String(record.key), 'a-1');
   assert.deepEqual(JSON.parse(String(record.value)), { id: 'a-1', items: 3 });
@@ -29,7 +29,7 @@ test('publishes an order', async () => {
 
 test('publishes an order exactly once after a leader change', async () => {
   const fault = broker.failNext('Produce', { error: 'NOT_LEADER_OR_FOLLOWER' });
-  await announce(broker.bootstrapServers, { id: 'a-2', items: 1 });
+  await publishOrder(broker.bootstrapServers, { id: 'a-2', items: 1 });
   assert.equal(fault.struck, 1);
   const keys = (await broker.records('orders')).map(({ key }) => String(key));
   assert.equal(keys.filter((key) => key === 'a-2').length, 1);

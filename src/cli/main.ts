@@ -57,9 +57,9 @@ async function main(): Promise<void> {
     .description('An event-streaming broker compatible with Apache Kafka clients.')
     .usage('[command] [options]')
     .version(VERSION, '-V, --version', 'show the version')
-    .helpOption('-h, --help', 'show help')
+    .helpOption('-h, --help', 'display help for command')
     .helpCommand(false)
-    .addCommand(start, { isDefault: true })
+    .addCommand(start, { isDefault: true, hidden: true })
     .addHelpText('after', () => `\n${commandList()}\n\n${optionsOf(start)}\n${EXAMPLES}`);
   const words = commandArguments();
   const [first = ''] = words;
@@ -111,10 +111,11 @@ function pathOf(command: Command): string {
 }
 
 function commandList(): string {
-  const width = Math.max(...COMMANDS.map(({ name }) => name.length));
+  const commands = [{ name: 'start', summary: 'Start a broker (the default command)' }, ...COMMANDS];
+  const width = Math.max(...commands.map(({ name }) => name.length));
   return [
     'Commands (run "odradek COMMAND --help" for details):',
-    ...COMMANDS.map(({ name, summary }) => `  ${name.padEnd(width)}  ${summary}`),
+    ...commands.map(({ name, summary }) => `  ${name.padEnd(width)}  ${summary}`),
   ].join('\n');
 }
 

@@ -19,7 +19,7 @@ export function startCommand(): Command {
   const collect = (value: string, former: string[] | undefined) => [...(former ?? []), value];
   const command = new Command('start')
     .description('Start a broker (the default command).')
-    .helpOption('-h, --help', 'show help')
+    .helpOption('-h, --help', 'display help for command')
     .option(
       '-c, --config <file>',
       'Kafka server properties file to use instead of the development defaults',

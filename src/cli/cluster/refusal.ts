@@ -5,7 +5,7 @@ import { BrokerError } from '../../base/broker-error.ts';
  * proceed.
  */
 export class Refusal extends BrokerError {
-  override readonly name = 'Refusal';
+  override readonly name = 'PreconditionError';
 
   constructor(message: string) {
     super('REFUSED', message);

@@ -107,7 +107,7 @@ async function refuseLiving(
   if (broker?.isFenced === false)
     throw new Refusal(`broker ${id}${where} is active or was active very recently; ${advice}`);
   if (!(await isFetching(session, id))) return;
-  const fenced = broker === undefined ? 'runs' : 'is fenced but still running';
+  const fenced = broker === undefined ? 'is running' : 'is fenced but still running';
   throw new Refusal(`broker ${id}${where} ${fenced} and fetching metadata; ${advice}`);
 }
 

@@ -41,7 +41,12 @@ export function consumeCommand(): Command {
         'start options apply only to partitions without a committed offset',
     )
     .option('--session-timeout <duration>', 'consumer group session timeout', '45s')
-    .addOption(new Option('-f, --format <format>', 'output format (see below)').default('%s\\n', '%s\\n'))
+    .addOption(
+      new Option('-f, --format <format>', 'output format, using the specifiers below').default(
+        '%s\\n',
+        '%s\\n',
+      ),
+    )
     .option('--rack <rack>', 'rack of this client (client.rack), to fetch from the closest replica')
     .option('--isolation <level>', 'isolation level: read_uncommitted or read_committed', 'read_uncommitted')
     .addHelpText('after', `${FORMAT_HELP}\n${JSON_HELP}`)

@@ -63,7 +63,7 @@ test('rejects options that conflict with the configuration', () => {
     [
       { initialControllers: '2@kafka-2' },
       DYNAMIC,
-      /^invalid --initial-controllers: "2@kafka-2" is not id@host/,
+      /^invalid --initial-controllers: "2@kafka-2" does not match id@host/,
     ],
     [
       { standalone: true },
@@ -98,7 +98,7 @@ test('feature levels can be set by release version or individually', () => {
     [{ feature: ['group.version'] }, /^invalid --feature "group\.version": expected name=value/],
     [{ feature: ['group.version=one'] }, /^invalid --feature group\.version "one": expected an integer/],
     [{ feature: ['group.version=3'] }, /^invalid --feature: group\.version 3 is not supported/],
-    [{ feature: ['kraft.version=1'] }, /^invalid --feature: kraft\.version 1 keeps/],
+    [{ feature: ['kraft.version=1'] }, /^invalid --feature: kraft\.version 1 stores the voters/],
   ] as const)
     assert.throws(() => levelsOf(flags, FIXED), { code: 'USAGE', message });
 });

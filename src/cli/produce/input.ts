@@ -8,7 +8,7 @@ import { leastBatchBytes, type LineShape } from './record-source.ts';
 
 /** Invalid input. The message includes the location and the reason. */
 export class InputProblem extends Error {
-  override readonly name = 'InputProblem';
+  override readonly name = 'InputError';
   /** Whether the error was detected before any record was produced. */
   readonly beforeWriting: boolean;
 

@@ -4,5 +4,5 @@ JSON record format (one object per line; the output of consume --json is valid i
   {"key":"k","value":"v","headers":[{"key":"h","value":"x"}],"partition":0,"timestampMs":1767225600000}
 
   value          a string, or null for a tombstone; the only required field
-  valueBase64    replaces value for binary data; keys and header values have the same alternative
+  valueBase64    use instead of value for binary data, also in headers; the equivalent for keys is keyBase64
   topic, offset  printed by consume and ignored by produce`;

@@ -3,5 +3,5 @@
  * `has no value field`.
  */
 export class LineProblem extends Error {
-  override readonly name = 'LineProblem';
+  override readonly name = 'InvalidLineError';
 }
