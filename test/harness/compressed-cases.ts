@@ -8,7 +8,7 @@ const RECORDS = 40;
 const JUNK = Buffer.from('junk that is longer than the smallest member of a gzip stream');
 const SNAPPY_HEAD_BYTES = 16;
 
-/** What a codec's reader may find in the records of a batch: several streams, and bytes behind them. */
+/** Returns batches with unusual compressed payloads: concatenated streams, trailing bytes and truncations. */
 export function compressedCases(
   compute: Compute,
   nowMs: number,
@@ -38,7 +38,7 @@ export function compressedCases(
   );
 }
 
-/** The same bytes behind a stream of any codec. */
+/** Returns the stream alone and with various trailing bytes. */
 function followed(codec: string, stream: Buffer): Record<string, Buffer> {
   const behind = {
     '1 zero byte': Buffer.alloc(1),
@@ -55,7 +55,7 @@ function followed(codec: string, stream: Buffer): Record<string, Buffer> {
   return cases;
 }
 
-/** A body in two halves that do not end with a record. */
+/** Splits the body in the middle of a record. */
 function halves(body: Buffer): [Buffer, Buffer] {
   return [body.subarray(0, body.length / 2), body.subarray(body.length / 2)];
 }
@@ -127,7 +127,7 @@ function zstdStreams(body: Buffer): Record<string, Buffer> {
   };
 }
 
-/** A frame that readers of LZ4 and zstd pass over. */
+/** Returns a skippable frame, which LZ4 and zstd decoders ignore. */
 function skippable(): Buffer {
   const head = Buffer.alloc(8);
   head.writeUInt32LE(0x184d2a50, 0);

@@ -29,29 +29,27 @@ import {
 
 const BEAT = callOf(ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse);
 
-/**
- * Topics that a broker under this table has, with their partitions: as many for each of one to six members.
- */
+/** Partition counts of the required topics. 60 divides evenly among one to six members. */
 export const CONSUMER_TABLE_TOPICS = { subscribed: 60, other: 60 } as const;
 const ALL = Array.from({ length: CONSUMER_TABLE_TOPICS.subscribed }, (_, i) => i);
-/** Member ids that brokers make for members of this protocol. */
+/** Matches a broker-generated member ID. */
 const MADE_ID = /"[\w-]{22}"/g;
 const UNKNOWN_TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAABg';
 const TIMEOUT_MS = 600_000;
 const MAX_ROUNDS = 20;
 
 /**
- * Where the group stands when the request comes. Members are A, B, and S, a static one.
+ * The group's state when the request arrives. The members are A, B and S (static).
  *
- *     none          there is no group
- *     simple        somebody without a group has committed under its name
- *     Empty         A was there
- *     classic       a classic group of a consumer, C
- *     connect       a classic group of another kind, with C
- *     mixed         A has come to the classic group of C, which has to share what it owns
- *     Reconciling   N has come; the others have not heard of it
- *     away          S has gone for a while
- *     Stable        all have what they are to have
+ * - none: the group does not exist
+ * - simple: a standalone consumer has committed offsets under the group ID
+ * - Empty: A joined and left
+ * - classic: a classic consumer group with member C
+ * - connect: a classic group with protocol type `connect` and member C
+ * - mixed: A has joined C's classic group, and C has yet to revoke partitions
+ * - Reconciling: N has joined and the others have not sent a heartbeat since
+ * - away: S has left temporarily
+ * - Stable: all members own their target assignments
  */
 export const CONSUMER_TABLE_STATES = [
   'none',
@@ -64,10 +62,9 @@ export const CONSUMER_TABLE_STATES = [
   'away',
   'Stable',
 ] as const;
-/** One of them. */
 export type ConsumerTableState = (typeof CONSUMER_TABLE_STATES)[number];
 
-/** A member of the consumer protocol. */
+/** A member that uses the consumer protocol (KIP-848). */
 class ConsumerMember extends TableMember {
   epoch = 0;
   owned: readonly Fields[] = [];
@@ -99,7 +96,7 @@ class ConsumerTableGroup extends TableGroup<ConsumerMember> {
     return this.members.get(name)?.owned ?? [];
   }
 
-  /** What `name` says with a heartbeat that has no news. */
+  /** Returns a heartbeat for member `name` that reports no changes. */
   beatBody(name: string, fields: Fields = {}): Fields {
     return {
       groupId: this.groupId,
@@ -179,7 +176,7 @@ class ConsumerTableGroup extends TableGroup<ConsumerMember> {
     await member.ask(SYNC_GROUP, 3, { ...this.classicMemberBody('C'), assignments });
   }
 
-  /** @param owned partitions of the topic that the member says to own */
+  /** @param owned the partitions that the member claims to own. */
   classicBody(fields: Fields = {}, owned: readonly number[] = []): Fields {
     const ownedPartitions = owned.length === 0 ? [] : [{ topic: 'subscribed', partitions: owned }];
     const subscription = { topics: ['subscribed'], userData: null, ownedPartitions };
@@ -196,7 +193,7 @@ class ConsumerTableGroup extends TableGroup<ConsumerMember> {
     };
   }
 
-  /** What a member of the classic protocol says of itself in most requests. */
+  /** Returns the fields that identify a classic member in most requests. */
   classicMemberBody(name: string): Fields {
     return { groupId: this.groupId, generationId: this.epochOf(name), memberId: this.idOf(name) };
   }
@@ -207,7 +204,7 @@ class ConsumerTableGroup extends TableGroup<ConsumerMember> {
     return { groupId: this.groupId, generationIdOrMemberEpoch: epoch, memberId, topics, ...fields };
   }
 
-  /** A commit that names a topic by its id, or one that is not there. */
+  /** Returns an OffsetCommit that names the topic by ID. The topic need not exist. */
   commitByIdBody(topic: string): Fields {
     const partitions = [{ partitionIndex: 0, committedOffset: 8, committedMetadata: '' }];
     const topics = [{ topicId: this.topicIdOf(topic), partitions }];
@@ -218,7 +215,7 @@ class ConsumerTableGroup extends TableGroup<ConsumerMember> {
     return this.#topicIds.get(topic) ?? UNKNOWN_TOPIC_ID;
   }
 
-  /** The group and its members, told as `tell` does. */
+  /** Returns the normalized description of the group and its members. */
   async describe(): Promise<string> {
     const watcher = await this.member('watcher');
     const answer = await watcher.ask(CONSUMER_GROUP_DESCRIBE, 1, { groupIds: [this.groupId] });
@@ -226,8 +223,8 @@ class ConsumerTableGroup extends TableGroup<ConsumerMember> {
   }
 
   /**
-   * As `tellAnswer`; topics by their names, and how many of their partitions, since who gets which depends on
-   * the order of ids.
+   * Like `formatResponse`, but also replaces topic IDs with names and partition lists with their length,
+   * because the assignment depends on the order of the IDs.
    */
   tell(answer: Fields | null): string {
     let text = tellAnswer(answer, this.groupId, [...this.members.values()]);
@@ -238,7 +235,7 @@ class ConsumerTableGroup extends TableGroup<ConsumerMember> {
   }
 }
 
-/** A classic member's assignment of the whole topic. */
+/** Returns a classic assignment of all partitions of the topic. */
 function everything(): Buffer {
   const assignedPartitions = [{ topic: 'subscribed', partitions: ALL }];
   const assignment = codecOf(ConsumerProtocolAssignment, 1).encode({ assignedPartitions, userData: null }, 2);
@@ -246,7 +243,7 @@ function everything(): Buffer {
   return assignment;
 }
 
-/** Lists in an order of their own; of partitions how many there are. */
+/** Sorts a list, or replaces a list of partition numbers with its length. */
 function inOrder(list: readonly unknown[]): unknown {
   if (list.length > 0 && list.every((each) => typeof each === 'number')) return list.length;
   return list
@@ -255,7 +252,7 @@ function inOrder(list: readonly unknown[]): unknown {
     .map((text) => JSON.parse(text) as unknown);
 }
 
-/** A request: who sends it, by which API and version, and with what. */
+/** Builds the request under test: sender, API, version and body. */
 type Probe = (group: ConsumerTableGroup) => ProbeRequest;
 
 function beat(name: string, fields: (group: ConsumerTableGroup) => Fields = () => ({}), version = 1): Probe {
@@ -270,7 +267,7 @@ const bySomeone = (call: AnyCall, version: number, body: (group: ConsumerTableGr
   return (group) => ['X', call, version, body(group)];
 };
 
-/** Every kind of request that a consumer group may get. */
+/** The requests that are sent to a consumer group in each state. */
 export const CONSUMER_TABLE_PROBES: Readonly<Record<string, Probe>> = {
   'join: new': join('X'),
   'join: without an id': join('X', { memberId: '' }),
@@ -430,7 +427,7 @@ export const CONSUMER_TABLE_PROBES: Readonly<Record<string, Probe>> = {
   })),
 };
 
-/** Brings a group into a state, sends one request, and tells the answer and what the group is afterwards. */
+/** Drives a new group to `state`, sends one request, and describes the response and the resulting group. */
 export async function consumerTableEntry(
   broker: { readonly port: number; readonly topicIds: ReadonlyMap<string, string> },
   state: ConsumerTableState,

@@ -8,7 +8,7 @@ import { nodeSecurityPorts } from '../../src/io/node/security-ports.ts';
 import { clientLogin } from '../../src/security/sasl/client-login.ts';
 import { realPorts } from './own-client.ts';
 
-/** Asks a listener with SASL and without TLS for a token of the user who logs in by PLAIN. */
+/** Authenticates with PLAIN on a SASL_PLAINTEXT listener and creates a delegation token for that user. */
 export async function createDelegationToken(
   bootstrap: string,
   { user, password }: { readonly user: string; readonly password: string },

@@ -5,11 +5,10 @@ import { realPorts } from '../own-client.ts';
 import { MIXED, numberOfSized, sizedValue } from '../sized-records.ts';
 import { eventually, PATIENCE } from '../wait.ts';
 
-/** Records under way at the same time. */
+/** Maximum number of unacknowledged records. */
 const IN_FLIGHT = 8;
 const READ_TIMEOUT_MS = 60_000;
 
-/** A topic that is written to, and where its cluster is. */
 export interface LoadedTopic {
   readonly bootstrap: string;
   readonly topic: string;
@@ -17,14 +16,14 @@ export interface LoadedTopic {
 }
 
 /**
- * An idempotent producer that writes records of a few bytes to a megabyte to all partitions of a topic until
- * it is stopped, and knows where each was acknowledged. Any error but those that it can retry ends it.
+ * An idempotent producer that writes records of up to 1 MB to all partitions of a topic until stopped, and
+ * tracks the offset of each acknowledged record. A non-retriable error ends the load.
  */
 export class AcknowledgedLoad {
   readonly #topic: LoadedTopic;
   readonly #ports = realPorts();
   readonly #producer: Producer;
-  /** Numbers of the acknowledged records by partition and offset. */
+  /** Record numbers by partition and acknowledged offset. */
   readonly #acknowledged: readonly Map<number, number>[];
   readonly #writers: Promise<void>;
   #next = 0;
@@ -40,7 +39,7 @@ export class AcknowledgedLoad {
     this.#writers.catch(() => undefined);
   }
 
-  /** Waits until so many more records are acknowledged in each partition. */
+  /** Waits until `count` more records are acknowledged in each partition. */
   async more(count: number): Promise<void> {
     const wanted = this.#acknowledged.map(({ size }) => size + count);
     await Promise.race([
@@ -53,7 +52,7 @@ export class AcknowledgedLoad {
     ]);
   }
 
-  /** Stops, and reads every partition: all that was acknowledged is where it was, once. */
+  /** Stops producing, runs `check`, and returns the number of acknowledged records. */
   async finish(): Promise<number> {
     this.#isStopping = true;
     await this.#writers;
@@ -61,7 +60,7 @@ export class AcknowledgedLoad {
     return this.#count;
   }
 
-  /** Reads what is acknowledged by now. */
+  /** Asserts that every record acknowledged so far can be read exactly once, at its acknowledged offset. */
   async check(): Promise<void> {
     const { topic, bootstrap } = this.#topic;
     const left = this.#acknowledged.map((records) => new Map(records));
@@ -90,7 +89,7 @@ export class AcknowledgedLoad {
     }
   }
 
-  /** Ends it, whatever it does. */
+  /** Stops producing without verification and releases all resources. */
   async close(): Promise<void> {
     this.#isStopping = true;
     this.#producer.close();

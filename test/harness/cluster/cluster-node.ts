@@ -4,30 +4,30 @@ import { parseMetaProperties } from '../../../src/log/meta-properties.ts';
 import { BrokerProcess } from '../broker-process.ts';
 import type { Formatting, NodeProgram } from './node-program.ts';
 
-/** What a node does. */
+/** The value of `process.roles`. */
 export type Roles = 'controller' | 'broker' | 'broker,controller';
 
-/** A node before it has a program. */
+/** A node's addresses, directory and configuration, independent of the program that runs it. */
 export interface NodePlace {
   readonly id: number;
   readonly roles: Roles;
-  /** Address of both listeners. */
+  /** Host of both listeners. */
   readonly host: string;
-  /** Of the listener for clients, null for a pure controller. */
+  /** Client listener port, or null for a controller-only node. */
   readonly port: number | null;
-  /** Of the controller listener, null for a pure broker. */
+  /** Controller listener port, or null for a broker-only node. */
   readonly controllerPort: number | null;
-  /** Where `data/` and `server.properties` go; exists. */
+  /** Existing directory that holds `data/` and `server.properties`. */
   readonly directory: string;
-  /** File that the output of the node goes to, too. */
+  /** File that receives a copy of the node's output. */
   readonly logFile?: string;
-  /** The whole `server.properties`. */
+  /** Contents of `server.properties`. */
   readonly properties: Readonly<Record<string, string>>;
 }
 
 /**
- * A node of a cluster: a configuration, a formatted directory, and the program that runs on them, which may
- * be another one at the next start.
+ * A cluster node: its configuration, its data directory and the program that runs it. The program can be
+ * replaced between restarts.
  */
 export class ClusterNode {
   readonly place: NodePlace;
@@ -60,7 +60,7 @@ export class ClusterNode {
     return join(this.place.directory, 'data');
   }
 
-  /** The id of the formatted data directory. */
+  /** The directory ID from `meta.properties`. */
   get directoryId(): string {
     const { directoryId } = parseMetaProperties(
       readFileSync(join(this.dataDirectory, 'meta.properties'), 'utf8'),
@@ -75,7 +75,7 @@ export class ClusterNode {
     return `${this.place.host}:${this.place.controllerPort}`;
   }
 
-  /** Writes the configuration for the next start, with `changes` over what the node was planned with. */
+  /** Writes the configuration for the next start: the planned properties, overridden by `changes`. */
   configure(changes: Readonly<Record<string, string>>): void {
     const lines = Object.entries({ ...this.place.properties, ...changes }).map(
       ([name, value]) => `${name}=${value}\n`,
@@ -87,7 +87,7 @@ export class ClusterNode {
     await this.#program.format(this.propertiesFile, clusterId, formatting);
   }
 
-  /** Has another program run the stopped node from the next start on. */
+  /** Replaces the program. The node must be stopped. */
   changeProgram(program: NodeProgram): void {
     if (this.#process.running) throw new Error(`node ${this.id} runs`);
     this.#program = program;

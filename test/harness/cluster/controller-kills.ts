@@ -12,28 +12,27 @@ import { latest, withClient } from '../node-content.ts';
 import { eventually } from '../wait.ts';
 import type { NodeCluster } from './node-cluster.ts';
 
-/** Between two topics that are created. */
+/** Delay between topic creations. */
 const PACE_MS = 50;
-/** So many are created before each kill at least. */
+/** Minimum number of topics created per kill. */
 const TOPICS_A_KILL = 4;
-/** So long all controllers follow again before the next is killed. */
+/** How long the quorum must be stable before the next kill. */
 const CALM_MS = 500;
-/** What is acknowledged sooner after a kill was done before it: no quorum notices so soon. */
+/** An acknowledgement this soon after a kill was already in flight, because no failover is that fast. */
 const ON_THE_WAY_MS = 50;
 const PATIENT = { timeoutMs: 60_000, intervalMs: 50 };
 const METADATA = { topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }] };
 
-/** What came of it. */
 export interface KillReport {
-  /** From each kill to the first topic that was created after it. */
+  /** Time from each kill to the next successful topic creation. */
   readonly gapsMs: readonly number[];
-  /** Topics whose creation was acknowledged, all of which are there in the end. */
+  /** Number of acknowledged topic creations. */
   readonly topicCount: number;
 }
 
 /**
- * Kills the active controller (SIGKILL) and starts it again, so many times, while topics are created through
- * a broker that is no controller. @throws AssertionError when an acknowledged topic is gone
+ * Kills and restarts the active controller `kills` times while creating topics through a broker-only node.
+ * @throws AssertionError if an acknowledged topic is lost.
  */
 export async function killControllers(cluster: NodeCluster, kills: number): Promise<KillReport> {
   const broker = cluster.nodes.find(({ place }) => place.roles === 'broker');
@@ -71,7 +70,7 @@ export async function killControllers(cluster: NodeCluster, kills: number): Prom
   });
 }
 
-/** The leader, once all three voters have been caught up for a while. */
+/** Returns the leader's ID once all voters have been caught up for `STABLE_MS`. */
 async function calmLeader(client: TestClient): Promise<number> {
   const leader = async (): Promise<number | null> => {
     const answer = await latest(client, DescribeQuorumRequest, DescribeQuorumResponse, METADATA);
@@ -90,7 +89,7 @@ async function calmLeader(client: TestClient): Promise<number> {
   return before === after ? after : await calmLeader(client);
 }
 
-/** Creates topics one after the other; each is asked for until it is acknowledged. */
+/** Creates topics sequentially, retrying each until it is acknowledged. */
 class TopicCreation {
   readonly created: string[] = [];
   readonly #client: TestClient;
@@ -103,7 +102,7 @@ class TopicCreation {
     this.#done = this.#run();
   }
 
-  /** When the first topic after a moment was created. */
+  /** Resolves with the time of the first topic creation after `sinceMs`. */
   async nextAfter(sinceMs: number): Promise<number> {
     return await new Promise((resolve) => {
       this.#waiting = { sinceMs, resolve };
@@ -138,7 +137,7 @@ class TopicCreation {
       validateOnly: false,
     });
     const code = topics[0]?.errorCode;
-    // A former try may have created it.
+    // An earlier attempt may have created the topic.
     if (code === ErrorCode.NONE || code === ErrorCode.TOPIC_ALREADY_EXISTS) return true;
     await sleep(PACE_MS);
     return false;

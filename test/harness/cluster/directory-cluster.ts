@@ -11,17 +11,16 @@ import { eventually } from '../wait.ts';
 import { metadataOnDisk } from './metadata-on-disk.ts';
 import { type ClusterOwner, type ClusterPlan, NodeCluster } from './node-cluster.ts';
 
-/** For what takes a session of a broker, and a copy. */
+/** Long enough for a broker session to expire and a replica to be copied. */
 const SOON = { timeoutMs: 40_000, intervalMs: 100 };
 
-/** Log directories of each node, relative to the directory of the node. */
+/** Log directories of each node, relative to the node's directory. */
 const NAMES = ['a', 'b'] as const;
-/** One of them. */
 export type DirectoryName = (typeof NAMES)[number];
 
 /**
- * A cluster whose nodes have two log directories each, `a` and `b`, and one for the metadata: what lies
- * where, and where the controller believes it to be.
+ * A cluster whose nodes each have two log directories, `a` and `b`, and a separate metadata directory.
+ * Compares the location of replicas on disk with the controller's directory assignments.
  */
 export class DirectoryCluster {
   readonly nodes: NodeCluster;
@@ -32,7 +31,7 @@ export class DirectoryCluster {
     this.admin = admin;
   }
 
-  /** As `NodeCluster.prepare`; nothing is formatted yet. */
+  /** Like `NodeCluster.prepare`; does not format the nodes. */
   static async prepare(t: ClusterOwner, plan: ClusterPlan): Promise<DirectoryCluster> {
     const nodes = await NodeCluster.prepare(t, plan);
     const { ports, close } = realPorts();
@@ -46,7 +45,7 @@ export class DirectoryCluster {
     return cluster;
   }
 
-  /** Has a node use these log directories from its next start on. */
+  /** Sets the node's log directories, effective at its next start. */
   useDirectories(id: number, names: readonly DirectoryName[]): void {
     this.nodes.node(id).configure({
       'log.dirs': names.map((name) => this.pathOf(id, name)).join(','),
@@ -62,12 +61,12 @@ export class DirectoryCluster {
     return join(this.nodes.node(id).place.directory, 'metadata');
   }
 
-  /** Commands towards the broker of one node. */
+  /** Returns a CLI connected to the given broker. */
   cli(id: number): Cli {
     return new Cli(this.nodes.node(id).process.bootstrap);
   }
 
-  /** The partitions of a topic, in order. */
+  /** Returns the topic's partitions, sorted by index. */
   async partitions(topic: string): Promise<readonly PartitionInfo[]> {
     const [found] = await this.admin.describeTopics([topic]);
     return (found?.partitions ?? []).toSorted((a, b) => a.partition - b.partition);
@@ -87,15 +86,15 @@ export class DirectoryCluster {
     );
   }
 
-  /** The directory in which a node has the log of a partition, such as `orders-0`; null if it has none. */
+  /** Returns the directory that contains a partition's log (such as `orders-0`) on a node, or null. */
   placeOf(id: number, partition: string): DirectoryName | null {
     return NAMES.find((name) => existsSync(join(this.pathOf(id, name), partition))) ?? null;
   }
 
   /**
-   * Where the newest metadata has the replicas of a topic on a node, by partition; an id that is none of the
-   * node's directories is given as it is.
-   * @param from the node whose metadata log is read
+   * Returns the assigned directory of each of the topic's replicas on a node, by partition, according to the
+   * latest metadata. Unrecognized directory IDs are returned unchanged.
+   * @param from the node whose metadata log is read.
    */
   assigned(id: number, topic: string, from = id): readonly string[] {
     const found = metadataOnDisk(this.metadataPath(from)).topics.byName(topic);
@@ -106,7 +105,7 @@ export class DirectoryCluster {
       .map((uuid) => (uuid === UNASSIGNED_DIRECTORY ? 'unassigned' : (names.get(uuid) ?? uuid)));
   }
 
-  /** Waits until the metadata has every replica of a topic where it lies. */
+  /** Waits until the directory assignments in the metadata match the replicas on disk. */
   async untilKnown(topic: string, ids: readonly number[], from = ids[0] as number): Promise<void> {
     for (const id of ids)
       await eventually(

@@ -7,7 +7,7 @@ import type { NodeProgram } from './node-program.ts';
 const WAIT = { timeoutMs: 20_000, intervalMs: 100 };
 const MAX_ROUNDS = 5;
 
-/** Of a controller that is not to win: after its start it waits so long for another to ask, or to lead. */
+/** Long timeouts for controllers that must not win, so that a candidate starts an election first. */
 const SLOW = {
   'controller.quorum.election.timeout.ms': '4000',
   'controller.quorum.fetch.timeout.ms': '4000',
@@ -23,7 +23,7 @@ interface Described {
   readonly quorum: { readonly replicas: readonly { readonly nodeId: number; readonly lag: number }[] };
 }
 
-/** The active controller, asked of all. */
+/** Returns the active controller, waiting for one to be elected if necessary. */
 export async function leaderOf(cluster: NodeCluster): Promise<ClusterNode> {
   return await eventually(
     'there is an active controller',
@@ -32,7 +32,7 @@ export async function leaderOf(cluster: NodeCluster): Promise<ClusterNode> {
   );
 }
 
-/** Waits until nodes are registered, as brokers or controllers, and follow the quorum. */
+/** Waits until the nodes are registered as brokers or controllers and replicate the metadata log. */
 export async function untilKnown(cli: Cli, ids: readonly number[]): Promise<void> {
   await eventually(
     `nodes ${ids.join(', ')} are registered`,
@@ -49,11 +49,11 @@ export async function untilKnown(cli: Cli, ids: readonly number[]): Promise<void
 }
 
 /**
- * Has a controller that the program runs lead. Resolves when all nodes of the cluster, which must run, follow
- * it.
+ * Forces the election of a controller that runs `program`, and waits until all nodes follow it. All nodes
+ * must be running.
  */
 export async function elect(cluster: NodeCluster, program: NodeProgram): Promise<void> {
-  // On a busy machine another may be quicker.
+  // On a loaded machine another controller may still win, so retry.
   for (let round = 0; (await leaderOf(cluster)).program !== program; round++) {
     if (round === MAX_ROUNDS) throw new Error(`${program.name} was not elected in ${MAX_ROUNDS} rounds`);
     await replaceLeader(cluster, program);
@@ -69,8 +69,9 @@ export async function elect(cluster: NodeCluster, program: NodeProgram): Promise
 }
 
 /**
- * Kills all others than the candidates, which come back as voters in no hurry. The leader goes last, when the
- * candidates have all that the voters have, and comes back last, as it would begin with an election.
+ * Kills every controller except the candidates and restarts the other voters with long election timeouts. The
+ * leader is killed last, after the candidates have caught up. It is also restarted last, because it would
+ * immediately start an election.
  */
 async function replaceLeader(cluster: NodeCluster, program: NodeProgram): Promise<void> {
   const leader = await leaderOf(cluster);
@@ -93,7 +94,7 @@ async function replaceLeader(cluster: NodeCluster, program: NodeProgram): Promis
   await leader.process.start();
 }
 
-/** A controller that has just started knows nothing yet and says that it is too old. */
+/** Can fail on a controller that has just started: it has no metadata yet and reports an outdated version. */
 async function describe(cluster: NodeCluster): Promise<Described> {
   return (await controllerCli(cluster.bootstrapControllers).json(['cluster'])) as Described;
 }

@@ -4,13 +4,14 @@ import { realPorts } from '../own-client.ts';
 import { eventually } from '../wait.ts';
 import type { ClusterNode } from './cluster-node.ts';
 
-/** One that Odradek had before it formed clusters. */
+/** A Metadata version that all Odradek releases support. */
 const VERSION = 9;
 const WAIT = { timeoutMs: 30_000, intervalMs: 50 };
 
 /**
- * Resolves once each of these brokers tells clients of all of them. A broker answers before the controller
- * lets it lead, and the others hear of it later: until then there are too few for a topic.
+ * Waits until each broker lists all the given brokers in its Metadata response. A broker accepts requests
+ * before it is unfenced and before the others learn about it, so creating a replicated topic earlier can
+ * fail.
  */
 export async function untilMembers(brokers: readonly ClusterNode[]): Promise<void> {
   const { ports, close } = realPorts();

@@ -7,9 +7,9 @@ import { BATCH_HEADER_BYTES, BatchView } from '../../../src/records/batch.ts';
 import { readRecords } from '../../../src/records/reader.ts';
 
 /**
- * The metadata of a cluster as the log of one node has it, committed or about to be; no API tells all of it.
- * The node has not cut the beginning of its log yet.
- * @param directory `metadata.log.dir` of the node, which may run
+ * Replays a node's metadata log, including uncommitted records, because no API exposes the complete image.
+ * The log must still start at offset 0.
+ * @param directory the node's `metadata.log.dir`. The node may be running.
  */
 export function metadataOnDisk(directory: string): MetadataImage {
   const path = join(directory, '__cluster_metadata-0');
@@ -22,7 +22,7 @@ export function metadataOnDisk(directory: string): MetadataImage {
     const bytes = readFileSync(join(path, name));
     for (let at = 0; at + BATCH_HEADER_BYTES <= bytes.length; at += view.sizeBytes) {
       view.at(bytes, at);
-      // The rest is being written, or is room for what comes.
+      // The remainder is a partial write or preallocated space.
       if (view.magic !== 2 || at + view.sizeBytes > bytes.length) break;
       if (!view.isControl)
         for (const record of readRecords(bytes, at))

@@ -8,46 +8,46 @@ import { ClusterNode, type NodePlace, type Roles } from './cluster-node.ts';
 import { untilMembers } from './membership.ts';
 import type { Formatting, NodeProgram } from './node-program.ts';
 
-/** Where the voters of the metadata quorum are known from. */
+/** How the voters of the metadata quorum are defined. */
 export type Voters =
-  /** All controllers, by `controller.quorum.voters` of every node (kraft.version 0). */
+  /** All controllers, listed in every node's `controller.quorum.voters` (kraft.version 0). */
   | 'configured'
-  /** All controllers, by `--initial-controllers` (kraft.version 1). */
+  /** All controllers, listed in `--initial-controllers` (kraft.version 1). */
   | 'initial'
   /** The first controller, formatted with `--standalone`; the others are observers (kraft.version 1). */
   | 'standalone';
 
-/** A node that a cluster is to have. */
 export interface PlannedNode {
   readonly id: number;
   readonly roles: Roles;
   readonly program: NodeProgram;
-  /** Address of its listeners; 127.0.0.1 where it is not given. */
+  /** Host of the node's listeners. Defaults to 127.0.0.1. */
   readonly host?: string;
-  /** File that the output of the node goes to, too. */
+  /** File that receives a copy of the node's output. */
   readonly logFile?: string;
-  /** Lines over those of the cluster, by name. */
+  /** Overrides the cluster's settings for this node. */
   readonly settings?: Readonly<Record<string, string>>;
 }
 
-/** Who is told when the cluster is no longer needed, such as a test. */
+/** Registers cleanup for the cluster. Usually a test context. */
 export interface ClusterOwner {
   after(end: () => Promise<void>): void;
 }
 
-/** A cluster that is to be. */
 export interface ClusterPlan {
   readonly nodes: readonly PlannedNode[];
   readonly voters: Voters;
-  /** Lines over the defaults of every node, by name. */
+  /** Overrides the default settings on every node. */
   readonly settings?: Readonly<Record<string, string>>;
-  /** Where the directories of the nodes go, by their ids; a temporary one where it is not given. */
+  /** Parent of the node directories, which are named by node ID. Defaults to a temporary directory. */
   readonly directory?: string;
 }
 
 const LOOPBACK = '127.0.0.1';
 
-/** Little memory, topics of any size of cluster, and no waits that only suit large ones. */
+/**
+ * Defaults for test clusters: little memory, internal topics that fit a single broker, no rebalance delay.
+ */
 const SETTINGS = {
   'log.cleaner.dedupe.buffer.size': '4194304',
   'offsets.topic.num.partitions': '3',
@@ -61,7 +61,7 @@ const SETTINGS = {
   'group.initial.rebalance.delay.ms': '0',
 };
 
-/** Nodes on one machine, each a process of its own. */
+/** A cluster on the local machine, with one process per node. */
 export class NodeCluster {
   readonly clusterId: string;
   readonly nodes: readonly ClusterNode[];
@@ -73,7 +73,7 @@ export class NodeCluster {
     this.#formattings = formattings;
   }
 
-  /** As `prepare`, with all nodes formatted and started. */
+  /** Prepares, formats and starts a cluster. */
   static async start(t: ClusterOwner, plan: ClusterPlan): Promise<NodeCluster> {
     const cluster = await NodeCluster.prepare(t, plan);
     await cluster.format();
@@ -82,8 +82,8 @@ export class NodeCluster {
   }
 
   /**
-   * Chooses ports and writes the configurations. After the test the nodes are ended and their directories
-   * removed.
+   * Allocates ports and writes the configurations. After the test, the nodes are killed and the temporary
+   * directory is removed.
    */
   static async prepare(t: ClusterOwner, plan: ClusterPlan): Promise<NodeCluster> {
     const home = plan.directory === undefined ? temporaryDirectory('cluster') : null;
@@ -126,14 +126,13 @@ export class NodeCluster {
     return this.#addresses(({ controllerPort }) => controllerPort);
   }
 
-  /** The node with an id. */
   node(id: number): ClusterNode {
     const node = this.nodes.find((one) => one.id === id);
     if (node === undefined) throw new Error(`the cluster has no node ${id}`);
     return node;
   }
 
-  /** Formats the directories of all nodes, or of those with these ids, where they are not formatted. */
+  /** Formats the given nodes (by default all), skipping directories that are already formatted. */
   async format(ids: readonly number[] = this.nodes.map(({ id }) => id)): Promise<void> {
     await Promise.all(
       this.nodes.map(async (node, i) => {
@@ -143,8 +142,8 @@ export class NodeCluster {
   }
 
   /**
-   * Starts all nodes, or those with these ids, at once: controllers wait for each other. Resolves when each
-   * answers, and the brokers among them know one another.
+   * Starts the given nodes (by default all) concurrently, because controllers wait for each other. Resolves
+   * when every node responds and the brokers among them list each other.
    */
   async start(ids: readonly number[] = this.nodes.map(({ id }) => id)): Promise<void> {
     const outcomes = await Promise.allSettled(ids.map((id) => this.node(id).process.start()));
@@ -152,7 +151,7 @@ export class NodeCluster {
     await untilMembers(ids.map((id) => this.node(id)).filter(({ place }) => place.port !== null));
   }
 
-  /** Ends all that run. */
+  /** Kills all running nodes. */
   async kill(): Promise<void> {
     await Promise.all(this.nodes.map(({ process }) => process.kill()));
   }

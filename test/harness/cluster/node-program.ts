@@ -3,40 +3,41 @@ import type { KafkaTools } from '../kafka-tools.ts';
 import { ODRADEK_PROGRAM } from '../odradek-broker.ts';
 import { run } from '../run.ts';
 
-/** How the directory of a node learns of the voters. */
+/** How the initial voters are specified when a node is formatted. */
 export type Formatting =
-  /** Of a controller whose quorum is in `controller.quorum.voters`, and of its brokers (kraft.version 0). */
+  /** A static quorum, defined by `controller.quorum.voters` (kraft.version 0). */
   | { readonly voters: 'configured' }
-  /** Of the only voter of a new quorum (kraft.version 1). */
+  /** The node is the only voter of a new quorum (kraft.version 1). */
   | { readonly voters: 'itself' }
-  /** Of one of several voters of a new quorum; `initial` as Kafka takes it: `1@127.0.0.1:9093:ID,…`. */
+  /** The node is one of several initial voters. `initial` uses Kafka's syntax: `1@127.0.0.1:9093:ID,…`. */
   | { readonly voters: 'listed'; readonly initial: string }
-  /** Of a node that finds its quorum. */
+  /** The node discovers an existing quorum. */
   | { readonly voters: 'unknown' };
 
-/** What runs a node on a configuration and a directory that are the same for all programs. */
+/** A broker implementation that can run a node. All implementations share configuration and data formats. */
 export interface NodeProgram {
   readonly name: string;
   readonly startTimeoutMs: number;
   /**
-   * Formats the directories that the file names where they are not formatted.
-   * @throws Error with the program's words
+   * Formats the directories named in the properties file, skipping any that are already formatted.
+   * @throws Error with the program's output.
    */
   format(propertiesFile: string, clusterId: string, formatting: Formatting): Promise<void>;
-  /** Starts the node in the foreground. */
+  /** Returns the command that runs the node in the foreground. */
   command(propertiesFile: string): { readonly command: string; readonly args: readonly string[] };
 }
 
 const HEAP_MEGABYTES = 192;
 
-/** Flags for virtual machines of which several run at once, each for seconds: without the slow compiler. */
+/** JVM flags for running several short-lived JVMs concurrently: a small heap and no C2 compiler. */
 export function smallFlags(heapMegabytes: number): readonly string[] {
   return [`-Xmx${heapMegabytes}m`, '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Xshare:auto'];
 }
 
 /**
- * Apache Kafka's own node. @param flags of its virtual machine @param releaseVersion whose levels of features
- * a new cluster has; the newest where it is not given
+ * Runs a node with Apache Kafka.
+ * @param flags JVM flags.
+ * @param releaseVersion determines the feature levels of a new cluster. Defaults to the latest release.
  */
 export function kafkaProgram(
   tools: KafkaTools,
@@ -66,7 +67,7 @@ export function kafkaProgram(
   };
 }
 
-/** The options for the voters, as Kafka's StorageTool and `odradek format` take them. */
+/** Returns the voter options accepted by both Kafka's StorageTool and `odradek format`. */
 function storageToolOptions(formatting: Formatting): readonly string[] {
   switch (formatting.voters) {
     case 'configured':
@@ -80,7 +81,10 @@ function storageToolOptions(formatting: Formatting): readonly string[] {
   }
 }
 
-/** Odradek as a node of a cluster. @param path of the bundled output */
+/**
+ * Runs a node with Odradek.
+ * @param path the bundled entry point.
+ */
 export function odradekProgram(path: string, name = 'Odradek'): NodeProgram {
   return {
     name,
@@ -104,5 +108,5 @@ export function odradekProgram(path: string, name = 'Odradek'): NodeProgram {
   };
 }
 
-/** Odradek as it is in this checkout. */
+/** The Odradek build of this checkout. */
 export const ODRADEK_NODE: NodeProgram = odradekProgram(ODRADEK_PROGRAM);

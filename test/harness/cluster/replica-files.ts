@@ -3,14 +3,14 @@ import { closeSync, openSync, readdirSync, readFileSync, readSync, writeSync } f
 import { join } from 'node:path';
 import type { NodeCluster } from './node-cluster.ts';
 
-/** The segments of a replica, oldest first. */
+/** Returns the segment paths of partition 0 on a node, oldest first. */
 export function segmentsOf(cluster: NodeCluster, id: number, topic: string): string[] {
   const directory = join(cluster.node(id).dataDirectory, `${topic}-0`);
   const names = readdirSync(directory).filter((name) => name.endsWith('.log'));
   return names.sort().map((name) => join(directory, name));
 }
 
-/** All batches of a replica; null while it swaps a segment. */
+/** Returns the replica's concatenated segments, or null if a segment is being swapped. */
 function contentOf(cluster: NodeCluster, id: number, topic: string): Buffer | null {
   try {
     return Buffer.concat(segmentsOf(cluster, id, topic).map((path) => readFileSync(path)));
@@ -19,7 +19,7 @@ function contentOf(cluster: NodeCluster, id: number, topic: string): Buffer | nu
   }
 }
 
-/** Changes a byte in the middle of the batch that holds `offset`. */
+/** Flips a byte in the middle of the batch that contains `offset`. */
 export function damage(
   cluster: NodeCluster,
   id: number,
@@ -45,7 +45,7 @@ export function damage(
   assert.fail(`node ${id} has offset ${offset}`);
 }
 
-/** True if nodes 1 to 3 have the same batches of partition 0. */
+/** Whether nodes 1 to 3 have byte-identical logs for partition 0. */
 export function areEqual(cluster: NodeCluster, topic: string): boolean {
   const [first, ...others] = [1, 2, 3].map((id) => contentOf(cluster, id, topic));
   return first !== null && others.every((other) => other !== null && first?.equals(other) === true);

@@ -55,7 +55,7 @@ export async function addSaslListeners(cluster: NodeCluster): Promise<string[]> 
   return addresses;
 }
 
-/** The properties with which the Java client authenticates. */
+/** Returns the Java client properties for the credentials. */
 export function scramProperties(credentials: ScramCredentials): Record<string, string> {
   const { mechanism, username, password, isToken = false } = credentials;
   const token = isToken ? ' tokenauth="true"' : '';
@@ -66,7 +66,7 @@ export function scramProperties(credentials: ScramCredentials): Record<string, s
   };
 }
 
-/** The same for the built-in client. */
+/** Returns the built-in client's security settings for the credentials. */
 export function scramSecurity(credentials: ScramCredentials): PeerSecurity {
   return {
     tls: null,

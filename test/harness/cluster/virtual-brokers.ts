@@ -28,8 +28,8 @@ export const LOG_DIR = '/data';
 type Settings = Readonly<Record<string, string>>;
 
 /**
- * Brokers 1 to 3 and a dedicated controller in virtual time, with default timeouts. Each broker keeps its
- * metadata log on a path of its own, so that faults can target the partitions alone.
+ * Brokers 1 to 3 and a dedicated controller in virtual time, with default timeouts. Each broker has a
+ * separate metadata directory, so that faults can target only the partition logs.
  */
 export class VirtualBrokers {
   readonly clock = new VirtualClock();
