@@ -85,7 +85,7 @@ class ConsumerTableGroup extends TableGroup<ConsumerMember> {
   }
 
   idOf(name: string): string {
-    return this.members.get(name)?.memberId ?? `${name} is nobody`;
+    return this.members.get(name)?.memberId ?? `${name} is unknown`;
   }
 
   epochOf(name: string): number {
@@ -119,7 +119,8 @@ class ConsumerTableGroup extends TableGroup<ConsumerMember> {
 
   async #beat(member: ConsumerMember, body: Fields): Promise<void> {
     const answer = (await member.ask(BEAT, 1, body)) as ConsumerGroupHeartbeatResponse | null;
-    if (answer?.errorCode !== 0) throw new Error(`${member.name} is refused: ${JSON.stringify(answer)}`);
+    if (answer?.errorCode !== 0)
+      throw new Error(`heartbeat of ${member.name} was rejected: ${JSON.stringify(answer)}`);
     member.epoch = answer.memberEpoch;
     if (answer.assignment !== null) member.owned = answer.assignment.topicPartitions;
   }
@@ -137,7 +138,7 @@ class ConsumerTableGroup extends TableGroup<ConsumerMember> {
       }
       if ((await this.describe()).includes('"groupState":"Stable"')) return;
     }
-    throw new Error(`${this.groupId} does not settle: ${await this.describe()}`);
+    throw new Error(`${this.groupId} did not become stable: ${await this.describe()}`);
   }
 
   async bring(state: ConsumerTableState): Promise<void> {
@@ -270,66 +271,66 @@ const bySomeone = (call: AnyCall, version: number, body: (group: ConsumerTableGr
 /** The requests that are sent to a consumer group in each state. */
 export const CONSUMER_TABLE_PROBES: Readonly<Record<string, Probe>> = {
   'join: new': join('X'),
-  'join: without an id': join('X', { memberId: '' }),
-  'join: without a rebalance timeout': join('X', { rebalanceTimeoutMs: -1 }),
-  'join: without topics': join('X', { subscribedTopicNames: null }),
-  'join: without saying what it owns': join('X', { topicPartitions: null }),
-  'join: no topic at all': join('X', { subscribedTopicNames: [] }),
-  'join: a topic that is not there': join('X', { subscribedTopicNames: ['nowhere'] }),
-  'join: other topics': join('X', { subscribedTopicNames: ['other', 'subscribed'] }),
-  'join: no group id': join('X', { groupId: '' }),
-  'join: an empty instance id': join('X', { instanceId: '' }),
-  'join: an empty rack': join('X', { rackId: '' }),
-  'join: an assignor': join('X', { serverAssignor: 'range' }),
-  'join: an assignor that is not there': join('X', { serverAssignor: 'sticky' }),
-  'join: no pattern': join('X', { subscribedTopicNames: null, subscribedTopicRegex: '(' }),
+  'join: no member ID': join('X', { memberId: '' }),
+  'join: no rebalance timeout': join('X', { rebalanceTimeoutMs: -1 }),
+  'join: null subscription': join('X', { subscribedTopicNames: null }),
+  'join: null owned partitions': join('X', { topicPartitions: null }),
+  'join: empty subscription': join('X', { subscribedTopicNames: [] }),
+  'join: unknown topic': join('X', { subscribedTopicNames: ['nowhere'] }),
+  'join: different topics': join('X', { subscribedTopicNames: ['other', 'subscribed'] }),
+  'join: no group ID': join('X', { groupId: '' }),
+  'join: empty instance ID': join('X', { instanceId: '' }),
+  'join: empty rack': join('X', { rackId: '' }),
+  'join: known assignor': join('X', { serverAssignor: 'range' }),
+  'join: unknown assignor': join('X', { serverAssignor: 'sticky' }),
+  'join: invalid regex': join('X', { subscribedTopicNames: null, subscribedTopicRegex: '(' }),
   'join: static': join('X', { instanceId: 'x' }),
-  'join: in the place of a static member': join('X', { instanceId: 's' }),
-  'join: static member again': join('S'),
-  'join: member again': join('A'),
-  'join: an epoch that is not': join('X', { memberEpoch: -3 }),
-  'beat: member': beat('A'),
-  'beat: member, all it owns': beat('A', (group) => ({ topicPartitions: group.ownedBy('A') })),
-  'beat: member, owns nothing': beat('A', () => ({ topicPartitions: [] })),
-  'beat: member, in full': beat('A', (group) => ({
+  'join: instance ID of an existing static member': join('X', { instanceId: 's' }),
+  'join: static member rejoins': join('S'),
+  'join: member rejoins': join('A'),
+  'join: invalid epoch': join('X', { memberEpoch: -3 }),
+  'heartbeat: member': beat('A'),
+  'heartbeat: member, reports owned partitions': beat('A', (group) => ({
+    topicPartitions: group.ownedBy('A'),
+  })),
+  'heartbeat: member, owns nothing': beat('A', () => ({ topicPartitions: [] })),
+  'heartbeat: member, full request': beat('A', (group) => ({
     rebalanceTimeoutMs: TIMEOUT_MS,
     subscribedTopicNames: ['subscribed'],
     topicPartitions: group.ownedBy('A'),
   })),
-  'beat: member, other topics': beat('A', () => ({ subscribedTopicNames: ['other'] })),
-  'beat: static member': beat('S'),
-  'beat: static member without its instance': beat('S', () => ({ instanceId: null })),
-  'beat: by an instance that nobody has': beat('A', () => ({ instanceId: 'x' })),
-  'beat: by the instance of another': beat('A', () => ({ instanceId: 's' })),
-  'beat: the epoch before': beat('A', (group) => ({ memberEpoch: group.epochOf('A') - 1 })),
-  'beat: the epoch before, with what it owns': beat('A', (group) => ({
+  'heartbeat: member, different topics': beat('A', () => ({ subscribedTopicNames: ['other'] })),
+  'heartbeat: static member': beat('S'),
+  'heartbeat: static member without an instance ID': beat('S', () => ({ instanceId: null })),
+  'heartbeat: unknown instance ID': beat('A', () => ({ instanceId: 'x' })),
+  'heartbeat: wrong instance ID': beat('A', () => ({ instanceId: 's' })),
+  'heartbeat: previous epoch': beat('A', (group) => ({ memberEpoch: group.epochOf('A') - 1 })),
+  'heartbeat: previous epoch, reports owned partitions': beat('A', (group) => ({
     memberEpoch: group.epochOf('A') - 1,
     topicPartitions: group.ownedBy('A'),
   })),
-  'beat: an epoch to come': beat('A', (group) => ({ memberEpoch: group.epochOf('A') + 1 })),
-  'beat: an id that nobody has': beat('X'),
+  'heartbeat: future epoch': beat('A', (group) => ({ memberEpoch: group.epochOf('A') + 1 })),
+  'heartbeat: unknown member ID': beat('X'),
   'leave: member': beat('A', () => ({ memberEpoch: -1 })),
   'leave: static member': beat('S', () => ({ memberEpoch: -1 })),
-  'leave: static member for a while': beat('S', () => ({ memberEpoch: -2 })),
-  'leave: dynamic member for a while': beat('A', () => ({ memberEpoch: -2 })),
-  'leave: by the instance of another': beat('A', () => ({ memberEpoch: -1, instanceId: 's' })),
-  'leave: an id that nobody has': beat('X', () => ({ memberEpoch: -1 })),
+  'leave: static member, temporarily': beat('S', () => ({ memberEpoch: -2 })),
+  'leave: dynamic member, temporarily': beat('A', () => ({ memberEpoch: -2 })),
+  'leave: wrong instance ID': beat('A', () => ({ memberEpoch: -1, instanceId: 's' })),
+  'leave: unknown member ID': beat('X', () => ({ memberEpoch: -1 })),
   'commit: member': bySomeone(OFFSET_COMMIT, 9, (group) =>
     group.commitBody(group.epochOf('A'), group.idOf('A')),
   ),
-  'commit: member, by an old version': bySomeone(OFFSET_COMMIT, 8, (group) =>
+  'commit: member, version 8': bySomeone(OFFSET_COMMIT, 8, (group) =>
     group.commitBody(group.epochOf('A'), group.idOf('A')),
   ),
-  'commit: the epoch before': bySomeone(OFFSET_COMMIT, 9, (group) =>
+  'commit: previous epoch': bySomeone(OFFSET_COMMIT, 9, (group) =>
     group.commitBody(group.epochOf('A') - 1, group.idOf('A')),
   ),
-  'commit: an id that nobody has': bySomeone(OFFSET_COMMIT, 9, (group) => group.commitBody(1, 'nobody')),
-  'commit: outside of groups': bySomeone(OFFSET_COMMIT, 9, (group) => group.commitBody(-1, '')),
-  'commit: by the id of a topic': bySomeone(OFFSET_COMMIT, 10, (group) => group.commitByIdBody('other')),
-  'commit: by an id that no topic has': bySomeone(OFFSET_COMMIT, 10, (group) =>
-    group.commitByIdBody('nowhere'),
-  ),
-  'offsets: by ids of topics': bySomeone(OFFSET_FETCH, 10, (group) => ({
+  'commit: unknown member ID': bySomeone(OFFSET_COMMIT, 9, (group) => group.commitBody(1, 'nobody')),
+  'commit: standalone consumer': bySomeone(OFFSET_COMMIT, 9, (group) => group.commitBody(-1, '')),
+  'commit: by topic ID': bySomeone(OFFSET_COMMIT, 10, (group) => group.commitByIdBody('other')),
+  'commit: unknown topic ID': bySomeone(OFFSET_COMMIT, 10, (group) => group.commitByIdBody('nowhere')),
+  'offsets: by topic ID': bySomeone(OFFSET_FETCH, 10, (group) => ({
     groups: [
       {
         groupId: group.groupId,
@@ -340,15 +341,15 @@ export const CONSUMER_TABLE_PROBES: Readonly<Record<string, Probe>> = {
       },
     ],
   })),
-  'offsets: all, by ids of topics': bySomeone(OFFSET_FETCH, 10, ({ groupId }) => ({
+  'offsets: all, version 10': bySomeone(OFFSET_FETCH, 10, ({ groupId }) => ({
     groups: [{ groupId, topics: null }],
   })),
-  'offsets: of a member': bySomeone(OFFSET_FETCH, 9, (group) => ({
+  'offsets: member': bySomeone(OFFSET_FETCH, 9, (group) => ({
     groups: [
       { groupId: group.groupId, topics: null, memberId: group.idOf('A'), memberEpoch: group.epochOf('A') },
     ],
   })),
-  'offsets: the epoch before': bySomeone(OFFSET_FETCH, 9, (group) => ({
+  'offsets: previous epoch': bySomeone(OFFSET_FETCH, 9, (group) => ({
     groups: [
       {
         groupId: group.groupId,
@@ -358,10 +359,10 @@ export const CONSUMER_TABLE_PROBES: Readonly<Record<string, Probe>> = {
       },
     ],
   })),
-  'offsets: an id that nobody has': bySomeone(OFFSET_FETCH, 9, ({ groupId }) => ({
+  'offsets: unknown member ID': bySomeone(OFFSET_FETCH, 9, ({ groupId }) => ({
     groups: [{ groupId, topics: null, memberId: 'nobody', memberEpoch: 1 }],
   })),
-  'offsets: outside of groups': bySomeone(OFFSET_FETCH, 9, ({ groupId }) => ({
+  'offsets: standalone consumer': bySomeone(OFFSET_FETCH, 9, ({ groupId }) => ({
     groups: [{ groupId, topics: null }],
   })),
   'delete offsets': bySomeone(OFFSET_DELETE, 0, ({ groupId }) => ({
@@ -371,10 +372,10 @@ export const CONSUMER_TABLE_PROBES: Readonly<Record<string, Probe>> = {
   'delete the group': bySomeone(DELETE_GROUPS, 2, ({ groupId }) => ({ groupsNames: [groupId] })),
   'classic join': bySomeone(JOIN_GROUP, 3, (group) => group.classicBody()),
   'classic join, version 9': bySomeone(JOIN_GROUP, 9, (group) => group.classicBody()),
-  'classic join, another protocol type': bySomeone(JOIN_GROUP, 3, (group) =>
+  'classic join, different protocol type': bySomeone(JOIN_GROUP, 3, (group) =>
     group.classicBody({ protocolType: 'connect' }),
   ),
-  'classic join in the place of a static member': bySomeone(JOIN_GROUP, 5, (group) =>
+  'classic join, instance ID of an existing static member': bySomeone(JOIN_GROUP, 5, (group) =>
     group.classicBody({ groupInstanceId: 's' }),
   ),
   'classic member: join, gives nothing up': bySomeone(JOIN_GROUP, 5, (group) =>
@@ -397,7 +398,7 @@ export const CONSUMER_TABLE_PROBES: Readonly<Record<string, Probe>> = {
     assignments: [],
   })),
   'classic member: heartbeat': bySomeone(HEARTBEAT, 4, (group) => group.classicMemberBody('C')),
-  'classic member: heartbeat, an older generation': bySomeone(HEARTBEAT, 4, (group) => ({
+  'classic member: heartbeat, older generation': bySomeone(HEARTBEAT, 4, (group) => ({
     ...group.classicMemberBody('C'),
     generationId: 0,
   })),
@@ -408,20 +409,20 @@ export const CONSUMER_TABLE_PROBES: Readonly<Record<string, Probe>> = {
   'classic member: commit': bySomeone(OFFSET_COMMIT, 8, (group) =>
     group.commitBody(group.epochOf('C'), group.idOf('C')),
   ),
-  'classic member: beat as a consumer': beat('C'),
-  'classic member: join as a consumer': join('C'),
-  'classic sync of a member': bySomeone(SYNC_GROUP, 3, (group) => ({
+  'classic member: heartbeat with the consumer protocol': beat('C'),
+  'classic member: join with the consumer protocol': join('C'),
+  'consumer member: classic sync': bySomeone(SYNC_GROUP, 3, (group) => ({
     groupId: group.groupId,
     generationId: group.epochOf('A'),
     memberId: group.idOf('A'),
     assignments: [],
   })),
-  'classic heartbeat of a member': bySomeone(HEARTBEAT, 4, (group) => ({
+  'consumer member: classic heartbeat': bySomeone(HEARTBEAT, 4, (group) => ({
     groupId: group.groupId,
     generationId: group.epochOf('A'),
     memberId: group.idOf('A'),
   })),
-  'classic leave of a member': bySomeone(LEAVE_GROUP, 5, (group) => ({
+  'consumer member: classic leave': bySomeone(LEAVE_GROUP, 5, (group) => ({
     groupId: group.groupId,
     members: [{ memberId: group.idOf('A') }, { memberId: '', groupInstanceId: 's' }],
   })),

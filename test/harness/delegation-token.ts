@@ -25,7 +25,8 @@ export async function createDelegationToken(
     const call = callOf(CreateDelegationTokenRequest, CreateDelegationTokenResponse);
     const owner = { ownerPrincipalType: null, ownerPrincipalName: null };
     const answer = await admin.request(call, () => ({ ...owner, renewers: [], maxLifetimeMs: -1 }));
-    if (answer.errorCode !== 0) throw new Error(`no token: error ${answer.errorCode}`);
+    if (answer.errorCode !== 0)
+      throw new Error(`CreateDelegationToken failed with error code ${answer.errorCode}`);
     return { id: answer.tokenId, hmac: Buffer.from(answer.hmac).toString('base64') };
   } finally {
     admin.close();

@@ -71,16 +71,19 @@ export class AcknowledgedLoad {
     try {
       while (left.some(({ size }) => size > 0)) {
         const missing = left.flatMap((records, partition) =>
-          [...records].slice(0, 3).map(([offset, number]) => `${number} at ${offset} of ${partition}`),
+          [...records]
+            .slice(0, 3)
+            .map(([offset, number]) => `record ${number} at offset ${offset} of partition ${partition}`),
         );
-        assert.ok(performance.now() < deadlineMs, `acknowledged records cannot be read: ${missing.join()}`);
+        assert.ok(performance.now() < deadlineMs, `cannot read acknowledged records: ${missing.join()}`);
         for (const { partition, records } of await consumer.fetch(1_000))
           for (const { offset, value } of records) {
             const number = numberOfSized(value, MIXED);
-            assert.ok(number !== null && !seen.has(number), `record ${number} is whole, and there once`);
+            assert.ok(number !== null && !seen.has(number), `record ${number} is corrupt or duplicated`);
             seen.add(number);
             const expected = left[partition]?.get(offset);
-            if (expected !== undefined) assert.equal(number, expected, `offset ${offset} of ${partition}`);
+            if (expected !== undefined)
+              assert.equal(number, expected, `offset ${offset} of partition ${partition}`);
             left[partition]?.delete(offset);
           }
       }

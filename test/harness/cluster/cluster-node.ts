@@ -65,13 +65,13 @@ export class ClusterNode {
     const { directoryId } = parseMetaProperties(
       readFileSync(join(this.dataDirectory, 'meta.properties'), 'utf8'),
     );
-    if (directoryId === null) throw new Error(`${this.dataDirectory} has no id`);
+    if (directoryId === null) throw new Error(`${this.dataDirectory} has no directory ID`);
     return directoryId;
   }
 
   /** Address for `--bootstrap-controller`. */
   get controllerAddress(): string {
-    if (this.place.controllerPort === null) throw new Error(`node ${this.id} is no controller`);
+    if (this.place.controllerPort === null) throw new Error(`node ${this.id} is not a controller`);
     return `${this.place.host}:${this.place.controllerPort}`;
   }
 
@@ -89,7 +89,7 @@ export class ClusterNode {
 
   /** Replaces the program. The node must be stopped. */
   changeProgram(program: NodeProgram): void {
-    if (this.#process.running) throw new Error(`node ${this.id} runs`);
+    if (this.#process.running) throw new Error(`node ${this.id} is still running`);
     this.#program = program;
     this.#process = this.#prepare();
   }

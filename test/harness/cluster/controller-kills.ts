@@ -37,7 +37,7 @@ export interface KillReport {
 export async function killControllers(cluster: NodeCluster, kills: number): Promise<KillReport> {
   const broker = cluster.nodes.find(({ place }) => place.roles === 'broker');
   const port = broker?.place.port ?? null;
-  assert.ok(port !== null, 'the cluster has a broker that is no controller');
+  assert.ok(port !== null, 'the cluster needs a broker-only node');
   return await withClient(port, async (client) => {
     const creating = new TopicCreation(client);
     const gapsMs: number[] = [];
@@ -47,7 +47,7 @@ export async function killControllers(cluster: NodeCluster, kills: number): Prom
         await eventually(`${least} topics are created`, () => creating.created.length >= least, PATIENT);
         const leaderId = await calmLeader(client);
         const leader = cluster.nodes.find(({ id }) => id === leaderId);
-        assert.ok(leader, `node ${leaderId} leads and is one of the cluster`);
+        assert.ok(leader, `leader ${leaderId} is not a node of the cluster`);
         const killedMs = performance.now();
         await leader.process.kill();
         gapsMs.push((await creating.nextAfter(killedMs)) - killedMs);
@@ -64,7 +64,7 @@ export async function killControllers(cluster: NodeCluster, kills: number): Prom
     assert.deepEqual(
       creating.created.filter((name) => !there.has(name)),
       [],
-      'acknowledged topics are there',
+      'acknowledged topics were lost',
     );
     return { gapsMs, topicCount: creating.created.length };
   });
@@ -83,9 +83,9 @@ async function calmLeader(client: TestClient): Promise<number> {
     );
     return isCalm ? leaderId : null;
   };
-  const before = await eventually('all controllers follow', leader, PATIENT);
+  const before = await eventually('all voters have caught up', leader, PATIENT);
   await sleep(CALM_MS);
-  const after = await eventually('all controllers follow', leader, PATIENT);
+  const after = await eventually('all voters have caught up', leader, PATIENT);
   return before === after ? after : await calmLeader(client);
 }
 

@@ -109,7 +109,7 @@ export class DirectoryCluster {
   async untilKnown(topic: string, ids: readonly number[], from = ids[0] as number): Promise<void> {
     for (const id of ids)
       await eventually(
-        `the controller knows the directories of node ${id}`,
+        `the directory assignments of node ${id} match its disk`,
         () => {
           const places = this.assigned(id, topic, from);
           return places.length > 0 && places.every((name, i) => name === this.placeOf(id, `${topic}-${i}`));

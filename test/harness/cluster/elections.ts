@@ -80,7 +80,7 @@ async function replaceLeader(cluster: NodeCluster, program: NodeProgram): Promis
   const voters = controllers.filter((node) => node !== leader && !candidates.includes(node.id));
   await Promise.all(voters.map(({ process }) => process.kill()));
   await eventually(
-    `${program.name} has caught up`,
+    `the ${program.name} controllers have caught up`,
     async () => {
       const { replicas } = (await describe(cluster)).quorum;
       return replicas.every(({ nodeId, lag }) => !candidates.includes(nodeId) || lag === 0);

@@ -31,7 +31,9 @@ export async function untilMembers(brokers: readonly ClusterNode[]): Promise<voi
   };
   try {
     await Promise.all(
-      brokers.map((broker) => eventually(`broker ${broker.id} knows all`, () => knowsAll(broker), WAIT)),
+      brokers.map((broker) =>
+        eventually(`broker ${broker.id} lists all brokers`, () => knowsAll(broker), WAIT),
+      ),
     );
   } finally {
     await close();

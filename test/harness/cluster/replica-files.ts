@@ -42,7 +42,7 @@ export function damage(
       at += sizeBytes;
     }
   }
-  assert.fail(`node ${id} has offset ${offset}`);
+  assert.fail(`node ${id} has no batch containing offset ${offset}`);
 }
 
 /** Whether nodes 1 to 3 have byte-identical logs for partition 0. */

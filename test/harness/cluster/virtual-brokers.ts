@@ -67,7 +67,7 @@ export class VirtualBrokers {
   }
 
   disk(id: number): VirtualDisk {
-    return this.#disks.get(id) ?? assert.fail(`there is no node ${id}`);
+    return this.#disks.get(id) ?? assert.fail(`node ${id} does not exist`);
   }
 
   broker(id: number): Broker {
@@ -76,7 +76,10 @@ export class VirtualBrokers {
 
   /** The controller's view of a partition. */
   partition(topic: string, index = 0): PartitionRegistration {
-    return this.image.topics.byName(topic)?.partition(index) ?? assert.fail(`there is no ${topic}-${index}`);
+    return (
+      this.image.topics.byName(topic)?.partition(index) ??
+      assert.fail(`partition ${topic}-${index} does not exist`)
+    );
   }
 
   /** Creates a topic with one partition per entry of `replicas`. */
@@ -97,7 +100,10 @@ export class VirtualBrokers {
 
   /** Runs the cluster until `condition` holds; fails if that takes more than `limitMs` of virtual time. */
   async until(what: string, condition: () => boolean, limitMs = 60_000): Promise<void> {
-    assert.ok(await this.clock.driveUntilTrue(condition, limitMs), `not within ${limitMs} ms: ${what}`);
+    assert.ok(
+      await this.clock.driveUntilTrue(condition, limitMs),
+      `timed out after ${limitMs} ms waiting until ${what}`,
+    );
   }
 
   /** Runs the cluster for `durationMs` of virtual time. */
