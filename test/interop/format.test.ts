@@ -1,5 +1,5 @@
-// odradek format and Apache Kafka's StorageTool take the same options and write the same files; each program
-// starts on what the other's tool has formatted.
+// Checks that `odradek format` and Apache Kafka's StorageTool accept the same options and write the same
+// files, and that each broker starts on a directory formatted by the other's tool.
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -29,7 +29,7 @@ const VOTERS = [
 ].join(',');
 const SCRAM = 'SCRAM-SHA-512=[name=alice,password=alice-secret,iterations=8192,salt="N3E="]';
 
-/** Settings, options of format, and whether that works. */
+/** Each case is the broker settings, the format options, and whether formatting succeeds. */
 const CASES: readonly (readonly [Readonly<Record<string, string>>, string, boolean])[] = [
   [FIXED, '', true],
   [FIXED, '-N', true],
@@ -57,7 +57,7 @@ const CASES: readonly (readonly [Readonly<Record<string, string>>, string, boole
   [IN_LOG, '-s -f kraft.version=0', false],
 ];
 
-/** Formats with one of both programs; every exit code is taken. */
+/** Runs a format tool. Does not throw on a non-zero exit code. */
 type Format = (args: readonly string[]) => Promise<RunResult>;
 
 function formatters(tools: KafkaTools): Readonly<Record<'kafka' | 'odradek', Format>> {
@@ -68,7 +68,7 @@ function formatters(tools: KafkaTools): Readonly<Record<'kafka' | 'odradek', For
   };
 }
 
-/** All that a formatted directory says, but for ids that were drawn, and times. */
+/** Reads a formatted directory, leaving out random IDs and timestamps. */
 function contentOf(directory: string): Record<string, unknown> {
   const content: Record<string, unknown> = {};
   const names = readdirSync(directory, { recursive: true, encoding: 'utf8' }).sort();

@@ -1,5 +1,5 @@
-// Groups whose members come, go, pause and are killed, and members of different makes in one group: nothing
-// is lost, and the group settles.
+// Checks that a group stabilizes and loses no records while members join, leave, pause and crash, and when
+// its members use different client libraries.
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { AssignerProtocol, Kafka, logLevel, type PartitionAssigner } from 'kafkajs';
@@ -13,10 +13,10 @@ import { startTarget } from '../harness/target.ts';
 const SETTINGS = { 'group.initial.rebalance.delay.ms': '0' };
 const PARTITIONS = 6;
 const STEP_TIMEOUT_MS = 60_000;
-/** Kafka's least. */
+/** Kafka's default group.min.session.timeout.ms. */
 const SESSION_TIMEOUT_MS = 6000;
 
-/** A kcat that reads as a member until it is ended. */
+/** Starts a kcat group member that runs until it is stopped. */
 function kcatMember(t: TestContext, kcat: string, bootstrap: string): MemberProcess {
   const properties = [
     'auto.offset.reset=earliest',
@@ -68,7 +68,7 @@ test('kcat members come, go, pause for longer than their session, and are killed
   await watch.allCommitted(STEP_TIMEOUT_MS);
 });
 
-/** kafkajs has no `range` of its own. */
+/** kafkajs has no built-in range assignor. */
 const range: PartitionAssigner = ({ cluster }) => ({
   name: 'range',
   version: 0,
@@ -152,8 +152,8 @@ test('kafkajs, kcat, Apache Kafka and odradek share one group, as each comes and
   await kafkajs.disconnect();
   await watch.settled(3, STEP_TIMEOUT_MS);
   await watch.write(120);
-  // kcat commits the record that it holds when the signal comes, and does not print it: it goes when there is
-  // nothing to read.
+  // On a signal, kcat commits its current record without printing it, so stop it only after everything is
+  // consumed.
   await watch.allRead(all, STEP_TIMEOUT_MS);
   await foreign[0]?.end('SIGINT');
   await watch.settled(2, STEP_TIMEOUT_MS);

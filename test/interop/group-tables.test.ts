@@ -1,5 +1,5 @@
-// Every kind of request to a group in every state, sent to Apache Kafka and to Odradek: the answers and what
-// becomes of the group agree, except where the table of deviations says why not.
+// Sends every group request in every group state to Apache Kafka and Odradek, then compares the responses and
+// the resulting group state, except for the listed deviations.
 import { test } from 'node:test';
 import {
   TABLE_PROBES,

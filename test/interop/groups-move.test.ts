@@ -1,4 +1,4 @@
-// Groups and offsets of an Apache Kafka node are there under Odradek, and the reverse.
+// Checks that groups and committed offsets survive switching a node from Apache Kafka to Odradek and back.
 import assert from 'node:assert/strict';
 import process from 'node:process';
 import { test } from 'node:test';
@@ -13,7 +13,7 @@ import { eventually } from '../harness/wait.ts';
 const TIMEOUT_MS = 90_000;
 const PARTITIONS = 3;
 
-/** Reads topic `t` as a member of group `g` until `count` records have come, and leaves. */
+/** Joins group `g`, consumes `count` records from topic `t` and leaves. */
 async function consume(bootstrap: string, count: number): Promise<void> {
   const consumer = kafkaAt(bootstrap).consumer({ groupId: 'g' });
   await consumer.connect();
@@ -46,9 +46,9 @@ async function produce(bootstrap: string, count: number): Promise<void> {
   await producer.disconnect();
 }
 
-/** What the group has committed, by partition, and its state. */
+/** Returns the group's state and its committed offset for each partition. */
 async function groupAt(bootstrap: string) {
-  // A coordinator that loads says so, and kafkajs' admin does not ask again by itself.
+  // The kafkajs admin client does not retry while the coordinator is loading.
   return await eventually('the group', () => askForGroup(bootstrap), { timeoutMs: TIMEOUT_MS });
 }
 

@@ -1,4 +1,4 @@
-// Foreign clients share groups: they join, rebalance as members come, go and are killed, commit and resume.
+// Third-party clients join classic groups, rebalance, commit offsets and resume from them.
 import {
   Consumer as PlatformaticConsumer,
   MessagesStreamModes,
@@ -18,12 +18,11 @@ import { eventually } from '../harness/wait.ts';
 const TOOL_TIMEOUT_MS = 60_000;
 const SETTINGS = { 'group.initial.rebalance.delay.ms': '0' };
 
-/** Waits until `probe` holds. */
 async function until(probe: () => boolean | Promise<boolean>, timeoutMs: number): Promise<void> {
   await eventually('what the test waits for', probe, { timeoutMs });
 }
 
-/** A kafkajs consumer of a group that puts what it gets into `seen`. */
+/** Starts a kafkajs group member that adds every consumed value to `seen`. */
 async function kafkajsMember(
   bootstrap: string,
   groupId: string,

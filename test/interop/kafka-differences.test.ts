@@ -1,5 +1,5 @@
-// The same hundred batches, good and broken, are produced to Apache Kafka and to Odradek: the answers and the
-// logs must agree, except where the table of deviations says why not.
+// Produces the same valid and invalid batches to Apache Kafka and Odradek, then compares the responses and
+// the log end offsets, except for the cases in DEVIATIONS.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -20,7 +20,7 @@ import { eventually } from '../harness/wait.ts';
 
 const SETTINGS = { 'message.max.bytes': '10000' };
 
-/** Topic by what is special about it. */
+/** Topic configs by topic name. */
 const TOPICS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   plain: {},
   compacted: { 'cleanup.policy': 'compact' },
@@ -28,7 +28,7 @@ const TOPICS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   recompressed: { 'compression.type': 'gzip' },
 };
 
-/** Where Odradek answers otherwise, and why. By the name of the case, or its beginning. */
+/** Known differences from Kafka and their reasons, keyed by a prefix of the case name. */
 const DEVIATIONS: Readonly<Record<string, string>> = {
   'attributes: codec 5': 'Kafka fails with UNKNOWN_SERVER_ERROR; the codec is what is wrong',
   'attributes: codec 7': 'Kafka fails with UNKNOWN_SERVER_ERROR; the codec is what is wrong',
@@ -54,7 +54,7 @@ const DEVIATIONS: Readonly<Record<string, string>> = {
   'producer -5': 'Kafka takes a negative producer id, which no client sends',
 };
 
-/** What a broker says of a partition that it has not heard of, or not that it leads it. */
+/** Errors returned until the broker has learned that it leads the partition. */
 const NOT_LED_YET: readonly number[] = [
   ErrorCode.NOT_LEADER_OR_FOLLOWER,
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
@@ -62,11 +62,11 @@ const NOT_LED_YET: readonly number[] = [
 
 interface Answer {
   readonly error: string;
-  /** Records that were refused one by one. */
+  /** Number of per-record errors in the response. */
   readonly recordErrorCount: number;
-  /** True if the broker says that it set the timestamps. */
+  /** Whether the response contains a log append time. */
   readonly setTime: boolean;
-  /** Records that the log grew by. */
+  /** Number of records appended to the log. */
   readonly appended: number;
 }
 
@@ -105,7 +105,7 @@ test('Odradek answers to good and broken batches as Apache Kafka does', async (t
   );
 });
 
-/** Starts a broker, produces every case into every topic, and stops it. */
+/** Starts the broker, produces every case to every topic and stops it. */
 async function answersOf(
   broker: BrokerProcess,
   ports: ClientPorts,
@@ -143,7 +143,7 @@ async function answersOf(
   return answers;
 }
 
-/** Null when the partition has no leader yet. */
+/** Returns null if the partition has no leader yet. */
 async function produce(
   connection: RawConnection,
   topic: string,

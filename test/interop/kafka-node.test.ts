@@ -1,5 +1,5 @@
-// The whole data directory of a stopped Apache Kafka node starts under Odradek, and the reverse: metadata of
-// every kind, and the records.
+// Starts Odradek on the data directory of a stopped Apache Kafka node, and vice versa. The directory contains
+// records and every type of metadata record.
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -35,7 +35,7 @@ const METADATA_LOG = '__cluster_metadata-0';
 const TOOL_TIMEOUT_MS = 120_000;
 const COUNT = 2_000;
 
-/** Snapshots and segments come soon. */
+/** Makes the metadata log roll and snapshot frequently. */
 const SMALL = {
   'metadata.log.max.record.bytes.between.snapshots': '1000',
   'internal.metadata.log.segment.bytes': '20000',
@@ -65,8 +65,8 @@ for (const voters of ['configured', 'in-log'] as const) {
 }
 
 /**
- * All that Apache Kafka 4.2.1 ever writes to the log of its metadata, but for the end of a transaction that
- * its controller did not live to end.
+ * Every metadata record type that Apache Kafka 4.2.1 writes, except ABORT_TRANSACTION, which requires a
+ * controller to fail in the middle of a metadata transaction.
  */
 const RECORD_TYPES = [
   'ACCESS_CONTROL_ENTRY',
@@ -100,7 +100,7 @@ interface Nodes {
   readonly saslPort: number;
 }
 
-/** One step needs what the one before left: the first that fails ends the test. */
+/** Each phase depends on the previous one, so they are not subtests and the first failure ends the test. */
 async function moves(t: TestContext, nodes: Nodes): Promise<void> {
   const { tools, kafka, odradek, saslPort } = nodes;
   const { port } = kafka.process;
@@ -162,7 +162,10 @@ async function moves(t: TestContext, nodes: Nodes): Promise<void> {
   await stopWell(odradek);
 }
 
-/** Has the broker ask the controller for a block of producer ids; its first answer is to come back later. */
+/**
+ * Makes the broker allocate a producer ID block from the controller. The first request gets a retriable
+ * error.
+ */
 async function askForProducerId(client: TestClient): Promise<void> {
   const ask = () =>
     client.call({ request: InitProducerIdRequest, response: InitProducerIdResponse }, 5, {
@@ -180,13 +183,12 @@ function recordsOf(process: BrokerProcess, topic: string): NumberedTopic {
 
 async function stopWell(process: BrokerProcess): Promise<void> {
   const { code, signal } = await process.stop();
-  // Kafka ends itself with the code that a shell gives to SIGTERM.
+  // The JVM exits with 143 (128 + SIGTERM) after a clean shutdown.
   assert.ok(code === 0 || code === 143, `${code} ${signal}\n${process.lines.slice(-20).join('\n')}`);
 }
 
 /**
- * An Odradek on Kafka's directory and ports, with Kafka's own configuration but for what is not there yet:
- * security.
+ * Creates an Odradek process with Kafka's directory, ports and configuration, minus the security settings.
  */
 function odradekOn(kafka: KafkaBroker): BrokerProcess {
   const lines = readFileSync(kafka.propertiesFile, 'utf8')
@@ -210,7 +212,7 @@ function snapshotsIn(dataDirectory: string): string[] {
     .sort();
 }
 
-/** The metadata log and its snapshots as Kafka's tool reads them. */
+/** Decodes the metadata log and its snapshots with DumpLogSegments. */
 async function dumped(tools: KafkaTools, dataDirectory: string): Promise<string> {
   const directory = join(dataDirectory, METADATA_LOG);
   const files = readdirSync(directory).filter((name) => /\.(log|checkpoint)$/.test(name));
@@ -231,7 +233,7 @@ async function readWithTools(tools: KafkaTools, dataDirectory: string): Promise<
   const newest = join(directory, snapshotsIn(dataDirectory).at(-1) as string);
   const shell = ['--snapshot', newest, 'ls', '/image/topics/byName'];
   let listed = '';
-  // The shell may look before it has loaded the snapshot.
+  // The shell may run the command before it has loaded the snapshot.
   await eventually(
     'the shell lists topics',
     async () => {

@@ -1,4 +1,4 @@
-// odradek topics finds partitions whose replicas are missing and elects leaders on Apache Kafka's brokers.
+// Runs the leader election cases of `odradek topics` against Apache Kafka brokers.
 import { test } from 'node:test';
 import { electLeadersByCommand } from '../cli/leader-elections.ts';
 import { kafkaProgram } from '../harness/cluster/node-program.ts';

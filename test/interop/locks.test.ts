@@ -1,5 +1,5 @@
-// Two brokers on one directory, ours or Apache Kafka's: the second refuses and says who holds it, the first
-// is not disturbed.
+// Starts two brokers, Odradek or Apache Kafka, on one log directory. The second must fail to start without
+// disturbing the first.
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -72,7 +72,9 @@ test('an Apache Kafka on the directory of a running Odradek refuses', async (t) 
   assert.ok(await answers(odradek.process.port), 'Odradek still answers');
 });
 
-/** An Apache Kafka with the node id of the directory, as somebody who moves over would start it. */
+/**
+ * Configures Apache Kafka with the node ID from the directory's meta.properties, as a migrating user would.
+ */
 async function kafkaOn(tools: KafkaTools, directory: string, dataDirectory: string): Promise<BrokerProcess> {
   const meta = readFileSync(join(dataDirectory, 'meta.properties'), 'latin1');
   const nodeId = /^node\.id=(\d+)$/m.exec(meta)?.[1];

@@ -1,5 +1,6 @@
-// Clients of all kinds log in by every mechanism that they know, with and without TLS. `ODRADEK_LOGINS=all`
-// has Java do all of that too, which takes seconds a login, and builds franz-go where it is not there yet.
+// Authenticates every client with every mechanism it supports, with and without TLS. `ODRADEK_LOGINS=all`
+// also runs the full matrix for Java, which takes seconds per case, and builds the franz-go client if
+// necessary.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -29,29 +30,29 @@ const ALL = process.env['ODRADEK_LOGINS'] === 'all';
 const LIMIT = { timeoutMs: 30_000 };
 const HOST = '127.0.0.1';
 const ANNA = { user: 'anna', password: 'anna-secret' } as const;
-/** What tokens of OAUTHBEARER have to be for. */
+/** The scope required of OAUTHBEARER tokens. */
 const SCOPE = 'lines';
-/** From one byte to what crosses every buffer. */
+/** Record values from one byte up to a size that exceeds every I/O buffer. */
 const LINES = [1, 1_000, 70_000, 900_000].map((size) => 'x'.repeat(size));
 
 /**
- * What people read who are not let in. Clients for Node take no notice of what a broker says of a token, and
- * fail with the next request. A connection with a bad certificate ends without a reason, as Node's TLS tells
- * none; the log of the broker has it.
+ * Expected client errors for mechanisms that do not report a plain authentication failure. Node clients
+ * ignore the broker's OAUTHBEARER error and fail on the next request. With a bad certificate the connection
+ * just closes, because Node's TLS server sends no reason; only the broker log has it.
  */
 const REFUSALS: Partial<Record<LoginKind, RegExp>> = {
   OAUTHBEARER: /authentication|scope|SASL state|no brokers/i,
   'client certificate': /closed|reset|eof|disconnected|certificate|handshake|terminated/i,
 };
 
-/** A node with a listener for each way to log in. */
+/** A broker with SASL_PLAINTEXT, SASL_SSL and SSL listeners. */
 interface LoginNode {
   readonly directory: string;
-  /** For clients that show a certificate. */
+  /** Address of the listener that requires a client certificate. */
   readonly byCertificate: string;
-  /** Its log. */
+  /** Returns the broker's log lines. */
   readonly lines: () => readonly string[];
-  /** With what the user anna gets in, or fails to. */
+  /** Returns valid or invalid credentials for the user anna. */
   login(kind: LoginKind, isEncrypted: boolean, isRight: boolean): Login;
 }
 
@@ -126,7 +127,7 @@ async function clientsFor(t: TestContext, { directory }: LoginNode): Promise<Log
   return clients;
 }
 
-/** In the short form Java logs in once: it takes as long as all others together. */
+/** By default Java runs only one case, because it is as slow as all other clients combined. */
 function isWanted({ name }: LoginClient, kind: LoginKind, isEncrypted: boolean): boolean {
   if (kind === 'client certificate' && !isEncrypted) return false;
   return ALL || name !== 'Java' || (kind === 'SCRAM-SHA-512' && isEncrypted);

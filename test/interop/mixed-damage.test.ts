@@ -1,4 +1,4 @@
-// A damaged replica of Odradek is repaired where the controller is Apache Kafka's.
+// Checks that a corrupt Odradek replica is repaired under an Apache Kafka controller.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Cli } from '../harness/cli.ts';

@@ -1,4 +1,4 @@
-// A controller of Apache Kafka knows what lies in the log directories of Odradek's brokers.
+// Checks that Odradek brokers report their log directory assignments to an Apache Kafka controller.
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
@@ -41,7 +41,7 @@ test('a controller of Apache Kafka moves leaders out of a directory that fails, 
   t.after(() => load.close());
   await load.more(10);
 
-  // All of broker 2 goes into one directory but for the first partition.
+  // On broker 2, move partition 0 to directory a and all other partitions to directory b.
   const partitions = Array.from({ length: PARTITIONS }, (_, i) => i);
   const dirs = [
     { path: cluster.pathOf(2, 'a'), topics: [{ name: 'orders', partitions: [0] }] },

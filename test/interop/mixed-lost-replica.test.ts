@@ -1,4 +1,5 @@
-// Apache Kafka's controller clears a partition's ELR when a broker reports the directory of a replica.
+// Regression test: Apache Kafka's controller clears a partition's ELR when a broker reports a replica's
+// directory.
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -40,7 +41,7 @@ test("a lost replica that returns does not make Apache Kafka's controller forget
   await cli(2).text(['produce', 't'], { input: 'b\n' });
   await eventually('broker 1 has left the ISR', async () => (await partition(2))?.isr.length === 2, WAIT);
 
-  // Both become eligible leaders, and broker 3 is the last known leader.
+  // Brokers 2 and 3 end up in the ELR, with broker 3 as the last known leader.
   for (const id of [1, 2, 3]) await cluster.node(id).process.stop();
   await cluster.start([1]);
   await cluster.start([2]);

@@ -1,5 +1,4 @@
-// The controllers of a cluster are replaced one after the other, from Apache Kafka to Odradek and back, while
-// its broker goes on.
+// Replaces the controllers of a running cluster one at a time, from Apache Kafka to Odradek and back.
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { Cli } from '../harness/cli.ts';
@@ -63,7 +62,7 @@ async function votersAfter(cli: Cli, ...words: readonly string[]): Promise<reado
   return ((await cli.json(['cluster', ...words])) as { readonly voters: readonly number[] }).voters;
 }
 
-/** Each topic with its partitions and its retention. */
+/** Describes each topic as `name partitionCount retentionMs`. */
 async function topicsOf(cli: Cli): Promise<string[]> {
   const topics = (await cli.json(['topics', 'describe'])) as readonly {
     readonly name: string;
