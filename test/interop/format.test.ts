@@ -98,7 +98,7 @@ function snapshotOf(path: string) {
   return { ...preamble, hasTime: lastContainedLogTimestampMs > 0, records, sizeBytes: bytes.length };
 }
 
-test('both tools take the same options and write the same files', async (t) => {
+test('odradek format and StorageTool accept the same options and write the same files', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const work = temporaryDirectory('format-tools');
@@ -125,7 +125,8 @@ test('both tools take the same options and write the same files', async (t) => {
       const { code, stdout, stderr } = await formatters(tools)[name]([...common, ...words]);
       assert.equal(code === 0, works, `${what}\n${stdout}${stderr}`);
       if (works) found.push({ data: contentOf(data), metadata: contentOf(metadata) });
-      else assert.equal(existsSync(data) || existsSync(metadata), false, `${what} has written something`);
+      else
+        assert.equal(existsSync(data) || existsSync(metadata), false, `${what} failed but still wrote files`);
       rmSync(data, { recursive: true, force: true });
       rmSync(metadata, { recursive: true, force: true });
     }
@@ -134,7 +135,7 @@ test('both tools take the same options and write the same files', async (t) => {
 });
 
 for (const voters of ['configured', 'in-log'] as const)
-  test(`each program starts on what the other's tool has formatted, the voter ${voters}`, async (t) => {
+  test(`each broker starts on a directory formatted by the other's tool (voters: ${voters})`, async (t) => {
     const tools = await KafkaTools.orSkip(t);
     if (tools === null) return;
     for (const formatter of ['kafka', 'odradek'] as const) {

@@ -29,7 +29,7 @@ function kcatMember(t: TestContext, kcat: string, bootstrap: string): MemberProc
   return new MemberProcess(t, kcat, args);
 }
 
-test('kcat members come, go, pause for longer than their session, and are killed: every record is read and committed', async (t) => {
+test('every record is consumed and committed while kcat members join, leave, pause and crash', async (t) => {
   const kcat = toolOrSkip(t, 'kcat');
   if (kcat === null) return;
   const target = await startTarget(t, SETTINGS);
@@ -44,13 +44,13 @@ test('kcat members come, go, pause for longer than their session, and are killed
   await watch.write(120);
   await watch.allRead(all, STEP_TIMEOUT_MS);
 
-  await t.test('one goes by itself', async () => {
+  await t.test('a member leaves gracefully', async () => {
     await first.end('SIGINT');
     await watch.settled(2, STEP_TIMEOUT_MS);
     await watch.write(120);
     await watch.allRead(all, STEP_TIMEOUT_MS);
   });
-  await t.test('one pauses until it is thrown out, and comes back', async () => {
+  await t.test('a member pauses past its session timeout and rejoins', async () => {
     second.signal('SIGSTOP');
     await watch.settled(1, STEP_TIMEOUT_MS);
     await watch.write(120);
@@ -58,7 +58,7 @@ test('kcat members come, go, pause for longer than their session, and are killed
     second.signal('SIGCONT');
     await watch.settled(2, STEP_TIMEOUT_MS);
   });
-  await t.test('one is killed while another comes', async () => {
+  await t.test('a member is killed while another joins', async () => {
     third.signal('SIGKILL');
     members.push(kcatMember(t, kcat, bootstrap));
     await watch.write(120);
@@ -103,7 +103,7 @@ const range: PartitionAssigner = ({ cluster }) => ({
   }),
 });
 
-test('kafkajs, kcat, Apache Kafka and odradek share one group, as each comes and goes', async (t) => {
+test('kafkajs, kcat, Java and odradek consumers share one group as they join and leave', async (t) => {
   const kcat = toolOrSkip(t, 'kcat');
   const tools = await KafkaTools.orSkip(t);
   if (kcat === null || tools === null) return;
@@ -147,7 +147,8 @@ test('kafkajs, kcat, Apache Kafka and odradek share one group, as each comes and
   await watch.settled(4, STEP_TIMEOUT_MS);
   await watch.write(120);
   await watch.allRead(all, STEP_TIMEOUT_MS);
-  for (const member of foreign) assert.ok(member.numbers().length > 0, 'each make has read its share');
+  for (const member of foreign)
+    assert.ok(member.numbers().length > 0, 'every client must have consumed some records');
 
   await kafkajs.disconnect();
   await watch.settled(3, STEP_TIMEOUT_MS);

@@ -28,7 +28,8 @@ const CLASSIC: AnswerTable = {
 };
 
 const FORGOTTEN =
-  'Kafka forgets the empty consumer group, though it refuses the member and writes nothing: after its next start it is there again';
+  'Kafka rejects the member but still drops the empty consumer group from memory without writing a ' +
+  'record, so the group reappears after a restart';
 
 const CONSUMER: AnswerTable = {
   settings: TABLE_SETTINGS,
@@ -46,8 +47,8 @@ const CONSUMER: AnswerTable = {
   },
 };
 
-test('a classic group does in every state with every request what it does on Apache Kafka', (t) =>
+test('a classic group handles every request in every state the same way as on Apache Kafka', (t) =>
   compareTable(t, CLASSIC));
 
-test('a consumer group does in every state with every request what it does on Apache Kafka', (t) =>
+test('a consumer group handles every request in every state the same way as on Apache Kafka', (t) =>
   compareTable(t, CONSUMER));

@@ -25,9 +25,9 @@ async function consume(bootstrap: string, count: number): Promise<void> {
       return Promise.resolve();
     },
   });
-  await eventually('all records', () => seen >= count, { timeoutMs: TIMEOUT_MS });
+  await eventually('all records are consumed', () => seen >= count, { timeoutMs: TIMEOUT_MS });
   await consumer.disconnect();
-  assert.equal(seen, count, 'nothing is read twice');
+  assert.equal(seen, count, 'no record may be consumed twice');
 }
 
 function kafkaAt(bootstrap: string): Kafka {
@@ -49,7 +49,9 @@ async function produce(bootstrap: string, count: number): Promise<void> {
 /** Returns the group's state and its committed offset for each partition. */
 async function groupAt(bootstrap: string) {
   // The kafkajs admin client does not retry while the coordinator is loading.
-  return await eventually('the group', () => askForGroup(bootstrap), { timeoutMs: TIMEOUT_MS });
+  return await eventually('the group can be described', () => askForGroup(bootstrap), {
+    timeoutMs: TIMEOUT_MS,
+  });
 }
 
 async function askForGroup(bootstrap: string) {
@@ -77,7 +79,7 @@ function odradekOn(kafka: KafkaBroker): BrokerProcess {
   });
 }
 
-test('a node goes from Apache Kafka to Odradek and back with its groups and their offsets', async (t) => {
+test('a classic group keeps its offsets when a node switches from Apache Kafka to Odradek and back', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const directory = temporaryDirectory('groups-move');
@@ -113,7 +115,7 @@ test('a node goes from Apache Kafka to Odradek and back with its groups and thei
   await consume(bootstrap, 3);
 });
 
-test('a consumer group goes from Apache Kafka to Odradek and back: its epochs rise, its offsets stay', async (t) => {
+test('a consumer group keeps its epoch and offsets when a node switches from Apache Kafka to Odradek and back', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const directory = temporaryDirectory('consumer-groups-move');
@@ -169,7 +171,7 @@ test('a consumer group goes from Apache Kafka to Odradek and back: its epochs ri
   await produce(bootstrap, 15);
   await consumeAll(15);
   const second = await epochAt();
-  assert.ok(second > first, `${second} is above ${first}`);
+  assert.ok(second > first, `epoch ${second} must be greater than ${first}`);
   await odradek.stop();
 
   await kafka.process.start();

@@ -19,7 +19,7 @@ const TOOL_TIMEOUT_MS = 60_000;
 const SETTINGS = { 'group.initial.rebalance.delay.ms': '0' };
 
 async function until(probe: () => boolean | Promise<boolean>, timeoutMs: number): Promise<void> {
-  await eventually('what the test waits for', probe, { timeoutMs });
+  await eventually('the expected condition holds', probe, { timeoutMs });
 }
 
 /** Starts a kafkajs group member that adds every consumed value to `seen`. */
@@ -46,7 +46,7 @@ async function kafkajsMember(
   return consumer;
 }
 
-test('kafkajs consumers share a group, take over from one that leaves, and resume after a restart and a kill', async (t) => {
+test('kafkajs consumers share a group, rebalance when one leaves and resume after a broker crash', async (t) => {
   const target = await startTarget(t, SETTINGS);
   const { bootstrap } = target.process;
   await filledTopic(bootstrap, 't', 100);
@@ -66,7 +66,7 @@ test('kafkajs consumers share a group, take over from one that leaves, and resum
   await until(async () => (await committed(bootstrap)) === 200, TOOL_TIMEOUT_MS);
   await target.process.kill();
   await target.process.start();
-  assert.equal(await committed(bootstrap), 200, 'no answered commit is lost');
+  assert.equal(await committed(bootstrap), 200, 'acknowledged commits must survive the crash');
   await fill(bootstrap, 't', 200, 300);
   await until(() => seen.size === 300, TOOL_TIMEOUT_MS);
   await second.disconnect();
@@ -76,7 +76,7 @@ test('kafkajs consumers share a group, take over from one that leaves, and resum
   await admin.disconnect();
 });
 
-test('a @platformatic/kafka consumer goes on in a group where kafkajs has stopped', async (t) => {
+test('a @platformatic/kafka consumer resumes from offsets committed by kafkajs', async (t) => {
   const target = await startTarget(t, SETTINGS);
   const { bootstrap } = target.process;
   await filledTopic(bootstrap, 't', 40);
@@ -107,7 +107,7 @@ test('a @platformatic/kafka consumer goes on in a group where kafkajs has stoppe
   await consumer.close(true);
 });
 
-test('kcat consumes as a member of a group, and resumes where it was', async (t) => {
+test('kcat consumes as a group member and resumes from its committed offsets', async (t) => {
   const kcat = toolOrSkip(t, 'kcat');
   if (kcat === null) return;
   const target = await startTarget(t, SETTINGS);
@@ -133,7 +133,7 @@ test('kcat consumes as a member of a group, and resumes where it was', async (t)
   );
 });
 
-test('ConsoleConsumer reads in a classic group; ConsumerGroupCommand lists, describes, resets and deletes it', async (t) => {
+test('ConsoleConsumer joins a classic group, which ConsumerGroupCommand lists, describes, resets and deletes', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const target = await startTarget(t, SETTINGS);
@@ -181,7 +181,7 @@ test('ConsoleConsumer reads in a classic group; ConsumerGroupCommand lists, desc
   assert.equal((await groups('--list')).trim(), '');
 });
 
-test('VerifiableConsumer is assigned every partition, reads all, commits and leaves', async (t) => {
+test('VerifiableConsumer is assigned every partition, consumes all records, commits and leaves', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const target = await startTarget(t, SETTINGS);

@@ -30,8 +30,8 @@ const TOPICS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 
 /** Known differences from Kafka and their reasons, keyed by a prefix of the case name. */
 const DEVIATIONS: Readonly<Record<string, string>> = {
-  'attributes: codec 5': 'Kafka fails with UNKNOWN_SERVER_ERROR; the codec is what is wrong',
-  'attributes: codec 7': 'Kafka fails with UNKNOWN_SERVER_ERROR; the codec is what is wrong',
+  'attributes: codec 5': 'Kafka returns UNKNOWN_SERVER_ERROR; Odradek reports the invalid codec',
+  'attributes: codec 7': 'Kafka returns UNKNOWN_SERVER_ERROR; Odradek reports the invalid codec',
   'attributes: gzip': 'Kafka fails with UNKNOWN_SERVER_ERROR; the batch is corrupt',
   'attributes: snappy': 'Kafka fails with UNKNOWN_SERVER_ERROR; the batch is corrupt',
   'attributes: lz4': 'Kafka fails with UNKNOWN_SERVER_ERROR; the batch is corrupt',
@@ -49,9 +49,9 @@ const DEVIATIONS: Readonly<Record<string, string>> = {
   'lz4: cut short': 'Kafka fails with UNKNOWN_SERVER_ERROR; the batch is corrupt',
   'zstd stream and': 'Kafka fails with UNKNOWN_SERVER_ERROR; the batch is corrupt',
   'zstd: cut short': 'Kafka fails with UNKNOWN_SERVER_ERROR; the batch is corrupt',
-  'timestamps: -2': 'Kafka fails with UNKNOWN_SERVER_ERROR where it has to rebuild such a batch',
-  'producer 5, epoch -1': 'Kafka takes a producer id without an epoch, which no client sends',
-  'producer -5': 'Kafka takes a negative producer id, which no client sends',
+  'timestamps: -2': 'Kafka returns UNKNOWN_SERVER_ERROR when it has to rebuild the batch',
+  'producer 5, epoch -1': 'Kafka accepts a producer ID without an epoch, which no client sends',
+  'producer -5': 'Kafka accepts a negative producer ID, which no client sends',
 };
 
 /** Errors returned until the broker has learned that it leads the partition. */
@@ -70,7 +70,7 @@ interface Answer {
   readonly appended: number;
 }
 
-test('Odradek answers to good and broken batches as Apache Kafka does', async (t) => {
+test('Odradek responds to valid and invalid batches the same way as Apache Kafka', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const directory = temporaryDirectory('differences');
@@ -96,12 +96,12 @@ test('Odradek answers to good and broken batches as Apache Kafka does', async (t
     else
       unexpected.push(`${name}\n    Kafka   ${JSON.stringify(answer)}\n    Odradek ${JSON.stringify(ours)}`);
   }
-  t.diagnostic(`${same} of ${expected.size} answers agree`);
+  t.diagnostic(`${same} of ${expected.size} responses match`);
   assert.deepEqual(unexpected, [], unexpected.join('\n'));
   assert.deepEqual(
     Object.keys(DEVIATIONS).filter((name) => !used.has(name)),
     [],
-    'these agree now: they are no deviations any more',
+    'these cases now match Kafka; remove them from DEVIATIONS',
   );
 });
 

@@ -50,7 +50,7 @@ const SECURITY = {
 };
 
 for (const voters of ['configured', 'in-log'] as const) {
-  test(`an Apache Kafka node moves to Odradek and back with all it has, its voter ${voters}`, async (t) => {
+  test(`a node keeps its metadata and records when it switches from Apache Kafka to Odradek and back (voters: ${voters})`, async (t) => {
     const tools = await KafkaTools.orSkip(t);
     if (tools === null) return;
     const directory = temporaryDirectory('kafka-node');
@@ -105,7 +105,7 @@ async function moves(t: TestContext, nodes: Nodes): Promise<void> {
   const { tools, kafka, odradek, saslPort } = nodes;
   const { port } = kafka.process;
 
-  t.diagnostic('Kafka writes metadata of every kind, and records');
+  t.diagnostic('Kafka writes records and every type of metadata');
   await kafka.process.start();
   await withClient(port, fillWithEverything);
   await withClient(saslPort, createTokens, true);
@@ -116,16 +116,16 @@ async function moves(t: TestContext, nodes: Nodes): Promise<void> {
   const fromKafka = await withClient(port, describeTopics);
   const security = await withClient(saslPort, describeSecurity, true);
   await stopWell(kafka.process);
-  assert.ok(snapshotsIn(kafka.dataDirectory).length > 0, 'Kafka wrote snapshots');
+  assert.ok(snapshotsIn(kafka.dataDirectory).length > 0, 'Kafka must have written a snapshot');
   const types = [...(await dumped(tools, kafka.dataDirectory)).matchAll(/"type":"([A-Z_]+)_RECORD"/g)];
   const written = new Set(types.map(([, type]) => type));
   assert.deepEqual(
     RECORD_TYPES.filter((type) => !written.has(type)),
     [],
-    'kinds of records that Kafka has not written',
+    'Kafka did not write these record types',
   );
 
-  t.diagnostic('Odradek has the same topics, configs and records, and changes them');
+  t.diagnostic('Odradek serves the same topics, configs and records, then modifies them');
   await odradek.start();
   await untilHolds(async () => assert.deepEqual(await withClient(port, describeTopics), fromKafka));
   assert.equal(await readWithOwnClient(recordsOf(odradek, 'spool')), null);
@@ -138,10 +138,10 @@ async function moves(t: TestContext, nodes: Nodes): Promise<void> {
   const fromOdradek = await withClient(port, describeTopics);
   await stopWell(odradek);
 
-  t.diagnostic('Kafka’s tools read what Odradek wrote');
+  t.diagnostic("Kafka's tools read the metadata that Odradek wrote");
   await readWithTools(tools, kafka.dataDirectory);
 
-  t.diagnostic('Kafka goes on with all of it');
+  t.diagnostic("Kafka restarts with Odradek's changes");
   await kafka.process.start();
   await untilHolds(async () => assert.deepEqual(await withClient(port, describeTopics), fromOdradek));
   await untilHolds(async () =>
@@ -155,7 +155,7 @@ async function moves(t: TestContext, nodes: Nodes): Promise<void> {
   const again = await withClient(port, describeTopics);
   await kafka.process.kill();
 
-  t.diagnostic('Odradek starts after a kill of Kafka');
+  t.diagnostic('Odradek starts after Kafka is killed');
   await odradek.start();
   await untilHolds(async () => assert.deepEqual(await withClient(port, describeTopics), again));
   assert.equal(await readWithOwnClient(recordsOf(odradek, 'spool')), null);
@@ -172,7 +172,7 @@ async function askForProducerId(client: TestClient): Promise<void> {
       transactionalId: null,
       transactionTimeoutMs: 60_000,
     });
-  await eventually('there are producer ids', async () => (await ask()).errorCode === 0, {
+  await eventually('the broker can allocate producer IDs', async () => (await ask()).errorCode === 0, {
     timeoutMs: 10_000,
   });
 }

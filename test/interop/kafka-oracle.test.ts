@@ -5,7 +5,7 @@ import { prepareKafka } from '../harness/kafka-broker.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 
-test('Apache Kafka itself runs as the oracle, and its tools read what it wrote', async (t) => {
+test("the harness starts the Apache Kafka reference broker, and Kafka's tools read its log", async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const directory = temporaryDirectory('oracle');

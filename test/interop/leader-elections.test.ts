@@ -4,7 +4,7 @@ import { electLeadersByCommand } from '../cli/leader-elections.ts';
 import { kafkaProgram } from '../harness/cluster/node-program.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
 
-test('odradek topics elects the leaders of Apache Kafka', async (t) => {
+test('odradek topics elects leaders on an Apache Kafka cluster', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools !== null) await electLeadersByCommand(t, kafkaProgram(tools));
 });

@@ -13,7 +13,7 @@ import { freePort, temporaryDirectory } from '../harness/temporary.ts';
 
 const REFUSAL_TIMEOUT_MS = 30_000;
 
-test('a second Odradek on the same directory refuses, naming the directory and the holder', async (t) => {
+test('a second Odradek on a locked directory exits and reports the directory and the lock holder', async (t) => {
   const directory = temporaryDirectory('locks');
   t.after(directory.remove);
   const dataDirectory = join(directory.path, 'data');
@@ -27,14 +27,14 @@ test('a second Odradek on the same directory refuses, naming the directory and t
   const said = second.process.lines.join('\n');
   assert.ok(said.includes(dataDirectory), said);
   assert.ok(said.includes(String(first.process.pid)), said);
-  assert.ok(await answers(first.process.port), 'the first one still answers');
+  assert.ok(await answers(first.process.port), 'the first broker must still respond');
 
   await first.process.kill();
   await second.process.start();
   await second.process.stop();
 });
 
-test('an Odradek on the directory of a running Apache Kafka refuses, naming the holder', async (t) => {
+test('Odradek exits and reports the lock holder if Apache Kafka has locked the directory', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const directory = temporaryDirectory('locks');
@@ -49,10 +49,10 @@ test('an Odradek on the directory of a running Apache Kafka refuses, naming the 
   const said = odradek.process.lines.join('\n');
   assert.ok(said.includes(kafka.dataDirectory), said);
   assert.ok(said.includes(String(kafka.process.pid)), said);
-  assert.ok(await answers(kafka.process.port), 'Kafka still answers');
+  assert.ok(await answers(kafka.process.port), 'Kafka must still respond');
 });
 
-test('an Apache Kafka on the directory of a running Odradek refuses', async (t) => {
+test('Apache Kafka fails to start if Odradek has locked the directory', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const directory = temporaryDirectory('locks');
@@ -69,7 +69,7 @@ test('an Apache Kafka on the directory of a running Odradek refuses', async (t) 
   const end = await kafka.waitEnd(REFUSAL_TIMEOUT_MS);
   assert.notEqual(end.code, 0);
   assert.match(kafka.lines.join('\n'), /Failed to acquire lock on file .lock/);
-  assert.ok(await answers(odradek.process.port), 'Odradek still answers');
+  assert.ok(await answers(odradek.process.port), 'Odradek must still respond');
 });
 
 /**

@@ -122,7 +122,7 @@ async function clientsFor(t: TestContext, { directory }: LoginNode): Promise<Log
   const tools = await KafkaTools.orSkip(t);
   if (tools !== null) clients.push(javaClient(tools, directory));
   const franzGo = await franzGoClient(ALL);
-  if (typeof franzGo === 'string') t.diagnostic(`franz-go is left out: ${franzGo}`);
+  if (typeof franzGo === 'string') t.diagnostic(`skipping franz-go: ${franzGo}`);
   else clients.push(franzGo);
   return clients;
 }
@@ -133,7 +133,7 @@ function isWanted({ name }: LoginClient, kind: LoginKind, isEncrypted: boolean):
   return ALL || name !== 'Java' || (kind === 'SCRAM-SHA-512' && isEncrypted);
 }
 
-test('clients log in by every mechanism', async (t) => {
+test('clients authenticate with every mechanism they support', async (t) => {
   const node = await startNode(t);
   const clients = await clientsFor(t, node);
   let topics = 0;
@@ -141,7 +141,7 @@ test('clients log in by every mechanism', async (t) => {
     for (const kind of client.kinds)
       for (const isEncrypted of [false, true]) {
         if (!isWanted(client, kind, isEncrypted)) continue;
-        await t.test(`${client.name} by ${kind}${isEncrypted ? ' over TLS' : ''}`, async () => {
+        await t.test(`${client.name} with ${kind}${isEncrypted ? ' over TLS' : ''}`, async () => {
           const topic = `lines-${++topics}`;
           const read = await client.exchange(node.login(kind, isEncrypted, true), topic, LINES);
           assert.deepEqual(read, LINES);
@@ -153,7 +153,7 @@ test('clients log in by every mechanism', async (t) => {
   assert.ok(node.lines().some(isEvent('tls.handshake_failed')));
   assert.doesNotMatch(node.lines().join('\n'), /anna-secret|guess|token-key/);
 
-  await t.test('OpenSSL connects by TLS 1.2 and 1.3 alone', async (own) => {
+  await t.test('OpenSSL can connect only with TLS 1.2 and 1.3', async (own) => {
     const openssl = toolOrSkip(own, 'openssl');
     if (openssl === null) return;
     const at = (name: string) => join(node.directory, name);

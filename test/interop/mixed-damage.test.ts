@@ -11,7 +11,7 @@ import { expectErrors } from '../harness/error-guard.ts';
 
 const TOPIC = 'orders';
 
-test("Apache Kafka's controller moves the lead away from a damaged replica, and back once it is whole", async (t) => {
+test("Apache Kafka's controller moves leadership off a corrupt replica, which rejoins the ISR after repair", async (t) => {
   expectErrors('replica.corrupt');
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
@@ -39,7 +39,7 @@ test("Apache Kafka's controller moves the lead away from a damaged replica, and 
   const leader = (await partition())?.leader ?? 0;
   damage(cluster, leader, { topic: TOPIC, offset: 2 });
   await eventually(
-    'another replica leads',
+    'leadership has moved and the ISR is complete',
     async () => {
       await cli.call(['consume', TOPIC]);
       const now = await partition();
@@ -47,6 +47,6 @@ test("Apache Kafka's controller moves the lead away from a damaged replica, and 
     },
     { timeoutMs: 60_000, intervalMs: 200 },
   );
-  await eventually('all replicas are equal', () => areEqual(cluster, TOPIC), { timeoutMs: 20_000 });
+  await eventually('all replicas are identical', () => areEqual(cluster, TOPIC), { timeoutMs: 20_000 });
   assert.deepEqual((await cli.text(['consume', TOPIC])).trimEnd().split('\n'), lines);
 });

@@ -16,7 +16,7 @@ const WAIT = { timeoutMs: 60_000, intervalMs: 250 };
 const BROKERS = [2, 3];
 const PARTITIONS = 4;
 
-test('a controller of Apache Kafka moves leaders out of a directory that fails, also after replicas were moved', async (t) => {
+test("Apache Kafka's controller moves leadership off a failed directory after replicas were moved into it", async (t) => {
   expectErrors('log_dir.failed', 'broker.log_dir_offline');
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
@@ -53,7 +53,7 @@ test('a controller of Apache Kafka moves leaders out of a directory that fails, 
   });
   const places = partitions.map((partition) => (partition === 0 ? 'a' : 'b'));
   await eventually(
-    'the controller knows where the replicas were moved',
+    'the controller has the new directory assignments',
     () => cluster.assigned(2, 'orders').join() === places.join(),
     WAIT,
   );
@@ -61,7 +61,7 @@ test('a controller of Apache Kafka moves leaders out of a directory that fails, 
 
   rmSync(cluster.pathOf(2, 'b'), { recursive: true });
   await eventually(
-    'broker 3 leads what was in it, and broker 2 has the rest',
+    'broker 3 leads the affected partitions and partition 0 keeps its full ISR',
     async () =>
       (await cluster.partitions('orders')).every(({ partition, isr, leader }) =>
         partition === 0 ? isr.length === 2 : leader === 3 && isr.join() === '3',

@@ -15,7 +15,7 @@ expectErrors('log.offline');
 
 const WAIT = { timeoutMs: 30_000, intervalMs: 200 };
 
-test("a lost replica that returns does not make Apache Kafka's controller forget the eligible leaders", async (t) => {
+test("the return of a lost replica does not make Apache Kafka's controller clear the ELR", async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const cluster = await NodeCluster.prepare(t, {

@@ -8,7 +8,7 @@ import { kafkaProgram, ODRADEK_NODE } from '../harness/cluster/node-program.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
 import { eventually, untilHolds } from '../harness/wait.ts';
 
-test('the controllers of a running cluster move from Apache Kafka to Odradek and back', async (t) => {
+test('the controller quorum of a running cluster migrates from Apache Kafka to Odradek and back', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const cluster = await NodeCluster.start(t, {
@@ -30,7 +30,7 @@ test('the controllers of a running cluster move from Apache Kafka to Odradek and
 });
 
 async function toOdradek(t: TestContext, cluster: NodeCluster, cli: Cli): Promise<void> {
-  t.diagnostic('to Odradek');
+  t.diagnostic('migrating to Odradek');
   assert.deepEqual(await votersAfter(cli, 'add-controller', '2', '3'), [1, 2, 3]);
   assert.deepEqual(await votersAfter(cli, 'remove-controller', '1'), [2, 3]);
   await cluster.node(1).process.stop();
@@ -39,12 +39,12 @@ async function toOdradek(t: TestContext, cluster: NodeCluster, cli: Cli): Promis
 }
 
 async function toKafka(t: TestContext, cluster: NodeCluster, cli: Cli): Promise<void> {
-  t.diagnostic('and back: the controller of Apache Kafka joins by itself');
+  t.diagnostic('migrating back to Apache Kafka, whose controller auto-joins the quorum');
   const node = cluster.node(1);
   node.configure({ 'controller.quorum.auto.join.enable': 'true' });
   await node.process.start();
   await eventually(
-    'it is a voter',
+    'the Kafka controller is a voter',
     async () => {
       const { quorum } = (await cli.json(['cluster'])) as {
         quorum: { replicas: readonly { nodeId: number; role: string }[] };
