@@ -9,7 +9,7 @@ function preallocating(rest: { segmentBytes?: number } = {}): LogHarness {
   return new LogHarness({ config: { segmentBytes: SEGMENT_BYTES, preallocate: true, ...rest } }).open();
 }
 
-/** Sizes of the log files by base offset. */
+/** Returns the sizes of the segment files in base offset order. */
 function sizes(harness: LogHarness): number[] {
   const files = harness.disk.list('/data/t-0').filter(({ name }) => name.endsWith('.log'));
   return files.map(({ sizeBytes }) => sizeBytes);

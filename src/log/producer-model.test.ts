@@ -8,7 +8,7 @@ import type { AppendOutcome } from './append-request.ts';
 import { LogHarness, readAll } from './log-harness.test.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 
-/** A batch of a producer, sent until it is acknowledged. */
+/** A batch that the producer retries until it is acknowledged. */
 interface Sent {
   readonly bytes: Buffer;
   readonly values: string[];
@@ -16,9 +16,9 @@ interface Sent {
 }
 
 /**
- * Idempotent producers with up to five batches in flight, that send everything again which was not answered
- * or was answered with an error that may pass, as clients do. Whatever happens, each record is in the log
- * once and in the order of its producer.
+ * Simulates an idempotent producer with up to five batches in flight. Like a real client, it resends every
+ * batch that got no response or a retriable error. Each record must appear in the log exactly once and in
+ * order.
  */
 class Producer {
   readonly #harness: LogHarness;
@@ -26,7 +26,7 @@ class Producer {
   readonly #random: Random;
   #sequence: number;
   #unacknowledged: Sent[] = [];
-  /** Counts the attempts; answers to older ones are lost like those of a broken connection. */
+  /** Incremented on each reconnect. Responses to earlier attempts are dropped, as on a closed connection. */
   #attempt = 0;
   readonly values: string[] = [];
 
@@ -60,7 +60,7 @@ class Producer {
     this.#transmit(sent);
   }
 
-  /** Connects anew and sends again what is not acknowledged, in order. */
+  /** Reconnects and resends all unacknowledged batches in order. */
   resend(): void {
     this.#attempt++;
     for (const sent of this.#unacknowledged) this.#transmit(sent);
@@ -75,7 +75,7 @@ class Producer {
 
   #answered(sent: Sent, outcome: AppendOutcome): void {
     const name = errorName(outcome.errorCode);
-    // After a failure the batches behind the failed one are out of order: they are sent again with it.
+    // Batches that follow a failed one are out of order. `resend` retries them together with it.
     if (name === 'KAFKA_STORAGE_ERROR' || name === 'OUT_OF_ORDER_SEQUENCE_NUMBER') return;
     assert.equal(name, 'NONE', outcome.errorMessage ?? '');
     assert.equal(outcome.endOffset - outcome.baseOffset, sent.values.length);
@@ -113,7 +113,7 @@ function run(seed: number): void {
     harness.log().checkInvariants();
   }
   while (faults.length > 0) faults.pop()?.();
-  // Checkpoints that lacked room are tried again after a second.
+  // Checkpoint writes that failed for lack of space are retried after one second.
   for (let round = 0; round < 40 && producers.some((producer) => producer.pending > 0); round++) {
     for (const producer of producers) producer.resend();
     harness.clock.runFor(50);
@@ -134,8 +134,8 @@ function run(seed: number): void {
 }
 
 function restart(harness: LogHarness, producers: readonly Producer[], stop: () => void): void {
-  // A client whose five batches are all unknown to the log could not know whether the first is in: only the
-  // last batch survives in a snapshot.
+  // A snapshot keeps only each producer's last batch, so earlier in-flight batches could not be deduplicated
+  // after the restart. Let them complete first.
   harness.whenIdle(harness.log());
   stop();
   harness.open();

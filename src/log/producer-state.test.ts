@@ -99,7 +99,7 @@ test('the last five batches are known again, older ones are out of order', () =>
   const state = published(...views);
   for (let i = 2; i < 7; i++) assert.equal(verdict(state, batch(2 * i, 2)), `duplicate of ${10 * i}`);
   assert.equal(verdict(state, batch(2, 2)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
-  // Only just the same batch is a duplicate.
+  // A duplicate must have exactly the same sequence range.
   assert.equal(verdict(state, batch(12, 1)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
 });
 
@@ -220,7 +220,7 @@ test('a snapshot in steps is that of the moment it was begun, whatever comes mea
       assert.deepEqual(step.value, before);
       break;
     }
-    // Known ones go on, one ends a transaction, new ones come.
+    // Between steps, update an existing producer, add a new one and end a transaction.
     state.apply(batch(2, 1, { producerId, baseOffset: 5000 }), null);
     state.apply(batch(0, 1, { producerId: producerId + 5000, baseOffset: 5001 }), null);
     state.apply(marker('ABORT', 1, 5002), { type: 'ABORT', coordinatorEpoch: 3 });

@@ -17,14 +17,14 @@ type Policy = LogConfig['cleanupPolicy'];
 
 interface Gapped {
   readonly harness: LogHarness;
-  /** What stands before and behind the gap. */
+  /** The records before and after the gap. */
   readonly before: ReadRecord[];
   readonly behind: ReadRecord[];
 }
 
 /**
- * A log of several segments in use, whose second one ends a batch early, as Apache Kafka's cleaner may leave
- * it; no checkpoint knows of any of them.
+ * Builds a crashed log without checkpoints whose second segment lacks its last batch, as Apache Kafka's
+ * cleaner may leave it.
  */
 function gappedLog(cleanupPolicy: Policy): Gapped {
   const harness = new LogHarness({ config: { segmentBytes: 900, indexIntervalBytes: 200 } }).open();
@@ -40,7 +40,7 @@ function gappedLog(cleanupPolicy: Policy): Gapped {
   harness.crash('process');
   const content = harness.disk.readFile(path);
   put(harness, path, content.subarray(0, content.length - batchBytes));
-  // The cleaner's indexes have no entries for what it removed.
+  // A cleaned segment has no index entries for removed batches.
   for (const suffix of ['.index', '.timeindex']) put(harness, path.replace('.log', suffix), Buffer.alloc(0));
   for (const name of CHECKPOINTS)
     if (harness.disk.exists(`/data/${name}`)) harness.disk.remove(`/data/${name}`);

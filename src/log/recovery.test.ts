@@ -8,7 +8,7 @@ import type { PartitionLog } from './partition-log.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 
 const DIRECTORY = '/data/t-0';
-/** Where the virtual wall clock begins. */
+/** The initial time of the virtual wall clock. */
 const START_MS = new LogHarness().clock.wallMs();
 const CONFIG = { segmentBytes: 900, indexIntervalBytes: 200 };
 
@@ -16,12 +16,12 @@ function fileOf(base: number, suffix: string): string {
   return `${DIRECTORY}/${String(base).padStart(20, '0')}${suffix}`;
 }
 
-/** Overwrites a file's content behind the broker's back. */
+/** Overwrites a file directly on disk, bypassing the broker. */
 function put(harness: LogHarness, path: string, content: Buffer | string): void {
   harness.disk.replaceFile(path, Buffer.from(content), (error) => assert.equal(error, null));
 }
 
-/** A log of several segments, closed well. */
+/** Builds a log with several segments and shuts down cleanly. */
 function closedLog(seed = 1): { harness: LogHarness; records: ReturnType<typeof readAll>; bases: number[] } {
   const harness = new LogHarness({ seed, config: CONFIG }).open();
   const log = harness.log();
@@ -37,7 +37,7 @@ function closedLog(seed = 1): { harness: LogHarness; records: ReturnType<typeof 
   return { harness, records, bases };
 }
 
-/** What the indexes of all segments hold. */
+/** Returns the index entries of all segments. */
 function indexesOf(log: PartitionLog): unknown {
   return log.segments.map(({ baseOffset, offsetIndex, timeIndex }) => ({
     baseOffset,
@@ -67,7 +67,7 @@ suite('after a crash', () => {
         put(harness, fileOf(0, '.log'), Buffer.concat([whole.subarray(0, size), tail]));
         harness.open();
         const again = harness.log();
-        // Zeros may be what the batch had there anyway.
+        // The padding may happen to equal the original bytes of the batch.
         const isWhole = Buffer.concat([whole.subarray(0, size), tail])
           .subarray(0, whole.length)
           .equals(whole);
@@ -114,7 +114,8 @@ suite('after a crash', () => {
       harness.open();
       const broken = ends.findIndex((end) => at < end);
       const end = harness.log().logEndOffset / 2;
-      // Offset and epoch lie outside the crc: a changed one shows if it is out of order, else it is believed.
+      // The CRC does not cover the base offset or the epoch, so corruption there is detected only if it
+      // breaks their order.
       const start = broken === 0 ? 0 : (ends[broken - 1] as number);
       const isCovered = at - start >= 16 || (at - start >= 8 && at - start < 12);
       if (isCovered) assert.equal(end, broken, `byte ${at}`);
@@ -265,8 +266,8 @@ suite('at a clean start', () => {
         harness.close();
         assert.equal(harness.disk.openFiles, 0);
         harness.open();
-        // An empty offset index alone cannot be told from one that has no entries yet; look-ups then walk the
-        // segment.
+        // An emptied offset index looks like one that has no entries yet, so it is not rebuilt. Lookups scan
+        // the segment instead.
         if (suffix === '.timeindex' || what !== 'empty') assert.deepEqual(indexesOf(harness.log()), whole);
         assert.deepEqual(readAll(harness.log()), records);
       });
@@ -299,7 +300,7 @@ suite('at a clean start', () => {
 });
 
 suite('after a clean stop', () => {
-  /** A log of which the first segment has several entries in each index, closed well. */
+  /** Builds a cleanly closed log whose first segment has several entries in each index. */
   function indexedLog(): { harness: LogHarness; indexes: unknown; records: ReturnType<typeof readAll> } {
     const harness = new LogHarness({ config: { segmentBytes: 4000, indexIntervalBytes: 200 } }).open();
     const log = harness.log();
@@ -357,7 +358,7 @@ suite('after a clean stop', () => {
     }
   });
 
-  /** The offset found for each millisecond in which something was written. */
+  /** Looks up the offset for each millisecond of the period in which the log was written. */
   function timesOf(harness: LogHarness, count: number): (number | undefined)[] {
     const found: (number | undefined)[] = [];
     for (let i = 0; i <= count * 2; i++)
@@ -421,7 +422,7 @@ suite('leftovers', () => {
     const { harness, bases, records } = closedLog();
     const [first] = bases as [number];
     const sound = harness.disk.readFile(fileOf(first, '.log'));
-    // The high bytes of the last offset: the segment seems to stand for all that follow.
+    // Corrupt the last offset, so that the swap file appears to cover later segments too.
     for (const position of [BatchField.lastOffsetDelta, BatchField.lastOffsetDelta + 1, 7]) {
       const damaged = Buffer.from(sound);
       damaged[position] = (damaged[position] as number) ^ 0x40;
@@ -478,7 +479,7 @@ suite('checkpoints', () => {
     harness.clock.runFor(200);
     assert.equal(harness.disk.readFile('/data/replication-offset-checkpoint').toString(), '0\n1\nt 0 30\n');
     assert.equal(harness.disk.exists('/data/recovery-point-offset-checkpoint'), false);
-    // The first time comes after the initial delay, the next ones after the interval.
+    // The first checkpoint is written after the initial delay, and later ones at the interval.
     harness.clock.runFor(400);
     assert.equal(
       harness.disk.readFile('/data/recovery-point-offset-checkpoint').toString(),

@@ -8,7 +8,7 @@ import { countDeletable, type RetainedLog } from './retention.ts';
 
 const HOUR_MS = 3_600_000;
 
-/** Segments of 10 records and 100 bytes each, with these largest timestamps; the last one is active. */
+/** Builds segments of 10 records and 100 bytes each with the given max timestamps. The last one is active. */
 function logOf(timestampsMs: readonly number[], rest: Partial<RetainedLog> = {}): RetainedLog {
   const segments = timestampsMs.map((maxTimestampMs, i) => ({
     baseOffset: i * 10,
@@ -87,7 +87,7 @@ suite('what retention deletes', () => {
   });
 });
 
-/** A log with `count` segments of one batch each, all committed, whose records are an hour apart. */
+/** Builds a log of `count` committed batches whose timestamps are an hour apart. */
 function filled(count: number, rest: Partial<LogConfig> = {}): LogHarness {
   const harness = new LogHarness({ config: { segmentBytes: 400, fileDeleteDelayMs: 60_000, ...rest } });
   harness.open();

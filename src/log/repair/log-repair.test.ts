@@ -10,7 +10,7 @@ import type { PartitionLog } from '../partition-log.ts';
 import type { FoundDamage } from '../found-damage.ts';
 import type { GivenUp, LogRepair } from './log-repair.ts';
 
-/** Two logs with the same records; the segments of the leader begin elsewhere. */
+/** A leader and a follower log with the same records but different segment boundaries. */
 class Pair {
   readonly harness: LogHarness;
   readonly leader: PartitionLog;
@@ -29,7 +29,7 @@ class Pair {
     this.harness.produce(this.follower, Buffer.from(batch), { leaderEpoch });
   }
 
-  /** Changes bytes of the follower's file. */
+  /** Corrupts the follower's bytes at `position`, counted across all of its segments. */
   damage(position: number, sizeBytes = 1): void {
     const { random } = this.harness;
     let at = position;
@@ -49,7 +49,7 @@ class Pair {
     return this.follower.damage.repairFrom(this.follower.logStartOffset, givenUp);
   }
 
-  /** Waits for one step. */
+  /** Runs one repair step to completion and returns its error code. */
   step(begin: (done: (errorCode: ErrorCode, why: string | null) => void) => void): ErrorCode {
     let result = null as ErrorCode | null;
     begin((errorCode) => {
@@ -59,7 +59,7 @@ class Pair {
     return result as ErrorCode;
   }
 
-  /** What the leader answers to a fetch. */
+  /** Returns the bytes that the leader would send for a fetch. */
   fetch(offset: number, maxBytes: number): Buffer {
     const { range } = this.leader.read(offset, {
       maxBytes,
@@ -73,7 +73,7 @@ class Pair {
     return bytes;
   }
 
-  /** Lets a repair go on to its end. */
+  /** Runs a repair to completion. */
   finish(repair: LogRepair, maxBytes: number): void {
     let errorCode = this.step((done) => repair.advance(done));
     for (let fetches = 0; !repair.isWhole; fetches++) {
@@ -87,7 +87,7 @@ class Pair {
   }
 }
 
-/** All bytes of a log, without where its segments begin. */
+/** Returns the concatenated bytes of all segments. */
 function contentOf(log: PartitionLog): Buffer {
   return Buffer.concat(
     log.segments.map(({ file }) => {
