@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { errorName } from '../base/errors.ts';
 import { LogHarness, readAll, valuesOf } from './log-harness.test.ts';
 
-test('what was appended is read back, before and after a clean restart', () => {
+test('appended records can be read before and after a clean restart', () => {
   const harness = new LogHarness({ config: { segmentBytes: 2000, indexIntervalBytes: 300 } }).open();
   const log = harness.log();
   const expected: string[] = [];
@@ -33,7 +33,7 @@ test('what was appended is read back, before and after a clean restart', () => {
 });
 
 for (const kind of ['process', 'power'] as const) {
-  test(`what was flushed is there after a crash of the ${kind}`, () => {
+  test(`flushed records survive a ${kind} failure`, () => {
     for (let seed = 0; seed < 30; seed++) {
       const harness = new LogHarness({
         seed,
@@ -59,7 +59,7 @@ for (const kind of ['process', 'power'] as const) {
   });
 }
 
-test('a batch that is not right leaves no trace', () => {
+test('a corrupt batch is rejected and leaves the log unchanged', () => {
   const harness = new LogHarness().open();
   const log = harness.log();
   const bytes = harness.batch(2);

@@ -16,19 +16,23 @@ function sizes(harness: LogHarness): number[] {
 }
 
 suite('preallocation', () => {
-  test('a new segment is as long as it may get, a sealed one as long as what is in it', () => {
+  test('a new segment is preallocated to its maximum size and trimmed when it is sealed', () => {
     const harness = preallocating();
     const log = harness.log();
     assert.deepEqual(sizes(harness), [SEGMENT_BYTES]);
     while (log.segmentCount < 3) harness.append(log, harness.batch(5));
     const used = log.segments.map(({ sizeBytes }) => sizeBytes);
     assert.deepEqual(sizes(harness), [used[0], used[1], SEGMENT_BYTES]);
-    assert.equal(log.sizeBytes, used[0]! + used[1]! + used[2]!, 'zeros are no part of the log');
+    assert.equal(
+      log.sizeBytes,
+      used[0]! + used[1]! + used[2]!,
+      'preallocated space does not count toward the log size',
+    );
     harness.close();
-    assert.deepEqual(sizes(harness), used, 'a clean close takes back what was not used');
+    assert.deepEqual(sizes(harness), used, 'a clean shutdown trims the unused space');
   });
 
-  test('a crash leaves zeros behind the records, which the next start cuts off', () => {
+  test('recovery truncates the preallocated zeros that a crash left after the records', () => {
     for (const kind of ['process', 'power'] as const) {
       const harness = preallocating();
       const log = harness.log();
@@ -50,7 +54,7 @@ suite('preallocation', () => {
     }
   });
 
-  test('a segment that the crash left uncut before a later one costs none of the later records', () => {
+  test('an untrimmed sealed segment does not cause recovery to drop later segments', () => {
     const harness = preallocating();
     const log = harness.log();
     while (log.segmentCount < 3) harness.append(log, harness.batch(5));
@@ -65,7 +69,7 @@ suite('preallocation', () => {
     harness.close();
   });
 
-  test('no room to preallocate does not keep a log from being written', () => {
+  test('appends succeed even if there is no space to preallocate', () => {
     expectErrors('log.close_failed');
     const harness = preallocating();
     harness.disk.faults.add({ operation: 'truncate', code: 'ENOSPC' });

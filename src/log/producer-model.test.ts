@@ -81,7 +81,7 @@ class Producer {
     assert.equal(outcome.endOffset - outcome.baseOffset, sent.values.length);
     assert.ok(
       sent.baseOffset === null || sent.baseOffset === outcome.baseOffset,
-      'a retry is told the same offset',
+      'a retry returns the original offset',
     );
     sent.baseOffset = outcome.baseOffset;
     this.#unacknowledged = this.#unacknowledged.filter((other) => other !== sent);
@@ -120,7 +120,7 @@ function run(seed: number): void {
   }
   const values = readAll(harness.log()).map((record) => record.value);
   for (const producer of producers) {
-    assert.equal(producer.pending, 0, 'everything is acknowledged in the end');
+    assert.equal(producer.pending, 0, 'all batches are eventually acknowledged');
     const own = new Set(producer.values);
     assert.deepEqual(
       values.filter((value) => own.has(value)),
@@ -142,7 +142,7 @@ function restart(harness: LogHarness, producers: readonly Producer[], stop: () =
   for (const producer of producers) producer.resend();
 }
 
-test('idempotent producers write each record once and in order, through retries, failing disks and restarts', () => {
+test('idempotent producers write each record once and in order across retries, disk faults and restarts', () => {
   expectErrors('log.append_failed');
   for (let seed = 0; seed < rounds(40); seed++) {
     try {
@@ -153,7 +153,7 @@ test('idempotent producers write each record once and in order, through retries,
   }
 });
 
-test('a retry that meets its first attempt on the way is answered like it, well or badly', () => {
+test('a retry of an in-flight batch gets the same result as the original, whether success or failure', () => {
   expectErrors('log.append_failed');
   const harness = new LogHarness({ disk: { latency: { ...SSD_LATENCY, inlineAppends: 0 } } }).open();
   const log = harness.log();

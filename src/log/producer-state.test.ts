@@ -45,7 +45,7 @@ function marker(
 function verdict(state: ProducerState<string>, view: BatchView, checkSequence = true): string {
   const result = state.check(view, checkSequence);
   if (result.kind === 'refused') return errorName(result.errorCode);
-  if (result.kind === 'pending') return `like ${result.ticket}`;
+  if (result.kind === 'pending') return `pending duplicate of ${result.ticket}`;
   return result.kind === 'duplicate'
     ? `duplicate of ${result.batch.lastOffset - result.batch.offsetDelta}`
     : 'accepted';
@@ -57,7 +57,7 @@ function published(...views: BatchView[]): ProducerState<string> {
   return state;
 }
 
-test('a producer that is not known may begin with any sequence', () => {
+test('an unknown producer may start at any sequence', () => {
   assert.equal(verdict(published(), batch(17)), 'accepted');
 });
 
@@ -73,7 +73,7 @@ test('an unknown producer must not skip the earliest of its rejected batches', (
   }
 });
 
-test('a rejected batch is forgotten once its producer appears in the log', () => {
+test('a rejected batch is no longer tracked once its producer appears in the log', () => {
   const state = published();
   state.appendRefused(batch(0));
   state.apply(batch(0), null);
@@ -81,7 +81,7 @@ test('a rejected batch is forgotten once its producer appears in the log', () =>
   assert.equal(verdict(state, batch(1)), 'accepted');
 });
 
-test('sequences follow on, also past their end', () => {
+test('sequences must be consecutive and wrap around at the maximum', () => {
   const state = published(batch(0, 3));
   assert.equal(verdict(state, batch(3)), 'accepted');
   assert.equal(verdict(state, batch(4)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
@@ -94,7 +94,7 @@ test('sequences follow on, also past their end', () => {
   assert.equal(addToSequence(2147483647, 1), 0);
 });
 
-test('the last five batches are known again, older ones are out of order', () => {
+test('the last five batches are detected as duplicates, and older ones are out of order', () => {
   const views = Array.from({ length: 7 }, (_, i) => batch(2 * i, 2, { baseOffset: 10 * i }));
   const state = published(...views);
   for (let i = 2; i < 7; i++) assert.equal(verdict(state, batch(2 * i, 2)), `duplicate of ${10 * i}`);
@@ -103,7 +103,7 @@ test('the last five batches are known again, older ones are out of order', () =>
   assert.equal(verdict(state, batch(12, 1)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
 });
 
-test('an older epoch is refused, a newer one begins at 0 and forgets the old batches', () => {
+test('an older epoch is rejected, and a newer epoch restarts at sequence 0', () => {
   const state = published(batch(0, 1, { producerEpoch: 4 }));
   assert.equal(verdict(state, batch(1, 1, { producerEpoch: 3 })), 'INVALID_PRODUCER_EPOCH');
   assert.equal(verdict(state, batch(1, 1, { producerEpoch: 5 })), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
@@ -112,11 +112,11 @@ test('an older epoch is refused, a newer one begins at 0 and forgets the old bat
   assert.equal(verdict(state, batch(0, 1, { producerEpoch: 4 })), 'INVALID_PRODUCER_EPOCH');
 });
 
-test('a reserved batch counts like a published one, until its write fails', () => {
+test('a reserved batch is treated like a published one until its write fails', () => {
   const state = published(batch(0));
   const second = batch(1, 2, { baseOffset: 1 });
   state.reserve(second, null, 'second');
-  assert.equal(verdict(state, batch(1, 2)), 'like second');
+  assert.equal(verdict(state, batch(1, 2)), 'pending duplicate of second');
   assert.equal(verdict(state, batch(3)), 'accepted');
   assert.equal(verdict(state, batch(1, 1)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
   assert.equal(verdict(state, batch(0)), 'duplicate of 0');
@@ -129,7 +129,7 @@ test('a reserved batch counts like a published one, until its write fails', () =
   assert.ok(state.isSettled);
 });
 
-test('what a new producer sent behind a batch that was not written is refused until that one comes again', () => {
+test("after a new producer's write fails, its later batches are rejected until the failed one is resent", () => {
   const state = published();
   state.reserve(batch(0, 2), null, 'first');
   state.reserve(batch(2, 2), null, 'second');
@@ -146,10 +146,10 @@ test('a reserved batch of a newer epoch fences the older one', () => {
   const state = published(batch(0));
   state.reserve(batch(0, 1, { producerEpoch: 1, baseOffset: 1 }), null, 'newer');
   assert.equal(verdict(state, batch(0)), 'INVALID_PRODUCER_EPOCH');
-  assert.equal(verdict(state, batch(0, 1, { producerEpoch: 1 })), 'like newer');
+  assert.equal(verdict(state, batch(0, 1, { producerEpoch: 1 })), 'pending duplicate of newer');
 });
 
-test('a batch outside the open transaction of its producer is refused', () => {
+test('a non-transactional batch is rejected while its producer has an open transaction', () => {
   const state = published(batch(0, 1, { transactional: true }));
   assert.equal(verdict(state, batch(1)), 'INVALID_TXN_STATE');
   assert.equal(verdict(state, batch(1, 1, { transactional: true })), 'accepted');
@@ -157,7 +157,7 @@ test('a batch outside the open transaction of its producer is refused', () => {
   assert.equal(verdict(state, batch(1)), 'accepted');
 });
 
-test('a marker ends the transaction, keeps the sequence in its epoch and starts anew in the next', () => {
+test('a marker ends the transaction, and resets the sequence only if it bumps the epoch', () => {
   const first = batch(0, 1, { transactional: true, baseOffset: 5 });
   const kept = published(first, marker('ABORT', 0, 6));
   assert.equal(verdict(kept, batch(1)), 'accepted');
@@ -168,13 +168,13 @@ test('a marker ends the transaction, keeps the sequence in its epoch and starts 
   assert.equal(verdict(bumped, batch(3, 1, { producerEpoch: 1 })), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
 });
 
-test('coordinators and replicas are not held to sequences, coordinators to epochs', () => {
+test('the epoch is validated even if the sequence check is skipped', () => {
   const state = published(batch(0, 1, { producerEpoch: 2 }));
   assert.equal(verdict(state, batch(40, 1, { producerEpoch: 2 }), false), 'accepted');
   assert.equal(verdict(state, batch(1, 1, { producerEpoch: 1 }), false), 'INVALID_PRODUCER_EPOCH');
 });
 
-test('a producer that was silent for long is forgotten, unless its transaction is open', () => {
+test('an idle producer expires unless it has an open transaction', () => {
   const state = new ProducerState<string>({ afterMs: 1000 });
   state.apply(batch(5), null);
   state.apply(batch(5, 1, { producerId: 10, transactional: true }), null);
@@ -209,7 +209,7 @@ test('a snapshot keeps the last batch, the epoch and the open transaction of eac
   assert.equal(loaded.size, 1);
 });
 
-test('a snapshot in steps is that of the moment it was begun, whatever comes meanwhile', () => {
+test('an incrementally encoded snapshot is unaffected by concurrent updates', () => {
   const state = published();
   for (let producerId = 0; producerId < 2000; producerId++) state.apply(batch(0, 2, { producerId }), null);
   const before = encodeProducerSnapshot(state.entries(), compute);
@@ -228,11 +228,15 @@ test('a snapshot in steps is that of the moment it was begun, whatever comes mea
   }
   state.thaw();
   assert.ok(!encodeProducerSnapshot(state.entries(), compute).equals(before));
-  assert.equal(verdict(state, batch(3, 1, { producerId: 1999 })), 'accepted', 'what came meanwhile counts');
+  assert.equal(
+    verdict(state, batch(3, 1, { producerId: 1999 })),
+    'accepted',
+    'concurrent updates are applied',
+  );
   state.checkInvariants(6000);
 });
 
-test('expiry in steps leaves alone who comes back between them', () => {
+test('incremental expiration keeps producers that write between steps', () => {
   const state = published();
   for (let producerId = 0; producerId < 2000; producerId++) state.apply(batch(0, 1, { producerId }), null);
   const late = NOW + 86_400_000;

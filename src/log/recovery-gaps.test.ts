@@ -56,9 +56,9 @@ function put(harness: LogHarness, path: string, content: Buffer): void {
   harness.disk.replaceFile(path, Buffer.from(content), (error) => assert.equal(error, null));
 }
 
-suite('segments behind a gap in the offsets', () => {
+suite('segments after an offset gap', () => {
   for (const policy of [['delete'], ['compact'], ['compact', 'delete']] as const) {
-    test(`are kept after a kill, cleanup.policy=${policy.join()}`, () => {
+    test(`are kept after a process crash, cleanup.policy=${policy.join()}`, () => {
       const { harness, before, behind } = gappedLog(policy);
       harness.open();
       const log = harness.log();
@@ -73,14 +73,14 @@ suite('segments behind a gap in the offsets', () => {
       assert.deepEqual(readAll(harness.open().log()), all);
     });
 
-    test(`are kept in a directory that another broker left, cleanup.policy=${policy.join()}`, () => {
+    test(`are kept in a directory written by another broker, cleanup.policy=${policy.join()}`, () => {
       const { harness, before, behind } = gappedLog(policy);
       harness.disk.remove('/data/boot-id');
       harness.disk.crash('power');
       assert.deepEqual(readAll(harness.open().log()), [...before, ...behind]);
     });
 
-    test(`are kept when the power fails after a start that kept them, cleanup.policy=${policy.join()}`, () => {
+    test(`are kept on a power loss that follows a successful recovery, cleanup.policy=${policy.join()}`, () => {
       const { harness, before, behind } = gappedLog(policy);
       harness.open();
       harness.clock.runFor(1);
@@ -91,7 +91,7 @@ suite('segments behind a gap in the offsets', () => {
     });
   }
 
-  test('are removed after a loss of power where nothing tells of compaction: the end of the segment before was lost', () => {
+  test('are deleted after a power loss if there is no sign of compaction, because the gap means lost writes', () => {
     const { harness, before } = gappedLog(['delete']);
     harness.disk.crash('power');
     const log = harness.open().log();
@@ -99,7 +99,7 @@ suite('segments behind a gap in the offsets', () => {
     assert.equal(harness.produce(log, harness.batch(1), { leaderEpoch: 9 }).baseOffset, before.length);
   });
 
-  test('a start that is killed before it has recovered the logs leaves the loss of power known', () => {
+  test('are deleted after a power loss even if the first startup crashes before recovery', () => {
     const { harness, before } = gappedLog(['delete']);
     harness.disk.crash('power');
     const { clock, disk, compute, random } = harness;
@@ -115,7 +115,7 @@ suite('segments behind a gap in the offsets', () => {
     assert.deepEqual(readAll(harness.open().log()), before);
   });
 
-  test('a clean stop takes the record of the boot away', () => {
+  test('a clean shutdown removes the boot-id file', () => {
     const harness = new LogHarness().open();
     assert.equal(harness.disk.readFile('/data/boot-id').toString(), `${harness.disk.bootId}\n`);
     harness.close();

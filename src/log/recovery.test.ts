@@ -52,8 +52,8 @@ function indexesOf(log: PartitionLog): unknown {
   }));
 }
 
-suite('after a crash', () => {
-  test('a batch torn at any byte is cut off, and what stands before it stays', () => {
+suite('crash recovery', () => {
+  test('a batch torn at any byte is truncated, and earlier batches are kept', () => {
     const harness = new LogHarness().open();
     const log = harness.log();
     for (let i = 0; i < 3; i++) harness.produce(log, harness.batch(2));
@@ -71,14 +71,14 @@ suite('after a crash', () => {
         const isWhole = Buffer.concat([whole.subarray(0, size), tail])
           .subarray(0, whole.length)
           .equals(whole);
-        assert.equal(again.logEndOffset, isWhole ? 9 : 6, `cut at ${size}`);
+        assert.equal(again.logEndOffset, isWhole ? 9 : 6, `torn at byte ${size}`);
         assert.equal(harness.disk.readFile(fileOf(0, '.log')).length, isWhole ? whole.length : keptBytes);
         assert.deepEqual(readAll(again, 0, 6), before);
       }
     }
   });
 
-  test('batches of every size around the scan buffer stay, first of a leader epoch and with their producer', () => {
+  test('batches with sizes around the scan buffer are recovered with their leader epochs and producer state', () => {
     const sizes = [100, 1_000, 4_096, 65_536, CHUNK_BYTES - 1, CHUNK_BYTES, CHUNK_BYTES + 1, 1_048_000];
     const harness = new LogHarness().open();
     const log = harness.log();
@@ -96,7 +96,7 @@ suite('after a crash', () => {
     assert.equal(harness.append(harness.log(), retried, { leaderEpoch: last + 1 }).baseOffset, last);
   });
 
-  test('a wrong byte anywhere in the unflushed part ends the log at its batch', () => {
+  test('a corrupt byte in the unflushed range truncates the log at its batch', () => {
     for (let round = 0; round < 100; round++) {
       const random = new Random(round, 9);
       const harness = new LogHarness({ seed: round }).open();
@@ -123,7 +123,7 @@ suite('after a crash', () => {
     }
   });
 
-  test('indexes, epochs and producers are rebuilt to what they were', () => {
+  test('indexes, leader epochs and producer state are rebuilt exactly', () => {
     const harness = new LogHarness({ config: CONFIG }).open();
     const log = harness.log();
     for (let i = 0; i < 30; i++) {
@@ -151,7 +151,7 @@ suite('after a crash', () => {
     assert.deepEqual([retry.duplicate, retry.baseOffset], [true, 56]);
   });
 
-  test('a snapshot that is not whole is removed, and an older one or the log itself serves', () => {
+  test('producer state is rebuilt from an older snapshot or the log if the latest snapshots are corrupt', () => {
     const { harness } = closedLog();
     harness.open();
     const log = harness.log();
@@ -168,7 +168,7 @@ suite('after a crash', () => {
     assert.equal(harness.produce(harness.log(), idempotent, epoch).duplicate, true);
   });
 
-  test('after a power loss a batch of an older epoch behind a newer one is left over from before a cut, and ends the log', () => {
+  test('after a power loss, the log ends at a batch whose epoch decreases, since it predates a truncation', () => {
     const harness = new LogHarness().open();
     const log = harness.log();
     for (let i = 0; i < 3; i++) harness.produce(log, harness.batch(2), { leaderEpoch: 3 });
@@ -183,7 +183,7 @@ suite('after a crash', () => {
     assert.equal(harness.log().logEndOffset, 6);
   });
 
-  test('epochs that the checkpoint has and the log has not are forgotten', () => {
+  test('checkpointed epochs that are not in the log are dropped', () => {
     const harness = new LogHarness().open();
     for (let i = 0; i < 5; i++) harness.produce(harness.log(), harness.batch(2), { leaderEpoch: 1 });
     harness.crash('process');
@@ -205,7 +205,7 @@ suite('after a crash', () => {
     for (const { offset } of records) assert.equal(readAll(harness.log(), offset)[0]?.offset, offset);
   });
 
-  test('segments after a cut are removed', () => {
+  test('segments after the truncation point are deleted', () => {
     expectErrors('log.records_missing_at_end');
     const { harness, bases } = closedLog();
     harness.open();
@@ -222,8 +222,8 @@ suite('after a crash', () => {
   });
 });
 
-suite('at a clean start', () => {
-  test('little is read: not the batches before the last index entry', () => {
+suite('startup after a clean shutdown', () => {
+  test('batches before the last index entry are not read', () => {
     const { harness, records } = closedLog();
     let bytesRead = 0;
     const open = harness.disk.open.bind(harness.disk);
@@ -247,8 +247,8 @@ suite('at a clean start', () => {
     for (const [what, damage] of [
       ['missing', null],
       ['empty', Buffer.alloc(0)],
-      ['of an impossible size', Buffer.alloc(13)],
-      ['of another log', Buffer.alloc(24, 0xee)],
+      ['of an invalid size', Buffer.alloc(13)],
+      ['filled with garbage', Buffer.alloc(24, 0xee)],
     ] as const) {
       test(`a ${suffix} that is ${what} is rebuilt`, () => {
         const { harness, records } = closedLog();
@@ -274,7 +274,7 @@ suite('at a clean start', () => {
     }
   }
 
-  test('a log that is not what the marker says is recovered all the same', () => {
+  test('a log with trailing garbage is recovered despite the clean shutdown marker', () => {
     const { harness, bases, records } = closedLog();
     const last = bases.at(-1) as number;
     const bytes = harness.disk.readFile(fileOf(last, '.log'));
@@ -285,7 +285,7 @@ suite('at a clean start', () => {
     harness.produce(harness.log(), harness.batch(2), { leaderEpoch: 5 });
   });
 
-  test('index files that a JVM preallocated and did not trim are rebuilt', () => {
+  test('untrimmed index files preallocated by Apache Kafka are rebuilt', () => {
     const { harness, bases, records } = closedLog();
     for (const suffix of ['.index', '.timeindex']) {
       const path = fileOf(bases.at(-1) as number, suffix);
@@ -299,7 +299,7 @@ suite('at a clean start', () => {
   });
 });
 
-suite('after a clean stop', () => {
+suite('corruption after a clean shutdown', () => {
   /** Builds a cleanly closed log whose first segment has several entries in each index. */
   function indexedLog(): { harness: LogHarness; indexes: unknown; records: ReturnType<typeof readAll> } {
     const harness = new LogHarness({ config: { segmentBytes: 4000, indexIntervalBytes: 200 } }).open();
@@ -315,7 +315,7 @@ suite('after a clean stop', () => {
     return { harness, indexes, records };
   }
 
-  test('an index with a wrong entry misleads nobody and is rebuilt', () => {
+  test('a corrupt offset index entry does not affect reads, and the index is rebuilt', () => {
     const { harness, indexes, records } = indexedLog();
     const whole = harness.disk.readFile(fileOf(0, '.index'));
     assert.ok(whole.length >= 64);
@@ -337,7 +337,7 @@ suite('after a clean stop', () => {
     }
   });
 
-  test('a time index with a wrong entry, or without its last ones, misleads nobody', () => {
+  test('a corrupt or truncated time index does not affect timestamp lookups', () => {
     const { harness, records } = indexedLog();
     const whole = harness.disk.readFile(fileOf(0, '.timeindex'));
     const flipped = Array.from({ length: whole.length }, (_, at) => {
@@ -366,7 +366,7 @@ suite('after a clean stop', () => {
     return found;
   }
 
-  test('a segment that is gone empty is told of, and what follows is served', () => {
+  test('an emptied segment is reported, and later segments remain readable', () => {
     expectErrors('log.records_missing_between_segments', 'log.records_missing_in_segment');
     const { harness, records } = indexedLog();
     put(harness, fileOf(0, '.log'), '');
@@ -380,7 +380,7 @@ suite('after a clean stop', () => {
 });
 
 suite('leftovers', () => {
-  test('replicas on their way in or out are passed by, and stay', () => {
+  test('stray and future directories are ignored and left in place', () => {
     const { harness, records } = closedLog();
     const hex = 'a'.repeat(32);
     for (const name of [`u-0.${hex}-stray`, `u-0.${hex}-future`]) {
@@ -394,7 +394,7 @@ suite('leftovers', () => {
     assert.ok(harness.disk.exists(`/data/u-0.${hex}-future/00000000000000000000.log`));
   });
 
-  test('what was being deleted or cleaned is removed, complete replacements take their place', () => {
+  test('files from interrupted deletions are removed, and complete swap files replace their segments', () => {
     const { harness, bases, records } = closedLog();
     const [first, second, third] = bases as [number, number, number];
     const merged = Buffer.concat([
@@ -418,7 +418,7 @@ suite('leftovers', () => {
     assert.ok(names.includes('00000000000000000005-0000000001.checkpoint.deleted'));
   });
 
-  test('a replacement that is damaged takes nothing away while what it was made of is there', () => {
+  test('a corrupt swap file is deleted if the original segments are intact', () => {
     const { harness, bases, records } = closedLog();
     const [first] = bases as [number];
     const sound = harness.disk.readFile(fileOf(first, '.log'));
@@ -434,7 +434,7 @@ suite('leftovers', () => {
     }
   });
 
-  test('a replacement above an unfinished one is dropped with it', () => {
+  test('a swap file above an incomplete cleaned file is deleted with it', () => {
     const { harness, bases, records } = closedLog();
     const [, second, third] = bases as [number, number, number];
     put(harness, fileOf(second, '.log.cleaned'), 'half');
@@ -445,7 +445,7 @@ suite('leftovers', () => {
 });
 
 suite('checkpoints', () => {
-  test('a log under an old name does not inherit what the checkpoints say of the other', () => {
+  test('a recreated log does not inherit the checkpoint entries of the deleted one', () => {
     const harness = new LogHarness({ config: CONFIG }).open();
     for (let i = 0; i < 20; i++) harness.produce(harness.log(), harness.batch(2));
     harness.log().highWatermark = 40;
@@ -462,7 +462,7 @@ suite('checkpoints', () => {
     assert.ok(again === null || again === undefined || again.flushedEndOffset <= 2);
   });
 
-  test('recovery points, log starts and high watermarks are written now and then', () => {
+  test('recovery points, log start offsets and high watermarks are checkpointed periodically', () => {
     const harness = new LogHarness({ config: CONFIG });
     harness.managerOptions = {
       initialTaskDelayMs: 500,
@@ -493,7 +493,7 @@ suite('checkpoints', () => {
     assert.equal(harness.log().flushedEndOffset, 40);
   });
 
-  test('after a clean stop a damaged checkpoint of log starts takes nothing away', () => {
+  test('a corrupt log start offset checkpoint deletes no records after a clean shutdown', () => {
     for (const claimed of [9, 15, 1000]) {
       const harness = new LogHarness({ config: { ...CONFIG, segmentBytes: 300 } }).open();
       const log = harness.log();
@@ -515,11 +515,11 @@ suite('checkpoints', () => {
       assert.deepEqual(readAll(harness.log()), records);
       harness.close();
       harness.open();
-      assert.equal(harness.log().logStartOffset, 5, 'the file is right again');
+      assert.equal(harness.log().logStartOffset, 5, 'the checkpoint was corrected');
     }
   });
 
-  test('a log that ends below its checkpointed start has lost its records: it goes on, empty, at that start', () => {
+  test('a log that ends below its checkpointed start offset restarts empty at that offset', () => {
     expectErrors('log.records_missing_at_end');
     const { harness } = closedLog();
     const { logEndOffset } = harness.open().log();
@@ -536,7 +536,7 @@ suite('checkpoints', () => {
     assert.deepEqual([harness.log().logStartOffset, harness.log().logEndOffset], [1000, 1001]);
   });
 
-  test('a log that has lost its records keeps its start through the next loss of power, without a checkpoint of it', () => {
+  test('a log that restarted empty keeps its start offset across a power loss without a checkpoint entry', () => {
     expectErrors('log.records_missing_at_end');
     for (let seed = 0; seed < 20; seed++) {
       const { harness } = closedLog(seed);

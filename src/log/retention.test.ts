@@ -22,33 +22,38 @@ function logOf(timestampsMs: readonly number[], rest: Partial<RetainedLog> = {})
     logEndOffset: end,
     highWatermark: end,
     sizeBytes: segments.length * 100,
-    lastModifiedMs: () => assert.fail('nobody asks for the time of a file whose records have times'),
+    lastModifiedMs: () =>
+      assert.fail('the file modification time must not be read if the records have timestamps'),
     ...rest,
   };
 }
 
 const config = (rest: Partial<LogConfig>): LogConfig => ({ ...DEFAULT_LOG_CONFIG, retentionMs: -1, ...rest });
 
-suite('what retention deletes', () => {
-  test('segments whose newest record is older than retention.ms, up to the first that is not', () => {
+suite('retention rules', () => {
+  test('retention.ms deletes expired segments up to the first unexpired one', () => {
     const log = logOf([1000, 2000, 9000, 3000, 9000]);
     assert.equal(countDeletable(log, config({ retentionMs: 5000 }), 10_000), 2);
     assert.equal(countDeletable(log, config({ retentionMs: 8000 }), 10_000), 1);
     assert.equal(
       countDeletable(log, config({ retentionMs: 9000 }), 10_000),
       0,
-      'exactly as old is not older',
+      'a segment exactly retention.ms old is kept',
     );
     assert.equal(countDeletable(log, config({ retentionMs: -1 }), 10_000), 0);
-    assert.equal(countDeletable(log, config({ retentionMs: 0 }), 10_000), 5, 'the active one too');
+    assert.equal(
+      countDeletable(log, config({ retentionMs: 0 }), 10_000),
+      5,
+      'the active segment is included',
+    );
   });
 
-  test('the time of the file counts where no record has a timestamp', () => {
+  test('the file modification time is used if no record has a timestamp', () => {
     const log = logOf([-1, -1, 9000], { lastModifiedMs: (i) => (i === 0 ? 1000 : 8000) });
     assert.equal(countDeletable(log, config({ retentionMs: 5000 }), 10_000), 1);
   });
 
-  test('what retention.bytes leaves no room for, never so much that less stays than it allows', () => {
+  test('retention.bytes deletes segments only while the log stays at or above the limit', () => {
     const log = logOf([1, 2, 3, 4, 5]);
     assert.equal(countDeletable(log, config({ retentionBytes: 300 }), 10), 2);
     assert.equal(countDeletable(log, config({ retentionBytes: 301 }), 10), 1);
@@ -57,7 +62,7 @@ suite('what retention deletes', () => {
     assert.equal(countDeletable(log, config({ retentionBytes: -1 }), 10), 0);
   });
 
-  test('segments below the log start, whatever the policy', () => {
+  test('segments below the log start offset are deleted under any cleanup policy', () => {
     for (const cleanupPolicy of [['compact'], ['delete'], []] as LogConfig['cleanupPolicy'][]) {
       const log = logOf([1, 2, 3], { logStartOffset: 20 });
       assert.equal(countDeletable(log, config({ cleanupPolicy }), 10), 2);
@@ -65,12 +70,12 @@ suite('what retention deletes', () => {
       assert.equal(
         countDeletable({ ...log, logStartOffset: 30 }, config({ cleanupPolicy }), 10),
         2,
-        'not the active one',
+        'the active segment is kept',
       );
     }
   });
 
-  test('nothing above the high watermark, and no empty active segment', () => {
+  test('segments above the high watermark and an empty active segment are kept', () => {
     const log = logOf([1, 2, 3], { highWatermark: 15 });
     assert.equal(countDeletable(log, config({ retentionMs: 0 }), 10_000), 1);
     const fresh = logOf([1, 2]);
@@ -78,7 +83,7 @@ suite('what retention deletes', () => {
     assert.equal(countDeletable({ ...fresh, segments }, config({ retentionMs: 0 }), 10_000), 2);
   });
 
-  test('without delete in cleanup.policy neither time nor size', () => {
+  test('time and size retention require delete in cleanup.policy', () => {
     const log = logOf([1, 2, 3]);
     const rules = { retentionMs: 0, retentionBytes: 0 };
     assert.equal(countDeletable(log, config({ ...rules, cleanupPolicy: ['compact'] }), 10_000), 0);
@@ -102,8 +107,8 @@ function filled(count: number, rest: Partial<LogConfig> = {}): LogHarness {
 
 const names = (harness: LogHarness) => harness.disk.list('/data/t-0').map(({ name }) => name);
 
-suite('a log under retention', () => {
-  test('loses old segments at the next check, their files after the delay, and keeps the rest over a restart', () => {
+suite('applying retention', () => {
+  test('expired segments are deleted at the next check and their files after the delay; the rest survive a restart', () => {
     const harness = filled(10, { retentionMs: 4.5 * HOUR_MS });
     const log = harness.log();
     harness.clock.runFor(300_001 - ((harness.clock.monotonicMs() - 30_000) % 300_000));
@@ -125,7 +130,7 @@ suite('a log under retention', () => {
     harness.close();
   });
 
-  test('has what it looks at read by a thread, however much it is', () => {
+  test('the retention check reads from disk on a worker thread, even with many segments', () => {
     const harness = new LogHarness({ config: { segmentBytes: 100, retentionMs: -1 } }).open();
     const log = harness.log();
     while (log.segmentCount < 200) harness.append(log, harness.batch(1));
@@ -141,7 +146,7 @@ suite('a log under retention', () => {
     harness.close();
   });
 
-  test('is emptied when all of it is old, and goes on at its end', () => {
+  test('a fully expired log is emptied and continues at its log end offset', () => {
     const harness = filled(4, { retentionMs: HOUR_MS });
     const log = harness.log();
     const end = log.logEndOffset;
@@ -159,7 +164,7 @@ suite('a log under retention', () => {
     harness.close();
   });
 
-  test('goes in steps when it is many segments, and others get their turn between them', () => {
+  test('deleting many segments yields to the event loop between steps', () => {
     const harness = new LogHarness({ config: { segmentBytes: 100, fileDeleteDelayMs: 1000 } }).open();
     const log = harness.log();
     const count = 600;
@@ -168,18 +173,18 @@ suite('a log under retention', () => {
     const ending = (suffix: string) => names(harness).filter((name) => name.endsWith(suffix)).length;
     log.advanceLogStart(log.logEndOffset - 1);
     assert.ok(harness.clock.runUntilTrue(() => ending('.log.deleted') > 0));
-    assert.ok(ending('.log.deleted') < count, 'not all in one turn');
+    assert.ok(ending('.log.deleted') < count, 'renaming takes several event loop iterations');
     harness.append(log, harness.batch(1));
     assert.ok(harness.clock.runUntilTrue(() => ending('.log.deleted') === count));
     assert.ok(harness.clock.runUntilTrue(() => ending('.log.deleted') < count));
-    assert.ok(ending('.log.deleted') > 0, 'not all in one turn');
+    assert.ok(ending('.log.deleted') > 0, 'unlinking takes several event loop iterations');
     assert.ok(harness.clock.runUntilTrue(() => ending('.deleted') === 0));
     assert.equal(ending('.log'), log.segmentCount);
-    assert.equal(ending('.snapshot'), log.segmentCount, 'one at the start of each that is left');
+    assert.equal(ending('.snapshot'), log.segmentCount, 'each remaining segment keeps its snapshot');
     harness.close();
   });
 
-  test('takes a new configuration without a restart', () => {
+  test('a config change takes effect without a restart', () => {
     const harness = filled(6, { retentionMs: -1 });
     const log = harness.log();
     harness.clock.runFor(400_000);
@@ -190,7 +195,7 @@ suite('a log under retention', () => {
     harness.close();
   });
 
-  test('through crashes the log start never falls below what was durable, and nothing above it is lost', () => {
+  test('crashes never lower the durable log start offset or lose flushed records above it', () => {
     for (let seed = 1; seed <= rounds(40); seed++) {
       const harness = new LogHarness({
         seed,
@@ -226,11 +231,11 @@ suite('a log under retention', () => {
         assert.ok(again.logStartOffset <= start, `seed ${seed}`);
         assert.ok(
           again.logEndOffset >= durableEnd,
-          `seed ${seed}: the end ${again.logEndOffset} < ${durableEnd}`,
+          `seed ${seed}: log end offset ${again.logEndOffset} < ${durableEnd}`,
         );
         let next = again.logStartOffset;
         for (const { offset } of readAll(again))
-          if (offset >= next) assert.equal(offset, next++, `seed ${seed}: a hole`);
+          if (offset >= next) assert.equal(offset, next++, `seed ${seed}: offset gap`);
         assert.equal(next, again.logEndOffset);
       }
     }

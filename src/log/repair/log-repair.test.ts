@@ -78,7 +78,7 @@ class Pair {
     let errorCode = this.step((done) => repair.advance(done));
     for (let fetches = 0; !repair.isWhole; fetches++) {
       assert.equal(errorName(errorCode), 'NONE');
-      assert.ok(repair.wantedOffset >= 0 && fetches < 10_000, 'a repair comes to an end');
+      assert.ok(repair.wantedOffset >= 0 && fetches < 10_000, 'the repair terminates');
       const records = this.fetch(repair.wantedOffset, maxBytes);
       errorCode = this.step((done) => repair.take(records, done));
       records.fill(0xee);
@@ -98,7 +98,7 @@ function contentOf(log: PartitionLog): Buffer {
   );
 }
 
-test('whatever bytes are damaged, a repaired log is that of its leader', () => {
+test("a repaired log is identical to the leader's, whichever bytes were corrupt", () => {
   for (let seed = 1; seed <= rounds(120); seed++) {
     const hasLarge = seed % 10 === 0;
     const pair = new Pair(seed, hasLarge ? 2_200_000 : 20_000);
@@ -115,11 +115,14 @@ test('whatever bytes are damaged, a repaired log is that of its leader', () => {
     assert.equal(pair.follower.logEndOffset, logEndOffset);
     pair.follower.checkInvariants();
     pair.write(500, 10);
-    assert.ok(contentOf(pair.follower).equals(contentOf(pair.leader)), 'and goes on as that does');
+    assert.ok(
+      contentOf(pair.follower).equals(contentOf(pair.leader)),
+      'the logs still match after another append',
+    );
   }
 });
 
-test('each byte of a batch that is wrong is found and replaced', () => {
+test('corruption of any single byte of a batch is detected and repaired', () => {
   const pair = new Pair(1, 1_000_000);
   for (let i = 0; i < 3; i++) pair.write(80);
   const sound = contentOf(pair.leader);
@@ -132,7 +135,7 @@ test('each byte of a batch that is wrong is found and replaced', () => {
   }
 });
 
-test('a repair that ends in the middle takes nothing away, and another one begins again', () => {
+test('an interrupted repair leaves the log unchanged', () => {
   const pair = new Pair(3, 20_000);
   for (let i = 0; i < 40; i++) pair.write(1_000);
   pair.damage(5_500);
@@ -147,10 +150,10 @@ test('a repair that ends in the middle takes nothing away, and another one begin
   pair.harness.close();
   pair.harness.open();
   const log = pair.harness.log('follower');
-  assert.ok(contentOf(log).equals(damaged), 'nor does a start');
+  assert.ok(contentOf(log).equals(damaged), 'a restart leaves the log unchanged');
 });
 
-test('a batch that the leader has damaged, too, stays as it is once it is given up', () => {
+test('a batch that is also corrupt on the leader can be skipped and is left unchanged', () => {
   const pair = new Pair(4, 20_000);
   for (let i = 0; i < 10; i++) pair.write(1_000);
   pair.damage(3_500);
@@ -166,7 +169,7 @@ test('a batch that the leader has damaged, too, stays as it is once it is given 
     pair.step((done) => repair.take(records, done)),
     ErrorCode.CORRUPT_MESSAGE,
   );
-  assert.equal(repair.wantedOffset, 3, 'it is asked for again');
+  assert.equal(repair.wantedOffset, 3, 'the batch is fetched again');
   pair.step((done) => repair.giveUp(done));
   assert.deepEqual([...givenUp], [[3, 4]]);
   assert.equal(repair.wantedOffset, 7);
@@ -178,7 +181,7 @@ test('a batch that the leader has damaged, too, stays as it is once it is given 
   repair.discard();
 });
 
-test('what the leader has before a damaged batch is taken, and the batch is asked for again', () => {
+test("valid batches before a corrupt one in the leader's response are applied, and the corrupt one is fetched again", () => {
   const pair = new Pair(6, 20_000);
   for (let i = 0; i < 10; i++) pair.write(1_000);
   pair.damage(3_500);
@@ -198,14 +201,14 @@ test('what the leader has before a damaged batch is taken, and the batch is aske
     ErrorCode.CORRUPT_MESSAGE,
   );
   pair.step((done) => repair.giveUp(done));
-  assert.deepEqual([...repair.givenUp], [[4, 5]], 'of two damaged batches the leader had one');
+  assert.deepEqual([...repair.givenUp], [[4, 5]], 'only the second corrupt batch is unrecoverable');
   pair.finish(repair, 10_000);
   const [now, sound] = [contentOf(pair.follower), contentOf(pair.leader)];
   assert.ok(now.subarray(0, 4_000).equals(sound.subarray(0, 4_000)));
   assert.ok(now.subarray(5_000).equals(sound.subarray(5_000)) && now.length === sound.length);
 });
 
-test('a batch that is examined is told of if its checksum is wrong', () => {
+test('background verification reports a batch with an invalid checksum', () => {
   const pair = new Pair(5, 20_000);
   for (let i = 0; i < 10; i++) pair.write(1_000);
   const found: FoundDamage[] = [];
