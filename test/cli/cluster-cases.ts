@@ -12,7 +12,7 @@ interface LogDir {
   }[];
 }
 
-/** What `odradek cluster` and `odradek log-dirs` do. */
+/** Test cases for `odradek cluster` and `odradek log-dirs`. */
 export const clusterCases: readonly CliCase[] = [
   {
     title: 'a cluster is described with its brokers, features and quorum',

@@ -11,7 +11,7 @@ interface Described {
   }[];
 }
 
-/** Value and source of one config. */
+/** Returns the value and source of a config, or null if it is not listed. */
 async function config(cli: Cli, kind: string, resource: string, name: string) {
   const words = ['configs', 'describe', kind, resource, '--config', name];
   const [described] = (await cli.json(words)) as Described[];
@@ -20,7 +20,7 @@ async function config(cli: Cli, kind: string, resource: string, name: string) {
   return found === undefined ? null : [found.value, found.source];
 }
 
-/** What `odradek configs` does for resources. */
+/** Test cases for `odradek configs`. */
 export const configsCases: readonly CliCase[] = [
   {
     title: 'configs of a topic are shown with where they are set and what would count instead',
@@ -135,7 +135,7 @@ export const configsCases: readonly CliCase[] = [
   },
 ];
 
-/** What `odradek configs` does for clients, where the broker has quotas. */
+/** Test cases for `odradek configs` that need a broker with client quota support. */
 export const quotasCases: readonly CliCase[] = [
   {
     title: 'quotas are set for users, client ids, both and addresses, listed and removed',
@@ -158,7 +158,7 @@ export const quotasCases: readonly CliCase[] = [
       ]);
       await alter('user=alice', 'client-id=app', '-d', 'request_percentage');
       assert.deepEqual(await cli.json(ofAlice), []);
-      // They would slow down the cases that follow.
+      // Remove the remaining quotas, which would throttle later cases.
       await alter('user', '-d', 'consumer_byte_rate');
       await alter('ip=10.0.0.1', '-d', 'connection_creation_rate');
       assert.deepEqual(await cli.json(['configs', 'describe', 'client']), []);
@@ -166,7 +166,7 @@ export const quotasCases: readonly CliCase[] = [
   },
 ];
 
-/** What `odradek configs` does for loggers, where the broker has any. */
+/** Test cases for `odradek configs` that need a broker with `broker-logger` resources. */
 export const loggersCases: readonly CliCase[] = [
   {
     title: 'the level of a logger is changed and set back',

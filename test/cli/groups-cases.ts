@@ -35,7 +35,7 @@ async function describe(cli: Cli, groupId: string): Promise<Group> {
 const committed = async (cli: Cli, groupId: string) =>
   (await describe(cli, groupId)).offsets.map(({ committedOffset }) => committedOffset);
 
-/** A topic of two partitions with five records in each, read to the end by a group of the same name. */
+/** Creates a topic with two partitions of five records each and consumes it with a group of the same name. */
 async function readByGroup(cli: Cli, name: string): Promise<void> {
   await cli.text(['topics', 'create', name, '-p', '2']);
   for (const partition of ['0', '1'])
@@ -43,7 +43,7 @@ async function readByGroup(cli: Cli, name: string): Promise<void> {
   await cli.text(['consume', name, '-g', name]);
 }
 
-/** What `odradek groups` does. */
+/** Test cases for `odradek groups`. */
 export const groupsCases: readonly CliCase[] = [
   {
     title: 'a group is listed and described with its members while they are there',
@@ -231,7 +231,7 @@ export const groupsCases: readonly CliCase[] = [
   },
 ];
 
-/** Offsets of an active group are not moved, forgotten or deleted. */
+/** Asserts that an active group cannot be deleted and that its offsets cannot be reset or deleted. */
 async function refusedWhileActive(cli: Cli): Promise<void> {
   const moved = await cli.failure([
     'groups',

@@ -5,7 +5,7 @@ import { NodeCluster } from '../harness/cluster/node-cluster.ts';
 import type { NodeProgram } from '../harness/cluster/node-program.ts';
 import { eventually, untilHolds } from '../harness/wait.ts';
 
-/** Leaders move by command alone, and a killed broker is soon missed. */
+/** Disables automatic leader rebalancing and fences killed brokers quickly. */
 const SETTINGS = {
   'auto.leader.rebalance.enable': 'false',
   'broker.heartbeat.interval.ms': '500',
@@ -13,7 +13,7 @@ const SETTINGS = {
 };
 const WAIT = { timeoutMs: 60_000, intervalMs: 250 };
 
-/** A partition as `topics describe` tells it. */
+/** A partition in the JSON output of `topics describe`. */
 interface Partition {
   readonly topic: string;
   readonly partition: number;
@@ -25,8 +25,8 @@ interface Partition {
 }
 
 /**
- * Follows partitions with `topics describe` through the death and return of brokers, and has their leaders
- * elected with `topics elect-leaders`.
+ * Kills and restarts brokers, checks the partition filters of `topics describe` along the way, and runs
+ * preferred and unclean elections with `topics elect-leaders`.
  */
 export async function electLeadersByCommand(t: TestContext, program: NodeProgram): Promise<void> {
   const cluster = await NodeCluster.start(t, {
@@ -51,7 +51,7 @@ async function picked(cli: Cli, filter: string): Promise<Partition[]> {
   return (await cli.json(['topics', 'describe', filter])) as Partition[];
 }
 
-/** Waits until `count` partitions are picked, and gives them. */
+/** Waits until exactly `count` partitions match the filter and returns them. */
 async function eventuallyPicked(cli: Cli, filter: string, count: number): Promise<Partition[]> {
   return await eventually(
     `${count} partitions ${filter}`,
@@ -72,7 +72,7 @@ async function missing(cluster: NodeCluster, cli: Cli): Promise<void> {
       isr,
       replicas.filter((id) => id !== 4),
     );
-  // Any broker may be asked, and each hears of the change for itself.
+  // The command may reach any broker, and each one applies the metadata change independently.
   await eventuallyPicked(cli, '--at-min-isr', 3);
   await eventuallyPicked(cli, '--under-min-isr', 0);
   await cluster.node(3).process.kill();

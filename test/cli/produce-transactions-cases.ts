@@ -5,13 +5,13 @@ import process from 'node:process';
 import type { Cli, CliCase } from '../harness/cli.ts';
 import { eventually, untilHolds } from '../harness/wait.ts';
 
-/** Values that a reader of committed records gets. */
+/** Returns the values visible to a read_committed consumer. */
 async function committed(cli: Cli, topic: string): Promise<string[]> {
   const text = await cli.text(['consume', topic, '--isolation', 'read_committed']);
   return text.split('\n').slice(0, -1);
 }
 
-/** A command whose input comes line by line. */
+/** Starts a command with a pipe on stdin, so that the test can feed it input incrementally. */
 async function writing(cli: Cli, words: readonly string[]) {
   const child = spawn(process.execPath, cli.arguments(words), { stdio: ['pipe', 'ignore', 'pipe'] });
   let stderr = '';
@@ -30,7 +30,7 @@ async function writing(cli: Cli, words: readonly string[]) {
 
 const SOON = { timeoutMs: 20_000, intervalMs: 50 };
 
-/** What `odradek produce --transactional-id` does. */
+/** Test cases for `odradek produce --transactional-id`. */
 export const produceTransactionsCases: readonly CliCase[] = [
   {
     title: 'an input is committed at its end, whole or not at all',

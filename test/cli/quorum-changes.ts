@@ -18,8 +18,8 @@ interface Described {
 }
 
 /**
- * Changes the quorum of three controllers with the verbs of `odradek cluster`, asked through a broker and
- * directly.
+ * Reconfigures a three-controller quorum with `odradek cluster`, both through a broker and directly against
+ * the controllers.
  */
 export async function changeQuorum(t: TestContext, program: NodeProgram): Promise<void> {
   const cluster = await NodeCluster.start(t, {
@@ -98,7 +98,7 @@ async function joiningAgain(t: TestContext, cluster: NodeCluster, cli: Cli): Pro
     async () => (await nodesOf(cli)).includes('1 controller active observer'),
     { timeoutMs: 30_000, intervalMs: 500 },
   );
-  // Of two voters none could be stopped.
+  // Add a third voter to the eventual quorum; with only two, stopping either would lose the majority.
   assert.match(await cli.text(['cluster', 'add-controller', '1']), /^The quorum has 2 voters: 1, 2\.$/m);
   const node = cluster.node(3);
   node.configure(AUTO_JOIN);
@@ -131,7 +131,7 @@ async function untilNodes(cli: Cli, expected: readonly string[]): Promise<void> 
   await untilHolds(async () => assert.deepEqual(await nodesOf(cli), expected));
 }
 
-/** Each node with its roles, its state and its part in the quorum. */
+/** Returns one line per node with its ID, process roles, state and quorum role. */
 async function nodesOf(cli: Cli): Promise<string[]> {
   const { nodes, quorum } = (await cli.json(['cluster'])) as Described;
   return nodes.map(({ nodeId, roles, state }) => {

@@ -23,7 +23,7 @@ interface Partition {
   readonly isr: readonly number[];
 }
 
-/** Moves a topic from broker to broker with `topics reassign` while a producer writes to it. */
+/** Reassigns a topic between brokers with `topics reassign` while a producer writes to it. */
 export async function reassignByCommand(t: TestContext, program: NodeProgram): Promise<void> {
   const cluster = await NodeCluster.start(t, {
     voters: 'configured',
@@ -74,7 +74,7 @@ export async function reassignByCommand(t: TestContext, program: NodeProgram): P
   await cluster.start([5]);
   await throttleByCommand(cli);
 
-  // The offsets of groups had one replica.
+  // The offsets topic is created with a single replica, which --all must increase too.
   await cli.text(['consume', 'orders', '--group', 'billing', '-n', '10']);
   await cli.text(['topics', 'reassign', '--all', '-r', '3']);
   await untilHolds(async () => {
@@ -91,13 +91,16 @@ export async function reassignByCommand(t: TestContext, program: NodeProgram): P
   assert.deepEqual(read.sort(), [...written].sort(), 'nothing is lost, and nothing is there twice');
 }
 
-/** Moves a topic slowly, then faster; the settings for it are gone afterwards. */
+/**
+ * Starts a throttled reassignment, raises the throttle, and checks that the throttle configs are removed
+ * afterward.
+ */
 async function throttleByCommand(cli: Cli): Promise<void> {
   await cli.text(['topics', 'create', 'heavy', '-p', '1', '-r', '1']);
   await cli.text(['topics', 'reassign', 'heavy', '--brokers', '2']);
   const lines = Array.from({ length: 20 }, (_, i) => String(i).padEnd(900_000, 'x'));
   await cli.text(['produce', 'heavy'], { input: `${lines.join('\n')}\n` });
-  // Any broker may be asked, and may hear of a change a moment later.
+  // The command may reach any broker, including one that has not applied the change yet.
   const settings = async (kind: string, name: string): Promise<string> =>
     (await cli.text(['configs', 'describe', kind, name]))
       .split('\n')
@@ -114,7 +117,8 @@ async function throttleByCommand(cli: Cli): Promise<void> {
   assert.match(await cli.text(['topics', 'reassign', '--status']), /^heavy +0 +3 +3 +2$/m);
 
   const faster = await cli.call([...move, '500000000', '--no-wait'], { expectCodes: [0] });
-  // The move may end while a command that has still shown it goes on.
+  // The reassignment may complete while a command that listed it is still running, so collect the stderr of
+  // every call.
   let told = faster.stderr;
   await eventually(
     'the move has ended',
@@ -134,8 +138,8 @@ async function throttleByCommand(cli: Cli): Promise<void> {
 }
 
 /**
- * Waits until so many partitions are on these brokers and no others. Any broker may be asked, and each hears
- * of the end of a move for itself.
+ * Waits until the first `count` partitions are on exactly these brokers. Retries because the command may
+ * reach a broker that has not yet seen the reassignment complete.
  */
 async function untilOn(cli: Cli, ids: readonly number[], count = PARTITIONS): Promise<void> {
   await untilHolds(async () => {
@@ -153,7 +157,7 @@ function ordered(ids: readonly number[]): number[] {
 const UNHURRIED_FROM = 500;
 const UNHURRIED_MS = 20;
 
-/** A producer that writes records of all sizes, one after the other. */
+/** Sequentially produces records of mixed sizes in the background. */
 class Load {
   readonly #producer: Producer;
   readonly #close: () => Promise<void>;
@@ -173,7 +177,7 @@ class Load {
       const value = sizedValue(number, MIXED).toString('latin1');
       await this.#producer.send({ topic: 'orders', value: Buffer.from(value, 'latin1') });
       this.#written.push(value);
-      // All of it is read at the end, however long the moves take.
+      // Limit the data volume, because the test reads everything back however long the reassignments take.
       if (number > UNHURRIED_FROM) await sleep(UNHURRIED_MS);
     }
   }

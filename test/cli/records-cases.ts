@@ -17,7 +17,7 @@ const sorted = (text: string) =>
     .map(Number)
     .sort((a, b) => a - b);
 
-/** A command that runs until it is told to end. */
+/** Starts a command that runs until it receives a signal. */
 export async function running(cli: Cli, words: readonly string[]) {
   const child = spawn(process.execPath, cli.arguments(words), { stdio: ['ignore', 'pipe', 'inherit'] });
   let stdout = '';
@@ -27,7 +27,7 @@ export async function running(cli: Cli, words: readonly string[]) {
   await once(child, 'spawn');
   return {
     output: () => stdout,
-    /** Sends a signal and gives the exit code. */
+    /** Sends the signal and returns the exit code. */
     end: async (signal: NodeJS.Signals): Promise<unknown> => {
       const closed = once(child, 'close');
       child.kill(signal);
@@ -37,7 +37,7 @@ export async function running(cli: Cli, words: readonly string[]) {
   };
 }
 
-/** What `odradek produce` and `odradek consume` do. */
+/** Test cases for `odradek produce` and `odradek consume`. */
 export const recordsCases: readonly CliCase[] = [
   {
     title: 'lines become records with keys and headers, and come out in any format',
@@ -134,7 +134,7 @@ export const recordsCases: readonly CliCase[] = [
   {
     title: 'a record with every kind of key, value and header is the same after both commands',
     async run(cli) {
-      // The records are from 1970: a broker would delete them at its next look.
+      // The timestamps are from 1970, so the next retention check would delete the records.
       const create = ['topics', 'create', 'odd', 'copied', 'repartitioned', '-p', '3'];
       await cli.text([...create, '-c', 'retention.ms=-1']);
       const megabyte = Buffer.alloc(1_000_000, 0x81).toString('base64');
@@ -206,7 +206,7 @@ export const recordsCases: readonly CliCase[] = [
         String(stderr),
         /line 2 .* not UTF-8; --encoding windows-1252 .* --raw .*; nothing was written/,
       );
-      // What comes through a pipe is written up to there.
+      // Piped input cannot be validated in advance, so it is written up to the invalid line.
       const piped = await cli.call(['produce', 'strict', '--json'], { input });
       assert.deepEqual(
         [piped.code, piped.stderr, JSON.parse(piped.stdout)],
