@@ -15,7 +15,7 @@ interface LogDir {
 /** Test cases for `odradek cluster` and `odradek log-dirs`. */
 export const clusterCases: readonly CliCase[] = [
   {
-    title: 'a cluster is described with its brokers, features and quorum',
+    title: "describes the cluster's brokers, features and quorum",
     async run(cli) {
       const described = await cli.text(['cluster']);
       assert.match(described, /^cluster \S{22}, controller 1$/m);
@@ -39,7 +39,7 @@ export const clusterCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'a change that would leave no quorum, or lose a living broker, is refused with its reason',
+    title: 'rejects changes that would lose the quorum or unregister a live broker, and says why',
     async run(cli) {
       const refused = async (...words: string[]) => {
         const { code, stderr } = await cli.failure(['cluster', ...words]);
@@ -58,7 +58,7 @@ export const clusterCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'a wrong verb, node or endpoint is a mistake of the command line',
+    title: 'an invalid subcommand, node ID or endpoint is a usage error',
     async run(cli) {
       const mistakes: readonly (readonly [words: string, message: RegExp])[] = [
         ['remove-controler 3', /has no "remove-controler" \(did you mean remove-controller\?\)/],
@@ -76,7 +76,7 @@ export const clusterCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'log directories are shown with their room and their partitions, the largest first',
+    title: 'log-dirs shows disk usage and lists partitions, largest first',
     async run(cli) {
       for (const [topic, length] of [
         ['small', 3000],
@@ -97,7 +97,7 @@ export const clusterCases: readonly CliCase[] = [
       assert.match(text, /\n {2}large +0 +879 KiB +0\n {2}small +0 +3 KiB +0\n$/);
       assert.match(await cli.text(['log-dirs', '--summary']), /^broker 1 .* free\n$/);
       const { code, stderr } = await cli.failure(['log-dirs', '--broker', '3']);
-      assert.deepEqual([code, stderr], [1, 'odradek: there is no broker 3: the cluster has 1\n']);
+      assert.deepEqual([code, stderr], [1, 'odradek: broker 3 not found; available brokers: 1\n']);
     },
   },
 ];

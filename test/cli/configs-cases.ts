@@ -23,7 +23,7 @@ async function config(cli: Cli, kind: string, resource: string, name: string) {
 /** Test cases for `odradek configs`. */
 export const configsCases: readonly CliCase[] = [
   {
-    title: 'configs of a topic are shown with where they are set and what would count instead',
+    title: 'describes topic configs with their source and the value they override',
     async run(cli) {
       await cli.text(['topics', 'create', 'tuned', '-c', 'segment.bytes=2000000']);
       const alter = [
@@ -36,7 +36,7 @@ export const configsCases: readonly CliCase[] = [
         '-d',
         'segment.bytes',
       ];
-      assert.equal(await cli.text(alter), 'Altered the configs of topic tuned.\n');
+      assert.equal(await cli.text(alter), 'Altered configs for topic tuned.\n');
       const described = await cli.text(['configs', 'describe', 'topic', 'tuned']);
       assert.match(described, /^topic tuned\n {2}CONFIG +VALUE +SET BY +INSTEAD OF\n/);
       assert.match(
@@ -51,7 +51,7 @@ export const configsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'a config of one broker counts before that of all brokers',
+    title: 'a per-broker config overrides the cluster-wide default',
     async run(cli) {
       const name = 'log.cleaner.backoff.ms';
       const get = async () => await config(cli, 'broker', '1', name);
@@ -71,7 +71,7 @@ export const configsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'the value of a secret is hidden',
+    title: 'sensitive values are hidden',
     async run(cli) {
       const name = 'listener.name.tls.ssl.key.password';
       await cli.text(['configs', 'alter', 'broker', '1', '-c', `${name}=swordfish`]);
@@ -85,7 +85,7 @@ export const configsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'groups and client metrics have configs',
+    title: 'alters and describes group and client metrics configs',
     async run(cli) {
       const listed = async (kind: string) => await cli.text(['configs', 'describe', kind]);
       await cli.text(['configs', 'alter', 'group', 'slow', '-c', 'consumer.session.timeout.ms=50000']);
@@ -103,7 +103,7 @@ export const configsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'what cannot be is refused with what would be right',
+    title: 'rejects invalid arguments and suggests a correction',
     async run(cli) {
       await cli.text(['topics', 'create', 'refused']);
       const failure = async (...words: string[]) => {
@@ -138,12 +138,12 @@ export const configsCases: readonly CliCase[] = [
 /** Test cases for `odradek configs` that need a broker with client quota support. */
 export const quotasCases: readonly CliCase[] = [
   {
-    title: 'quotas are set for users, client ids, both and addresses, listed and removed',
+    title: 'sets, lists and removes quotas for users, client IDs and IP addresses',
     async run(cli) {
       const alter = async (...words: string[]) => await cli.text(['configs', 'alter', 'client', ...words]);
       assert.equal(
         await alter('user=alice', 'client-id=app', '-c', 'request_percentage=12.5'),
-        'Altered the quotas of user alice, client-id app.\n',
+        'Updated quotas for user alice, client-id app.\n',
       );
       await alter('user', '-c', 'consumer_byte_rate=5');
       await alter('ip=10.0.0.1', '-c', 'connection_creation_rate=7');
@@ -169,7 +169,7 @@ export const quotasCases: readonly CliCase[] = [
 /** Test cases for `odradek configs` that need a broker with `broker-logger` resources. */
 export const loggersCases: readonly CliCase[] = [
   {
-    title: 'the level of a logger is changed and set back',
+    title: "changes and resets a logger's level",
     async run(cli) {
       const name = 'kafka.server.KafkaApis';
       const level = async () => (await config(cli, 'broker-logger', '1', name))?.[0];

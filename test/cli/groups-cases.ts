@@ -46,11 +46,11 @@ async function readByGroup(cli: Cli, name: string): Promise<void> {
 /** Test cases for `odradek groups`. */
 export const groupsCases: readonly CliCase[] = [
   {
-    title: 'a group is listed and described with its members while they are there',
+    title: 'lists and describes a group with its active members',
     async run(cli) {
       await readByGroup(cli, 'seen');
       const member = await running(cli, ['consume', 'seen', '-g', 'seen', '--follow']);
-      await eventually('it is stable', async () => (await describe(cli, 'seen')).state === 'Stable', {
+      await eventually('the group is stable', async () => (await describe(cli, 'seen')).state === 'Stable', {
         timeoutMs: 30_000,
       });
       const group = await describe(cli, 'seen');
@@ -90,7 +90,7 @@ export const groupsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'offsets are moved in every way, in a dry run first',
+    title: 'reset-offsets defaults to a dry run and supports every reset strategy',
     async run(cli, t) {
       await readByGroup(cli, 'moved');
       const reset = (...words: string[]) => cli.text(['groups', 'reset-offsets', 'moved', ...words]);
@@ -99,7 +99,7 @@ export const groupsCases: readonly CliCase[] = [
         dry.stdout,
         /^TOPIC +PARTITION +CURRENT +NEW +CHANGE\nmoved +0 +5 +0 +-5\nmoved +1 +5 +0 +-5\n$/,
       );
-      assert.equal(dry.stderr, 'Nothing was changed: --execute does it.\n');
+      assert.equal(dry.stderr, 'Dry run: no offsets were changed. Add --execute to apply the reset.\n');
       assert.deepEqual(await committed(cli, 'moved'), [5, 5]);
       const moves: readonly (readonly [string[], number[]])[] = [
         [
@@ -161,7 +161,7 @@ export const groupsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'a group that has read nothing is given offsets',
+    title: 'reset-offsets sets offsets for a group that has never committed',
     async run(cli) {
       await cli.text(['topics', 'create', 'unread', '-p', '1']);
       await cli.text(['produce', 'unread'], { input: '1\n2\n' });
@@ -178,12 +178,12 @@ export const groupsCases: readonly CliCase[] = [
       ]);
       assert.deepEqual(unknown, {
         code: 1,
-        stderr: 'odradek: unread-0 has no committed offset that could be shifted\n',
+        stderr: 'odradek: cannot shift unread-0: the group has no committed offset for this partition\n',
       });
     },
   },
   {
-    title: 'offsets are forgotten by topic and by partition, groups are deleted with all of them',
+    title: 'deletes offsets by topic or partition, and deletes groups with their offsets',
     async run(cli) {
       await readByGroup(cli, 'forgot');
       const forget = ['groups', 'delete-offsets', 'forgot', '--yes', '--topic'];
@@ -206,14 +206,14 @@ export const groupsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'a reset says exactly once what and where to',
+    title: 'reset-offsets requires existing partitions and exactly one reset strategy',
     async run(cli) {
       const failure = async (...words: string[]) => {
         const { code, stderr } = await cli.failure(['groups', 'reset-offsets', 'g', ...words]);
         return [code, stderr.slice(0, 40)];
       };
-      assert.deepEqual(await failure('--to-earliest'), [2, 'odradek: say which offsets: --topic topi']);
-      assert.deepEqual(await failure('-t', 'x'), [2, 'odradek: say once where offsets go: --to']);
+      assert.deepEqual(await failure('--to-earliest'), [2, 'odradek: no partitions specified; use --']);
+      assert.deepEqual(await failure('-t', 'x'), [2, 'odradek: specify exactly one of --to-ear']);
       assert.deepEqual(await failure('-t', 'nowhere', '--to-latest'), [
         1,
         'odradek: topic nowhere: UNKNOWN_TOPIC_OR',
@@ -221,12 +221,18 @@ export const groupsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'a state or type that there is not is told, and what there is',
+    title: 'an unknown state or type is rejected with the list of valid values',
     async run(cli) {
       const state = await cli.failure(['groups', 'list', '--state', 'stable,idle']);
-      assert.deepEqual([state.code, state.stderr.slice(0, 35)], [2, 'odradek: --state idle: there are Em']);
+      assert.deepEqual(
+        [state.code, state.stderr.slice(0, 35)],
+        [2, 'odradek: invalid --state "idle": expected one of Em'],
+      );
       const type = await cli.failure(['groups', 'list', '--type', 'modern']);
-      assert.equal(type.stderr.trim(), 'odradek: --type modern: there are classic, consumer, share, streams');
+      assert.equal(
+        type.stderr.trim(),
+        'odradek: invalid --type "modern": expected one of classic, consumer, share, streams',
+      );
     },
   },
 ];
@@ -243,7 +249,7 @@ async function refusedWhileActive(cli: Cli): Promise<void> {
   ]);
   assert.deepEqual(moved, {
     code: 1,
-    stderr: 'odradek: group seen is Stable with 1 member: stop its consumers, then move its offsets\n',
+    stderr: 'odradek: cannot reset offsets: group seen is Stable with 1 member; stop its consumers first\n',
   });
   const deleted = await cli.failure(['groups', 'delete', 'seen', '--yes']);
   assert.equal(deleted.code, 1);

@@ -41,7 +41,7 @@ export async function electLeadersByCommand(t: TestContext, program: NodeProgram
   });
   const cli = new Cli(cluster.bootstrap);
   const created = ['topics', 'create', 'safe', '-p', '3', '-r', '3', '-c', 'min.insync.replicas=2'];
-  await eventually('three brokers are there', () => cli.text(created), WAIT);
+  await eventually('three brokers are registered', () => cli.text(created), WAIT);
   await missing(cluster, cli);
   await preferred(cluster, cli);
   await unclean(cluster, cli);
@@ -54,7 +54,7 @@ async function picked(cli: Cli, filter: string): Promise<Partition[]> {
 /** Waits until exactly `count` partitions match the filter and returns them. */
 async function eventuallyPicked(cli: Cli, filter: string, count: number): Promise<Partition[]> {
   return await eventually(
-    `${count} partitions ${filter}`,
+    `${count} partitions match ${filter}`,
     async () => {
       const found = await picked(cli, filter);
       return found.length === count ? found : null;
@@ -103,7 +103,7 @@ async function preferred(cluster: NodeCluster, cli: Cli): Promise<void> {
   assert.deepEqual(await cli.json(['topics', 'elect-leaders', '--all']), []);
   assert.equal(
     await cli.text(['topics', 'elect-leaders', 'safe:1,2']),
-    'The preferred replica leads already: safe:1,2.\n',
+    'The preferred replica is already the leader for safe:1,2.\n',
   );
 }
 
@@ -129,7 +129,7 @@ async function unclean(cluster: NodeCluster, cli: Cli): Promise<void> {
   assert.match(asked.stderr, /may lack acknowledged records, which are lost then\? .*--yes/);
   assert.equal(
     await cli.text(['topics', 'elect-leaders', '--unclean', '--all', '--yes']),
-    'Elected a leader of risky:0.\n',
+    'Elected a leader for risky:0.\n',
   );
   await untilHolds(async () => {
     const [partition] = (await picked(cli, '--under-replicated')).filter(({ topic }) => topic === 'risky');

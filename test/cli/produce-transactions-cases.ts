@@ -33,7 +33,7 @@ const SOON = { timeoutMs: 20_000, intervalMs: 50 };
 /** Test cases for `odradek produce --transactional-id`. */
 export const produceTransactionsCases: readonly CliCase[] = [
   {
-    title: 'an input is committed at its end, whole or not at all',
+    title: 'commits atomically at the end of the input',
     async run(cli) {
       await cli.text(['topics', 'create', 'all-or-none']);
       const words = ['produce', 'all-or-none', '--transactional-id', 'all-or-none-1'];
@@ -52,13 +52,17 @@ export const produceTransactionsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'a pipe that stays open is committed now and then, and a signal aborts the rest',
+    title: 'commits periodically while the input stays open, and aborts the open transaction on a signal',
     async run(cli) {
       await cli.text(['topics', 'create', 'pipe']);
       const words = ['produce', 'pipe', '--transactional-id', 'pipe-1', '--transaction-duration'];
       const short = await writing(cli, [...words, '200ms']);
       short.write('one\ntwo\n');
-      await eventually('it is committed', async () => (await committed(cli, 'pipe')).length === 2, SOON);
+      await eventually(
+        'the records are committed',
+        async () => (await committed(cli, 'pipe')).length === 2,
+        SOON,
+      );
       short.write('three\n');
       short.end();
       assert.deepEqual(await short.result(), { code: 0, stderr: 'Wrote 3 records to pipe.\n' });
@@ -66,7 +70,7 @@ export const produceTransactionsCases: readonly CliCase[] = [
       const long = await writing(cli, [...words, '1m']);
       long.write('lost\n');
       const isOpen = async () => (await cli.text(['consume', 'pipe', '-f', '%s\\n'])).includes('lost');
-      await eventually('it is written', isOpen, SOON);
+      await eventually('the uncommitted record is written', isOpen, SOON);
       long.signal();
       const { code, stderr } = await long.result();
       assert.equal(code, 130);
@@ -75,14 +79,14 @@ export const produceTransactionsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'a later producer with the same id ends the earlier one',
+    title: 'a new producer with the same transactional ID fences the old producer',
     async run(cli) {
       await cli.text(['topics', 'create', 'taken']);
       const words = ['produce', 'taken', '--transactional-id', 'taken-1'];
       const first = await writing(cli, words);
       first.write('of the first\n');
       const isOpen = async () => (await cli.text(['consume', 'taken'])).includes('of the first');
-      await eventually('it is written', isOpen, SOON);
+      await eventually('the uncommitted record is written', isOpen, SOON);
       await cli.text(words, { input: 'of the second\n' });
       first.end();
       const { code, stderr } = await first.result();
@@ -92,7 +96,7 @@ export const produceTransactionsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'options that do not go with transactions are refused',
+    title: 'rejects invalid transaction options',
     async run(cli) {
       for (const [options, problem] of [
         [['--transactional-id', ''], /--transactional-id is empty/],

@@ -40,7 +40,7 @@ export async function changeQuorum(t: TestContext, program: NodeProgram): Promis
 }
 
 async function growing(t: TestContext, cli: Cli, controllers: Cli): Promise<void> {
-  t.diagnostic('controllers that run are added by their ids alone');
+  t.diagnostic('running controllers can be added by node ID alone');
   await untilNodes(cli, [
     '1 controller active leader',
     '2 controller active observer',
@@ -65,10 +65,10 @@ async function growing(t: TestContext, cli: Cli, controllers: Cli): Promise<void
 }
 
 async function shrinking(t: TestContext, cluster: NodeCluster, cli: Cli, controllers: Cli): Promise<void> {
-  t.diagnostic('a controller that is needed stays, one that is gone or leads can be removed');
+  t.diagnostic('a voter needed for the majority cannot be removed, but a dead voter or the leader can');
   await cluster.node(3).process.kill();
   await eventually(
-    'the dead controller is known to be silent',
+    'the dead controller is reported as silent',
     async () => {
       const nodes = await nodesOf(cli);
       return nodes.includes('3 controller silent follower');
@@ -92,9 +92,9 @@ async function shrinking(t: TestContext, cluster: NodeCluster, cli: Cli, control
 }
 
 async function joiningAgain(t: TestContext, cluster: NodeCluster, cli: Cli): Promise<void> {
-  t.diagnostic('a controller that adds itself is not removed while it runs');
+  t.diagnostic('a controller with auto-join enabled cannot be removed while it is running');
   await eventually(
-    'the former leader follows the present one',
+    'the previous leader has become an observer',
     async () => (await nodesOf(cli)).includes('1 controller active observer'),
     { timeoutMs: 30_000, intervalMs: 500 },
   );
@@ -104,7 +104,7 @@ async function joiningAgain(t: TestContext, cluster: NodeCluster, cli: Cli): Pro
   node.configure(AUTO_JOIN);
   await node.process.start();
   await eventually(
-    'it has joined',
+    'the controller has joined the quorum',
     async () => (await nodesOf(cli)).includes('3 controller active follower'),
     {
       timeoutMs: 30_000,
@@ -118,7 +118,7 @@ async function joiningAgain(t: TestContext, cluster: NodeCluster, cli: Cli): Pro
 }
 
 async function unregistering(t: TestContext, cluster: NodeCluster, controllers: Cli): Promise<void> {
-  t.diagnostic('a broker is unregistered when it is gone');
+  t.diagnostic('a broker can be unregistered only after it has stopped');
   const living = await controllers.failure(['cluster', 'unregister', '4']);
   assert.match(living.stderr, /: broker 4 runs and follows the metadata: stop it first; /);
   await cluster.node(4).process.stop();

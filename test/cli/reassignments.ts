@@ -35,7 +35,7 @@ export async function reassignByCommand(t: TestContext, program: NodeProgram): P
   });
   const cli = new Cli(cluster.bootstrap);
   const create = ['topics', 'create', 'orders', '-p', String(PARTITIONS), '-r', '3'];
-  await eventually('three brokers are there', () => cli.text(create), WAIT);
+  await eventually('three brokers are registered', () => cli.text(create), WAIT);
   const load = new Load(cluster.bootstrap);
   t.after(() => load.close());
 
@@ -54,7 +54,7 @@ export async function reassignByCommand(t: TestContext, program: NodeProgram): P
   await untilOn(cli, [3, 4, 5]);
   const left = (): readonly string[] =>
     readdirSync(cluster.node(2).dataDirectory).filter((name) => /^orders-\d+$/.test(name));
-  await eventually('the broker that has none any more has deleted them', () => left().length === 0, WAIT);
+  await eventually('the drained broker has deleted its replicas', () => left().length === 0, WAIT);
   assert.equal(await cli.text(['topics', 'reassign', 'orders', '--away-from', '2']), '');
 
   await load.atLeast(200);
@@ -66,8 +66,11 @@ export async function reassignByCommand(t: TestContext, program: NodeProgram): P
   const status = await cli.text(['topics', 'reassign', '--status']);
   assert.match(status, /^TOPIC +PARTITION +REPLICAS +ADDING +REMOVING\norders +0 +\d,\d +5 +3$/m);
   const again = ['topics', 'reassign', 'orders:0', '--brokers', '2,5', '--dry-run'];
-  assert.equal(await cli.text(again), '', 'it is on its way there');
-  assert.equal(await cli.text(['topics', 'reassign', '--cancel']), 'Cancelled the move of orders:0.\n');
+  assert.equal(await cli.text(again), '', 'the same reassignment is already in progress');
+  assert.equal(
+    await cli.text(['topics', 'reassign', '--cancel']),
+    'Canceled the reassignment of orders:0.\n',
+  );
   await untilOn(cli, [2, 3], 1);
   const refused = await cli.failure(['topics', 'reassign', 'orders', '--brokers', '2,9']);
   assert.match(refused.stderr, /there is no broker 9: there are 2,3,4,5/);
@@ -88,7 +91,7 @@ export async function reassignByCommand(t: TestContext, program: NodeProgram): P
   const written = await load.finish();
   const read = (await cli.text(['consume', 'orders'])).trimEnd().split('\n');
   assert.equal(read.length, written.length);
-  assert.deepEqual(read.sort(), [...written].sort(), 'nothing is lost, and nothing is there twice');
+  assert.deepEqual(read.sort(), [...written].sort(), 'no records are lost or duplicated');
 }
 
 /**
@@ -121,7 +124,7 @@ async function throttleByCommand(cli: Cli): Promise<void> {
   // every call.
   let told = faster.stderr;
   await eventually(
-    'the move has ended',
+    'the reassignment has completed',
     async () => {
       const status = await cli.call(['topics', 'reassign', '--status']);
       told += status.stderr;

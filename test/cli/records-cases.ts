@@ -40,7 +40,7 @@ export async function running(cli: Cli, words: readonly string[]) {
 /** Test cases for `odradek produce` and `odradek consume`. */
 export const recordsCases: readonly CliCase[] = [
   {
-    title: 'lines become records with keys and headers, and come out in any format',
+    title: 'produces lines as records with keys and headers, and consumes them in a custom format or as JSON',
     async run(cli) {
       await cli.text(['topics', 'create', 'shapes', '-p', '2']);
       const produce = ['produce', 'shapes', '-p', '1', '-K', ':', '-H', 'colour=red', '-Z'];
@@ -72,7 +72,8 @@ export const recordsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'reading begins at an offset, so many before the end, or at a time, and ends after so many',
+    title:
+      'consume starts at an offset, N records before the end, or a timestamp, and stops after -n records',
     async run(cli) {
       await cli.text(['topics', 'create', 'places', '-p', '1']);
       await cli.text(['produce', 'places'], { input: lines(numbers(0, 10)) });
@@ -90,12 +91,12 @@ export const recordsCases: readonly CliCase[] = [
       const far = await cli.failure(['consume', 'places', '-o', '5', '-p', '1']);
       assert.deepEqual(far, {
         code: 2,
-        stderr: 'odradek: --partition 1: places has partitions 0 to 0\n',
+        stderr: 'odradek: invalid --partition 1: topic places has partitions 0 to 0\n',
       });
     },
   },
   {
-    title: 'every codec and every acks goes in, from a file too, and a whole file is one record',
+    title: 'produces a file with every codec and different acks, and --whole sends it as one record',
     async run(cli, t) {
       const directory = temporaryDirectory('produce');
       t.after(() => directory.remove());
@@ -116,7 +117,7 @@ export const recordsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'what consume prints as JSON can be produced again, and nothing of it is lost',
+    title: 'the JSON output of consume can be produced again without loss',
     async run(cli) {
       await cli.text(['topics', 'create', 'from', 'to', '-p', '2']);
       await cli.text(['produce', 'from', '-K', ':', '-H', 'h=1', '-p', '1'], {
@@ -132,7 +133,7 @@ export const recordsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'a record with every kind of key, value and header is the same after both commands',
+    title: 'edge-case keys, values and headers survive a round trip through produce and consume',
     async run(cli) {
       // The timestamps are from 1970, so the next retention check would delete the records.
       const create = ['topics', 'create', 'odd', 'copied', 'repartitioned', '-p', '3'];
@@ -176,7 +177,7 @@ export const recordsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'a line that is no record is told with its number, before anything of a file is written',
+    title: 'an invalid line is reported with its number, and nothing from that file is written',
     async run(cli, t) {
       await cli.text(['topics', 'create', 'strict', '-p', '1', '-c', 'max.message.bytes=2000']);
       const directory = temporaryDirectory('produce');
@@ -190,11 +191,13 @@ export const recordsCases: readonly CliCase[] = [
       };
       const input = '{"value":"x"}\n\n{"key":"k"}\n';
       const problem =
-        'odradek: line 3 of the input has no value: write "value":"text", or "value":null for a tombstone';
+        'odradek: line 3 of the input has no value field; add "value":"text", or "value":null for a ' +
+        'tombstone';
       assert.deepEqual(await produced(input, '--json'), [2, `${problem}; nothing was written\n`]);
       assert.deepEqual(await produced(`x\n${'y'.repeat(2000)}`), [
         2,
-        'odradek: line 2 of the input is larger than max.message.bytes of the topic (2000 bytes); nothing was written\n',
+        "odradek: line 2 of the input exceeds the topic's max.message.bytes (2000 bytes); nothing was " +
+          'written\n',
       ]);
       assert.match(
         String(await produced('a\rb\rc\r')),
@@ -210,7 +213,7 @@ export const recordsCases: readonly CliCase[] = [
       const piped = await cli.call(['produce', 'strict', '--json'], { input });
       assert.deepEqual(
         [piped.code, piped.stderr, JSON.parse(piped.stdout)],
-        [2, `${problem}; 1 record before it written\n`, { topic: 'strict', written: 1, failed: 0 }],
+        [2, `${problem}; 1 record written before the error\n`, { topic: 'strict', written: 1, failed: 0 }],
       );
       const long = await cli.call(['produce', 'strict'], { input: `a\n${'y'.repeat(3000)}\nb\n` });
       assert.equal(long.code, 1);
@@ -224,7 +227,7 @@ export const recordsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'a file on standard input is checked too, from where it stands',
+    title: 'a file redirected to standard input is also validated first, from its current position',
     async run(cli, t) {
       await cli.text(['topics', 'create', 'redirected', '-p', '1']);
       const directory = temporaryDirectory('produce');
@@ -245,7 +248,7 @@ export const recordsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'a text file gives the same records however it was saved, and --raw takes its bytes',
+    title: 'a text file yields the same records in any encoding and line ending, and --raw keeps its bytes',
     async run(cli, t) {
       const directory = temporaryDirectory('produce');
       t.after(() => directory.remove());
@@ -275,7 +278,7 @@ export const recordsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'Ctrl-C in produce tells how many records are acknowledged',
+    title: 'produce reports the number of acknowledged records on Ctrl-C',
     async run(cli) {
       await cli.text(['topics', 'create', 'cut', '-p', '1']);
       const child = spawn(process.execPath, cli.arguments(['produce', 'cut']), { stdio: 'pipe' });
@@ -285,7 +288,7 @@ export const recordsCases: readonly CliCase[] = [
       });
       child.stdin.write('1\n2\nhalf a line');
       await eventually(
-        'both lines are there',
+        'both lines are written',
         async () => (await cli.text(['consume', 'cut'])) === '1\n2\n',
         {
           timeoutMs: 20_000,
@@ -298,19 +301,21 @@ export const recordsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'who follows gets what is written later, and Ctrl-C ends it',
+    title: 'consume --follow prints new records until Ctrl-C',
     async run(cli) {
       await cli.text(['topics', 'create', 'river']);
       await cli.text(['produce', 'river'], { input: '1\n' });
       const reader = await running(cli, ['consume', 'river', '--follow']);
-      await eventually('the first record', () => reader.output() === '1\n', { timeoutMs: 20_000 });
+      await eventually('the first record is printed', () => reader.output() === '1\n', { timeoutMs: 20_000 });
       await cli.text(['produce', 'river'], { input: '2\n' });
-      await eventually('the second record', () => reader.output() === '1\n2\n', { timeoutMs: 20_000 });
+      await eventually('the second record is printed', () => reader.output() === '1\n2\n', {
+        timeoutMs: 20_000,
+      });
       assert.equal(await reader.end('SIGINT'), 0);
     },
   },
   {
-    title: 'members of a group share its partitions, commit what they printed, and the next goes on there',
+    title: 'group members share the partitions, commit the printed records and resume from committed offsets',
     async run(cli) {
       await cli.text(['topics', 'create', 'shared', '-p', '4']);
       const fill = async (from: number, to: number) => {
@@ -322,11 +327,11 @@ export const recordsCases: readonly CliCase[] = [
       await fill(0, 100);
       const words = ['consume', 'shared', '--group', 'sharers'];
       assert.deepEqual(sorted(await cli.text(words)), numbers(0, 100));
-      assert.equal(await cli.text(words), '', 'the group is at the end');
+      assert.equal(await cli.text(words), '', 'the group has consumed all records');
       const first = await running(cli, [...words, '--follow']);
       const second = await running(cli, [...words, '--follow']);
       await eventually(
-        'both are members',
+        'both consumers have joined',
         async () => {
           const [group] = (await cli.json(['groups', 'describe', 'sharers'])) as Group[];
           return (
@@ -338,13 +343,15 @@ export const recordsCases: readonly CliCase[] = [
       );
       await fill(100, 200);
       const all = () => sorted(first.output() + second.output());
-      await eventually('both have read all', () => all().length === 100, { timeoutMs: 20_000 });
+      await eventually('all records are consumed', () => all().length === 100, { timeoutMs: 20_000 });
       assert.deepEqual(all(), numbers(100, 200));
       assert.notEqual(first.output(), '');
       assert.notEqual(second.output(), '');
       assert.equal(await first.end('SIGTERM'), 0);
       await fill(200, 300);
-      await eventually('the other has taken over', () => all().length === 200, { timeoutMs: 20_000 });
+      await eventually('the remaining consumer has taken over', () => all().length === 200, {
+        timeoutMs: 20_000,
+      });
       assert.deepEqual(all(), numbers(100, 300));
       assert.equal(await second.end('SIGTERM'), 0);
       assert.match(
@@ -354,23 +361,23 @@ export const recordsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'a member of a group reads a topic that is made after it has joined',
+    title: 'a group member consumes a topic that is created after it joins',
     async run(cli) {
       const words = ['consume', 'later', '-g', 'early', '--follow', '--session-timeout', '6s'];
       const reader = await running(cli, words);
       await eventually(
-        'it has joined',
+        'the consumer has joined',
         async () => ((await cli.json(['groups', 'describe', 'early'])) as Group[])[0]?.state === 'Stable',
         { timeoutMs: 30_000 },
       );
       await cli.text(['topics', 'create', 'later']);
       await cli.text(['produce', 'later'], { input: '1\n2\n' });
-      await eventually('it reads', () => reader.output() === '1\n2\n', { timeoutMs: 30_000 });
+      await eventually('the records are consumed', () => reader.output() === '1\n2\n', { timeoutMs: 30_000 });
       assert.equal(await reader.end('SIGTERM'), 0);
     },
   },
   {
-    title: 'a member that ends after so many records has committed just those',
+    title: 'a group member that stops after -n records commits only those records',
     async run(cli) {
       await cli.text(['topics', 'create', 'sips']);
       await cli.text(['produce', 'sips'], { input: lines(numbers(0, 10)) });
@@ -381,7 +388,7 @@ export const recordsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'wrong options and topics that are not there are told',
+    title: 'reports invalid options and unknown topics',
     async run(cli) {
       const failure = async (...words: string[]) => {
         const { code, stderr } = await cli.failure(words);
@@ -393,15 +400,16 @@ export const recordsCases: readonly CliCase[] = [
       ]);
       assert.deepEqual(await failure('consume', 'x', '-f', '%q'), [
         2,
-        'odradek: --format: %q is none of %s, %S, %k, %K, %t, %p, %o, %T, %h, %%\n',
+        'odradek: unknown specifier %q in --format; expected one of %s, %S, %k, %K, %t, %p, %o, %T, ' +
+          '%h, %%\n',
       ]);
       assert.deepEqual(await failure('consume', 'x', '--newest', '1', '-o', '1'), [
         2,
-        'odradek: say once where to begin: --offset, --newest or --since\n',
+        'odradek: --offset, --newest and --since are mutually exclusive; specify only one\n',
       ]);
       assert.deepEqual(await failure('produce', 'x', '-z', 'lzma'), [
         2,
-        'odradek: --compression lzma is none of none, gzip, snappy, lz4, zstd\n',
+        'odradek: invalid --compression "lzma": expected one of none, gzip, snappy, lz4, zstd\n',
       ]);
     },
   },
