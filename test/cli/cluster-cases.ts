@@ -46,13 +46,25 @@ export const clusterCases: readonly CliCase[] = [
         assert.equal(code, 1, words.join(' '));
         return stderr;
       };
-      assert.match(await refused('remove-controller', '1'), /^odradek: controller 1 is the only voter: add /);
-      assert.match(await refused('remove-controller', '5'), /: controller 5 is no voter; voters are 1\n$/);
-      assert.match(await refused('add-controller', '1'), /: controller 1 is a voter already\n$/);
-      assert.match(await refused('add-controller', '5'), /: node 5 does not follow the quorum: start it /);
-      assert.match(await refused('unregister', '5'), /: broker 5 is not registered: the cluster has 1\n$/);
+      assert.match(
+        await refused('remove-controller', '1'),
+        /^odradek: cannot remove controller 1 because it is the only voter; add /,
+      );
+      assert.match(
+        await refused('remove-controller', '5'),
+        /: controller 5 is not a voter; current voters: 1\n$/,
+      );
+      assert.match(await refused('add-controller', '1'), /: controller 1 is already a voter\n$/);
+      assert.match(
+        await refused('add-controller', '5'),
+        /: node 5 is not an observer of the quorum; start it /,
+      );
+      assert.match(
+        await refused('unregister', '5'),
+        /: broker 5 is not registered; registered brokers: 1\n$/,
+      );
       const living = await refused('unregister', '1');
-      assert.ok(living.startsWith(`odradek: broker 1 at ${cli.bootstrap} is active, `), living);
+      assert.ok(living.startsWith(`odradek: broker 1 at ${cli.bootstrap} is active or `), living);
       const forced = await refused('unregister', '5', '1', '--force');
       assert.match(forced, /broker 5 is not registered/);
     },
@@ -61,12 +73,24 @@ export const clusterCases: readonly CliCase[] = [
     title: 'an invalid subcommand, node ID or endpoint is a usage error',
     async run(cli) {
       const mistakes: readonly (readonly [words: string, message: RegExp])[] = [
-        ['remove-controler 3', /has no "remove-controler" \(did you mean remove-controller\?\)/],
-        ['add-controller x', /: node x is not a whole number/],
-        ['add-controller 3 --directory-id 1', /--directory-id 1 is no id: directory\.id of meta\.properties/],
-        ['add-controller 3 --endpoint host:1', /--endpoint host:1 is no endpoint: write .*CONTROLLER:\/\//],
-        ['add-controller 3 4 --endpoint C://h:1', /are of one controller: add one at a time/],
-        ['--bootstrap-controller 127.0.0.1', /--bootstrap-server and --bootstrap-controller exclude/],
+        [
+          'remove-controler 3',
+          /unknown command "remove-controler" for "odradek cluster" \(did you mean remove-controller\?\)/,
+        ],
+        ['add-controller x', /: invalid node "x": expected an integer/],
+        [
+          'add-controller 3 --directory-id 1',
+          /invalid --directory-id "1": use the directory\.id .* meta\.properties/,
+        ],
+        ['add-controller 3 --endpoint host:1', /invalid --endpoint "host:1": expected .*CONTROLLER:\/\//],
+        [
+          'add-controller 3 4 --endpoint C://h:1',
+          /apply to a single controller; add controllers one at a time/,
+        ],
+        [
+          '--bootstrap-controller 127.0.0.1',
+          /--bootstrap-server and --bootstrap-controller are mutually exclusive/,
+        ],
       ];
       for (const [words, message] of mistakes) {
         const { code, stderr } = await cli.failure(['cluster', ...words.split(' ')]);

@@ -105,28 +105,31 @@ export const configsCases: readonly CliCase[] = [
   {
     title: 'rejects invalid arguments and suggests a correction',
     async run(cli) {
-      await cli.text(['topics', 'create', 'refused']);
+      await cli.text(['topics', 'create', 'invalid']);
       const failure = async (...words: string[]) => {
         const { code, stderr } = await cli.failure(['configs', ...words]);
         return `${code} ${stderr}`;
       };
-      assert.match(await failure('describe', 'tpic', 'refused'), /^2 .* \(did you mean topic\?\)$/m);
-      assert.match(await failure('describe', 'topic', 'refusd'), /^1 .* \(did you mean refused\?\)$/m);
+      assert.match(await failure('describe', 'tpic', 'invalid'), /^2 .* \(did you mean topic\?\)$/m);
+      assert.match(await failure('describe', 'topic', 'invald'), /^1 .* \(did you mean invalid\?\)$/m);
       assert.match(
-        await failure('describe', 'topic', 'refused', '-c', 'segmnt.bytes'),
-        /^1 odradek: there is no config segmnt\.bytes \(did you mean segment\.bytes\?\)\n$/,
+        await failure('describe', 'topic', 'invalid', '-c', 'segmnt.bytes'),
+        /^1 odradek: unknown config segmnt\.bytes \(did you mean segment\.bytes\?\)\n$/,
       );
       assert.match(
         await failure('alter', 'broker', '7', '-c', 'a=1'),
-        /^1 .*no broker 7: the cluster has 1$/m,
+        /^1 .*broker 7 not found; available brokers: 1$/m,
       );
-      assert.match(await failure('alter', 'broker', 'x', '-c', 'a=1'), /^2 odradek: broker x is not a whole/);
+      assert.match(
+        await failure('alter', 'broker', 'x', '-c', 'a=1'),
+        /^2 odradek: invalid broker "x": expected an integer/,
+      );
       assert.match(
         await failure('alter', 'broker', '1', '-c', 'broker.id=3'),
         /^1 .* of broker 1: .*broker\.id/,
       );
-      assert.match(await failure('alter', 'topic', 'refused'), /^2 odradek: say what is to change/);
-      assert.match(await failure('alter', 'client', 'alice', '-c', 'a=1'), /^2 .*write user=name/);
+      assert.match(await failure('alter', 'topic', 'invalid'), /^2 odradek: no changes specified/);
+      assert.match(await failure('alter', 'client', 'alice', '-c', 'a=1'), /^2 .*expected user=NAME/);
       assert.match(
         await failure('alter', 'client', 'user=alice', '-c', 'consumer_byte_rat=1'),
         /^2 .* \(did you mean consumer_byte_rate\?\)$/m,

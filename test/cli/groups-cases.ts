@@ -196,7 +196,7 @@ export const groupsCases: readonly CliCase[] = [
       await readByGroup(cli, 'deleted');
       const refused = await cli.failure(['groups', 'delete', 'deleted']);
       assert.equal(refused.code, 2);
-      assert.match(refused.stderr, /Delete group deleted with what was committed\? .*--yes/);
+      assert.match(refused.stderr, /Delete group deleted and all committed offsets\? .*--yes/);
       const { code, stdout, stderr } = await cli.call(['groups', 'delete', 'deleted', 'never', '--yes']);
       assert.deepEqual([code, stdout], [1, 'Deleted group deleted.\n']);
       assert.equal(stderr, 'odradek: delete group never: GROUP_ID_NOT_FOUND\n');
@@ -225,7 +225,7 @@ export const groupsCases: readonly CliCase[] = [
     async run(cli) {
       const state = await cli.failure(['groups', 'list', '--state', 'stable,idle']);
       assert.deepEqual(
-        [state.code, state.stderr.slice(0, 35)],
+        [state.code, state.stderr.slice(0, 51)],
         [2, 'odradek: invalid --state "idle": expected one of Em'],
       );
       const type = await cli.failure(['groups', 'list', '--type', 'modern']);
@@ -253,7 +253,7 @@ async function refusedWhileActive(cli: Cli): Promise<void> {
   });
   const deleted = await cli.failure(['groups', 'delete', 'seen', '--yes']);
   assert.equal(deleted.code, 1);
-  assert.match(deleted.stderr, /^odradek: delete group seen: NON_EMPTY_GROUP: .*stop its consumers/);
+  assert.match(deleted.stderr, /^odradek: delete group seen: NON_EMPTY_GROUP.*; stop the group's consumers/);
   const forgotten = await cli.failure(['groups', 'delete-offsets', 'seen', '-t', 'seen:0', '--yes']);
   assert.equal(forgotten.code, 1);
   assert.match(forgotten.stderr, /delete offset of seen-0 in group seen: GROUP_SUBSCRIBED_TO_TOPIC/);

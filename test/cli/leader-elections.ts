@@ -88,12 +88,12 @@ async function missing(cluster: NodeCluster, cli: Cli): Promise<void> {
 async function preferred(cluster: NodeCluster, cli: Cli): Promise<void> {
   const refused = await cli.failure(['topics', 'elect-leaders', 'safe']);
   assert.equal(refused.code, 1);
-  assert.match(refused.stderr, /^odradek: elect a leader of safe:\d: PREFERRED_LEADER_NOT_AVAILABLE: ./m);
+  assert.match(refused.stderr, /^odradek: elect a leader for safe:\d: PREFERRED_LEADER_NOT_AVAILABLE: ./m);
   await cluster.start([3, 4]);
   await eventuallyPicked(cli, '--under-replicated', 0);
   const elected = await cli.text(['topics', 'elect-leaders', 'safe']);
   const pattern =
-    /^Elected the preferred leader of safe:\d,\d\.\nThe preferred replica leads already: safe:\d\.\n$/;
+    /^Elected the preferred leader for safe:\d,\d\.\nThe preferred replica is already the leader for safe:\d\.\n$/;
   assert.match(elected, pattern);
   await untilHolds(async () => {
     const [topic] = (await cli.json(['topics', 'describe', 'safe'])) as { partitions: Partition[] }[];
@@ -126,7 +126,7 @@ async function unclean(cluster: NodeCluster, cli: Cli): Promise<void> {
   assert.deepEqual({ ...lost, ...expected }, lost);
   const asked = await cli.failure(['topics', 'elect-leaders', '--unclean', 'risky']);
   assert.equal(asked.code, 2);
-  assert.match(asked.stderr, /may lack acknowledged records, which are lost then\? .*--yes/);
+  assert.match(asked.stderr, /may lose acknowledged records\? .*--yes/);
   assert.equal(
     await cli.text(['topics', 'elect-leaders', '--unclean', '--all', '--yes']),
     'Elected a leader for risky:0.\n',

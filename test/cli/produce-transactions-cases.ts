@@ -42,10 +42,16 @@ export const produceTransactionsCases: readonly CliCase[] = [
       assert.equal(stderr, 'Wrote 50000 records to all-or-none.\n');
       const bad = await cli.call([...words, '--json'], { input: '{"value":"v"}\n{"val":1}\n' });
       assert.equal(bad.code, 2);
-      assert.match(bad.stderr, /line 2 .*; its transaction was aborted, 0 records before that committed\n$/);
+      assert.match(
+        bad.stderr,
+        /line 2 .*; the current transaction was aborted \(0 records committed before the error\)\n$/,
+      );
       const large = await cli.call(words, { input: `small\n${'x'.repeat(1_100_000)}\n` });
       assert.equal(large.code, 1);
-      assert.match(large.stderr, /^odradek: line 2 of the input is larger than .*; 0 records before that/);
+      assert.match(
+        large.stderr,
+        /^odradek: line 2 of the input exceeds .*; 0 records committed before the error/,
+      );
       assert.equal(large.stderr.split('\n').length, 2, large.stderr);
       const lines = input.split('\n').slice(0, -1);
       await untilHolds(async () => assert.deepEqual(await committed(cli, 'all-or-none'), lines));
@@ -84,25 +90,25 @@ export const produceTransactionsCases: readonly CliCase[] = [
       await cli.text(['topics', 'create', 'taken']);
       const words = ['produce', 'taken', '--transactional-id', 'taken-1'];
       const first = await writing(cli, words);
-      first.write('of the first\n');
-      const isOpen = async () => (await cli.text(['consume', 'taken'])).includes('of the first');
+      first.write('first producer\n');
+      const isOpen = async () => (await cli.text(['consume', 'taken'])).includes('first producer');
       await eventually('the uncommitted record is written', isOpen, SOON);
-      await cli.text(words, { input: 'of the second\n' });
+      await cli.text(words, { input: 'second producer\n' });
       first.end();
       const { code, stderr } = await first.result();
       assert.equal(code, 1);
       assert.match(stderr, /^odradek: another producer has taken over transactional id taken-1/);
-      await untilHolds(async () => assert.deepEqual(await committed(cli, 'taken'), ['of the second']));
+      await untilHolds(async () => assert.deepEqual(await committed(cli, 'taken'), ['second producer']));
     },
   },
   {
     title: 'rejects invalid transaction options',
     async run(cli) {
       for (const [options, problem] of [
-        [['--transactional-id', ''], /--transactional-id is empty/],
-        [['--transactional-id', 'x', '--acks', '1'], /needs --acks all, not 1/],
-        [['--transaction-duration', '1s'], /--transaction-duration needs --transactional-id/],
-        [['--transactional-id', 'x', '--transaction-duration', '0s'], /0s is no time/],
+        [['--transactional-id', ''], /--transactional-id must not be empty/],
+        [['--transactional-id', 'x', '--acks', '1'], /requires --acks all, but --acks is 1/],
+        [['--transaction-duration', '1s'], /--transaction-duration requires --transactional-id/],
+        [['--transactional-id', 'x', '--transaction-duration', '0s'], /"0s": expected a positive duration/],
       ] as const) {
         const { code, stderr } = await cli.call(['produce', 't', ...options], { input: '' });
         assert.equal(code, 2);

@@ -55,7 +55,10 @@ async function growing(t: TestContext, cli: Cli, controllers: Cli): Promise<void
     /^The quorum has 3 voters: 1, 2, 3\.$/m,
   );
   const broker = await cli.failure(['cluster', 'add-controller', '4']);
-  assert.match(broker.stderr, /: node 4 is not registered as a controller: process\.roles must have /);
+  assert.match(
+    broker.stderr,
+    /: node 4 is not registered as a controller; add "controller" to its process\.roles/,
+  );
   await untilNodes(controllers, [
     '1 controller active leader',
     '2 controller active follower',
@@ -78,7 +81,7 @@ async function shrinking(t: TestContext, cluster: NodeCluster, cli: Cli, control
   const needed = await cli.failure(['cluster', 'remove-controller', '2']);
   assert.match(
     needed.stderr,
-    /: without controller 2 only 1 of 2 voters would run, .*: start or remove controller 3 first, /,
+    /: removing controller 2 would leave only 1 of 2 voters running, .*; start or remove controller 3 first, /,
   );
   assert.match(await cli.text(['cluster', 'remove-controller', '3']), /^The quorum has 2 voters: 1, 2\.$/m);
   assert.match(
@@ -98,7 +101,7 @@ async function joiningAgain(t: TestContext, cluster: NodeCluster, cli: Cli): Pro
     async () => (await nodesOf(cli)).includes('1 controller active observer'),
     { timeoutMs: 30_000, intervalMs: 500 },
   );
-  // Add a third voter to the eventual quorum; with only two, stopping either would lose the majority.
+  // Re-add controller 1 so that the quorum keeps its majority when controller 3 stops below.
   assert.match(await cli.text(['cluster', 'add-controller', '1']), /^The quorum has 2 voters: 1, 2\.$/m);
   const node = cluster.node(3);
   node.configure(AUTO_JOIN);
@@ -112,7 +115,7 @@ async function joiningAgain(t: TestContext, cluster: NodeCluster, cli: Cli): Pro
     },
   );
   const { stderr } = await cli.failure(['cluster', 'remove-controller', '3']);
-  assert.match(stderr, /: controller 3 runs with controller\.quorum\.auto\.join\.enable=true and would join/);
+  assert.match(stderr, /: controller 3 has controller\.quorum\.auto\.join\.enable=true and would rejoin/);
   await node.process.stop();
   assert.match(await cli.text(['cluster', 'remove-controller', '3']), /^The quorum has 2 voters: 1, 2\.$/m);
 }
@@ -120,7 +123,7 @@ async function joiningAgain(t: TestContext, cluster: NodeCluster, cli: Cli): Pro
 async function unregistering(t: TestContext, cluster: NodeCluster, controllers: Cli): Promise<void> {
   t.diagnostic('a broker can be unregistered only after it has stopped');
   const living = await controllers.failure(['cluster', 'unregister', '4']);
-  assert.match(living.stderr, /: broker 4 runs and follows the metadata: stop it first; /);
+  assert.match(living.stderr, /: broker 4 is still running and fetching metadata; stop it first, /);
   await cluster.node(4).process.stop();
   assert.equal(await controllers.text(['cluster', 'unregister', '4']), 'Unregistered broker 4.\n');
   const again = await controllers.failure(['cluster', 'unregister', '4']);

@@ -73,7 +73,7 @@ export async function reassignByCommand(t: TestContext, program: NodeProgram): P
   );
   await untilOn(cli, [2, 3], 1);
   const refused = await cli.failure(['topics', 'reassign', 'orders', '--brokers', '2,9']);
-  assert.match(refused.stderr, /there is no broker 9: there are 2,3,4,5/);
+  assert.match(refused.stderr, /broker 9 not found; registered brokers: 2, 3, 4, 5/);
   await cluster.start([5]);
   await throttleByCommand(cli);
 
@@ -112,7 +112,7 @@ async function throttleByCommand(cli: Cli): Promise<void> {
 
   const move = ['topics', 'reassign', 'heavy', '--brokers', '3', '--throttle'];
   const { stderr } = await cli.call([...move, '1000', '--no-wait']);
-  assert.match(stderr, /^Moves are throttled; .* --status removes that/m);
+  assert.match(stderr, /^The throttle is still active\. .* --status" .* to remove it/m);
   await untilHolds(async () => assert.equal(await settings('topic', 'heavy'), 'follower 0:3,leader 0:2'));
   for (const id of ['2', '3'])
     await untilHolds(async () => assert.equal(await settings('broker', id), 'follower 1000,leader 1000'));
@@ -132,11 +132,11 @@ async function throttleByCommand(cli: Cli): Promise<void> {
     },
     WAIT,
   );
-  assert.match(told, /^Nothing is moving any more: the throttle is removed\.$/m);
+  assert.match(told, /^No reassignments in progress; removed the throttle\.$/m);
   for (const id of ['2', '3']) await untilHolds(async () => assert.equal(await settings('broker', id), ''));
   await untilHolds(async () => assert.equal(await settings('topic', 'heavy'), ''));
   const refused = await cli.failure([...move, '0']);
-  assert.match(refused.stderr, /--throttle: 0 is not a whole number from 1/);
+  assert.match(refused.stderr, /invalid --throttle "0": expected an integer from 1/);
   await cli.text(['topics', 'delete', 'heavy', '--yes']);
 }
 

@@ -43,7 +43,7 @@ export const recordsCases: readonly CliCase[] = [
     title: 'produces lines as records with keys and headers, and consumes them in a custom format or as JSON',
     async run(cli) {
       await cli.text(['topics', 'create', 'shapes', '-p', '2']);
-      const produce = ['produce', 'shapes', '-p', '1', '-K', ':', '-H', 'colour=red', '-Z'];
+      const produce = ['produce', 'shapes', '-p', '1', '-K', ':', '-H', 'color=red', '-Z'];
       const { stderr, stdout } = await cli.call(produce, {
         input: 'a:one\nb:\nplain\nc:th:ree',
         expectCodes: [0],
@@ -52,10 +52,10 @@ export const recordsCases: readonly CliCase[] = [
       assert.equal(
         await cli.text(['consume', 'shapes', '-f', '%t/%p/%o %k(%K)=%s(%S) %h\\n']),
         lines([
-          'shapes/1/0 a(1)=one(3) colour=red',
-          'shapes/1/1 b(1)=(-1) colour=red',
-          'shapes/1/2 (-1)=plain(5) colour=red',
-          'shapes/1/3 c(1)=th:ree(6) colour=red',
+          'shapes/1/0 a(1)=one(3) color=red',
+          'shapes/1/1 b(1)=(-1) color=red',
+          'shapes/1/2 (-1)=plain(5) color=red',
+          'shapes/1/3 c(1)=th:ree(6) color=red',
         ]),
       );
       const [first = ''] = (await cli.text(['consume', 'shapes', '--json'])).split('\n');
@@ -67,7 +67,7 @@ export const recordsCases: readonly CliCase[] = [
         offset: 0,
         key: 'a',
         value: 'one',
-        headers: [{ key: 'colour', value: 'red' }],
+        headers: [{ key: 'color', value: 'red' }],
       });
     },
   },
@@ -201,13 +201,13 @@ export const recordsCases: readonly CliCase[] = [
       ]);
       assert.match(
         String(await produced('a\rb\rc\r')),
-        /^2,odradek: the input has carriage returns .*; nothing was/,
+        /^2,odradek: the input uses carriage returns .*; nothing was/,
       );
       const [code, stderr] = await produced(Buffer.from('x\nd\xe9j\xe0\n', 'latin1'));
       assert.equal(code, 2);
       assert.match(
         String(stderr),
-        /line 2 .* not UTF-8; --encoding windows-1252 .* --raw .*; nothing was written/,
+        /line 2 .* not valid UTF-8; .*--encoding windows-1252.* --raw .*; nothing was written/,
       );
       // Piped input cannot be validated in advance, so it is written up to the invalid line.
       const piped = await cli.call(['produce', 'strict', '--json'], { input });
@@ -217,11 +217,8 @@ export const recordsCases: readonly CliCase[] = [
       );
       const long = await cli.call(['produce', 'strict'], { input: `a\n${'y'.repeat(3000)}\nb\n` });
       assert.equal(long.code, 1);
-      assert.match(
-        long.stderr,
-        /line 2 of the input is larger than max.message.bytes of the topic \(2000 bytes\)/,
-      );
-      assert.match(long.stderr, /of 3 records 1 could not be written/);
+      assert.match(long.stderr, /line 2 of the input exceeds the topic's max.message.bytes \(2000 bytes\)/);
+      assert.match(long.stderr, /failed to write 1 of 3 records/);
       await cli.text(['produce', 'strict'], { input: lines(numbers(0, 1000)) });
       assert.equal(await cli.text(['consume', 'strict']), `x\na\nb\n${lines(numbers(0, 1000))}`);
     },
@@ -274,7 +271,10 @@ export const recordsCases: readonly CliCase[] = [
       assert.equal(await read('raw', windows, '--raw'), `${windows.replaceAll('\n', '|')}|`);
       const piped = await cli.call(['produce', 'saved-raw'], { input: codePage });
       assert.equal(piped.code, 0);
-      assert.match(piped.stderr, /^odradek: line 1 of the input is not UTF-8 and written unchanged; /);
+      assert.match(
+        piped.stderr,
+        /^odradek: line 1 of the input was not valid UTF-8 and sent without conversion; /,
+      );
     },
   },
   {
