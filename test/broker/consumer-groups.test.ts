@@ -1,4 +1,4 @@
-// Consumer groups over the wire (KIP-848): what their two APIs say, and what the others say of such a group.
+// Wire-level tests of KIP-848 consumer groups: their two APIs, and how the other group APIs treat them.
 import assert from 'node:assert/strict';
 import { ErrorCode } from '../../src/base/errors.ts';
 import {
@@ -208,7 +208,7 @@ testInWorlds('a group has a heartbeat interval and a session timeout of its own'
   await world.pass(50);
   const now = await world.wait(beat(client, 'a', 1));
   assert.equal(now.heartbeatIntervalMs, 7_000);
-  // Tidied up after the longest of the timeouts; in real time nobody waits for that.
+  // The rest waits for the session timeout, which takes too long in real time.
   if (world.name !== 'virtual') return;
   await world.pass(47_000);
   assert.equal((await world.wait(beat(client, 'a', 1))).errorCode, ErrorCode.NONE);
@@ -236,7 +236,7 @@ testInWorlds(
     const said = { subscribedTopicNames: [], subscribedTopicRegex: 't.*' };
     let epoch = (await world.wait(join(client, 'a', 1, said))).memberEpoch;
     const held = new Set<string>();
-    /** Heartbeats as they come, until the member has so many topics. */
+    /** Heartbeats at the regular interval until the member is assigned `count` topics. */
     const untilTopics = async (count: number): Promise<void> => {
       for (let i = 0; i < 6 && held.size < count; i++) {
         await world.pass(5_000);

@@ -164,7 +164,6 @@ testInWorlds(
   },
 );
 
-/** How often `part` is in `bytes`. */
 function countOf(bytes: Buffer, part: Buffer): number {
   let count = 0;
   for (let at = bytes.indexOf(part); at >= 0; at = bytes.indexOf(part, at + 1)) count++;

@@ -6,7 +6,7 @@ import { DeleteRecords, ListOffsets } from './apis.ts';
 import { batchOf, Bench } from './records.ts';
 import { testInWorlds, virtualWorld } from './worlds.ts';
 
-/** Error code and low watermark of one partition. */
+/** Sends DeleteRecords for one partition and returns its error code and low watermark. */
 async function deleteBelow(
   bench: Bench,
   offset: number,

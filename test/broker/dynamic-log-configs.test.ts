@@ -8,7 +8,7 @@ import { testInWorlds } from './worlds.ts';
 
 const BROKER_RESOURCE = 4;
 
-/** Sets a config for all brokers while they run. */
+/** Sets a dynamic cluster-wide default config. */
 async function set(bench: Bench, name: string, value: string): Promise<ErrorCode> {
   const configs = [{ name, configOperation: 0, value }];
   const resources = [{ resourceType: BROKER_RESOURCE, resourceName: '', configs }];
@@ -35,7 +35,7 @@ testInWorlds('what is set of log.cleaner.* while a broker runs holds at once', a
   assert.equal(await set(bench, 'log.cleaner.threads', '0'), ErrorCode.INVALID_REQUEST);
   assert.equal(await set(bench, 'log.cleaner.enable', 'false'), ErrorCode.INVALID_REQUEST);
   assert.equal(await set(bench, 'log.cleaner.backoff.ms', '5'), ErrorCode.NONE);
-  // While the cleaned segment takes the place of the others, none of them has its name.
+  // Poll for the exact result, because no .log file has the segment's name during the swap.
   for (let i = 0; i < 200 && values().join() !== 'older,new'; i++) await world.pass(20);
   assert.deepEqual(values(), ['older', 'new'], 'the active segment is not cleaned');
 });

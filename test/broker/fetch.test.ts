@@ -67,7 +67,7 @@ testInWorlds('a long poll ends empty when its time is over', async (world) => {
   assert.ok(tookMs >= 299 && tookMs < 600, `took ${tookMs} ms`);
 });
 
-/** A fetch of partition 0 of some topics, by id, that wants to wait 400 ms; in a session if it names one. */
+/** Fetches partition 0 of each topic by ID, with a max wait of 400 ms. */
 async function fetchTogether(
   bench: Bench,
   asked: readonly { readonly topicId: string; readonly [field: string]: unknown }[],
@@ -107,14 +107,14 @@ testInWorlds('a topic that is gone does not end the wait for the others', async 
   const whole = await fetchTogether(bench, both, inSession(0, -1));
   assert.equal(whole.waited, true);
   assert.deepEqual(whole.errors, [...told, [idle, ErrorCode.NONE]]);
-  // Nothing is left to wait for.
+  // With only the deleted topic in the request, there is nothing to wait for.
   const alone = await fetchTogether(bench, [{ topicId: gone }], inSession(0, -1));
   assert.deepEqual(alone, { sessionId: 0, waited: false, errors: told });
   const first = await fetchTogether(bench, [{ topicId: gone }], inSession(0, 0));
   assert.equal(first.waited, false);
   const second = await fetchTogether(bench, [], inSession(first.sessionId, 1));
   assert.deepEqual(second, { sessionId: first.sessionId, waited: true, errors: told });
-  // A record ends the wait as ever, and the answer names both.
+  // A new record still ends the wait, and the response includes both topics.
   const reader = await world.connect(bench.broker);
   const fetched = reader.call(Fetch, 12, {
     maxWaitMs: 20_000,

@@ -1,5 +1,4 @@
-// A broker that may open few files, with more partitions and clients than that: connections wait, and no
-// log suffers.
+// With more partitions and clients than the open file limit allows, connections wait and logs stay writable.
 import assert from 'node:assert/strict';
 import process from 'node:process';
 import { test } from 'node:test';

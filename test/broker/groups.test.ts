@@ -34,7 +34,7 @@ const DELETE = { request: DeleteGroupsRequest, response: DeleteGroupsResponse };
 
 const SETTINGS = { 'group.initial.rebalance.delay.ms': '0', 'offsets.topic.num.partitions': '4' };
 
-/** A broker with topic `t` of four partitions and the topic of offsets. */
+/** Starts a broker and creates the offsets topic and topic `t` with four partitions. */
 async function start(world: TestWorld, settings: Readonly<Record<string, string>> = {}) {
   const broker = await world.start({ ...SETTINGS, ...settings });
   const client = await world.connect(broker);
@@ -66,7 +66,7 @@ function commit(client: TestClient, groupId: string, partition: number, offset: 
   });
 }
 
-/** What a group has committed; asks again, as clients do, while a broker that was started loads it. */
+/** Fetches a group's committed offsets, retrying while the coordinator is loading. */
 async function committed(world: TestWorld, client: TestClient, groupId: string) {
   const ask = () => world.wait(client.call(FETCH, 8, { groups: [{ groupId, topics: null }] }));
   let { groups } = await ask();
@@ -94,7 +94,7 @@ function join(client: TestClient, memberId: string, fields: Partial<JoinGroupReq
   });
 }
 
-/** Joins as a new member, with the id that it is given. */
+/** Joins as a new member, using the member ID that the coordinator assigns. */
 async function joinNew(world: TestWorld, client: TestClient) {
   const first = await world.wait(join(client, ''));
   assert.equal(first.errorCode, ErrorCode.MEMBER_ID_REQUIRED);
@@ -415,7 +415,7 @@ test('after a kill in the midst of a rebalance the group settles within a sessio
     assert.deepEqual(await committed(world, survivor, 'other'), { 't-0': 9 });
     const first = await world.wait(join(newcomer, ''));
     const startMs = world.nowMs();
-    // The leader of before never comes back: its session ends, and the newcomer has the group.
+    // The old leader never rejoins, so its session expires and the new member becomes leader.
     const joined = await world.wait(join(newcomer, first.memberId));
     assert.equal(joined.errorCode, ErrorCode.NONE);
     assert.equal(joined.leader, first.memberId);
