@@ -72,7 +72,7 @@ function beat(client: TestClient, memberId: string, memberEpoch: number, said: o
 }
 
 testInWorlds(
-  'members join, are assigned, commit in their epoch, and are found after a restart',
+  'members join, receive assignments, commit with their epoch, and survive a restart',
   async (world) => {
     const { broker, client, topicId } = await start(world);
     const joined = await world.wait(join(client, 'a'));
@@ -80,7 +80,7 @@ testInWorlds(
     assert.equal(joined.memberEpoch, 1);
     assert.deepEqual(joined.assignment?.topicPartitions, [{ topicId, partitions: [0, 1, 2, 3] }]);
     const made = await world.wait(join(client, '', 0, { rackId: 'r' }));
-    assert.match(made.memberId ?? '', /^[A-Za-z0-9_-]{22}$/, 'a member without an id is given one');
+    assert.match(made.memberId ?? '', /^[A-Za-z0-9_-]{22}$/, 'the coordinator generates a missing member ID');
     const left = await world.wait(beat(client, made.memberId ?? '', -1));
     assert.equal(left.memberEpoch, -1);
     const topics = [
@@ -123,74 +123,80 @@ testInWorlds(
   },
 );
 
-testInWorlds('a consumer group is listed, described and deleted as what it is', async (world) => {
-  const { client } = await start(world);
-  await world.wait(join(client, 'a', 1, { instanceId: 'i', subscribedTopicRegex: 't.*' }));
-  await world.pass(50);
-  const { groups } = await world.wait(
-    client.call(DESCRIBE, 1, { groupIds: ['g', 'nobody', ''], includeAuthorizedOperations: false }),
-  );
-  assert.deepEqual(
-    groups.map(({ groupId, errorCode }) => [groupId, errorCode]),
-    [
-      ['g', ErrorCode.NONE],
-      ['nobody', ErrorCode.GROUP_ID_NOT_FOUND],
-      ['', ErrorCode.INVALID_GROUP_ID],
-    ],
-  );
-  const [member] = groups[0]?.members ?? [];
-  assert.equal(member?.instanceId, 'i');
-  assert.equal(member?.subscribedTopicRegex, 't.*');
-  assert.equal(member?.memberType, 1);
-  assert.deepEqual(member?.assignment.topicPartitions[0]?.partitions, [0, 1, 2, 3]);
-  const listed = await world.wait(client.call(LIST, 5, { typesFilter: ['consumer'] }));
-  assert.deepEqual(
-    listed.groups.map(({ groupId, groupType, protocolType }) => [groupId, groupType, protocolType]),
-    [['g', 'consumer', 'consumer']],
-  );
-  const classic = await world.wait(client.call(DESCRIBE_CLASSIC, 6, { groups: ['g'] }));
-  assert.equal(classic.groups[0]?.errorCode, ErrorCode.GROUP_ID_NOT_FOUND);
-  assert.equal(classic.groups[0]?.errorMessage, 'Group g is not a classic group.');
-  const refused = await world.wait(client.call(DELETE, 2, { groupsNames: ['g'] }));
-  assert.equal(refused.results[0]?.errorCode, ErrorCode.NON_EMPTY_GROUP);
-  await world.wait(beat(client, 'a', -1, { instanceId: 'i' }));
-  const deleted = await world.wait(client.call(DELETE, 2, { groupsNames: ['g'] }));
-  assert.equal(deleted.results[0]?.errorCode, ErrorCode.NONE);
-});
-
-testInWorlds('a classic group is upgraded only where nothing of its assignor is lost', async (world) => {
-  const { client } = await start(world);
-  const metadata = Buffer.from('0001000000010001740000000000000000', 'hex');
-  const joinClassic = (memberId: string) =>
-    client.call(JOIN, 9, {
-      groupId: 'g',
-      sessionTimeoutMs: 10_000,
-      rebalanceTimeoutMs: 20_000,
-      memberId,
-      protocolType: 'consumer',
-      protocols: [{ name: 'range', metadata }],
-    });
-  const { memberId } = await world.wait(joinClassic(''));
-  for (const [assignment, why] of [
-    [
-      '0000000000010001740000000100000000' + '00000003616263',
-      'an unsupported custom assignor is in use. Please refer to the documentation or switch to a default assignor before re-attempting the upgrade.',
-    ],
-    ['0000000000010001', 'the embedded consumer protocol is malformed.'],
-  ] as const) {
-    const { generationId } = await world.wait(joinClassic(memberId));
-    const assignments = [{ memberId, assignment: Buffer.from(assignment, 'hex') }];
-    const synced = await world.wait(
-      client.call(SYNC, 3, { groupId: 'g', generationId, memberId, assignments }),
+testInWorlds(
+  'a consumer group can be listed, described and deleted, and is not reported as a classic group',
+  async (world) => {
+    const { client } = await start(world);
+    await world.wait(join(client, 'a', 1, { instanceId: 'i', subscribedTopicRegex: 't.*' }));
+    await world.pass(50);
+    const { groups } = await world.wait(
+      client.call(DESCRIBE, 1, { groupIds: ['g', 'nobody', ''], includeAuthorizedOperations: false }),
     );
-    assert.equal(synced.errorCode, ErrorCode.NONE);
-    const refused = await world.wait(join(client, 'modern'));
-    assert.equal(refused.errorCode, ErrorCode.GROUP_ID_NOT_FOUND);
-    assert.equal(refused.errorMessage, `Cannot upgrade classic group g to consumer group because ${why}`);
-  }
-});
+    assert.deepEqual(
+      groups.map(({ groupId, errorCode }) => [groupId, errorCode]),
+      [
+        ['g', ErrorCode.NONE],
+        ['nobody', ErrorCode.GROUP_ID_NOT_FOUND],
+        ['', ErrorCode.INVALID_GROUP_ID],
+      ],
+    );
+    const [member] = groups[0]?.members ?? [];
+    assert.equal(member?.instanceId, 'i');
+    assert.equal(member?.subscribedTopicRegex, 't.*');
+    assert.equal(member?.memberType, 1);
+    assert.deepEqual(member?.assignment.topicPartitions[0]?.partitions, [0, 1, 2, 3]);
+    const listed = await world.wait(client.call(LIST, 5, { typesFilter: ['consumer'] }));
+    assert.deepEqual(
+      listed.groups.map(({ groupId, groupType, protocolType }) => [groupId, groupType, protocolType]),
+      [['g', 'consumer', 'consumer']],
+    );
+    const classic = await world.wait(client.call(DESCRIBE_CLASSIC, 6, { groups: ['g'] }));
+    assert.equal(classic.groups[0]?.errorCode, ErrorCode.GROUP_ID_NOT_FOUND);
+    assert.equal(classic.groups[0]?.errorMessage, 'Group g is not a classic group.');
+    const refused = await world.wait(client.call(DELETE, 2, { groupsNames: ['g'] }));
+    assert.equal(refused.results[0]?.errorCode, ErrorCode.NON_EMPTY_GROUP);
+    await world.wait(beat(client, 'a', -1, { instanceId: 'i' }));
+    const deleted = await world.wait(client.call(DELETE, 2, { groupsNames: ['g'] }));
+    assert.equal(deleted.results[0]?.errorCode, ErrorCode.NONE);
+  },
+);
 
-testInWorlds('a group has a heartbeat interval and a session timeout of its own', async (world) => {
+testInWorlds(
+  'upgrading a classic group fails if its assignment has user data or is malformed',
+  async (world) => {
+    const { client } = await start(world);
+    const metadata = Buffer.from('0001000000010001740000000000000000', 'hex');
+    const joinClassic = (memberId: string) =>
+      client.call(JOIN, 9, {
+        groupId: 'g',
+        sessionTimeoutMs: 10_000,
+        rebalanceTimeoutMs: 20_000,
+        memberId,
+        protocolType: 'consumer',
+        protocols: [{ name: 'range', metadata }],
+      });
+    const { memberId } = await world.wait(joinClassic(''));
+    for (const [assignment, why] of [
+      [
+        '0000000000010001740000000100000000' + '00000003616263',
+        'an unsupported custom assignor is in use. Please refer to the documentation or switch to a default assignor before re-attempting the upgrade.',
+      ],
+      ['0000000000010001', 'the embedded consumer protocol is malformed.'],
+    ] as const) {
+      const { generationId } = await world.wait(joinClassic(memberId));
+      const assignments = [{ memberId, assignment: Buffer.from(assignment, 'hex') }];
+      const synced = await world.wait(
+        client.call(SYNC, 3, { groupId: 'g', generationId, memberId, assignments }),
+      );
+      assert.equal(synced.errorCode, ErrorCode.NONE);
+      const refused = await world.wait(join(client, 'modern'));
+      assert.equal(refused.errorCode, ErrorCode.GROUP_ID_NOT_FOUND);
+      assert.equal(refused.errorMessage, `Cannot upgrade classic group g to consumer group because ${why}`);
+    }
+  },
+);
+
+testInWorlds('group configs override the heartbeat interval and session timeout', async (world) => {
   const { client } = await start(world);
   const joined = await world.wait(join(client, 'a'));
   assert.equal(joined.heartbeatIntervalMs, 5_000);
@@ -216,7 +222,7 @@ testInWorlds('a group has a heartbeat interval and a session timeout of its own'
   assert.equal((await world.wait(beat(client, 'a', 1))).errorCode, ErrorCode.UNKNOWN_MEMBER_ID);
 });
 
-testInWorlds('a new topic reaches a group with the next heartbeat', async (world) => {
+testInWorlds('a newly created topic is assigned on the next heartbeat', async (world) => {
   const { client, topicId } = await start(world);
   await world.wait(join(client, 'a', 1, { subscribedTopicNames: ['t', 'u'] }));
   const other = await createTopic(world, client, 'u');
@@ -230,7 +236,7 @@ testInWorlds('a new topic reaches a group with the next heartbeat', async (world
 });
 
 testInWorlds(
-  'a new topic that a pattern stands for reaches the group within seconds',
+  'a new topic that matches a regex subscription is assigned within seconds',
   async (world) => {
     const { client, topicId } = await start(world);
     const said = { subscribedTopicNames: [], subscribedTopicRegex: 't.*' };
@@ -255,17 +261,20 @@ testInWorlds(
   ['virtual'],
 );
 
-testInWorlds('consumer groups are not served where the setting does not name them', async (world) => {
-  const broker = await world.start({ 'group.coordinator.rebalance.protocols': 'classic' });
-  const client = await world.connect(broker);
-  assert.equal((await world.wait(join(client, 'a'))).errorCode, ErrorCode.UNSUPPORTED_VERSION);
-  const described = await world.wait(
-    client.call(DESCRIBE, 1, { groupIds: ['g'], includeAuthorizedOperations: false }),
-  );
-  assert.equal(described.groups[0]?.errorCode, ErrorCode.UNSUPPORTED_VERSION);
-});
+testInWorlds(
+  'the consumer protocol is rejected if group.coordinator.rebalance.protocols omits it',
+  async (world) => {
+    const broker = await world.start({ 'group.coordinator.rebalance.protocols': 'classic' });
+    const client = await world.connect(broker);
+    assert.equal((await world.wait(join(client, 'a'))).errorCode, ErrorCode.UNSUPPORTED_VERSION);
+    const described = await world.wait(
+      client.call(DESCRIBE, 1, { groupIds: ['g'], includeAuthorizedOperations: false }),
+    );
+    assert.equal(described.groups[0]?.errorCode, ErrorCode.UNSUPPORTED_VERSION);
+  },
+);
 
-testInWorlds('what makes no sense is refused with a reason', async (world) => {
+testInWorlds('invalid heartbeats are rejected with specific errors', async (world) => {
   const { client } = await start(world);
   const refused = await world.wait(join(client, 'a', 1, { rebalanceTimeoutMs: -1 }));
   assert.equal(refused.errorCode, ErrorCode.INVALID_REQUEST);

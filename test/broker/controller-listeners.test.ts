@@ -12,7 +12,7 @@ const FETCH_SNAPSHOT = { request: FetchSnapshotRequest, response: FetchSnapshotR
 const LISTENERS = { listeners: 'PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0' };
 
 testInWorlds(
-  'a controller listener serves the APIs of controllers, and says where controllers are',
+  'a controller listener serves the controller APIs and describes the controller endpoints',
   async (world) => {
     const broker = await world.start(LISTENERS);
     const client = await world.connect(broker, 'CONTROLLER');
@@ -66,7 +66,7 @@ testInWorlds(
   },
 );
 
-testInWorlds('old members of a quorum are answered in versions without addresses', async (world) => {
+testInWorlds('FetchSnapshot includes node endpoints only from v1', async (world) => {
   const client = await world.connect(await world.start(LISTENERS), 'CONTROLLER');
   const snapshotId = { endOffset: 7, epoch: 1 };
   const partitions = [{ partition: 0, currentLeaderEpoch: 1, snapshotId, position: 0 }];
@@ -80,7 +80,7 @@ testInWorlds('old members of a quorum are answered in versions without addresses
   }
 });
 
-testInWorlds('brokers tell clients no controller listener', async (world) => {
+testInWorlds('Metadata responses do not expose the controller listener', async (world) => {
   const broker = await world.start(LISTENERS);
   const client = await world.connect(broker);
   const metadata = await world.wait(client.call(Metadata, 12, { topics: [], allowAutoTopicCreation: false }));
@@ -90,27 +90,24 @@ testInWorlds('brokers tell clients no controller listener', async (world) => {
   );
 });
 
-testInWorlds(
-  'a controller registers each time it is started, with the features that it supports',
-  async (world) => {
-    for (let starts = 1; starts <= 2; starts++) {
-      const broker = await world.start(LISTENERS);
-      const client = await world.connect(broker, 'CONTROLLER');
-      await world.pass(50);
-      const upgrade = { feature: 'group.version', maxVersionLevel: 99, upgradeType: 1 };
-      const refused = await world.wait(
-        client.call(UpdateFeatures, 2, { timeoutMs: 1_000, featureUpdates: [upgrade], validateOnly: false }),
-      );
-      assert.notEqual(refused.errorCode, ErrorCode.NONE);
-      await world.wait(broker.close());
-      const log = world.segmentBytes('__cluster_metadata-0');
-      assert.equal(countOf(log, Buffer.from('CONTROLLER\x0a127.0.0.1')), starts);
-    }
-  },
-);
+testInWorlds('a controller registers its supported features on every startup', async (world) => {
+  for (let starts = 1; starts <= 2; starts++) {
+    const broker = await world.start(LISTENERS);
+    const client = await world.connect(broker, 'CONTROLLER');
+    await world.pass(50);
+    const upgrade = { feature: 'group.version', maxVersionLevel: 99, upgradeType: 1 };
+    const refused = await world.wait(
+      client.call(UpdateFeatures, 2, { timeoutMs: 1_000, featureUpdates: [upgrade], validateOnly: false }),
+    );
+    assert.notEqual(refused.errorCode, ErrorCode.NONE);
+    await world.wait(broker.close());
+    const log = world.segmentBytes('__cluster_metadata-0');
+    assert.equal(countOf(log, Buffer.from('CONTROLLER\x0a127.0.0.1')), starts);
+  }
+});
 
 testInWorlds(
-  'a request in an envelope is served on behalf of its client, and one that is none is refused',
+  'an enveloped request is handled on behalf of its client, and an invalid envelope is rejected',
   async (world) => {
     const broker = await world.start(LISTENERS);
     const client = await world.connect(broker, 'CONTROLLER');

@@ -34,53 +34,60 @@ async function earliest(bench: Bench): Promise<number> {
   return answer.topics[0]?.partitions[0]?.offset ?? -1;
 }
 
+testInWorlds('DeleteRecords advances the log start offset, which survives a restart', async (world) => {
+  const bench = await Bench.open(world);
+  await bench.createTopic('t');
+  for (let i = 0; i < 5; i++) await bench.produce('t', batchOf(['a', 'b']));
+  for (const version of [0, 1, 2]) {
+    assert.deepEqual(
+      await deleteBelow(bench, 3, { version }),
+      [ErrorCode.NONE, 3],
+      'the request is idempotent',
+    );
+  }
+  assert.equal(await earliest(bench), 3);
+  assert.deepEqual(await deleteBelow(bench, 1), [ErrorCode.NONE, 3], 'the log start offset never decreases');
+  assert.equal((await bench.fetch('t', 2)).errorCode, ErrorCode.OFFSET_OUT_OF_RANGE);
+  assert.equal((await bench.fetch('t', 3)).errorCode, ErrorCode.NONE);
+  await bench.restart();
+  assert.equal(await earliest(bench), 3);
+  assert.deepEqual(await deleteBelow(bench, -1), [ErrorCode.NONE, 10]);
+  assert.equal(await earliest(bench), 10);
+  await bench.produce('t', batchOf(['c']));
+  assert.equal((await bench.fetch('t', 10)).errorCode, ErrorCode.NONE);
+});
+
 testInWorlds(
-  'records are deleted below an offset, or all of them, and stay so over a restart',
+  "invalid DeleteRecords requests fail with Kafka's error codes and delete nothing",
   async (world) => {
     const bench = await Bench.open(world);
     await bench.createTopic('t');
-    for (let i = 0; i < 5; i++) await bench.produce('t', batchOf(['a', 'b']));
-    for (const version of [0, 1, 2]) {
-      assert.deepEqual(await deleteBelow(bench, 3, { version }), [ErrorCode.NONE, 3], 'twice does no harm');
-    }
-    assert.equal(await earliest(bench), 3);
-    assert.deepEqual(await deleteBelow(bench, 1), [ErrorCode.NONE, 3], 'the log start never falls');
-    assert.equal((await bench.fetch('t', 2)).errorCode, ErrorCode.OFFSET_OUT_OF_RANGE);
-    assert.equal((await bench.fetch('t', 3)).errorCode, ErrorCode.NONE);
-    await bench.restart();
-    assert.equal(await earliest(bench), 3);
-    assert.deepEqual(await deleteBelow(bench, -1), [ErrorCode.NONE, 10]);
-    assert.equal(await earliest(bench), 10);
-    await bench.produce('t', batchOf(['c']));
-    assert.equal((await bench.fetch('t', 10)).errorCode, ErrorCode.NONE);
+    await bench.createTopic('compacted', 1, { 'cleanup.policy': 'compact' });
+    await bench.createTopic('kept', 1, { 'cleanup.policy': '' });
+    await bench.produce('kept', batchOf(['a', 'b']));
+    assert.deepEqual(
+      await deleteBelow(bench, 1, { topic: 'kept' }),
+      [ErrorCode.NONE, 1],
+      'an empty cleanup policy allows deletion',
+    );
+    await bench.produce('t', batchOf(['a', 'b']));
+    assert.deepEqual(await deleteBelow(bench, 3), [ErrorCode.OFFSET_OUT_OF_RANGE, -1]);
+    assert.deepEqual(await deleteBelow(bench, -2), [ErrorCode.OFFSET_OUT_OF_RANGE, -1]);
+    assert.deepEqual(await deleteBelow(bench, 0, { partition: 7 }), [
+      ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+      -1,
+    ]);
+    assert.deepEqual(await deleteBelow(bench, 0, { topic: 'x' }), [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, -1]);
+    assert.deepEqual(await deleteBelow(bench, 0, { topic: 'compacted' }), [ErrorCode.POLICY_VIOLATION, -1]);
+    assert.deepEqual(await deleteBelow(bench, 0, { topic: '__consumer_offsets' }), [
+      ErrorCode.INVALID_TOPIC_EXCEPTION,
+      -1,
+    ]);
+    assert.equal(await earliest(bench), 0);
   },
 );
 
-testInWorlds('what cannot be deleted is refused with the code of Kafka, and stays', async (world) => {
-  const bench = await Bench.open(world);
-  await bench.createTopic('t');
-  await bench.createTopic('compacted', 1, { 'cleanup.policy': 'compact' });
-  await bench.createTopic('kept', 1, { 'cleanup.policy': '' });
-  await bench.produce('kept', batchOf(['a', 'b']));
-  assert.deepEqual(
-    await deleteBelow(bench, 1, { topic: 'kept' }),
-    [ErrorCode.NONE, 1],
-    'no policy forbids nothing',
-  );
-  await bench.produce('t', batchOf(['a', 'b']));
-  assert.deepEqual(await deleteBelow(bench, 3), [ErrorCode.OFFSET_OUT_OF_RANGE, -1]);
-  assert.deepEqual(await deleteBelow(bench, -2), [ErrorCode.OFFSET_OUT_OF_RANGE, -1]);
-  assert.deepEqual(await deleteBelow(bench, 0, { partition: 7 }), [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, -1]);
-  assert.deepEqual(await deleteBelow(bench, 0, { topic: 'x' }), [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, -1]);
-  assert.deepEqual(await deleteBelow(bench, 0, { topic: 'compacted' }), [ErrorCode.POLICY_VIOLATION, -1]);
-  assert.deepEqual(await deleteBelow(bench, 0, { topic: '__consumer_offsets' }), [
-    ErrorCode.INVALID_TOPIC_EXCEPTION,
-    -1,
-  ]);
-  assert.equal(await earliest(bench), 0);
-});
-
-test('what this broker can do alone is done, whatever time-out the request has', async () => {
+test('DeleteRecords succeeds with any timeout when there are no followers to wait for', async () => {
   const world = virtualWorld(1, { ...SSD_LATENCY, flushMs: [100, 120] });
   const bench = await Bench.open(world);
   await bench.createTopic('t');
@@ -91,7 +98,7 @@ test('what this broker can do alone is done, whatever time-out the request has',
   await world.end();
 });
 
-test('a disk that takes longer than an answer is of use is a time-out, and the records are gone all the same', async () => {
+test('DeleteRecords times out on a slow disk but still deletes the records', async () => {
   const world = virtualWorld(1, { ...SSD_LATENCY, flushMs: [100, 120] });
   const bench = await Bench.open(world);
   await bench.createTopic('t');
@@ -103,7 +110,7 @@ test('a disk that takes longer than an answer is of use is a time-out, and the r
   await world.end();
 });
 
-test('a deletion that would not outlive a crash is no success', { timeout: 60_000 }, async () => {
+test('DeleteRecords fails if the log start offset cannot be checkpointed', { timeout: 60_000 }, async () => {
   const world = virtualWorld();
   const bench = await Bench.open(world);
   await bench.createTopic('t');

@@ -18,7 +18,7 @@ async function set(bench: Bench, name: string, value: string): Promise<ErrorCode
   return answer.responses[0]?.errorCode as ErrorCode;
 }
 
-testInWorlds('what is set of log.cleaner.* while a broker runs holds at once', async (world) => {
+testInWorlds('dynamic log.cleaner.* configs take effect immediately', async (world) => {
   const bench = await Bench.open(world, { 'log.cleaner.backoff.ms': '86400000' });
   await bench.createTopic('t', 1, {
     'cleanup.policy': 'compact',
@@ -40,7 +40,7 @@ testInWorlds('what is set of log.cleaner.* while a broker runs holds at once', a
   assert.deepEqual(values(), ['older', 'new'], 'the active segment is not cleaned');
 });
 
-testInWorlds('what is set of producer.id.expiration.ms while a broker runs holds at once', async (world) => {
+testInWorlds('a dynamic producer.id.expiration.ms takes effect immediately', async (world) => {
   const bench = await Bench.open(world, { 'producer.id.expiration.check.interval.ms': '50' });
   await bench.createTopic('t');
   const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0 };
@@ -58,19 +58,16 @@ testInWorlds('what is set of producer.id.expiration.ms while a broker runs holds
   assert.equal(await producers(), 0);
 });
 
-testInWorlds(
-  'a setting without effect that is set while a broker runs is told once, without its value',
-  async (world) => {
-    const bench = await Bench.open(world);
-    for (const value of ['1234567', '7654321'])
-      assert.equal(await set(bench, 'remote.fetch.max.wait.ms', value), ErrorCode.NONE);
-    await world.pass(20);
-    const warnings = world.lines.filter(isEvent('config.dynamic_ignored'));
-    assert.deepEqual(
-      warnings.map(({ fields }) => fields['setting']),
-      ['remote.fetch.max.wait.ms'],
-    );
-    assert.match(String(warnings[0]?.fields['why']), /tiered storage/);
-    assert.doesNotMatch(JSON.stringify(warnings), /1234567/);
-  },
-);
+testInWorlds('setting an ignored config dynamically logs one warning that omits the value', async (world) => {
+  const bench = await Bench.open(world);
+  for (const value of ['1234567', '7654321'])
+    assert.equal(await set(bench, 'remote.fetch.max.wait.ms', value), ErrorCode.NONE);
+  await world.pass(20);
+  const warnings = world.lines.filter(isEvent('config.dynamic_ignored'));
+  assert.deepEqual(
+    warnings.map(({ fields }) => fields['setting']),
+    ['remote.fetch.max.wait.ms'],
+  );
+  assert.match(String(warnings[0]?.fields['why']), /tiered storage/);
+  assert.doesNotMatch(JSON.stringify(warnings), /1234567/);
+});

@@ -16,7 +16,7 @@ function testWithDisk(title: string, run: (world: VirtualTestWorld) => Promise<v
 }
 
 testWithDisk(
-  'a full disk refuses records, stays readable, and takes records again when there is room',
+  'a full disk rejects writes, stays readable, and accepts writes again once space is freed',
   async (world) => {
     expectErrors('log.append_failed');
     const bench = await Bench.open(world);
@@ -36,36 +36,33 @@ testWithDisk(
   },
 );
 
-testWithDisk(
-  'a failed write loses nothing that was acknowledged and reuses no offset that was',
-  async (world) => {
-    expectErrors('log.append_failed');
-    const bench = await Bench.open(world);
-    await bench.createTopic('t');
-    const acknowledged = new Map<number, string>();
-    for (let round = 0; round < 20; round++) {
-      const lift = world.disk.faults.add({ operation: 'append', pathPrefix: '/data/t-0', probability: 0.5 });
-      const values = Array.from({ length: 10 }, (_, i) => `${round}.${i}`);
-      const answers = await world.wait(
-        Promise.all(values.map((value) => bench.produceLater('t', batchOf([value]), { acks: 1 }))),
-      );
-      lift();
-      for (const [i, answer] of answers.entries()) {
-        const result = answer.responses[0]?.partitionResponses[0];
-        if (result?.errorCode !== ErrorCode.NONE) continue;
-        assert.equal(acknowledged.has(result.baseOffset), false, 'one value per offset');
-        acknowledged.set(result.baseOffset, values[i] as string);
-      }
-      bench.broker.checkInvariants();
+testWithDisk('a failed write neither loses acknowledged records nor reuses their offsets', async (world) => {
+  expectErrors('log.append_failed');
+  const bench = await Bench.open(world);
+  await bench.createTopic('t');
+  const acknowledged = new Map<number, string>();
+  for (let round = 0; round < 20; round++) {
+    const lift = world.disk.faults.add({ operation: 'append', pathPrefix: '/data/t-0', probability: 0.5 });
+    const values = Array.from({ length: 10 }, (_, i) => `${round}.${i}`);
+    const answers = await world.wait(
+      Promise.all(values.map((value) => bench.produceLater('t', batchOf([value]), { acks: 1 }))),
+    );
+    lift();
+    for (const [i, answer] of answers.entries()) {
+      const result = answer.responses[0]?.partitionResponses[0];
+      if (result?.errorCode !== ErrorCode.NONE) continue;
+      assert.equal(acknowledged.has(result.baseOffset), false, 'each offset is acknowledged only once');
+      acknowledged.set(result.baseOffset, values[i] as string);
     }
-    assert.ok(acknowledged.size > 20);
-    const read = await bench.readAll('t');
-    for (const [offset, value] of acknowledged) assert.equal(read[offset], value);
-  },
-);
+    bench.broker.checkInvariants();
+  }
+  assert.ok(acknowledged.size > 20);
+  const read = await bench.readAll('t');
+  for (const [offset, value] of acknowledged) assert.equal(read[offset], value);
+});
 
 testWithDisk(
-  'after a failed flush the directory is offline: nothing is acknowledged, and health says so',
+  'a failed flush takes the directory offline, fails pending requests and fails the health check',
   async (world) => {
     expectErrors('log_dir.failed', 'broker.log_dir_offline');
     const bench = await Bench.open(world, { 'metadata.log.dir': '/metadata', 'odradek.admin.port': '0' });
@@ -79,7 +76,7 @@ testWithDisk(
     assert.equal(refused.errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
     const answer = await world.wait(waiting);
     assert.equal(answer.responses[0]?.partitions[0]?.errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
-    assert.ok(world.nowMs() - startMs < 5000, 'nobody waits for a time-out');
+    assert.ok(world.nowMs() - startMs < 5000, 'requests fail without waiting for their timeout');
     assert.equal(
       (await bench.produce('t', batchOf(['x']), { acks: 1 })).errorCode,
       ErrorCode.KAFKA_STORAGE_ERROR,
@@ -92,7 +89,7 @@ testWithDisk(
   },
 );
 
-testWithDisk('acks=all waits for the flush, whatever time-out the request has', async (world) => {
+testWithDisk("acks=all waits for the flush regardless of the request's timeout", async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('t', 1, { 'flush.messages': '1' });
   for (const timeoutMs of [0, 1, -1, 0x7fffffff]) {
@@ -102,7 +99,7 @@ testWithDisk('acks=all waits for the flush, whatever time-out the request has', 
   assert.deepEqual(await bench.readAll('t'), ['0', '1', '-1', '2147483647']);
 });
 
-test('acks=all that is not flushed while an answer is of use says so', async () => {
+test('acks=all times out if the flush takes longer than request.timeout.ms', async () => {
   const world = virtualWorld(1, { ...SSD_LATENCY, flushMs: [200, 220] });
   const bench = await Bench.open(world);
   await bench.createTopic('t', 1, { 'flush.messages': '1' });
@@ -114,7 +111,7 @@ test('acks=all that is not flushed while an answer is of use says so', async () 
   await world.end();
 });
 
-testWithDisk('a loss of power keeps what was flushed before it was acknowledged', async (world) => {
+testWithDisk('records flushed before their acknowledgment survive a power loss', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('durable', 1, { 'flush.messages': '1' });
   const values: string[] = [];
@@ -128,7 +125,7 @@ testWithDisk('a loss of power keeps what was flushed before it was acknowledged'
   assert.deepEqual(await bench.readAll('durable'), values);
 });
 
-testWithDisk('producers keep their place over the end of the process', async (world) => {
+testWithDisk('producer state survives a process kill', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('t');
   const { producerId } = await world.wait(
@@ -152,7 +149,7 @@ testWithDisk('producers keep their place over the end of the process', async (wo
   );
 });
 
-testWithDisk('a metadata log that cannot be written answers instead of hanging', async (world) => {
+testWithDisk('topic creation fails instead of hanging when the metadata log is unwritable', async (world) => {
   expectErrors('log.append_failed');
   const bench = await Bench.open(world, { 'metadata.log.dir': '/metadata' });
   await bench.createTopic('t');

@@ -6,7 +6,7 @@ import { DeleteTopics, Fetch } from './apis.ts';
 import { batchOf, Bench, recordsIn, valuesOf } from './records.ts';
 import { testInWorlds, virtualWorld } from './worlds.ts';
 
-test('an answer has records of some hundred partitions at most, and a session comes to all', async () => {
+test('a response has records for at most 512 partitions, and the session serves the rest next', async () => {
   const world = virtualWorld();
   try {
     const bench = await Bench.open(world);
@@ -43,7 +43,7 @@ test('an answer has records of some hundred partitions at most, and a session co
   }
 });
 
-testInWorlds('a long poll is answered when a record comes, not before and not later', async (world) => {
+testInWorlds('a long poll completes as soon as a record arrives', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('t');
   const reader = await world.connect(bench.broker);
@@ -56,7 +56,7 @@ testInWorlds('a long poll is answered when a record comes, not before and not la
   assert.equal(bench.broker.counters.fetchesDelayed, 1);
 });
 
-testInWorlds('a long poll ends empty when its time is over', async (world) => {
+testInWorlds('a long poll returns empty after max wait', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('t');
   const startMs = world.nowMs();
@@ -91,7 +91,7 @@ async function fetchTogether(
   return { sessionId: answer.sessionId, waited: world.nowMs() - startMs >= 399, errors };
 }
 
-testInWorlds('a topic that is gone does not end the wait for the others', async (world) => {
+testInWorlds('a deleted topic does not end the long poll for the other topics', async (world) => {
   const bench = await Bench.open(world);
   const gone = await bench.createTopic('gone');
   const idle = await bench.createTopic('idle');
@@ -138,7 +138,7 @@ testInWorlds('a topic that is gone does not end the wait for the others', async 
   );
 });
 
-testInWorlds('an error that the client can act upon is told at once', async (world) => {
+testInWorlds('an error that the client can act on is returned immediately', async (world) => {
   const bench = await Bench.open(world);
   const topicId = await bench.createTopic('t');
   const idle = await bench.createTopic('idle');
@@ -156,7 +156,7 @@ testInWorlds('an error that the client can act upon is told at once', async (wor
   }
 });
 
-testInWorlds('a long poll waits for as many bytes as it wants', async (world) => {
+testInWorlds('a long poll waits for minBytes across all its partitions', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('t', 2);
   const reader = await world.connect(bench.broker);
@@ -182,7 +182,7 @@ testInWorlds('a long poll waits for as many bytes as it wants', async (world) =>
   assert.deepEqual(sizes, [batch.length * 2, batch.length]);
 });
 
-testInWorlds('the end of a connection ends what waits on its behalf', async (world) => {
+testInWorlds('closing a connection cancels its delayed fetch', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('t');
   const reader = await world.connect(bench.broker);
@@ -196,40 +196,43 @@ testInWorlds('the end of a connection ends what waits on its behalf', async (wor
   bench.broker.checkInvariants();
 });
 
-testInWorlds('byte limits hold, but for the first batch, which is always whole', async (world) => {
-  const bench = await Bench.open(world);
-  await bench.createTopic('t', 2);
-  const value = 'v'.repeat(1000);
-  const size = batchOf([value]).length;
-  for (let i = 0; i < 5; i++) {
-    for (const partition of [0, 1]) await bench.produce('t', batchOf([value]), { partition });
-  }
-  const fetch = async (maxBytes: number, partitionMaxBytes: number) => {
-    const answer = await world.wait(
-      bench.client.call(Fetch, 12, {
-        maxWaitMs: 0,
-        minBytes: 1,
-        maxBytes,
-        sessionEpoch: -1,
-        topics: [
-          {
-            topic: 't',
-            partitions: [0, 1].map((partition) => ({ partition, fetchOffset: 0, partitionMaxBytes })),
-          },
-        ],
-      }),
-    );
-    return answer.responses[0]?.partitions.map(({ records }) => recordsIn(records).length);
-  };
-  assert.deepEqual(await fetch(1 << 20, 1 << 20), [5, 5]);
-  assert.deepEqual(await fetch(1 << 20, size * 2), [2, 2]);
-  assert.deepEqual(await fetch(size * 3, 1 << 20), [3, 0]);
-  assert.deepEqual(await fetch(1, 1 << 20), [1, 0]);
-  assert.deepEqual(await fetch(1 << 20, 1), [1, 0]);
-  assert.deepEqual(await fetch(0, 0), [1, 0]);
-});
+testInWorlds(
+  'byte limits are enforced, except that the first batch is always returned in full',
+  async (world) => {
+    const bench = await Bench.open(world);
+    await bench.createTopic('t', 2);
+    const value = 'v'.repeat(1000);
+    const size = batchOf([value]).length;
+    for (let i = 0; i < 5; i++) {
+      for (const partition of [0, 1]) await bench.produce('t', batchOf([value]), { partition });
+    }
+    const fetch = async (maxBytes: number, partitionMaxBytes: number) => {
+      const answer = await world.wait(
+        bench.client.call(Fetch, 12, {
+          maxWaitMs: 0,
+          minBytes: 1,
+          maxBytes,
+          sessionEpoch: -1,
+          topics: [
+            {
+              topic: 't',
+              partitions: [0, 1].map((partition) => ({ partition, fetchOffset: 0, partitionMaxBytes })),
+            },
+          ],
+        }),
+      );
+      return answer.responses[0]?.partitions.map(({ records }) => recordsIn(records).length);
+    };
+    assert.deepEqual(await fetch(1 << 20, 1 << 20), [5, 5]);
+    assert.deepEqual(await fetch(1 << 20, size * 2), [2, 2]);
+    assert.deepEqual(await fetch(size * 3, 1 << 20), [3, 0]);
+    assert.deepEqual(await fetch(1, 1 << 20), [1, 0]);
+    assert.deepEqual(await fetch(1 << 20, 1), [1, 0]);
+    assert.deepEqual(await fetch(0, 0), [1, 0]);
+  },
+);
 
-testInWorlds('reading begins in the middle of a batch and goes on over segments', async (world) => {
+testInWorlds('a fetch can start inside a batch and continue across segments', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('t', 1, { 'segment.bytes': '1048576' });
   const expected: string[] = [];
@@ -245,42 +248,45 @@ testInWorlds('reading begins in the middle of a batch and goes on over segments'
   }
 });
 
-testInWorlds('errors of partitions: unknown, out of range, wrong epochs, topic ids', async (world) => {
-  const bench = await Bench.open(world);
-  const topicId = await bench.createTopic('t');
-  await bench.produce('t', batchOf(['a', 'b']));
-  const code = async (offset: number, options = {}, topic = 't') =>
-    (await bench.fetch(topic, offset, options)).errorCode;
-  assert.equal(await code(0, {}, 'unknown'), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-  assert.equal(await code(0, { partition: 7 }), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-  assert.equal(await code(2), ErrorCode.NONE);
-  assert.equal(await code(3), ErrorCode.OFFSET_OUT_OF_RANGE);
-  assert.equal(await code(-1), ErrorCode.OFFSET_OUT_OF_RANGE);
-  assert.equal(
-    await code(0, { partitionFields: { currentLeaderEpoch: 99 } }),
-    ErrorCode.UNKNOWN_LEADER_EPOCH,
-  );
-  assert.equal(await code(0, { partitionFields: { currentLeaderEpoch: 0 } }), ErrorCode.NONE);
-  const byId = async (id: string, version = 16) =>
-    world.wait(
-      bench.client.call(Fetch, version, {
-        maxWaitMs: 0,
-        minBytes: 1,
-        sessionEpoch: -1,
-        topics: [{ topicId: id, partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 }] }],
-      }),
+testInWorlds(
+  'unknown partitions, out-of-range offsets, wrong epochs and unknown topic IDs return errors',
+  async (world) => {
+    const bench = await Bench.open(world);
+    const topicId = await bench.createTopic('t');
+    await bench.produce('t', batchOf(['a', 'b']));
+    const code = async (offset: number, options = {}, topic = 't') =>
+      (await bench.fetch(topic, offset, options)).errorCode;
+    assert.equal(await code(0, {}, 'unknown'), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+    assert.equal(await code(0, { partition: 7 }), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+    assert.equal(await code(2), ErrorCode.NONE);
+    assert.equal(await code(3), ErrorCode.OFFSET_OUT_OF_RANGE);
+    assert.equal(await code(-1), ErrorCode.OFFSET_OUT_OF_RANGE);
+    assert.equal(
+      await code(0, { partitionFields: { currentLeaderEpoch: 99 } }),
+      ErrorCode.UNKNOWN_LEADER_EPOCH,
     );
-  for (let version = 13; version <= 18; version++) {
-    const answer = await byId(topicId, version);
-    assert.equal(answer.responses[0]?.topicId, topicId);
-    assert.deepEqual(valuesOf(recordsIn(answer.responses[0]?.partitions[0]?.records ?? null)), ['a', 'b']);
-  }
-  const unknown = await byId('AAAAAAAAAAAAAAAAAAAAAg');
-  assert.equal(unknown.responses[0]?.partitions[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_ID);
-});
+    assert.equal(await code(0, { partitionFields: { currentLeaderEpoch: 0 } }), ErrorCode.NONE);
+    const byId = async (id: string, version = 16) =>
+      world.wait(
+        bench.client.call(Fetch, version, {
+          maxWaitMs: 0,
+          minBytes: 1,
+          sessionEpoch: -1,
+          topics: [{ topicId: id, partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 }] }],
+        }),
+      );
+    for (let version = 13; version <= 18; version++) {
+      const answer = await byId(topicId, version);
+      assert.equal(answer.responses[0]?.topicId, topicId);
+      assert.deepEqual(valuesOf(recordsIn(answer.responses[0]?.partitions[0]?.records ?? null)), ['a', 'b']);
+    }
+    const unknown = await byId('AAAAAAAAAAAAAAAAAAAAAg');
+    assert.equal(unknown.responses[0]?.partitions[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_ID);
+  },
+);
 
 testInWorlds(
-  'a restart begins a new leader epoch; older ones are fenced and told the leader',
+  'a restart bumps the leader epoch, and a fenced fetch returns the current leader',
   async (world) => {
     const bench = await Bench.open(world);
     const topicId = await bench.createTopic('t');
@@ -289,7 +295,7 @@ testInWorlds(
     const before = await leaderEpoch();
     await bench.restart();
     const after = await leaderEpoch();
-    assert.ok(after > before, `${after} after ${before}`);
+    assert.ok(after > before, `epoch ${after} must be greater than ${before}`);
     const fenced = await world.wait(
       bench.client.call(Fetch, 16, {
         maxWaitMs: 5000,
@@ -321,7 +327,7 @@ testInWorlds(
   },
 );
 
-testInWorlds('a session is opened, used, and lost with the broker', async (world) => {
+testInWorlds('a fetch session returns incremental responses and is lost on restart', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('t', 3);
   const ask = (sessionId: number, sessionEpoch: number, partitions: number[] = [], fetchOffset = 0) =>
@@ -363,38 +369,41 @@ testInWorlds('a session is opened, used, and lost with the broker', async (world
   assert.equal((await ask(first.sessionId, 4)).errorCode, ErrorCode.FETCH_SESSION_ID_NOT_FOUND);
 });
 
-testInWorlds('a session learns of a topic that is deleted and made again', async (world) => {
-  const bench = await Bench.open(world);
-  const topicId = await bench.createTopic('t');
-  const ask = (sessionId: number, sessionEpoch: number, id?: string) =>
-    world.wait(
-      bench.client.call(Fetch, 16, {
-        maxWaitMs: 0,
-        minBytes: 1,
-        sessionId,
-        sessionEpoch,
-        topics:
-          id === undefined
-            ? []
-            : [{ topicId: id, partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 }] }],
-      }),
+testInWorlds(
+  'a fetch session keeps reporting UNKNOWN_TOPIC_ID after the topic is recreated',
+  async (world) => {
+    const bench = await Bench.open(world);
+    const topicId = await bench.createTopic('t');
+    const ask = (sessionId: number, sessionEpoch: number, id?: string) =>
+      world.wait(
+        bench.client.call(Fetch, 16, {
+          maxWaitMs: 0,
+          minBytes: 1,
+          sessionId,
+          sessionEpoch,
+          topics:
+            id === undefined
+              ? []
+              : [{ topicId: id, partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 }] }],
+        }),
+      );
+    const { sessionId } = await ask(0, 0, topicId);
+    const deleted = await world.wait(
+      bench.client.call(DeleteTopics, 6, { topics: [{ name: 't' }], timeoutMs: 1000 }),
     );
-  const { sessionId } = await ask(0, 0, topicId);
-  const deleted = await world.wait(
-    bench.client.call(DeleteTopics, 6, { topics: [{ name: 't' }], timeoutMs: 1000 }),
-  );
-  assert.equal(deleted.responses[0]?.errorCode, ErrorCode.NONE);
-  const gone = await ask(sessionId, 1);
-  assert.equal(gone.responses[0]?.partitions[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_ID);
-  const newId = await bench.createTopic('t');
-  assert.notEqual(newId, topicId);
-  await bench.produce('t', batchOf(['new']));
-  const still = await ask(sessionId, 2);
-  assert.equal(still.responses[0]?.partitions[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_ID);
-  assert.deepEqual(await bench.readAll('t'), ['new']);
-});
+    assert.equal(deleted.responses[0]?.errorCode, ErrorCode.NONE);
+    const gone = await ask(sessionId, 1);
+    assert.equal(gone.responses[0]?.partitions[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_ID);
+    const newId = await bench.createTopic('t');
+    assert.notEqual(newId, topicId);
+    await bench.produce('t', batchOf(['new']));
+    const still = await ask(sessionId, 2);
+    assert.equal(still.responses[0]?.partitions[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_ID);
+    assert.deepEqual(await bench.readAll('t'), ['new']);
+  },
+);
 
-testInWorlds('a topic that is deleted while it is read and written answers so', async (world) => {
+testInWorlds('deleting a topic fails delayed fetches and later writes', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('t');
   await bench.produce('t', batchOf(['x']));
@@ -409,7 +418,7 @@ testInWorlds('a topic that is deleted while it is read and written answers so', 
   bench.broker.checkInvariants();
 });
 
-testInWorlds('a replica that is none is not served, a session of one is not made', async (world) => {
+testInWorlds('a follower fetch from a broker that is not a replica is rejected', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('t');
   const answer = await world.wait(
@@ -424,26 +433,23 @@ testInWorlds('a replica that is none is not served, a session of one is not made
   assert.equal(answer.responses[0]?.partitions[0]?.errorCode, ErrorCode.NOT_LEADER_OR_FOLLOWER);
 });
 
-testInWorlds(
-  'a reader sees records only once they are acknowledged by all in-sync replicas',
-  async (world) => {
-    const bench = await Bench.open(world);
-    await bench.createTopic('t', 1, { 'flush.messages': '1' });
-    const reader = await world.connect(bench.broker);
-    let produced = 0;
-    for (let i = 0; i < 20; i++) {
-      const sent = bench.produceLater('t', batchOf([`${i}`])).then(() => produced++);
-      const answer = await world.wait(bench.fetchLater('t', i, { maxWaitMs: 10_000 }, reader));
-      const result = answer.responses[0]?.partitions[0];
-      assert.equal(result?.highWatermark, i + 1);
-      assert.deepEqual(valuesOf(recordsIn(result?.records ?? null, i)), [`${i}`]);
-      await world.wait(sent);
-    }
-    assert.equal(produced, 20);
-  },
-);
+testInWorlds('records become visible to consumers only below the high watermark', async (world) => {
+  const bench = await Bench.open(world);
+  await bench.createTopic('t', 1, { 'flush.messages': '1' });
+  const reader = await world.connect(bench.broker);
+  let produced = 0;
+  for (let i = 0; i < 20; i++) {
+    const sent = bench.produceLater('t', batchOf([`${i}`])).then(() => produced++);
+    const answer = await world.wait(bench.fetchLater('t', i, { maxWaitMs: 10_000 }, reader));
+    const result = answer.responses[0]?.partitions[0];
+    assert.equal(result?.highWatermark, i + 1);
+    assert.deepEqual(valuesOf(recordsIn(result?.records ?? null, i)), [`${i}`]);
+    await world.wait(sent);
+  }
+  assert.equal(produced, 20);
+});
 
-testInWorlds('read_committed readers get empty lists of aborted transactions', async (world) => {
+testInWorlds('a read_committed fetch returns an empty list of aborted transactions', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('t');
   await bench.produce('t', batchOf(['x']));
@@ -460,7 +466,7 @@ testInWorlds('read_committed readers get empty lists of aborted transactions', a
   }
 });
 
-testInWorlds('a close answers what waits and leaves the marker', async (world) => {
+testInWorlds('shutdown completes delayed fetches and writes the clean shutdown marker', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('t');
   const waiting = bench.fetchLater('t', 0, { maxWaitMs: 50_000 });

@@ -13,7 +13,7 @@ import { TestClient } from './test-client.ts';
 const PARTITIONS = 150;
 
 for (const limit of [72, 200]) {
-  test(`with at most ${limit} open files all partitions take records, and clients wait`, async (t) => {
+  test(`with at most ${limit} open files, all partitions accept writes and excess clients wait`, async (t) => {
     const temporary = temporaryDirectory('few');
     const port = await freePort();
     const start = [ODRADEK_PROGRAM, 'start', '--port', String(port), '--data-dir', `${temporary.path}/data`];
@@ -54,6 +54,6 @@ for (const limit of [72, 200]) {
     assert.deepEqual(await broker.stop(), { code: 0, signal: null });
     const told = broker.lines.filter((line) => /"level":"(warn|error)"/.test(line));
     assert.ok(told.length > 0);
-    for (const line of told) assert.match(line, new RegExp(`the limit of open files is ${limit}`));
+    for (const line of told) assert.match(line, new RegExp(`the open file limit is ${limit}`));
   });
 }

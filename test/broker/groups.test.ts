@@ -121,7 +121,7 @@ function sync(
 }
 
 testInWorlds(
-  'the coordinator of a group is found once the topic behind it is there, by every version',
+  'every FindCoordinator version creates the offsets topic and returns the group coordinator',
   async (world) => {
     const broker = await world.start(SETTINGS);
     const client = await world.connect(broker);
@@ -137,21 +137,18 @@ testInWorlds(
   },
 );
 
-testInWorlds(
-  'whoever looks for a transaction coordinator is sent to the broker that leads its partition',
-  async (world) => {
-    const broker = await world.start(SETTINGS);
-    const port = broker.addresses[0]?.port;
-    const client = await world.connect(broker);
-    const [found] = (await world.wait(client.call(FIND, 4, { keyType: 1, coordinatorKeys: ['x'] })))
-      .coordinators;
-    assert.deepEqual([found?.errorCode, found?.port], [ErrorCode.NONE, port]);
-    const former = await world.wait(client.call(FIND, 2, { keyType: 1, key: 'x' }));
-    assert.deepEqual([former.errorCode, former.port], [ErrorCode.NONE, port]);
-  },
-);
+testInWorlds("FindCoordinator returns the leader of the transactional ID's partition", async (world) => {
+  const broker = await world.start(SETTINGS);
+  const port = broker.addresses[0]?.port;
+  const client = await world.connect(broker);
+  const [found] = (await world.wait(client.call(FIND, 4, { keyType: 1, coordinatorKeys: ['x'] })))
+    .coordinators;
+  assert.deepEqual([found?.errorCode, found?.port], [ErrorCode.NONE, port]);
+  const former = await world.wait(client.call(FIND, 2, { keyType: 1, key: 'x' }));
+  assert.deepEqual([former.errorCode, former.port], [ErrorCode.NONE, port]);
+});
 
-testInWorlds('what is committed is fetched, by every version and after a restart', async (world) => {
+testInWorlds('committed offsets can be fetched with every version and after a restart', async (world) => {
   const { broker, client } = await start(world);
   assert.equal(
     (await world.wait(commit(client, 'g', 0, 42))).topics[0]?.partitions[0]?.errorCode,
@@ -177,21 +174,24 @@ testInWorlds('what is committed is fetched, by every version and after a restart
   assert.deepEqual(await committed(world, again, 'g'), { 't-0': 42, 't-3': 7 });
 });
 
-testInWorlds('committed offsets outlive an attempt to add partitions to their topic', async (world) => {
-  const { broker, client } = await start(world);
-  const groups = Array.from({ length: 20 }, (_, i) => `g${i}`);
-  for (const group of groups) await world.wait(commit(client, group, 0, 42));
-  const topics = [{ name: '__consumer_offsets', count: 7, assignments: null }];
-  const request = { topics, timeoutMs: 10_000, validateOnly: false };
-  const answer = await world.wait(client.call(CREATE_PARTITIONS, 3, request));
-  assert.equal(answer.results[0]?.errorCode, ErrorCode.INVALID_PARTITIONS);
-  for (const group of groups) assert.deepEqual(await committed(world, client, group), { 't-0': 42 });
-  await world.wait(broker.close());
-  const again = await world.connect(await world.start(SETTINGS));
-  for (const group of groups) assert.deepEqual(await committed(world, again, group), { 't-0': 42 });
-});
+testInWorlds(
+  'committed offsets survive an attempt to add partitions to __consumer_offsets',
+  async (world) => {
+    const { broker, client } = await start(world);
+    const groups = Array.from({ length: 20 }, (_, i) => `g${i}`);
+    for (const group of groups) await world.wait(commit(client, group, 0, 42));
+    const topics = [{ name: '__consumer_offsets', count: 7, assignments: null }];
+    const request = { topics, timeoutMs: 10_000, validateOnly: false };
+    const answer = await world.wait(client.call(CREATE_PARTITIONS, 3, request));
+    assert.equal(answer.results[0]?.errorCode, ErrorCode.INVALID_PARTITIONS);
+    for (const group of groups) assert.deepEqual(await committed(world, client, group), { 't-0': 42 });
+    await world.wait(broker.close());
+    const again = await world.connect(await world.start(SETTINGS));
+    for (const group of groups) assert.deepEqual(await committed(world, again, group), { 't-0': 42 });
+  },
+);
 
-test('no answered commit is lost when the broker is killed', async () => {
+test('acknowledged commits survive a broker kill', async () => {
   const world = virtualWorld();
   try {
     const { client } = await start(world);
@@ -204,7 +204,7 @@ test('no answered commit is lost when the broker is killed', async () => {
   }
 });
 
-testInWorlds('commits that must not be are refused, and change nothing', async (world) => {
+testInWorlds('invalid commits are rejected and change nothing', async (world) => {
   const { client } = await start(world, { 'offset.metadata.max.bytes': '5' });
   const large = await world.wait(commit(client, 'g', 0, 1, 'abcdef'));
   assert.equal(large.topics[0]?.partitions[0]?.errorCode, ErrorCode.OFFSET_METADATA_TOO_LARGE);
@@ -229,40 +229,37 @@ testInWorlds('commits that must not be are refused, and change nothing', async (
   assert.deepEqual(await committed(world, client, 'g'), {});
 });
 
-testInWorlds(
-  'an answer with thousands of offsets is whole, in whichever pieces it was made',
-  async (world) => {
-    const { client } = await start(world);
-    for (const partition of [0, 3]) await world.wait(commit(client, 'g', partition, 7));
-    const wide = [{ name: 't', partitionIndexes: Array.from({ length: 5000 }, (_, i) => i) }];
-    const many = Array.from({ length: 2500 }, (_, i) => ({
-      name: i === 0 ? 't' : `t${i}`,
-      partitionIndexes: [0, 3],
-    }));
-    for (const topics of [wide, many]) {
-      for (const requireStable of [false, true]) {
-        const old = await world.wait(client.call(FETCH, 7, { groupId: 'g', topics, requireStable }));
-        const groups = ['g', 'h'].map((groupId) => ({ groupId, topics }));
-        const { groups: answers } = await world.wait(client.call(FETCH, 8, { groups, requireStable }));
-        for (const [answer, count] of [
-          [old, 2],
-          [answers[0], 2],
-          [answers[1], 0],
-        ] as const) {
-          const told = (answer?.topics ?? []).map(({ name, partitions }) => ({
-            name,
-            partitionIndexes: partitions.map(({ partitionIndex }) => partitionIndex),
-          }));
-          assert.deepEqual(told, topics);
-          const found = answer?.topics.flatMap(({ partitions }) => partitions) ?? [];
-          assert.equal(found.filter(({ committedOffset }) => committedOffset === 7).length, count);
-        }
+testInWorlds('an OffsetFetch response with thousands of partitions is complete', async (world) => {
+  const { client } = await start(world);
+  for (const partition of [0, 3]) await world.wait(commit(client, 'g', partition, 7));
+  const wide = [{ name: 't', partitionIndexes: Array.from({ length: 5000 }, (_, i) => i) }];
+  const many = Array.from({ length: 2500 }, (_, i) => ({
+    name: i === 0 ? 't' : `t${i}`,
+    partitionIndexes: [0, 3],
+  }));
+  for (const topics of [wide, many]) {
+    for (const requireStable of [false, true]) {
+      const old = await world.wait(client.call(FETCH, 7, { groupId: 'g', topics, requireStable }));
+      const groups = ['g', 'h'].map((groupId) => ({ groupId, topics }));
+      const { groups: answers } = await world.wait(client.call(FETCH, 8, { groups, requireStable }));
+      for (const [answer, count] of [
+        [old, 2],
+        [answers[0], 2],
+        [answers[1], 0],
+      ] as const) {
+        const told = (answer?.topics ?? []).map(({ name, partitions }) => ({
+          name,
+          partitionIndexes: partitions.map(({ partitionIndex }) => partitionIndex),
+        }));
+        assert.deepEqual(told, topics);
+        const found = answer?.topics.flatMap(({ partitions }) => partitions) ?? [];
+        assert.equal(found.filter(({ committedOffset }) => committedOffset === 7).length, count);
       }
     }
-  },
-);
+  }
+});
 
-testInWorlds('offsets by topic id are those of that very topic', async (world) => {
+testInWorlds('offsets can be committed and fetched by topic ID', async (world) => {
   const { client, topicId } = await start(world);
   const topics = [
     { topicId, partitions: [{ partitionIndex: 1, committedOffset: 5, committedMetadata: null }] },
@@ -281,7 +278,7 @@ testInWorlds('offsets by topic id are those of that very topic', async (world) =
   assert.equal(fetched.groups[0]?.topics[0]?.partitions[0]?.committedOffset, 5);
 });
 
-testInWorlds('offsets are deleted one by one, with their group, and with their topic', async (world) => {
+testInWorlds('offsets can be deleted individually or with their group', async (world) => {
   const { client } = await start(world);
   for (const partition of [0, 1, 2]) await world.wait(commit(client, 'g', partition, 10 + partition));
   const topics = [{ name: 't', partitions: [{ partitionIndex: 1 }, { partitionIndex: 3 }] }];
@@ -308,7 +305,7 @@ testInWorlds('offsets are deleted one by one, with their group, and with their t
   );
 });
 
-testInWorlds('two members share a group: joined, assigned, rebalanced, left', async (world) => {
+testInWorlds('two members join, rebalance, receive assignments and leave', async (world) => {
   const { broker, client } = await start(world);
   const leader = await joinNew(world, client);
   assert.equal(leader.errorCode, ErrorCode.NONE);
@@ -367,7 +364,7 @@ testInWorlds('two members share a group: joined, assigned, rebalanced, left', as
   ]);
 });
 
-testInWorlds('a member may say in each of its protocols what fits a record', async (world) => {
+testInWorlds('the size limit on member metadata applies to each protocol separately', async (world) => {
   const { client } = await start(world);
   const joinWith = (...sizes: readonly number[]) =>
     join(
@@ -381,7 +378,7 @@ testInWorlds('a member may say in each of its protocols what fits a record', asy
   assert.equal((await world.wait(joinWith(700_000, 700_000))).errorCode, ErrorCode.NONE);
 });
 
-testInWorlds('a member that names its protocol twice is one of the group like any other', async (world) => {
+testInWorlds('a member that lists a protocol twice can join and rebalance', async (world) => {
   const { broker, client } = await start(world);
   const metadata = Buffer.from('0001000000010001740000000000000000', 'hex');
   const protocols = ['range', 'range', 'other'].map((name) => ({ name, metadata }));
@@ -396,7 +393,7 @@ testInWorlds('a member that names its protocol twice is one of the group like an
   assert.equal(again.members.length, 2);
 });
 
-test('after a kill in the midst of a rebalance the group settles within a session timeout, and no commit is lost', async () => {
+test('after a kill during a rebalance, the group recovers within a session timeout and keeps its offsets', async () => {
   const world = virtualWorld();
   try {
     const { broker, client } = await start(world);
@@ -419,7 +416,7 @@ test('after a kill in the midst of a rebalance the group settles within a sessio
     const joined = await world.wait(join(newcomer, first.memberId));
     assert.equal(joined.errorCode, ErrorCode.NONE);
     assert.equal(joined.leader, first.memberId);
-    assert.ok(world.nowMs() - startMs <= 20_000, 'one session and one rebalance');
+    assert.ok(world.nowMs() - startMs <= 20_000, 'within one session timeout and one rebalance');
     const synced = await world.wait(
       sync(newcomer, first.memberId, joined.generationId, { [first.memberId]: 'all' }),
     );
@@ -429,7 +426,7 @@ test('after a kill in the midst of a rebalance the group settles within a sessio
   }
 });
 
-testInWorlds('a parked JoinGroup does not keep a broker from stopping', async (world) => {
+testInWorlds('a delayed JoinGroup does not block shutdown', async (world) => {
   const { broker, client } = await start(world);
   const leader = await joinNew(world, client);
   await world.wait(sync(client, leader.memberId, leader.generationId, { [leader.memberId]: 'all' }));
