@@ -13,7 +13,7 @@ type HeartbeatRequest = Parameters<ControllerChannel['heartbeat']>[0];
 type HeartbeatAnswer = Parameters<ControllerChannel['heartbeat']>[1];
 type RegisterAnswer = Parameters<ControllerChannel['register']>[1];
 
-/** A controller that a test answers for. */
+/** A controller whose responses are supplied by the test. */
 class HandController {
   readonly registrations: RegisterAnswer[] = [];
   readonly heartbeats: { request: HeartbeatRequest; done: HeartbeatAnswer }[] = [];

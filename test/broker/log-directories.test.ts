@@ -18,7 +18,7 @@ function testWithDisk(title: string, run: (world: VirtualTestWorld) => Promise<v
   });
 }
 
-/** Partitions of topic t by directory; null for a directory that is offline. */
+/** Returns the partitions of topic `t` by log directory, or null for an offline directory. */
 async function partitionsByDirectory(bench: Bench): Promise<Map<string, number[] | null>> {
   const { errorCode, results } = await bench.world.wait(
     bench.client.call(DescribeLogDirs, 4, { topics: null }),
@@ -247,7 +247,7 @@ testWithDisk(
     const liftAll = world.disk.faults.add({ operation: 'open', pathPrefix: '/data/b/', code: 'EMFILE' });
     await assert.rejects(world.start(SETTINGS), /EMFILE: no more files can be open/);
     liftAll();
-    // The next clean stop leaves logs that are loaded when they are needed.
+    // After the next clean shutdown, the logs are loaded lazily.
     await bench.startAgain(SETTINGS);
     await world.wait(bench.broker.close());
     const lift = world.disk.faults.add({ operation: 'read', pathPrefix: '/data/b/t-', code: 'ENFILE' });
@@ -327,7 +327,7 @@ testWithDisk(
     for (const partition of [0, 1]) await bench.produce('t', batchOf(['before']), { partition });
     await world.pass(3000);
     await world.wait(bench.broker.close());
-    // The controller was not told of the move before the broker ended.
+    // Simulate a move that the broker did not report to the controller before it stopped.
     const [moved, other] = world.disk.exists('/data/a/t-0') ? [0, 1] : [1, 0];
     world.disk.rename(`/data/a/t-${moved}`, `/data/b/t-${moved}`);
     const lift = world.disk.faults.add({ operation: 'list', pathPrefix: '/data/b' });

@@ -8,7 +8,7 @@ const LATEST = -1;
 const EARLIEST = -2;
 const MAX_TIMESTAMP = -3;
 
-/** One partition's answer, as the parts that matter. */
+/** Sends ListOffsets for one partition and returns the partition response. */
 async function listOffset(
   bench: Bench,
   timestamp: number,

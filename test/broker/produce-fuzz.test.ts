@@ -1,6 +1,6 @@
 /**
- * Produced batches of every codec, damaged at random, against a whole broker: it lives, what it refuses
- * leaves nothing, and what it takes reads back whole. The seed is fixed; `ODRADEK_SEED` tries another.
+ * Produces randomly corrupted batches of every codec. The broker must survive, store nothing that it rejects,
+ * and return intact everything it accepts. The seed is fixed; set `ODRADEK_SEED` to try another.
  */
 import assert from 'node:assert/strict';
 import process from 'node:process';
@@ -23,7 +23,7 @@ import { testInWorlds } from './worlds.ts';
 
 const SEED = Number(process.env['ODRADEK_SEED'] ?? 20_261_125);
 const BATCHES = rounds(6_000);
-/** Sent before their answers are waited for. */
+/** Number of concurrent Produce requests. */
 const IN_FLIGHT = 40;
 const TOPICS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   kept: {},
@@ -32,7 +32,7 @@ const TOPICS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   zstd: { 'compression.type': 'zstd', 'message.timestamp.type': 'LogAppendTime' },
 };
 
-/** Codes that a damaged batch may get. */
+/** Acceptable error codes for a corrupted batch. */
 const REFUSALS: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.CORRUPT_MESSAGE,
   ErrorCode.INVALID_RECORD,
@@ -60,7 +60,7 @@ testInWorlds(
         const result = responses[0]?.partitionResponses[0];
         assert.ok(result !== undefined);
         if (result.errorCode === ErrorCode.NONE) {
-          // A duplicate of a producer's batch is told its first place.
+          // A duplicate batch returns the offset of the original.
           taken.get(topic)?.set(result.baseOffset, records.length);
           return;
         }
@@ -83,7 +83,7 @@ testInWorlds(
   },
 );
 
-/** Checks every batch, its records too. @returns base offsets */
+/** Validates every batch and its records, and returns the base offsets. */
 async function readBack(bytes: Buffer): Promise<number[]> {
   const view = new BatchView();
   const found: number[] = [];
@@ -138,8 +138,8 @@ function validBatch(random: Random, nowMs: number): Buffer {
 }
 
 /**
- * Some bytes changed, cut out or put in; in most cases length and checksum are made to fit, so that the
- * damage is looked at.
+ * Changes, removes or inserts some bytes. Usually repairs the length and CRC afterward, so that the
+ * corruption reaches the deeper validation.
  */
 function damaged(random: Random, batch: Buffer): Buffer {
   if (random.chance(0.1)) return batch;
@@ -157,7 +157,7 @@ function damaged(random: Random, batch: Buffer): Buffer {
 
 function wound(random: Random, bytes: Buffer): Buffer {
   if (bytes.length === 0) return bytes;
-  // The block more often than the header.
+  // Favor the records block over the header.
   const from = random.chance(0.7) && bytes.length > BATCH_HEADER_BYTES ? BATCH_HEADER_BYTES : 0;
   const at = random.between(from, bytes.length - 1);
   switch (random.below(6)) {
@@ -171,7 +171,7 @@ function wound(random: Random, bytes: Buffer): Buffer {
         bytes.subarray(Math.min(bytes.length, at + random.between(1, 9))),
       ]);
     case 3: {
-      // A varint or a length that is as large as can be.
+      // Create a maximal varint or length.
       const out = Buffer.from(bytes);
       out.fill(0xff, at, Math.min(bytes.length, at + random.between(1, 5)));
       return out;

@@ -9,7 +9,7 @@ import { testInWorlds, virtualWorld } from './worlds.ts';
 
 const NOW = 1_767_225_600_000;
 
-/** A batch with some bytes changed after it was made, and its checksum made right again. */
+/** Applies `change` to the batch in place and recomputes its CRC. */
 function tampered(batch: Buffer, change: (batch: Buffer) => void): Buffer {
   change(batch);
   batch.writeUInt32BE(compute.crc32c(batch, 21, batch.length), 17);
@@ -287,7 +287,7 @@ testInWorlds(
   },
 );
 
-/** One batch for each partition of `wide`. */
+/** Builds a Produce request with one batch for each partition of topic `wide`. */
 function wideRequest(count: number, baseSequence: number, acks = -1) {
   const partitionData = Array.from({ length: count }, (_, index) => ({
     index,
