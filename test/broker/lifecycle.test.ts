@@ -71,7 +71,7 @@ function set() {
   return { clock, controller, lifecycle, results: () => results };
 }
 
-test('a broker is active once it is registered and unfenced', () => {
+test('a broker becomes active once it is registered and unfenced', () => {
   const { clock, controller, lifecycle, results } = set();
   assert.equal(lifecycle.state, 'starting');
   controller.answerRegistration(ErrorCode.NONE);
@@ -85,31 +85,35 @@ test('a broker is active once it is registered and unfenced', () => {
   assert.deepEqual(results(), [null]);
   assert.equal(lifecycle.state, 'active');
   clock.advance(1899);
-  assert.equal(controller.heartbeats.length, 0, 'the interval counts from the request, sent at 100 ms');
+  assert.equal(controller.heartbeats.length, 0, 'the interval starts when the request is sent, at 100 ms');
   clock.advance(2);
   assert.equal(controller.heartbeats.length, 1);
 });
 
-test('a broker is in touch with the controller for one and a half intervals after a heartbeat that was answered', () => {
+test('an acknowledged heartbeat is recent for 1.5 heartbeat intervals', () => {
   const { clock, controller, lifecycle } = set();
   controller.answerRegistration(ErrorCode.NONE);
   assert.equal(lifecycle.isInTouch, false);
   clock.advance(500);
   controller.answerHeartbeat();
   clock.advance(2499);
-  assert.equal(lifecycle.isInTouch, true, 'counted from when it was sent');
+  assert.equal(lifecycle.isInTouch, true, 'measured from the time it was sent');
   clock.advance(1);
   assert.equal(lifecycle.isInTouch, false);
   controller.answerHeartbeat({ errorCode: ErrorCode.NOT_CONTROLLER });
   assert.equal(lifecycle.isInTouch, false);
   clock.advance(101);
   controller.answerHeartbeat();
-  assert.equal(lifecycle.isInTouch, false, 'it may have been fenced, and its metadata may not say so yet');
+  assert.equal(
+    lifecycle.isInTouch,
+    false,
+    'the broker may have been fenced without seeing it in its metadata yet',
+  );
   clock.advance(2000);
   assert.equal(lifecycle.isInTouch, true);
 });
 
-test('a refusal that may pass is tried again, others and a time-out end the start', () => {
+test('retriable registration errors are retried, while other errors and timeouts fail startup', () => {
   for (const passing of [ErrorCode.DUPLICATE_BROKER_REGISTRATION, ErrorCode.NOT_CONTROLLER]) {
     const { clock, controller, results } = set();
     controller.answerRegistration(passing);
@@ -128,7 +132,7 @@ test('a refusal that may pass is tried again, others and a time-out end the star
   assert.equal(slow.results()[0]?.code, 'REGISTRATION_FAILED');
 });
 
-test('a broker that is fenced goes on with heartbeats until it is not', () => {
+test('a fenced broker keeps sending heartbeats until it is unfenced', () => {
   const { clock, controller, lifecycle } = set();
   controller.answerRegistration(ErrorCode.NONE);
   controller.answerHeartbeat();
@@ -142,14 +146,14 @@ test('a broker that is fenced goes on with heartbeats until it is not', () => {
   assert.equal(lifecycle.state, 'active');
 });
 
-test('one heartbeat is under way at a time', () => {
+test('at most one heartbeat is in flight', () => {
   const { clock, controller } = set();
   controller.answerRegistration(ErrorCode.NONE);
   clock.advance(10_000);
   assert.equal(controller.heartbeats.length, 1);
 });
 
-test('a broker leaves when the controller says so', () => {
+test('controlled shutdown completes when the controller allows it', () => {
   const { clock, controller, lifecycle } = set();
   controller.answerRegistration(ErrorCode.NONE);
   controller.answerHeartbeat();
@@ -168,7 +172,7 @@ test('a broker leaves when the controller says so', () => {
   assert.equal(controller.heartbeats.length, 0);
 });
 
-test('a controller that does not answer does not keep a broker from leaving', () => {
+test('controlled shutdown times out if the controller does not respond', () => {
   const { clock, controller, lifecycle } = set();
   controller.answerRegistration(ErrorCode.NONE);
   controller.answerHeartbeat();
@@ -182,7 +186,7 @@ test('a controller that does not answer does not keep a broker from leaving', ()
   assert.equal(gone, 1);
 });
 
-test('producer ids come from blocks, the next of which is asked for before the last is used up', () => {
+test('producer IDs are allocated in blocks, and the next block is prefetched', () => {
   const asked: Parameters<ControllerChannel['allocateProducerIds']>[1][] = [];
   const channel: Pick<ControllerChannel, 'allocateProducerIds'> = {
     allocateProducerIds: (_request, done) => {

@@ -42,7 +42,7 @@ async function leaders(bench: Bench): Promise<Map<number, number>> {
 }
 
 testWithDisk(
-  'new logs go where there are the fewest, and each directory says what it holds',
+  'new logs go to the directory with the fewest logs, as DescribeLogDirs reports',
   async (world) => {
     const bench = await Bench.open(world, SETTINGS);
     await bench.createTopic('t', 6);
@@ -63,7 +63,7 @@ testWithDisk(
 );
 
 testWithDisk(
-  'a directory that fails takes its partitions along and no others; they come back with it',
+  'a failed directory takes only its own partitions offline, and they return after a restart',
   async (world) => {
     expectErrors('log_dir.failed', 'broker.log_dir_offline');
     const bench = await Bench.open(world, SETTINGS);
@@ -102,7 +102,7 @@ testWithDisk(
 );
 
 testWithDisk(
-  'a directory that fails before the controller knows what is in it loses its leaders all the same',
+  'partitions lose their leader even if their directory fails before the controller knows the assignment',
   async (world) => {
     expectErrors('log_dir.failed', 'broker.log_dir_offline');
     const bench = await Bench.open(world, SETTINGS);
@@ -120,7 +120,7 @@ testWithDisk(
   },
 );
 
-testWithDisk('a log that no topic claims is set aside under a name that says so', async (world) => {
+testWithDisk('a log that belongs to no topic is renamed as a stray', async (world) => {
   const bench = await Bench.open(world, SETTINGS);
   await bench.createTopic('t', 3);
   await world.wait(bench.broker.close());
@@ -133,15 +133,15 @@ testWithDisk('a log that no topic claims is set aside under a name that says so'
     names.some((name) => /^gone-0\.[0-9a-f]{32}-stray$/.test(name)),
     names.join(' '),
   );
-  assert.equal((await leaders(bench)).get(0), 1, 'the topic has an empty log instead');
+  assert.equal((await leaders(bench)).get(0), 1, 'the partition gets a new, empty log');
   await bench.restart(SETTINGS);
   assert.ok(
     world.disk.list(directory).some(({ name }) => name.endsWith('-stray')),
-    'it stays',
+    'the stray log is kept',
   );
 });
 
-testWithDisk('a directory that is a copy of another is refused with both names', async (world) => {
+testWithDisk('startup fails if two directories have the same ID, and the error names both', async (world) => {
   const bench = await Bench.open(world, SETTINGS);
   await world.wait(bench.broker.close());
   const text = world.disk.readFile('/data/a/meta.properties');
@@ -151,7 +151,7 @@ testWithDisk('a directory that is a copy of another is refused with both names',
   await assert.rejects(world.start(SETTINGS), /\/data\/a and \/data\/b have the same directory id/);
 });
 
-testWithDisk('two copies of one log are refused with both paths', async (world) => {
+testWithDisk('startup fails if a partition has two logs, and the error names both paths', async (world) => {
   const bench = await Bench.open(world, SETTINGS);
   await bench.createTopic('t');
   await world.wait(bench.broker.close());
@@ -168,30 +168,27 @@ testWithDisk('two copies of one log are refused with both paths', async (world) 
   });
 });
 
-testWithDisk(
-  'a disk that returns with the log of a deleted and recreated topic is accepted',
-  async (world) => {
-    const bench = await Bench.open(world, SETTINGS);
-    await bench.createTopic('t');
-    await bench.produce('t', batchOf(['old']));
-    const away = DIRECTORIES.find((path) => world.disk.exists(`${path}/t-0`)) as string;
-    await bench.restart({ ...SETTINGS, 'log.dirs': DIRECTORIES.filter((path) => path !== away).join(',') });
-    await world.wait(bench.client.call(DeleteTopics, 5, { topicNames: ['t'], topics: [], timeoutMs: 5000 }));
-    await bench.createTopic('t');
-    await bench.produce('t', batchOf(['new']));
-    await bench.restart(SETTINGS);
-    assert.deepEqual(await bench.readAll('t'), ['new']);
-    assert.ok(world.disk.list(away).some(({ name }) => name.endsWith('-stray')));
-  },
-);
+testWithDisk('a re-added disk with the old log of a recreated topic is accepted', async (world) => {
+  const bench = await Bench.open(world, SETTINGS);
+  await bench.createTopic('t');
+  await bench.produce('t', batchOf(['old']));
+  const away = DIRECTORIES.find((path) => world.disk.exists(`${path}/t-0`)) as string;
+  await bench.restart({ ...SETTINGS, 'log.dirs': DIRECTORIES.filter((path) => path !== away).join(',') });
+  await world.wait(bench.client.call(DeleteTopics, 5, { topicNames: ['t'], topics: [], timeoutMs: 5000 }));
+  await bench.createTopic('t');
+  await bench.produce('t', batchOf(['new']));
+  await bench.restart(SETTINGS);
+  assert.deepEqual(await bench.readAll('t'), ['new']);
+  assert.ok(world.disk.list(away).some(({ name }) => name.endsWith('-stray')));
+});
 
-testWithDisk('an empty directory among old ones is formatted and takes new logs', async (world) => {
+testWithDisk('a new, empty directory is formatted and receives new logs', async (world) => {
   const bench = await Bench.open(world, { ...SETTINGS, 'log.dirs': '/data/a,/data/b' });
   await bench.createTopic('t', 2);
   await bench.produce('t', batchOf(['old']));
   await bench.restart(SETTINGS);
   await bench.createTopic('u', 1);
-  assert.ok(world.disk.exists('/data/c/u-0'), 'where there are the fewest');
+  assert.ok(world.disk.exists('/data/c/u-0'), 'the new directory has the fewest logs');
   assert.deepEqual(await bench.readAll('t'), ['old']);
 });
 
@@ -201,7 +198,7 @@ for (const [what, fault] of [
   ['that cannot be listed', { operation: 'list', pathPrefix: '/data/b' }],
 ] as const) {
   testWithDisk(
-    `a directory ${what} at the start is offline: its partitions have no leader, and no empty log takes their place`,
+    `a directory ${what} at startup goes offline, and its partitions are not recreated elsewhere`,
     async (world) => {
       expectErrors('log_dir.failed', 'broker.log_dir_offline', 'replica.offline', 'log_dir.open_failed');
       const bench = await Bench.open(world, SETTINGS);
@@ -237,7 +234,7 @@ for (const [what, fault] of [
 }
 
 testWithDisk(
-  'a start without descriptors is refused, or its partitions serve once there are some',
+  'running out of file descriptors either fails startup or delays partitions until some are free',
   async (world) => {
     const bench = await Bench.open(world, SETTINGS);
     await bench.createTopic('t', 6);
@@ -261,7 +258,7 @@ testWithDisk(
   },
 );
 
-testWithDisk('a partition for whose log there is no room takes records once there is', async (world) => {
+testWithDisk('a log that cannot be created on a full disk is created once space is freed', async (world) => {
   expectErrors('replica.offline');
   const bench = await Bench.open(world);
   const liftFault = world.disk.faults.add({
@@ -284,7 +281,7 @@ testWithDisk('a partition for whose log there is no room takes records once ther
   bench.broker.checkInvariants();
 });
 
-testWithDisk('a full disk is told of now and then, not with every record that is refused', async (world) => {
+testWithDisk('errors about a full disk are rate-limited', async (world) => {
   expectErrors('log.append_failed');
   const bench = await Bench.open(world);
   await bench.createTopic('t', 3);
@@ -300,7 +297,7 @@ testWithDisk('a full disk is told of now and then, not with every record that is
 });
 
 testWithDisk(
-  'a partition whose directory is removed under the broker takes no more records, and others do',
+  'a partition whose directory is deleted externally rejects writes without affecting others',
   async (world) => {
     expectErrors('log.offline');
     const bench = await Bench.open(world, { 'log.dirs': '/data' });
@@ -318,7 +315,7 @@ testWithDisk(
 );
 
 testWithDisk(
-  'a log that was moved into a directory that cannot be read now is not replaced where the controller has it',
+  'a log that was moved to a now unreadable directory is not recreated in its assigned directory',
   async (world) => {
     expectErrors('log_dir.failed', 'broker.log_dir_offline', 'replica.offline');
     const settings = { ...SETTINGS, 'log.dirs': '/data/a,/data/b' };
@@ -342,7 +339,7 @@ testWithDisk(
   },
 );
 
-testWithDisk('a new log goes into another directory if the first one fails under it', async (world) => {
+testWithDisk('log creation falls back to another directory if the first one fails', async (world) => {
   expectErrors('log_dir.failed', 'broker.log_dir_offline');
   const bench = await Bench.open(world, SETTINGS);
   const lift = world.disk.faults.add({ operation: 'makeDirectory', pathPrefix: '/data/b/' });

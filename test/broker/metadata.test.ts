@@ -8,7 +8,7 @@ import { testInWorlds } from './worlds.ts';
 const UNKNOWN_ID = 'AAAAAAAAAAAAAAAAAAAAAg';
 
 testInWorlds(
-  'an unknown topic is made when client and broker allow it, and can be used at once',
+  'an unknown topic is auto-created if both client and broker allow it, and is usable immediately',
   async (world) => {
     const bench = await Bench.open(world, { 'num.partitions': '3' });
     const refused = await bench.metadata(['t'], false);
@@ -31,7 +31,7 @@ testInWorlds(
   },
 );
 
-testInWorlds('the topic of the groups is made like others, with the settings it needs', async (world) => {
+testInWorlds('__consumer_offsets is auto-created with its own settings', async (world) => {
   const settings = { 'offsets.topic.num.partitions': '7', 'num.partitions': '2' };
   const bench = await Bench.open(world, settings);
   const name = '__consumer_offsets';
@@ -45,7 +45,7 @@ testInWorlds('the topic of the groups is made like others, with the settings it 
 });
 
 testInWorlds(
-  'topics that do not exist have authorized operations, illegal requests no brokers',
+  'missing topics include authorized operations, and an invalid request returns no brokers',
   async (world) => {
     const bench = await Bench.open(world);
     const topics = [{ name: 'missing' }, { name: 'not valid' }];
@@ -62,7 +62,7 @@ testInWorlds(
   },
 );
 
-testInWorlds('two clients that ask for the same new topic at once both get it', async (world) => {
+testInWorlds('concurrent requests that auto-create the same topic all succeed', async (world) => {
   const bench = await Bench.open(world);
   const other = await world.connect(bench.broker);
   const ask = (client: typeof other) =>
@@ -74,26 +74,23 @@ testInWorlds('two clients that ask for the same new topic at once both get it', 
   }
 });
 
-testInWorlds(
-  'names that no topic may have are refused, and the topics of absent coordinators are not made',
-  async (world) => {
-    const bench = await Bench.open(world);
-    const answer = await bench.metadata(['bad name', '..', 'x'.repeat(250), '', '__transaction_state'], true);
-    assert.deepEqual(
-      answer.topics.map(({ errorCode }) => errorCode),
-      [
-        ErrorCode.INVALID_TOPIC_EXCEPTION,
-        ErrorCode.INVALID_TOPIC_EXCEPTION,
-        ErrorCode.INVALID_TOPIC_EXCEPTION,
-        ErrorCode.INVALID_TOPIC_EXCEPTION,
-        ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-      ],
-    );
-    assert.equal(answer.topics[4]?.isInternal, true);
-  },
-);
+testInWorlds('auto-creation rejects invalid topic names and skips __transaction_state', async (world) => {
+  const bench = await Bench.open(world);
+  const answer = await bench.metadata(['bad name', '..', 'x'.repeat(250), '', '__transaction_state'], true);
+  assert.deepEqual(
+    answer.topics.map(({ errorCode }) => errorCode),
+    [
+      ErrorCode.INVALID_TOPIC_EXCEPTION,
+      ErrorCode.INVALID_TOPIC_EXCEPTION,
+      ErrorCode.INVALID_TOPIC_EXCEPTION,
+      ErrorCode.INVALID_TOPIC_EXCEPTION,
+      ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+    ],
+  );
+  assert.equal(answer.topics[4]?.isInternal, true);
+});
 
-testInWorlds('every version tells brokers, cluster and topics', async (world) => {
+testInWorlds('every Metadata version returns the brokers, cluster and topics', async (world) => {
   const bench = await Bench.open(world);
   const topicId = await bench.createTopic('t', 2);
   for (let version = 0; version <= 13; version++) {
@@ -123,7 +120,7 @@ testInWorlds('every version tells brokers, cluster and topics', async (world) =>
   }
 });
 
-testInWorlds('all topics, none, by name and by id', async (world) => {
+testInWorlds('Metadata can request all topics, no topics, or topics by name or ID', async (world) => {
   const bench = await Bench.open(world);
   const ids = new Map<string, string>();
   for (const name of ['a', 'b', 'c']) ids.set(name, await bench.createTopic(name));
@@ -155,7 +152,7 @@ testInWorlds('all topics, none, by name and by id', async (world) => {
 });
 
 testInWorlds(
-  'an answer that is built in steps says the same as a small one, and keeps its place',
+  'a large response built incrementally matches a small one and keeps the response order',
   async (world) => {
     const bench = await Bench.open(world);
     const topics = [
@@ -208,7 +205,7 @@ testInWorlds(
   },
 );
 
-testInWorlds('authorized operations are told when asked for', async (world) => {
+testInWorlds('authorized operations are returned only when requested', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('t');
   const ask = (include: boolean) =>
@@ -228,7 +225,7 @@ testInWorlds('authorized operations are told when asked for', async (world) => {
 });
 
 testInWorlds(
-  'topics survive a restart with their ids, configs and records; deleted ones do not',
+  'topics survive a restart with their IDs, configs and records, and deleted topics stay deleted',
   async (world) => {
     const bench = await Bench.open(world);
     const keptId = await bench.createTopic('kept', 2, { 'max.message.bytes': '1000' });
@@ -255,7 +252,7 @@ testInWorlds(
 );
 
 testInWorlds(
-  'a topic of many partitions can be used as soon as its creation is answered, and is deleted whole',
+  'a topic with many partitions is usable as soon as CreateTopics returns, and is deleted completely',
   async (world) => {
     const bench = await Bench.open(world);
     const count = 150;
@@ -277,7 +274,7 @@ testInWorlds(
   },
 );
 
-testInWorlds('topics that cannot be made say why', async (world) => {
+testInWorlds('invalid CreateTopics requests return specific errors', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('t');
   const make = async (
@@ -310,7 +307,7 @@ testInWorlds('topics that cannot be made say why', async (world) => {
   assert.equal(await make('u', 1, 1), ErrorCode.NONE);
 });
 
-testInWorlds('DescribeTopicPartitions pages through topics in order of their names', async (world) => {
+testInWorlds('DescribeTopicPartitions paginates topics in name order', async (world) => {
   const bench = await Bench.open(world);
   for (const [name, partitions] of [
     ['b', 3],
@@ -349,7 +346,7 @@ testInWorlds('DescribeTopicPartitions pages through topics in order of their nam
 });
 
 testInWorlds(
-  'many topics made at once can all be used when the answer comes, and after a restart',
+  'topics created in bulk are usable as soon as CreateTopics returns and after a restart',
   async (world) => {
     const bench = await Bench.open(world);
     const names = Array.from({ length: 90 }, (_, i) => `many-${i}`);

@@ -38,7 +38,7 @@ async function listOffset(
   return { ...result, timestamp: Number(result.timestamp) };
 }
 
-testInWorlds('the latest, the earliest and offsets by time are found', async (world) => {
+testInWorlds('ListOffsets finds the latest and earliest offsets and offsets by timestamp', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('t');
   assert.equal((await listOffset(bench, LATEST)).offset, 0);
@@ -67,7 +67,7 @@ testInWorlds('the latest, the earliest and offsets by time are found', async (wo
   assert.deepEqual(await at(MAX_TIMESTAMP), [6, 5000]);
 });
 
-testInWorlds('special timestamps need the version that knows them', async (world) => {
+testInWorlds('each special timestamp requires the version that introduced it', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('t');
   await bench.produce('t', batchOf(['a']));
@@ -86,7 +86,7 @@ testInWorlds('special timestamps need the version that knows them', async (world
   assert.equal((await listOffset(bench, -7)).errorCode, ErrorCode.UNSUPPORTED_VERSION);
 });
 
-testInWorlds('unknown partitions, wrong epochs and partitions named twice are refused', async (world) => {
+testInWorlds('unknown partitions, wrong epochs and duplicate partitions are rejected', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('t');
   const code = async (options: Parameters<typeof listOffset>[2]) =>
@@ -108,7 +108,7 @@ testInWorlds('unknown partitions, wrong epochs and partitions named twice are re
   );
 });
 
-testInWorlds('the end of each leader epoch is told', async (world) => {
+testInWorlds('OffsetForLeaderEpoch returns the end offset of each epoch', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('t');
   const epochs: number[] = [];

@@ -3,7 +3,7 @@ import { batchOf, Bench, recordsIn, valuesOf } from './records.ts';
 import { testInWorlds } from './worlds.ts';
 
 testInWorlds(
-  'a topic with preallocated segments is written, rolled, stopped and read again',
+  'a topic with preallocated segments can be written, rolled and read across restarts',
   async (world) => {
     const bench = await Bench.open(world);
     const configs = { preallocate: 'true', 'internal.segment.bytes': '20000' };

@@ -45,7 +45,7 @@ const REFUSALS: ReadonlySet<ErrorCode> = new Set([
 ]);
 
 testInWorlds(
-  `${BATCHES} batches damaged by seed ${SEED} are refused or read back whole, and the broker lives`,
+  `${BATCHES} corrupted batches are either rejected or stored intact (seed ${SEED})`,
   async (world) => {
     const bench = await Bench.open(world);
     for (const [name, configs] of Object.entries(TOPICS)) await bench.createTopic(name, 1, configs);
@@ -70,13 +70,13 @@ testInWorlds(
       });
       await world.wait(Promise.all(calls));
     }
-    assert.ok(refused > BATCHES / 3 && refused < BATCHES, `${refused} were refused`);
+    assert.ok(refused > BATCHES / 3 && refused < BATCHES, `${refused} batches were rejected`);
     for (const [topic, offsets] of taken) {
       const found = await readBack(world.segmentBytes(`${topic}-0`));
       assert.deepEqual(
         found,
         [...offsets.keys()].sort((a, b) => a - b),
-        `${topic}: exactly what was taken is in the log`,
+        `${topic}: the log contains exactly the accepted batches`,
       );
     }
     assert.ok(process.memoryUsage().rss < MAX_BLOCK_BYTES_HELD * 4);
@@ -93,10 +93,10 @@ async function readBack(bytes: Buffer): Promise<number[]> {
     const { sizeBytes, baseOffset, recordCount } = view;
     assert.ok(
       sizeBytes >= BATCH_HEADER_BYTES && at + sizeBytes <= bytes.length,
-      `the batch at ${at} is whole`,
+      `the batch at position ${at} is complete`,
     );
-    assert.ok(isCrcValid(compute, bytes, at, sizeBytes), `the batch at ${at} has its checksum`);
-    assert.equal(baseOffset, next, 'offsets follow on');
+    assert.ok(isCrcValid(compute, bytes, at, sizeBytes), `the batch at position ${at} has a valid CRC`);
+    assert.equal(baseOffset, next, 'offsets are contiguous');
     const records = await recordsAt(bytes, at);
     assert.equal(records.length, recordCount);
     if (view.codec !== 0)

@@ -17,7 +17,7 @@ function tampered(batch: Buffer, change: (batch: Buffer) => void): Buffer {
 }
 
 testInWorlds(
-  'a batch that is not as it should be is refused, nothing is appended, the connection lives',
+  'an invalid batch is rejected without appending anything or closing the connection',
   async (world) => {
     const bench = await Bench.open(world);
     await bench.createTopic('t', 1, { 'max.message.bytes': '2000' });
@@ -31,32 +31,32 @@ testInWorlds(
       ['a wrong checksum', flip(batchOf(['a']), BATCH_HEADER_BYTES + 3), ErrorCode.CORRUPT_MESSAGE],
       ['magic 1', tampered(batchOf(['a']), (b) => b.writeInt8(1, 16)), ErrorCode.INVALID_RECORD],
       ['magic 3', tampered(batchOf(['a']), (b) => b.writeInt8(3, 16)), ErrorCode.CORRUPT_MESSAGE],
-      ['a base offset', batchOf(['a'], { baseOffset: 5 }), ErrorCode.INVALID_RECORD],
+      ['a nonzero base offset', batchOf(['a'], { baseOffset: 5 }), ErrorCode.INVALID_RECORD],
       [
         'a record count of 0',
         tampered(batchOf(['a']), (b) => b.writeInt32BE(0, 57)),
         ErrorCode.INVALID_RECORD,
       ],
       [
-        'a record count too high',
+        'a record count that is too high',
         tampered(batchOf(['a']), (b) => b.writeInt32BE(2, 57)),
         ErrorCode.INVALID_RECORD,
       ],
       [
-        'a last offset delta that does not fit',
+        'an inconsistent last offset delta',
         tampered(batchOf(['a']), (b) => b.writeInt32BE(7, 23)),
         ErrorCode.INVALID_RECORD,
       ],
       ['a control batch', batchOf(['a'], { control: true }), ErrorCode.INVALID_RECORD],
       [
-        'a producer id without a sequence',
+        'a producer ID without a sequence',
         batchOf(['a'], { producerId: 1, producerEpoch: 0 }),
         ErrorCode.INVALID_RECORD,
       ],
       ['a batch larger than max.message.bytes', batchOf(['x'.repeat(2000)]), ErrorCode.MESSAGE_TOO_LARGE],
-      ['a timestamp of the far future', batchOf(['a'], {}, NOW + 1e12), ErrorCode.INVALID_TIMESTAMP],
+      ['a timestamp far in the future', batchOf(['a'], {}, NOW + 1e12), ErrorCode.INVALID_TIMESTAMP],
       ['half a batch', batchOf(['abcdef']).subarray(0, 70), ErrorCode.INVALID_RECORD],
-      ['less than a header', batchOf(['abcdef']).subarray(0, 30), ErrorCode.INVALID_RECORD],
+      ['a partial header', batchOf(['abcdef']).subarray(0, 30), ErrorCode.INVALID_RECORD],
     ];
     for (const [what, records, errorCode] of cases) {
       const result = await bench.produce('t', records);
@@ -75,7 +75,7 @@ function flip(batch: Buffer, position: number): Buffer {
   return batch;
 }
 
-testInWorlds('records without a key are refused by a compacted topic, one by one', async (world) => {
+testInWorlds('a compacted topic reports an error for each record without a key', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('c', 1, { 'cleanup.policy': 'compact' });
   const records = [Buffer.from('k'), null, Buffer.from('k'), null].map((key) => ({
@@ -92,7 +92,7 @@ testInWorlds('records without a key are refused by a compacted topic, one by one
   assert.deepEqual(await bench.readAll('c'), []);
 });
 
-testInWorlds('topics and partitions that are not there, and internal ones, are refused', async (world) => {
+testInWorlds('unknown partitions, invalid acks and internal topics are rejected', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('t');
   const code = async (topic: string, options: Parameters<Bench['produce']>[2] = {}) =>
@@ -106,7 +106,7 @@ testInWorlds('topics and partitions that are not there, and internal ones, are r
   assert.deepEqual(await bench.readAll('t'), []);
 });
 
-testInWorlds('Produce v13 names topics by id', async (world) => {
+testInWorlds('Produce v13 identifies topics by ID', async (world) => {
   const bench = await Bench.open(world);
   const topicId = await bench.createTopic('t');
   const produce = (id: string) =>
@@ -125,7 +125,7 @@ testInWorlds('Produce v13 names topics by id', async (world) => {
   assert.deepEqual(await bench.readAll('t'), ['x']);
 });
 
-testInWorlds('every version of Produce that is served appends', async (world) => {
+testInWorlds('every supported Produce version appends records', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('t');
   for (let version = 3; version <= 12; version++) {
@@ -135,7 +135,7 @@ testInWorlds('every version of Produce that is served appends', async (world) =>
   }
 });
 
-testInWorlds('acks=0 is not answered, and an error closes the connection', async (world) => {
+testInWorlds('acks=0 gets no response, and an error closes the connection', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('t');
   const tell = (topic: string, value: string) =>
@@ -154,7 +154,7 @@ testInWorlds('acks=0 is not answered, and an error closes the connection', async
   assert.equal(bench.client.closed, 'peer');
 });
 
-testInWorlds('many requests in flight are appended and answered in their order', async (world) => {
+testInWorlds('pipelined requests are appended and acknowledged in order', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('t');
   const values = Array.from({ length: 100 }, (_, i) => `value ${i}`);
@@ -172,7 +172,7 @@ testInWorlds('many requests in flight are appended and answered in their order',
 });
 
 testInWorlds(
-  'a producer that retries is told the first offsets; a gap and an old epoch are refused',
+  'a retried batch returns its original offset, while sequence gaps and stale epochs are rejected',
   async (world) => {
     const bench = await Bench.open(world);
     await bench.createTopic('t');
@@ -201,7 +201,7 @@ testInWorlds(
   },
 );
 
-testInWorlds('producer ids are never given twice, also over restarts', async (world) => {
+testInWorlds('producer IDs are unique, even across restarts', async (world) => {
   const bench = await Bench.open(world);
   const ids = new Set<number>();
   const take = async (count: number) => {
@@ -221,7 +221,7 @@ testInWorlds('producer ids are never given twice, also over restarts', async (wo
   await take(30);
 });
 
-testInWorlds('a write is taken into a transaction only if its coordinator knows of it', async (world) => {
+testInWorlds('a transactional write is accepted only after the coordinator verifies it', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('t');
   const { client } = bench;
@@ -258,7 +258,7 @@ testInWorlds('a write is taken into a transaction only if its coordinator knows 
   assert.equal((await bench.readAll('t'))[0], 'x');
 });
 
-testInWorlds('LogAppendTime puts the broker time on batches and tells it', async (world) => {
+testInWorlds('LogAppendTime stamps batches with the broker time and returns it', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('t', 1, { 'message.timestamp.type': 'LogAppendTime' });
   const result = await bench.produce('t', batchOf(['x'], {}, 1000));
@@ -269,7 +269,7 @@ testInWorlds('LogAppendTime puts the broker time on batches and tells it', async
   assert.deepEqual(valuesOf(recordsIn(records)), ['x']);
 });
 
-testInWorlds('where every record is flushed, acks=all waits for the flush', async (world) => {
+testInWorlds('with flush.messages=1, acks=all waits for the flush', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('t', 1, { 'flush.messages': '1' });
   const result = await bench.produce('t', batchOf(['x']));
@@ -278,14 +278,11 @@ testInWorlds('where every record is flushed, acks=all waits for the flush', asyn
   assert.deepEqual(await bench.readAll('t'), ['x']);
 });
 
-testInWorlds(
-  'too few in-sync replicas refuse acks=all only as far as there could be so many',
-  async (world) => {
-    const bench = await Bench.open(world);
-    await bench.createTopic('t', 1, { 'min.insync.replicas': '2' });
-    assert.equal((await bench.produce('t', batchOf(['x']))).errorCode, ErrorCode.NONE);
-  },
-);
+testInWorlds('min.insync.replicas is capped at the replication factor', async (world) => {
+  const bench = await Bench.open(world);
+  await bench.createTopic('t', 1, { 'min.insync.replicas': '2' });
+  assert.equal((await bench.produce('t', batchOf(['x']))).errorCode, ErrorCode.NONE);
+});
 
 /** Builds a Produce request with one batch for each partition of topic `wide`. */
 function wideRequest(count: number, baseSequence: number, acks = -1) {
@@ -296,7 +293,7 @@ function wideRequest(count: number, baseSequence: number, acks = -1) {
   return { acks, timeoutMs: 20_000, topicData: [{ name: 'wide', partitionData }] };
 }
 
-testInWorlds('requests for many partitions are appended in the order of their connection', async (world) => {
+testInWorlds('requests that span many partitions are appended in connection order', async (world) => {
   const bench = await Bench.open(world);
   const count = 300;
   await bench.createTopic('wide', count);
@@ -313,7 +310,7 @@ testInWorlds('requests for many partitions are appended in the order of their co
   bench.broker.checkInvariants();
 });
 
-test('a request for many partitions lets others have their turn', async () => {
+test('a request that spans many partitions does not block other connections', async () => {
   const world = virtualWorld();
   const bench = await Bench.open(world);
   const other = await world.connect(bench.broker);
