@@ -14,31 +14,31 @@ import type { GroupPartition } from './group-events.ts';
 import { Member } from './member.ts';
 
 const RETRY_MS = 30;
-/** A client whose group does not take it, or that was fenced, is started anew by somebody after a while. */
+/** Delay before a client that the group rejected starts over. */
 const REFUSED_RETRY_MS = 400;
 const FIRST_LEAVE_OF_MANY = 3;
 const DUPLICATE_JOINS = 0.05;
 const COMMITS_BEFORE_JOIN = 0.5;
 /**
- * Of the new generations and of those that leave: the share in which another thread of the client still says
- * something as of before.
+ * Probability that, after a generation change or a leave, another client thread sends one more request with
+ * the stale state.
  */
 const STRAGGLERS = 0.1;
 
 /**
- * One life of a consumer of the classic protocol: it joins, syncs, sends heartbeats, commits, and does what
- * Kafka's consumer does when it is told that things have changed.
+ * One incarnation of a classic protocol consumer. It joins, syncs, heartbeats and commits, and handles errors
+ * the way Kafka's consumer does.
  *
- *     finding ──coordinator──▶ joining ──generation──▶ syncing ──assignment──▶ stable ──told to, or must──▶ joining        any ──stop, leave, fenced──▶ gone
+ * States: `finding` → `joining` → `syncing` → `stable`, and back to `joining` on a rebalance. Any state moves
+ * to `gone` when the member stops, leaves or is fenced.
  */
 export class ClassicMember extends Member {
   generation = -1;
-  /** Partitions of the topics when it assigned as a leader last; empty when it did not. */
+  /** Partition counts when this member last computed an assignment as leader. Empty if it never has. */
   #assignedCounts = '';
   #isLeader = false;
   #beating = false;
 
-  /** Begins. */
   start(): void {
     this.peer.start();
     this.#tick();
@@ -46,7 +46,7 @@ export class ClassicMember extends Member {
     this.commitNowAndThen();
   }
 
-  /** Leaves the group in good order, then ends. */
+  /** Leaves the group cleanly, then stops. */
   leave(): void {
     if (this.state === 'gone' || this.paused) return;
     const { memberId, plan } = this;
@@ -80,7 +80,9 @@ export class ClassicMember extends Member {
     const ask = this.ledger.ask({ ...caller, instanceId: groupInstanceId, generation: this.generation });
   }
 
-  /** It has left. Mostly that is all; but a thread that does not know may send one more heartbeat. */
+  /**
+   * Occasionally sends a heartbeat after leaving, like a heartbeat thread that has not yet noticed the leave.
+   */
   #sayMore(memberId: string): void {
     const { group: groupId, instanceId: groupInstanceId, versions } = this.plan;
     const { generation: generationId } = this;
@@ -102,7 +104,7 @@ export class ClassicMember extends Member {
     const ask = this.ledger.ask({ api: 'heartbeat', ...this.caller(), memberId });
   }
 
-  // The way into the group.
+  // Joining
 
   #tick(): void {
     if (this.state === 'gone') return;
@@ -114,7 +116,7 @@ export class ClassicMember extends Member {
       this.#rejoin();
   }
 
-  /** With `cooperative` alone it keeps what it has while it joins. */
+  /** A member that supports only the cooperative protocol keeps its partitions while it rejoins. */
   get #isCooperative(): boolean {
     return this.plan.protocols.every((name) => name === 'cooperative');
   }
@@ -128,7 +130,9 @@ export class ClassicMember extends Member {
     this.asking = false;
   }
 
-  /** After a JoinGroup or a Heartbeat a member at least this long from the asking on, ms. */
+  /**
+   * How long membership is guaranteed after a successful JoinGroup or Heartbeat, measured from the request.
+   */
   get #secureMs(): number {
     return Math.min(this.plan.sessionTimeoutMs, this.plan.rebalanceTimeoutMs);
   }
@@ -155,7 +159,7 @@ export class ClassicMember extends Member {
         }),
         { maxVersion: plan.versions.join },
         (response) => {
-          // The frame does not outlive this call.
+          // Copy the metadata, because the frame is valid only during this callback.
           const members = response?.members.map((member) => ({
             ...member,
             metadata: Buffer.from(member.metadata),
@@ -252,8 +256,8 @@ export class ClassicMember extends Member {
           const counts = errorCode === ErrorCode.NONE && isCurrent;
           this.ledger.told(ask, errorCode, {
             generation,
-            // Nothing follows for its session: a classic group that is stable keeps the one that began with
-            // the answer to the JoinGroup, as Kafka does.
+            // SyncGroup does not extend the guaranteed membership. As in Kafka, a stable classic group keeps
+            // the session that began with the JoinGroup response.
             assigned: counts ? this.#ofTopicsThatStayed(assigned, ids) : null,
           });
           if (!isCurrent) return;
@@ -275,8 +279,8 @@ export class ClassicMember extends Member {
   }
 
   /**
-   * It is told names: those of a topic that goes may be another's once one of that name is made, while this
-   * member does not know.
+   * Drops partitions of topics that were deleted or recreated during the sync. Assignments identify topics by
+   * name, so they could otherwise be mistaken for partitions of the new topic.
    */
   #ofTopicsThatStayed(assigned: readonly GroupPartition[], ids: ReadonlyMap<string, Uuid>): GroupPartition[] {
     return assigned.filter((partition) => {
@@ -292,11 +296,11 @@ export class ClassicMember extends Member {
     this.owned = new Set(assigned);
     this.state = 'stable';
     if (assigned.length > 0) this.fetch();
-    // What it has let go of may now be given to another.
+    // Rejoin so that the revoked partitions can be assigned to another member.
     if (lost.length > 0) this.#rejoin();
   }
 
-  /** A commit as of the generation before comes late. */
+  /** Occasionally sends a late commit with the previous generation. */
   #straggle(): void {
     if (this.generation < 0 || !this.peer.ports.random.chance(STRAGGLERS)) return;
     const counts = this.topics.counts(this.plan.topics);
@@ -311,7 +315,7 @@ export class ClassicMember extends Member {
     );
   }
 
-  // Being a member.
+  // Heartbeats and error handling
 
   #beat(): void {
     if (this.state === 'gone') return;
@@ -357,7 +361,6 @@ export class ClassicMember extends Member {
     if (round === this.round && this.state === 'stable' && errorCode !== null) this.#refused(errorCode);
   }
 
-  /** Does what an error asks for. */
   #refused(errorCode: ErrorCode): void {
     switch (errorCode) {
       case ErrorCode.REBALANCE_IN_PROGRESS:
@@ -384,7 +387,7 @@ export class ClassicMember extends Member {
         return undefined;
       case ErrorCode.NONE:
       default:
-        // It is tried again; a sync whose fate is unknown by joining again.
+        // The request will be retried. A sync with an unknown outcome is retried by rejoining.
         if (this.state === 'syncing') this.#rejoin();
         return undefined;
     }

@@ -10,9 +10,9 @@ import type { GroupTopics } from './group-topics.ts';
 import type { GroupLedger } from './ledger.ts';
 import { Member } from './member.ts';
 
-/** A client that is refused is started anew by somebody after a while. */
+/** Delay before a client that the group rejected starts over. */
 const REFUSED_RETRY_MS = 400;
-/** How soon it says that it has done what it was told. */
+/** Delay before the heartbeat that acknowledges a new assignment. */
 const ACKNOWLEDGE_MS = 5;
 const FIRST_COMMIT_BY_EPOCH = 9;
 const FIRST_VERSION_WITH_OWN_MEMBER_ID = 1;
@@ -20,16 +20,19 @@ const LEAVES = -1;
 const LEAVES_FOR_A_WHILE = -2;
 
 /**
- * One life of a consumer of the consumer protocol (KIP-848): its heartbeats say what has changed, and it does
- * what the answers tell it as Kafka's consumer does. It lets go of what it is no longer to have, takes what
- * it was given, and says what it has.
+ * One incarnation of a consumer protocol (KIP-848) member. Its heartbeats carry only the fields that changed.
+ * Like Kafka's consumer, it reconciles each target assignment by revoking the partitions it lost, adding the
+ * new ones, and reporting what it owns.
  *
- *     finding ──coordinator──▶ joining ──epoch──▶ stable ◀──has done it── reconciling        any ──fenced──▶ joining        any ──stop, leave──▶ gone
+ * States: `finding` → `joining` → `stable` ⇄ `reconciling`. A fenced member returns to `joining`. Any state
+ * moves to `gone` when the member stops or leaves.
  */
 export class ConsumerMember extends Member {
-  /** Member epoch; 0 to join. */
+  /** The member epoch, or 0 when joining. */
   generation = 0;
-  /** The next heartbeat says everything: the fate of the one before is not known. */
+  /**
+   * Whether the next heartbeat must include all fields because the outcome of the previous one is unknown.
+   */
   #isFull = true;
 
   constructor(plan: MemberPlan, life: number, ledger: GroupLedger, topics: GroupTopics, ports: PeerPorts) {
@@ -67,7 +70,7 @@ export class ConsumerMember extends Member {
     else this.peer.stop();
   }
 
-  // Heartbeats.
+  // Heartbeats
 
   #tick(): void {
     if (this.state === 'gone') return;
@@ -142,7 +145,8 @@ export class ConsumerMember extends Member {
       generation: response.memberEpoch,
       memberId: this.memberId,
       assigned: target,
-      // One that was told to let something go may be thrown out for that, however it lives.
+      // A member that must revoke partitions can be fenced for failing to do so, even if it keeps
+      // heartbeating.
       secureMs: target === null ? Math.min(rebalanceTimeoutMs, sessionTimeoutMs) : 0,
     });
     if (target !== null) {
@@ -153,7 +157,7 @@ export class ConsumerMember extends Member {
     } else if (hasReported || this.state === 'joining') this.state = 'stable';
   }
 
-  /** Partitions of topics that it does not know yet it takes later, when it is told of them again. */
+  /** Resolves topic IDs to names. Unknown topics are skipped until the coordinator resends the assignment. */
   #named(
     topics: readonly { readonly topicId: string; readonly partitions: readonly number[] }[],
   ): GroupPartition[] {
@@ -198,7 +202,7 @@ export class ConsumerMember extends Member {
     }
   }
 
-  // Offsets.
+  // Offsets
 
   protected override get maxCommitVersion(): number {
     return Math.max(this.plan.versions.commit, FIRST_COMMIT_BY_EPOCH);

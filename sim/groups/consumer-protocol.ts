@@ -3,19 +3,18 @@ import { ConsumerProtocolAssignment } from '../../src/protocol/messages/consumer
 import { ConsumerProtocolSubscription } from '../../src/protocol/messages/consumer-protocol-subscription.ts';
 import type { GroupPartition } from './group-events.ts';
 
-/** What one member says in its JoinGroup. */
+/** The subscription that a member sends in JoinGroup. */
 export interface Subscription {
   readonly memberId: string;
   readonly topics: readonly string[];
   readonly owned: readonly GroupPartition[];
-  /** Of what it owns; -1 for none. */
+  /** Generation in which `owned` was assigned, or -1. */
   readonly generation: number;
 }
 
 const VERSION = 3;
 const VERSION_BYTES = 2;
 
-/** The bytes of a subscription. */
 export function encodeSubscription({ topics, owned, generation }: Omit<Subscription, 'memberId'>): Buffer {
   const body = { topics: [...topics].sort(), userData: null, ownedPartitions: byTopic(owned) };
   const bytes = codecOf(ConsumerProtocolSubscription, VERSION).encode(
@@ -26,7 +25,6 @@ export function encodeSubscription({ topics, owned, generation }: Omit<Subscript
   return bytes;
 }
 
-/** Reads a subscription. */
 export function decodeSubscription(memberId: string, bytes: Buffer): Subscription {
   const { topics, ownedPartitions, generationId } = codecOf(ConsumerProtocolSubscription, VERSION).decode(
     bytes,
@@ -35,7 +33,6 @@ export function decodeSubscription(memberId: string, bytes: Buffer): Subscriptio
   return { memberId, topics, owned: flat(ownedPartitions), generation: generationId };
 }
 
-/** The bytes of an assignment. */
 export function encodeAssignment(partitions: readonly GroupPartition[]): Buffer {
   const bytes = codecOf(ConsumerProtocolAssignment, VERSION).encode(
     { assignedPartitions: byTopic(partitions), userData: null },
@@ -45,15 +42,16 @@ export function encodeAssignment(partitions: readonly GroupPartition[]): Buffer 
   return bytes;
 }
 
-/** Reads an assignment; none at all is an empty one. */
+/** Decodes an assignment. An empty buffer is an empty assignment. */
 export function decodeAssignment(bytes: Buffer): GroupPartition[] {
   if (bytes.length === 0) return [];
   return flat(codecOf(ConsumerProtocolAssignment, VERSION).decode(bytes, VERSION_BYTES).assignedPartitions);
 }
 
 /**
- * What a leader assigns: to each partition one of those that subscribe to its topic, evenly. `cooperative`:
- * members keep what they own, and what is to move is given to nobody until its owner has let it go.
+ * Computes the leader's assignment, spreading each topic's partitions evenly over its subscribers. If
+ * `cooperative` is set, members keep the partitions they own, and a partition that must move stays unassigned
+ * until its owner has revoked it.
  */
 export function assign(
   members: readonly Subscription[],
@@ -91,7 +89,7 @@ export function assign(
   return assigned;
 }
 
-/** Who says that it owns what; the newest generation is believed. */
+/** Maps each partition to the member that claims it. The claim with the highest generation wins. */
 function ownersOf(members: readonly Subscription[]): Map<GroupPartition, string> {
   const owners = new Map<GroupPartition, string>();
   for (const { memberId, owned } of [...members].sort((a, b) => a.generation - b.generation)) {
@@ -115,7 +113,6 @@ function flat(
   return topics.flatMap(({ topic, partitions }) => partitions.map((partition) => `${topic}-${partition}`));
 }
 
-/** Topic and index of a partition. */
 export function splitPartition(partition: GroupPartition): { topic: string; index: number } {
   const at = partition.lastIndexOf('-');
   return { topic: partition.slice(0, at), index: Number(partition.slice(at + 1)) };

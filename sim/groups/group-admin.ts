@@ -13,12 +13,12 @@ import { OffsetsClient } from './offsets-client.ts';
 const RETRY_MS = 50;
 const NEWEST_VERSION = 99;
 const ADMIN = 'admin';
-/** What a deletion makes of an offset. */
+/** The value recorded for a deleted offset. */
 const DELETED: CommittedValue = 'deleted';
 
 /**
- * Somebody outside of all groups: makes and deletes topics, groups and offsets, takes static members out,
- * commits and reads offsets without being a member.
+ * An admin client that belongs to no group. It creates and deletes topics, deletes groups and offsets,
+ * removes static members, and commits and fetches offsets as a non-member.
  */
 export class GroupAdmin {
   readonly #ledger: GroupLedger;
@@ -34,7 +34,7 @@ export class GroupAdmin {
     this.#peer.start();
   }
 
-  /** Makes a topic; `done` once the broker names its id. Tried until it is done. */
+  /** Creates a topic, retrying until it succeeds. Calls `done` once the broker reports the topic ID. */
   createTopic(plan: GroupTopicPlan, done: () => void): void {
     const again = (): void => this.#peer.later(RETRY_MS, () => this.createTopic(plan, done));
     const { name, partitions: numPartitions } = plan;
@@ -53,7 +53,7 @@ export class GroupAdmin {
     if (!sent) again();
   }
 
-  /** Looks a topic up until it is there, and tells everybody. */
+  /** Polls metadata until the topic exists, then publishes it to all clients. */
   refreshTopic(name: string, done: () => void): void {
     const again = (): void => this.#peer.later(RETRY_MS, () => this.refreshTopic(name, done));
     const sent = this.#peer.send(
@@ -70,7 +70,7 @@ export class GroupAdmin {
     if (!sent) again();
   }
 
-  /** Deletes a topic with what groups have committed of it; `done` once it is gone. */
+  /** Deletes a topic, which also deletes its committed offsets. Calls `done` once the topic is gone. */
   deleteTopic(
     name: string,
     groups: readonly string[],
@@ -98,7 +98,7 @@ export class GroupAdmin {
     if (!sent) again();
   }
 
-  /** Gives a topic more partitions; tried once. */
+  /** Adds partitions to a topic. Does not retry. */
   growTopic(name: string, count: number): void {
     this.#peer.send(
       CREATE_PARTITIONS,
@@ -114,7 +114,7 @@ export class GroupAdmin {
     );
   }
 
-  /** Deletes a group, if it is empty; tried once. */
+  /** Deletes a group if it is empty. Does not retry. */
   deleteGroup(group: string, partitions: readonly GroupPartition[]): void {
     const sent = this.#peer.send(
       DELETE_GROUPS,
@@ -126,7 +126,7 @@ export class GroupAdmin {
     const ask = this.#ledger.ask({ api: 'delete-group', group, actor: ADMIN, values: deletions(partitions) });
   }
 
-  /** Deletes offsets of topics that the group does not read; tried once. */
+  /** Deletes offsets of topics that the group is not subscribed to. Does not retry. */
   deleteOffsets(group: string, partitions: readonly GroupPartition[]): void {
     const byTopic = [...Map.groupBy(partitions.map(splitPartition), ({ topic }) => topic)];
     const sent = this.#peer.send(
@@ -145,7 +145,7 @@ export class GroupAdmin {
           .find(({ errorCode }) => errorCode !== 0);
         const errorCode =
           response?.errorCode === ErrorCode.NONE ? (refused?.errorCode ?? 0) : response?.errorCode;
-        // Of several topics some may be refused: then nobody looks which.
+        // With several topics the deletion may have partially succeeded, so record the outcome as unknown.
         const mixed = refused !== undefined && byTopic.length > 1;
         this.#ledger.told(ask, mixed ? null : (errorCode ?? null));
       },
@@ -159,7 +159,7 @@ export class GroupAdmin {
     });
   }
 
-  /** Takes a static member out by its name. */
+  /** Removes a static member by its instance ID. */
   evict(group: string, instanceId: string): void {
     const sent = this.#peer.send(
       LEAVE_GROUP,
@@ -171,13 +171,13 @@ export class GroupAdmin {
     const ask = this.#ledger.ask({ api: 'leave', group, actor: ADMIN, instanceId });
   }
 
-  /** Commits from outside; only a group without members takes that. */
+  /** Commits as a non-member, which only an empty group accepts. */
   commit(group: string, partitions: readonly GroupPartition[], maxVersion: number): void {
     if (partitions.length === 0) return;
     this.#offsets.commit(this.#peer, caller(group), { partitions, maxVersion }, atOnce, () => undefined);
   }
 
-  /** Reads offsets; `done` only when that went well. */
+  /** Fetches offsets, retrying until it succeeds, then calls `done`. */
   fetch(group: string, partitions: readonly GroupPartition[], done: () => void): void {
     if (partitions.length === 0) return done();
     const again = (): void => this.#peer.later(RETRY_MS, () => this.fetch(group, partitions, done));

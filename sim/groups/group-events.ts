@@ -1,12 +1,12 @@
-/** What clients of groups report: all that the checkers of groups look at. */
+/** Events reported by group clients. They are the only input to the group checkers. */
 
-/** A partition within a group's view, as `topic-partition`. */
+/** A partition, formatted as `topic-partition`. */
 export type GroupPartition = string;
 
-/** A committed offset as text, `offset:metadata`; every commit of a run has its own. */
+/** A committed offset, formatted as `offset:metadata`. Every commit in a run has a unique value. */
 export type CommittedValue = string;
 
-/** What is asked of the coordinator. */
+/** The kind of request sent to the coordinator. */
 export type GroupApi =
   | 'join'
   | 'sync'
@@ -19,26 +19,29 @@ export type GroupApi =
   | 'delete-offsets'
   | 'delete-topic';
 
-/** One request, from when it is asked. `seq` orders all asking and telling of a run. */
+/** A request that a client has sent. `seq` totally orders all requests and responses in a run. */
 export interface GroupAsk {
   readonly seq: number;
   readonly atMs: number;
   readonly api: GroupApi;
   readonly group: string;
-  /** One life of a member, or who else asks. */
+  /** The member incarnation or other client that sent the request. */
   readonly actor: string;
   readonly memberId: string;
   readonly instanceId: string | null;
-  /** Generation or member epoch; negative for none. */
+  /** Generation or member epoch. Negative if there is none. */
   readonly generation: number;
-  /** What a commit wants to be, or what a deletion of offsets is about. */
+  /** The offsets being committed or deleted. */
   readonly values: ReadonlyMap<GroupPartition, CommittedValue>;
 }
 
-/** What an answer means to whoever asked: it is so, it is not and will not be, or nobody knows. */
+/**
+ * What the client can conclude from a response: the request took effect, it never will, or the outcome is
+ * unknown.
+ */
 export type GroupOutcome = 'accepted' | 'refused' | 'unknown';
 
-/** Something that a client of a group saw or did. */
+/** An action or observation of a group client. */
 export type GroupEvent =
   | { readonly kind: 'group-asked'; readonly ask: GroupAsk }
   | {
@@ -47,31 +50,36 @@ export type GroupEvent =
       readonly seq: number;
       readonly atMs: number;
       readonly outcome: GroupOutcome;
-      /** Name of the error, for people. */
+      /** Error name, for display only. */
       readonly error: string;
-      /** For how long from the asking on the member is one, at least; 0 where nothing follows. */
+      /**
+       * How long membership is guaranteed, measured from the request. 0 if the response guarantees nothing.
+       */
       readonly secureMs: number;
-      /** Generation or epoch that the answer names; -1 for none. */
+      /** Generation or member epoch in the response, or -1. */
       readonly generation: number;
-      /** Id that the answer gives to the member, or its own. */
+      /** The member ID in the response, or else the one in the request. */
       readonly memberId: string;
-      /** Of a sync or a heartbeat of the consumer protocol: what the member has from now on. */
+      /** The member's new assignment, for SyncGroup and ConsumerGroupHeartbeat. */
       readonly assigned: readonly GroupPartition[] | null;
-      /** Of a commit: what became of each partition; of a fetch: what was found, null for nothing. */
+      /**
+       * `partitions` holds a commit's outcome per partition. `found` holds a fetch's results, with null for
+       * no offset.
+       */
       readonly partitions: ReadonlyMap<GroupPartition, GroupOutcome>;
       readonly found: ReadonlyMap<GroupPartition, CommittedValue | null>;
     }
-  /** A member no longer counts these as its own, or (null) none. */
+  /** A member revoked these partitions. Null means all of them. */
   | {
       readonly kind: 'revoked';
       readonly group: string;
       readonly actor: string;
       readonly partitions: readonly GroupPartition[] | null;
     }
-  /** The broker has been started; what it did not keep in its logs is forgotten. */
+  /** The broker has started, so any state that was not in its logs is lost. */
   | { readonly kind: 'broker-started'; readonly seq: number };
 
-/** A line for the trace. */
+/** Formats an event as a trace line. */
 export function describeGroupEvent(event: GroupEvent): string {
   switch (event.kind) {
     case 'group-asked': {

@@ -10,21 +10,20 @@ import type { GroupTopics } from './group-topics.ts';
 import type { GroupLedger } from './ledger.ts';
 import type { Member } from './member.ts';
 
-/** Of the churn: how long somebody stands still, ms. */
+/** Upper bounds on how long churn pauses a member. */
 const PAUSES_MS = [50, 500, 4_000] as const;
 const AWAY_MS = [1, 100, 2_000] as const;
 const MOST_PARTITIONS = 8;
 /**
- * Of those that are away when churn stops, and of those that are there when the broker goes down for the last
- * time: the shares that never come back.
+ * Probabilities that a member never returns if it is absent when churn stops, or is running at the broker's
+ * final crash.
  */
 const STAYS_AWAY = 0.3;
 const DIES_AT_THE_END = 0.25;
-/** Of those that are there when churn stops: the share that leaves for good, all within so many ms. */
+/** Probability that a running member leaves permanently when churn stops, and the window in which it does. */
 const LEAVES_LAST = 0.3;
 const LEAVES_WITHIN_MS = 10;
 
-/** What the people of a run are given. */
 export interface GroupPeopleOptions {
   readonly ledger: GroupLedger;
   readonly topics: GroupTopics;
@@ -33,19 +32,21 @@ export interface GroupPeopleOptions {
   readonly portsFor: (host: string) => PeerPorts;
 }
 
-/** The members of all groups through all their lives, those who administer, and the topics that they read. */
+/**
+ * Drives the client side of a run: every incarnation of every member, the admin operations, and the topics.
+ */
 export class GroupPeople {
   readonly #scenario: GroupScenario;
   readonly #options: GroupPeopleOptions;
   readonly #lives = new Map<MemberPlan, Member[]>();
   readonly #counts: Map<string, number>;
   readonly #missing = new Set<string>();
-  /** Most partitions that a topic ever had. */
+  /** Highest partition count that each topic has ever had. */
   readonly #most = new Map<string, number>();
   readonly groups: readonly string[];
   #life = 0;
   #calm = false;
-  /** While all stay away. */
+  /** Whether all members are being kept out of their groups. */
   #idle = false;
 
   constructor(scenario: GroupScenario, options: GroupPeopleOptions) {
@@ -55,9 +56,8 @@ export class GroupPeople {
     this.groups = [...new Set([...scenario.members.map(({ group }) => group), ...scenario.simpleGroups])];
   }
 
-  // Topics.
+  // Topics
 
-  /** Makes every topic. */
   makeTopics(): void {
     for (const topic of this.#scenario.topics) this.#make(topic);
   }
@@ -68,26 +68,26 @@ export class GroupPeople {
     this.#options.admin.createTopic(topic, () => this.#missing.delete(topic.name));
   }
 
-  /** True when no topic is on its way. */
+  /** Whether no topic is being created or recreated. */
   get topicsAreThere(): boolean {
     return this.#missing.size === 0;
   }
 
-  /** Every partition that there ever was. */
+  /** Returns every partition that has ever existed. */
   partitions(): GroupPartition[] {
     return [...this.#most].flatMap(([name, count]) =>
       Array.from({ length: count }, (_, i) => `${name}-${i}`),
     );
   }
 
-  // Members.
+  // Members
 
-  /** All lives that are not over. */
+  /** All running member incarnations. */
   get lives(): Member[] {
     return [...this.#lives.values()].flat().filter(({ state }) => state !== 'gone');
   }
 
-  /** Everybody begins. */
+  /** Starts all members and standalone consumers. */
   start(): void {
     for (const plan of this.#scenario.members) this.#begin(plan);
     this.#commitFromOutside();
@@ -109,7 +109,7 @@ export class GroupPeople {
     });
   }
 
-  /** Something happens to one member. */
+  /** Disrupts one random member. */
   churn(): void {
     if (this.#idle) return;
     const { random } = this.#options;
@@ -129,7 +129,7 @@ export class GroupPeople {
       case 'drop':
         return life.dropConnection();
       case 'again':
-        // A static member that is started a second time takes the place of the first, which does not know.
+        // A second instance of a static member replaces the first, which keeps running until it is fenced.
         if (plan.instanceId !== null && this.lives.length < 2 * this.#scenario.members.length)
           this.#begin(plan);
         return undefined;
@@ -140,7 +140,10 @@ export class GroupPeople {
     if ((this.#lives.get(plan) ?? []).every(({ state }) => state === 'gone')) this.#begin(plan);
   }
 
-  /** The last to happen to members: each is there once, and then some leave, one shortly after another. */
+  /**
+   * Ends churn. At most one incarnation of each member remains, and then some members leave in quick
+   * succession.
+   */
   calm(): void {
     this.#calm = true;
     for (const plan of this.#scenario.members) {
@@ -153,7 +156,7 @@ export class GroupPeople {
     this.#shrink();
   }
 
-  /** An assignment for the first that leave is still being made when others do. */
+  /** Makes members leave while the assignment triggered by an earlier leave is still being computed. */
   #shrink(): void {
     const { ledger, random } = this.#options;
     const { clock } = ledger.world;
@@ -164,18 +167,18 @@ export class GroupPeople {
     }
   }
 
-  /** True if others of its group are there. */
+  /** Whether the member's group has other running members. */
   #mayGo(plan: MemberPlan): boolean {
     return this.lives.some((life) => life.plan !== plan && life.plan.group === plan.group);
   }
 
-  /** Some die, and nobody comes in their place. */
+  /** Kills some members without replacing them. */
   loseSome(): void {
     for (const life of this.lives)
       if (this.#mayGo(life.plan) && this.#options.random.chance(DIES_AT_THE_END)) life.die();
   }
 
-  /** All leave or die, and come back only when they are told to. */
+  /** Makes every member leave or crash. None returns until `restartAll` is called. */
   allGo(): void {
     this.#idle = true;
     for (const life of this.lives) {
@@ -185,16 +188,16 @@ export class GroupPeople {
     }
   }
 
-  /** All who went come back, and churn goes on. */
+  /** Restarts all stopped members and resumes churn. */
   allReturn(): void {
     this.#idle = false;
     for (const plan of this.#scenario.members) this.#ensure(plan);
     this.#commitFromOutside();
   }
 
-  // Administration.
+  // Admin operations
 
-  /** Somebody does something to groups, offsets or topics. */
+  /** Runs a random admin operation on a group, its offsets or a topic. */
   administrate(): void {
     const { random, admin, topics } = this.#options;
     const group = random.pick(this.groups);
@@ -233,8 +236,9 @@ export class GroupPeople {
   }
 
   /**
-   * A static member that takes the place of a leader need not learn that it leads, and then nobody looks at
-   * the topics (what KIP-814 mends from version 9 on, for changes after it).
+   * Whether topics must stay unchanged. A static member that replaces the leader may not learn that it is the
+   * leader, in which case no member watches topic metadata. KIP-814 fixes this from JoinGroup v9, but only
+   * for later changes.
    */
   get #topicsStay(): boolean {
     return this.#scenario.members.some(
@@ -256,7 +260,7 @@ export class GroupPeople {
     );
   }
 
-  /** A consumer that assigns its partitions itself commits now and then. */
+  /** Simulates consumers with manually assigned partitions, which commit periodically. */
   #commitFromOutside(): void {
     const { random, admin } = this.#options;
     for (const group of this.#scenario.simpleGroups) {
@@ -267,11 +271,11 @@ export class GroupPeople {
     if (this.#scenario.simpleGroups.length > 0) this.#later(400, () => this.#commitFromOutside());
   }
 
-  // The end.
+  // Convergence
 
   /**
-   * What each group has settled on as text, or null when one has not: all are stable in one generation and
-   * each partition has one owner.
+   * Returns a summary of each group's generation, or null if any group has not converged. A group has
+   * converged when all members are stable in the same generation and every partition has exactly one owner.
    */
   settled(): string | null {
     const texts: string[] = [];
@@ -291,7 +295,7 @@ export class GroupPeople {
     return texts.join(', ');
   }
 
-  /** Where everybody stands, for people. */
+  /** Describes every member's state, for failure messages. */
   describe(): string {
     return this.lives
       .map(

@@ -19,29 +19,29 @@ import { GroupLedger } from './ledger.ts';
 const DOWN_MS = 60;
 const LIMP_MS = 300;
 const OPERATIONS_AHEAD = 40;
-/** Virtual time in which a healed broker must be up, and topics be there. */
+/** Virtual time within which a healed broker must be up and all topics must exist. */
 const UP_LIMIT_MS = 60_000;
-/** How long a group must stay as it is to count as settled, ms. */
+/** How long a group must stay unchanged to be considered converged. */
 const SETTLED_MS = 1_000;
 /**
- * A client's request whose answer was lost is given up after this time (see `Peer`); it happens once on each
- * of the two ways into a cooperative group.
+ * Client timeout for a lost response (see `Peer`). It can expire once in each of the two rounds of a
+ * cooperative rebalance.
  */
 const LOST_ANSWER_MS = 5_000;
 const SLACK_MS = 4_000;
 const ROUNDS = 2;
 const CALM_CHORES = { checkpointMs: 60_000, highWatermarkMs: 5_000, retentionMs: 60_000 };
 const WINDOW_BYTES = 128_000;
-/** Times without members, as shares of the retention time. */
+/** Maximum lengths of the periods without members, as fractions of the offset retention time. */
 const IDLE_SHARES = [0.9, 0.9, 2] as const;
-/** Between those times members are there for so long, ms. */
+/** How long members return for between those periods. */
 const BACK_MS = 2_000;
 const LIVENESS = 'a group settles when churn stops';
 
 /**
- * A run of the whole broker with groups: members come, go, pause and die while the broker is stopped,
- * crashes, and its disk and network fail. Then all that ends: the groups must settle in time, the committed
- * offsets must be there, and again after one more crash.
+ * Simulates consumer groups on one broker. Members join, leave, pause and crash while the broker restarts,
+ * crashes, and suffers disk and network faults. After the faults are lifted, the groups must converge in time
+ * and the committed offsets must be intact, both before and after one more crash.
  */
 export class GroupRun {
   readonly #world: World;
@@ -79,7 +79,10 @@ export class GroupRun {
     });
   }
 
-  /** Runs until `events` have happened and everything has settled. What is broken is in `world.failure`. */
+  /**
+   * Simulates `events` events, then waits for the groups to converge. Any violation is recorded in
+   * `world.failure`.
+   */
   async run(events: number): Promise<void> {
     const { clock } = this.#world;
     this.#startNode();
@@ -116,7 +119,7 @@ export class GroupRun {
     };
   }
 
-  /** Runs events until `condition` holds, time is over (false) or the run has failed. */
+  /** Runs events until `condition` holds or the run fails. Returns false if `limitMs` elapses first. */
   async #drive(condition: () => boolean, limitMs: number): Promise<boolean> {
     const { clock } = this.#world;
     const endMs = clock.monotonicMs() + limitMs;
@@ -135,7 +138,7 @@ export class GroupRun {
     }
   }
 
-  // Trouble.
+  // Fault injection
 
   #every(meanMs: number, step: () => void): void {
     if (meanMs === 0) return;
@@ -180,7 +183,7 @@ export class GroupRun {
     if (this.#node.state === 'up') this.#node.stop(() => this.#restartLater());
   }
 
-  /** The broker may be offline in part: somebody starts it anew. */
+  /** Simulates an operator restarting a broker whose storage may be partially offline. */
   #restartSoon(): void {
     const { clock } = this.#world;
     clock.schedule(clock.monotonicMs() + this.#random.below(LIMP_MS), () => {
@@ -211,9 +214,9 @@ export class GroupRun {
   }
 
   /**
-   * All members stay away for parts of the retention time, and for longer, so that offsets expire, and not
-   * before. In between they come back, or nobody does, so that a group without members is older than one
-   * part.
+   * Keeps all groups empty for periods shorter and longer than the retention time, to check that offsets
+   * expire but not early. Members sometimes stay away between periods, so a group can be empty for longer
+   * than one period.
    */
   async #standIdle(retentionMs: number): Promise<void> {
     for (const [i, share] of IDLE_SHARES.entries()) {
@@ -234,7 +237,7 @@ export class GroupRun {
     await this.#drive(() => clock.monotonicMs() >= end, Number.POSITIVE_INFINITY);
   }
 
-  // The end.
+  // Healing
 
   async #heal(): Promise<void> {
     this.#healing = true;
@@ -242,12 +245,15 @@ export class GroupRun {
     liftTroubles(this.#node, this.#internet);
     this.#people.calm();
     if (this.#node.state === 'down') this.#startNode();
-    // What the disk broke stays broken until the next start.
+    // Storage that went offline after a disk fault stays offline until a restart.
     else if (this.#node.spoiled) this.#crash('kill');
     await this.#settle();
   }
 
-  /** Waits until the broker is up, then until every group is settled and stays so, which has its time. */
+  /**
+   * Waits until the broker is up, then until every group has converged and stayed stable. Both waits have
+   * deadlines.
+   */
   async #settle(): Promise<boolean> {
     const isUp = await this.#drive(
       () => this.#node.state === 'up' && this.#people.topicsAreThere,
@@ -284,7 +290,7 @@ export class GroupRun {
     return false;
   }
 
-  /** Every committed offset, as somebody from outside gets it. */
+  /** Fetches every committed offset as a non-member, so that the checkers can verify it. */
   async #audit(): Promise<void> {
     const partitions: GroupPartition[] = this.#people.partitions();
     for (const group of this.#people.groups) {

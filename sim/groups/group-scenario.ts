@@ -2,22 +2,22 @@ import type { Random } from '../../src/base/random.ts';
 import type { DiskPace } from '../scenario.ts';
 
 /**
- * Names of protocols that a member can speak: with `range` it lets go of everything before it joins anew,
- * with `cooperative` of what it is no longer to have.
+ * Assignors that a classic member can use. `range` revokes all partitions before rejoining; `cooperative`
+ * revokes only those that move.
  */
 export type AssignorName = 'range' | 'cooperative';
 
-/** A member of a group, through all its lives. */
+/** The configuration of a group member, shared by all of its incarnations. */
 export interface MemberPlan {
   readonly name: string;
   readonly group: string;
   readonly topics: readonly string[];
   readonly protocol: 'classic' | 'consumer';
-  /** Of a classic member. */
+  /** Classic protocol only. */
   readonly protocols: readonly AssignorName[];
   /**
-   * Of one of the consumer protocol: a pattern that its topics match, in their place, and the assignor it
-   * wants.
+   * Consumer protocol only: a subscription regex that replaces `topics`, and the requested server-side
+   * assignor.
    */
   readonly pattern: string | null;
   readonly assignor: 'uniform' | 'range' | null;
@@ -27,26 +27,26 @@ export interface MemberPlan {
   readonly heartbeatMs: number;
   readonly commitEveryMs: number;
   readonly requireStable: boolean;
-  /** Highest versions of what it asks. */
+  /** Maximum version of each request. */
   readonly versions: Readonly<
     Record<'find' | 'join' | 'sync' | 'heartbeat' | 'leave' | 'commit' | 'fetch', number>
   >;
 }
 
-/** A topic that groups read. */
+/** A topic that the groups consume. */
 export interface GroupTopicPlan {
   readonly name: string;
   readonly partitions: number;
 }
 
-/** What goes wrong, and what people do; means in virtual ms, 0 is never. */
+/** Faults, churn and admin activity. Mean intervals are in virtual milliseconds; 0 disables the activity. */
 export interface GroupFaults {
   readonly churnEveryMs: number;
   readonly stopEveryMs: number;
-  /** Shares of the stops; what is left is in good order. */
+  /** Fractions of stops that are process kills and power failures. The rest are clean shutdowns. */
   readonly killShare: number;
   readonly powerShare: number;
-  /** Of the crashes: the share at one of the next operations of the disk. */
+  /** Fraction of crashes that are triggered by an upcoming disk operation. */
   readonly atOperationShare: number;
   readonly diskTroubleEveryMs: number;
   readonly breaksDisk: boolean;
@@ -57,32 +57,32 @@ export interface GroupFaults {
   readonly shortWrites: number;
 }
 
-/** Everything about a run of groups that is decided before it starts. */
+/** All parameters of a group run, fixed before it starts. */
 export interface GroupScenario {
   readonly name: GroupScenarioName;
   readonly topics: readonly GroupTopicPlan[];
   readonly members: readonly MemberPlan[];
-  /** Groups whose offsets are committed without members. */
+  /** Groups that have committed offsets but no members. */
   readonly simpleGroups: readonly string[];
   readonly faults: GroupFaults;
-  /** Settings of the broker. */
+  /** Broker settings. */
   readonly settings: Readonly<Record<string, string>>;
-  /** True if what is answered outlives a loss of power. */
+  /** Whether acknowledged commits survive a power failure. */
   readonly durable: boolean;
-  /** After this time an unused offset may be gone; null: none ever is. */
+  /** Time after which an unused offset may expire, or null if offsets never expire. */
   readonly retentionMs: number | null;
   readonly initialRebalanceDelayMs: number;
   /**
-   * Partitions and members that are looked at in one turn when a consumer group is assigned anew; undefined
-   * for what a broker takes, which is all of them at once.
+   * Partitions and members processed per event loop iteration when computing a consumer group's assignment.
+   * Undefined selects the broker's default, which completes these small groups in one step.
    */
   readonly assignmentWork: number | undefined;
 }
 
 /**
- * Runs of groups by name; `groups` is any of the others. In `groups-calm` only members come and go; in
- * `groups-admin` groups, offsets and topics are deleted as well; in `groups-expiry` unused offsets and groups
- * go by themselves. In `groups-consumer` members speak the consumer protocol, in `groups-mixed` some do.
+ * Group scenarios. `groups` picks one of the others at random. `groups-calm` has only member churn,
+ * `groups-admin` also deletes groups, offsets and topics, and `groups-expiry` lets unused offsets and groups
+ * expire. All members use the consumer protocol in `groups-consumer`, and some do in `groups-mixed`.
  */
 export const GROUP_SCENARIOS = [
   'groups',
@@ -98,15 +98,13 @@ export const GROUP_SCENARIOS = [
   'groups-mixed',
 ] as const;
 
-/** Name of such a run. */
 export type GroupScenarioName = (typeof GROUP_SCENARIOS)[number];
 
-/** True for the name of a run of groups. */
 export function isGroupScenario(name: string): name is GroupScenarioName {
   return GROUP_SCENARIOS.some((known) => known === name);
 }
 
-/** Where the trouble of those scenarios comes from that are about the protocol. */
+/** Scenarios from which `groups-consumer` and `groups-mixed` borrow their faults. */
 const WITH_FAULTS = [
   'groups-calm',
   'groups-kill',
@@ -119,10 +117,10 @@ const WITH_FAULTS = [
 
 const MINUTE_MS = 60_000;
 const NEVER_CHECKED = '600000';
-/** From an assignment in some dozens of steps to one in a few, and as often all at once. */
+/** Half of the runs compute an assignment in one step; the rest take from a few steps to a few dozen. */
 const ASSIGNMENT_WORK = [1, 4, undefined, undefined, 15, undefined] as const;
 
-/** Draws the details; the same generator state gives the same. */
+/** Generates a scenario deterministically from the state of `random`. */
 export function drawGroupScenario(wanted: GroupScenarioName, random: Random): GroupScenario {
   const drawn = random.below(1 << 30);
   const others = GROUP_SCENARIOS.slice(1);
@@ -141,8 +139,7 @@ export function drawGroupScenario(wanted: GroupScenarioName, random: Random): Gr
       0,
       members.length,
       ...members.map((member, i) => {
-        // After a restart the session of a classic member in a consumer group is that of the group, as with
-        // Kafka.
+        // As in Kafka, a classic member of a consumer group gets the group's session timeout after a restart.
         if (name === 'groups-mixed' && i % 2 === 0) return within(member, consumerSessionMs);
         return asConsumer(member, consumerSessionMs, topics, random);
       }),
@@ -184,17 +181,17 @@ function drawMembers(
   slowDisk: boolean,
   random: Random,
 ): MemberPlan[] {
-  // The record of a group has one protocol: after a restart who speaks only another is refused, as by Kafka.
-  // So the one that all speak is the first of all.
+  // The group metadata record stores only one protocol, so after a restart a member that does not support it
+  // is rejected, as in Kafka. Every member therefore lists the common protocol first.
   const kinds: readonly (readonly AssignorName[])[] = random.pick([
     [['range']],
     [['cooperative']],
     [['range', 'cooperative'], ['range']],
     [['cooperative', 'range'], ['cooperative']],
   ]);
-  // A static member may come back in the place of one that had let go of partitions and was about to say so.
-  // It is given what the other had, and with a cooperative protocol nobody asks for another rebalance: so it
-  // is with Kafka, too.
+  // A static member may replace an instance that had revoked partitions but not yet rejoined. It inherits the
+  // old assignment, and under the cooperative protocol nothing triggers another rebalance. Kafka behaves the
+  // same way, so cooperative groups have no static members.
   const isCooperative = kinds.some(([first]) => first === 'cooperative');
   const statics = isCooperative ? 0 : random.pick([0, 0.5, 1]);
   const slow = random.chance(0.2);
@@ -202,7 +199,7 @@ function drawMembers(
   for (let i = random.between(2, 5); i > 0; i--) {
     const name = `${group}-m${i}`;
     const isStatic = random.chance(statics);
-    // A heartbeat waits for what was committed before it, and a slow disk takes its time for that.
+    // A heartbeat waits for earlier commits, which takes longer on a slow disk.
     const sessionTimeoutMs = random.pick(slowDisk ? [3_000, 5_000] : [300, 1_000, 3_000]);
     members.push({
       name,
@@ -232,13 +229,13 @@ function drawMembers(
   return members;
 }
 
-/** The same classic member with a session of at most so long. */
+/** Returns a copy of a classic member with its session timeout capped at `maxMs`. */
 function within(member: MemberPlan, mostMs: number): MemberPlan {
   const sessionTimeoutMs = Math.min(member.sessionTimeoutMs, mostMs);
   return { ...member, sessionTimeoutMs, heartbeatMs: Math.min(member.heartbeatMs, sessionTimeoutMs / 4) };
 }
 
-/** The same member in the consumer protocol. */
+/** Returns a copy of the member that uses the consumer protocol. */
 function asConsumer(
   member: MemberPlan,
   sessionTimeoutMs: number,

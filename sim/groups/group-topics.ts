@@ -1,31 +1,33 @@
 import { ZERO_UUID, type Uuid } from '../../src/base/uuid.ts';
 
-/** What clients know of a topic. */
 export interface KnownTopic {
   readonly id: Uuid;
   readonly partitions: number;
 }
 
-/** The topics of a run as all its clients know them: they have asked for metadata just now. */
+/** Topic metadata shared by all clients in a run, as if each had just refreshed it. */
 export class GroupTopics {
   readonly #topics = new Map<string, KnownTopic>();
-  /** Ids of those that are going or gone. */
+  /** IDs of topics that are deleted or being deleted. */
   readonly #gone = new Set<Uuid>();
 
-  /** It exists, or has grown. False if it is going: it was looked up just before, and that counts no more. */
+  /**
+   * Records a new or expanded topic. Returns false if the metadata is stale because the topic is being
+   * deleted.
+   */
   set(name: string, topic: KnownTopic): boolean {
     if (this.#gone.has(topic.id)) return false;
     this.#topics.set(name, topic);
     return true;
   }
 
-  /** It is going, or gone. */
+  /** Marks a topic as deleted or being deleted. */
   delete(name: string): void {
     this.#gone.add(this.idOf(name));
     this.#topics.delete(name);
   }
 
-  /** Number of partitions by name, of those that exist. */
+  /** Returns the partition count of each named topic that exists. */
   counts(names: readonly string[]): Map<string, number> {
     const counts = new Map<string, number>();
     for (const name of names) {
@@ -35,12 +37,12 @@ export class GroupTopics {
     return counts;
   }
 
-  /** Id of a topic, zero for one that is not there. */
+  /** Returns the topic's ID, or `ZERO_UUID` if it does not exist. */
   idOf(name: string): Uuid {
     return this.#topics.get(name)?.id ?? ZERO_UUID;
   }
 
-  /** Name of a topic by its id. */
+  /** Returns the topic's name, or an empty string if it does not exist. */
   nameOf(id: Uuid): string {
     for (const [name, topic] of this.#topics) if (topic.id === id) return name;
     return '';

@@ -6,7 +6,10 @@ import type { World } from '../world.ts';
 const OFFSETS = `${DATA_DIRECTORY}/__consumer_offsets-`;
 const TROUBLE_MS = [10, 40, 300] as const;
 
-/** What fails of the logs that hold the groups; after the last the broker may be offline in part. */
+/**
+ * Disk faults on the `__consumer_offsets` logs. A flush failure can take part of the broker's storage
+ * offline.
+ */
 const FAULTS: Readonly<Record<'no-room' | 'append' | 'flush', DiskFault>> = {
   'no-room': { operation: 'append', pathPrefix: OFFSETS, code: 'ENOSPC' },
   append: { operation: 'append', pathPrefix: OFFSETS, probability: 0.5 },
@@ -14,8 +17,8 @@ const FAULTS: Readonly<Record<'no-room' | 'append' | 'flush', DiskFault>> = {
 };
 
 /**
- * Makes the disk fail under the groups for a while. @returns true when the broker is to be started anew
- * afterwards
+ * Injects a temporary disk fault that affects the offsets logs. Returns true if the broker must be restarted
+ * afterwards.
  */
 export function troubleGroupDisk(
   world: World,

@@ -6,8 +6,8 @@ type Told = Extract<GroupEvent, { kind: 'group-told' }>;
 
 const NO_VALUES: ReadonlyMap<GroupPartition, CommittedValue> = new Map();
 /**
- * After these nobody knows whether it was done: the answer may have been lost on its way, or the record be in
- * the log all the same.
+ * Errors that leave the outcome unknown: the response may have been lost, or the record may be in the log
+ * anyway.
  */
 const UNKNOWN_FATE: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.COORDINATOR_NOT_AVAILABLE,
@@ -17,7 +17,7 @@ const UNKNOWN_FATE: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.KAFKA_STORAGE_ERROR,
 ]);
 
-/** Puts what the clients of groups do and are told into one order, for the checkers. */
+/** Records the requests and responses of all group clients in a total order, for the checkers. */
 export class GroupLedger {
   readonly world: World;
   #seq = 0;
@@ -27,7 +27,6 @@ export class GroupLedger {
     this.world = world;
   }
 
-  /** Notes that something is asked. */
   ask(
     ask: Pick<GroupAsk, 'api' | 'group' | 'actor'> &
       Partial<Pick<GroupAsk, 'memberId' | 'instanceId' | 'generation' | 'values'>>,
@@ -45,7 +44,7 @@ export class GroupLedger {
     return full;
   }
 
-  /** Notes what an answer says. @param errorCode null: the connection was lost before one came */
+  /** Records a response. `errorCode` is null if the connection was lost before the response arrived. */
   told(
     ask: GroupAsk,
     errorCode: ErrorCode | null,
@@ -70,35 +69,33 @@ export class GroupLedger {
     });
   }
 
-  /** Notes what a member gives up; null is all. */
+  /** Records that a member revoked partitions. Null means all of them. */
   revoked(group: string, actor: string, partitions: readonly GroupPartition[] | null): void {
     this.world.emit({ kind: 'revoked', group, actor, partitions });
   }
 
-  /** Notes that the broker is up again. */
   started(): void {
     this.world.emit({ kind: 'broker-started', seq: ++this.#seq });
   }
 
-  /** An offset to commit that no other commit has, with its metadata. */
+  /** Returns an offset and metadata that no other commit in the run uses. */
   nextOffset(actor: string): { readonly offset: number; readonly metadata: string } {
     const offset = ++this.#values;
     return { offset, metadata: `by ${actor}` };
   }
 }
 
-/** Who is told by a heartbeat to join anew is a member. */
+/** REBALANCE_IN_PROGRESS in response to a heartbeat still confirms membership. */
 function isMember({ api }: GroupAsk, errorCode: ErrorCode | null): boolean {
   return api === 'heartbeat' && errorCode === ErrorCode.REBALANCE_IN_PROGRESS;
 }
 
-/** What an error means to whoever asked. */
 export function outcomeOf(errorCode: ErrorCode | null): GroupOutcome {
   if (errorCode === null || UNKNOWN_FATE.has(errorCode)) return 'unknown';
   return errorCode === ErrorCode.NONE ? 'accepted' : 'refused';
 }
 
-/** A committed offset as checkers know it. */
+/** Formats a committed offset for the checkers. Returns null if there is no offset. */
 export function valueOf(offset: number, metadata: string | null): CommittedValue | null {
   return offset < 0 ? null : `${offset}:${metadata ?? ''}`;
 }
