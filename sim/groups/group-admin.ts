@@ -107,7 +107,8 @@ export class GroupAdmin {
       (response) => {
         const errorCode = response?.results[0]?.errorCode;
         this.#ledger.world.note(
-          `admin: ${name} is to have ${count} partitions: ${errorCode === undefined ? 'connection lost' : errorName(errorCode)}`,
+          `admin: expand ${name} to ${count} partitions: ` +
+            `${errorCode === undefined ? 'connection lost' : errorName(errorCode)}`,
         );
         this.refreshTopic(name, () => undefined);
       },

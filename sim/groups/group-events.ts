@@ -84,17 +84,23 @@ export function describeGroupEvent(event: GroupEvent): string {
   switch (event.kind) {
     case 'group-asked': {
       const { seq, api, group, actor, memberId, generation, values } = event.ask;
-      return `#${seq} ${actor} asks ${group}: ${api} as ${memberId || 'nobody'} in ${generation}${text(values)}`;
+      return (
+        `#${seq} ${actor} sends ${api} to ${group}: member ${memberId || 'none'}, generation ` +
+        `${generation}${text(values)}`
+      );
     }
     case 'group-told': {
       const { ask, outcome, error, generation, memberId, assigned, found } = event;
-      const has = assigned === null ? '' : ` has ${assigned.join(' ') || 'nothing'}`;
-      return `#${event.seq} ${ask.actor} is told of #${ask.seq} ${ask.api}: ${outcome} ${error} ${memberId} in ${generation}${has}${text(found)}`;
+      const has = assigned === null ? '' : ` assigned ${assigned.join(' ') || 'nothing'}`;
+      return (
+        `#${event.seq} ${ask.actor} receives response to #${ask.seq} ${ask.api}: ${outcome} ${error}, ` +
+        `member ${memberId}, generation ${generation}${has}${text(found)}`
+      );
     }
     case 'revoked':
-      return `${event.actor} of ${event.group} gives up ${event.partitions?.join(' ') ?? 'all'}`;
+      return `${event.actor} in ${event.group} revokes ${event.partitions?.join(' ') ?? 'all'}`;
     case 'broker-started':
-      return `#${event.seq} the broker is started`;
+      return `#${event.seq} broker started`;
   }
 }
 

@@ -290,7 +290,7 @@ export class GroupPeople {
         .flatMap(([topic, count]) => Array.from({ length: count }, (_, i) => `${topic}-${i}`))
         .sort();
       if (owned.join(' ') !== wanted.join(' ')) return null;
-      texts.push(`${group} in ${first.generation}`);
+      texts.push(`${group} in generation ${first.generation}`);
     }
     return texts.join(', ');
   }
@@ -300,7 +300,7 @@ export class GroupPeople {
     return this.lives
       .map(
         ({ actor, state, generation, owned }) =>
-          `${actor} is ${state} in ${generation} with ${[...owned].join(' ') || 'nothing'}`,
+          `${actor} is ${state} in generation ${generation} and owns ${[...owned].join(' ') || 'nothing'}`,
       )
       .join('; ');
   }

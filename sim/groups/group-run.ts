@@ -36,7 +36,7 @@ const WINDOW_BYTES = 128_000;
 const IDLE_SHARES = [0.9, 0.9, 2] as const;
 /** How long members return for between those periods. */
 const BACK_MS = 2_000;
-const LIVENESS = 'a group settles when churn stops';
+const LIVENESS = 'a group converges when churn stops';
 
 /**
  * Simulates consumer groups on one broker. Members join, leave, pause and crash while the broker restarts,
@@ -260,7 +260,7 @@ export class GroupRun {
       UP_LIMIT_MS,
     );
     if (this.#failed) return false;
-    if (!isUp) return this.#stuck('the broker is not up, or topics are not there');
+    if (!isUp) return this.#stuck('the broker is not up or some topics are missing');
     const { members, initialRebalanceDelayMs } = this.#scenario;
     const longestMs = (of: 'sessionTimeoutMs' | 'rebalanceTimeoutMs'): number =>
       Math.max(...members.map((member) => member[of]));
@@ -298,7 +298,7 @@ export class GroupRun {
       this.#admin.fetch(group, partitions, () => {
         done = true;
       });
-      if (!(await this.#drive(() => done, UP_LIMIT_MS))) this.#stuck(`offsets of ${group} cannot be read`);
+      if (!(await this.#drive(() => done, UP_LIMIT_MS))) this.#stuck(`cannot fetch the offsets of ${group}`);
       if (this.#failed) return;
     }
   }

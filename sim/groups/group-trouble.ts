@@ -31,7 +31,7 @@ export function troubleGroupDisk(
   const kind = random.pick(
     breaks ? (['full', 'no-room', 'append', 'flush'] as const) : (['full', 'no-room', 'append'] as const),
   );
-  world.note(`disk trouble: ${kind}`);
+  world.note(`disk fault: ${kind}`);
   node.spoiled = true;
   node.logCheck.injected('storage');
   let lift = (): void => {
