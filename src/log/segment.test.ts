@@ -128,7 +128,7 @@ suite('rolling', () => {
   test('a segment is rolled when an index is full', () => {
     const harness = new LogHarness({ config: { indexIntervalBytes: 0, indexSizeMaxBytes: 48 } }).open();
     const log = harness.log();
-    // 6 entries fit in the offset index, 4 in the time index, of which one is kept for the end.
+    // The offset index holds 6 entries. The time index holds 4, one of which is reserved for the final entry.
     for (let i = 0; i < 12; i++) {
       harness.clock.runFor(1);
       harness.produce(log, harness.batch(1));
@@ -299,13 +299,13 @@ suite('reading', () => {
     assert.equal(readsOf(log, offset), 0);
     harness.close();
     harness.open();
-    // What was not appended since the start has to be looked for, and then what stands behind it is looked
-    // at.
+    // After a restart, the first read locates the batch and the second checks for trailing zeros. Both
+    // results are cached.
     const again = harness.log();
     assert.deepEqual([readsOf(again, offset), readsOf(again, offset), readsOf(again, offset)], [1, 1, 0]);
   });
 
-  /** Reads of the file that a read of one batch takes. */
+  /** Counts the file reads needed to read the batch at `offset`. */
   function readsOf(log: PartitionLog, offset: number): number {
     const file = log.segments[0]?.file ?? assert.fail();
     let reads = 0;
@@ -402,7 +402,10 @@ suite('reading', () => {
 });
 
 suite('the largest timestamp of a loaded segment', () => {
-  /** A segment whose first record is the newest, loaded again, with so many entries in its time index. */
+  /**
+   * Reloads a segment whose first record is the newest, keeps `entries` time index entries, and verifies its
+   * max timestamp.
+   */
   function loaded(entries: number) {
     const harness = new LogHarness().open();
     const newest = harness.clock.wallMs();

@@ -8,7 +8,7 @@ import type { LogManager } from './log-manager.ts';
 import type { PartitionLog } from './partition-log.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 
-/** Two logs with records, after a clean stop; the next start leaves them sleeping. */
+/** Writes two logs, shuts down cleanly, and enables lazy loading for the next startup. */
 function stopped(options: ConstructorParameters<typeof LogHarness>[0] = {}): LogHarness {
   const harness = new LogHarness(options).open();
   for (const partition of [0, 1]) {
@@ -25,7 +25,7 @@ function managerOf(harness: LogHarness): LogManager {
   return harness.manager ?? assert.fail('the manager is open');
 }
 
-/** Wakes a log; that of sound files comes at once. */
+/** Loads a lazy log. This completes synchronously unless the log needs recovery. */
 function woken(harness: LogHarness, partition: number): PartitionLog {
   let isAwake = false;
   managerOf(harness).wake('t', partition, () => {
@@ -114,7 +114,7 @@ suite('logs that sleep', () => {
     let attempts = 0;
     for (let seed = 1; seed <= 30; seed++) {
       const harness = stopped({ seed, disk: { latency: SSD_LATENCY } });
-      // Its last segment has to be read, so that an attempt may end half way.
+      // Without its index the last segment must be scanned, so an attempt can fail halfway.
       harness.disk.remove('/data/t-1/00000000000000000000.index');
       harness.open();
       const manager = managerOf(harness);

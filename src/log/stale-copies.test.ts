@@ -10,7 +10,7 @@ interface CopyPlan {
   readonly records: number;
 }
 
-/** Opens /a and /b, each with a log t-0 that was written while the other directory was away. */
+/** Opens /a and /b, each with a log t-0 that was written while the other directory was not configured. */
 function openBoth(a: CopyPlan, b: CopyPlan, current: Uuid | undefined): LogHarness {
   const paths = ['/a', '/b'];
   const harness = new LogHarness({ paths }).open();

@@ -21,7 +21,7 @@ function collect(index: TransactionIndex, from: number, to: number): AbortedTran
   return found;
 }
 
-/** A transaction of one record, and what ends it. */
+/** Appends a single-record transaction and its marker. */
 function transaction(
   harness: LogHarness,
   log: PartitionLog,
@@ -43,7 +43,7 @@ function transaction(
   harness.produce(log, marker, { origin: 'coordinator' });
 }
 
-/** Every aborted transaction that the indexes of the log name. */
+/** Returns the entries of all transaction indexes of the log. */
 function abortedIn(log: PartitionLog): AbortedTransaction[] {
   return log.segments.flatMap(({ txnIndex }) =>
     Array.from({ length: txnIndex.count }, (_, i) => txnIndex.at(i)),
@@ -57,7 +57,7 @@ function txnIndexFiles(harness: LogHarness): string[] {
     .filter((name) => name.includes('.txnindex'));
 }
 
-/** Damage to the second entry that may leave it plausible. */
+/** Flips one bit of the second entry, which may still leave the entry plausible. */
 function withFlippedBit(at: number): (bytes: Buffer) => Buffer {
   return (bytes) => {
     const damaged = Buffer.from(bytes);
@@ -99,7 +99,7 @@ suite('an index of aborted transactions', () => {
       index.remove();
       return read;
     };
-    // The transaction that begins at 1543 came with the marker at 1538.
+    // The transaction that starts at 1543 was fetched together with the marker at 1538.
     assert.equal(open([1532, 1538, 1543], [1543, 1571, 1572])?.count, 2);
     assert.equal(open([1532, 1538, 1544], [1543, 1571, 1572]), null, 'the second would not be found');
   });
@@ -204,7 +204,8 @@ suite('an index of aborted transactions', () => {
     assert.deepEqual(abortedIn(harness.log()), before);
     harness.close();
     assert.deepEqual(harness.disk.readFile(FIRST_INDEX), bytes);
-    // As Apache Kafka leaves a directory: it keeps no checksums, and may have added entries to what had some.
+    // Simulate a directory used by Apache Kafka, which may add index entries but does not maintain the
+    // checksums.
     const checksums = '/data/t-0/aborted-transactions-checksum';
     const [version, count, first = '', ...others] = harness.disk.readFile(checksums).toString().split('\n');
     assert.match(first, /^0 [2-9] \d+$/);

@@ -1,4 +1,4 @@
-// Each row of formats §29 at the lane of a log: Kafka's error code, and nothing appended.
+// Producer and marker validation on append: each rejection returns Kafka's error code and appends nothing.
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { SSD_LATENCY } from '../../sim/virtual/disk.ts';
@@ -12,7 +12,7 @@ import { expectErrors } from '../../test/harness/error-guard.ts';
 
 const PRODUCER = 7;
 
-/** A log, and appends to it told in short. */
+/** A log with shorthands for building and appending the batches of one producer. */
 class Bench {
   readonly harness: LogHarness;
   readonly log: PartitionLog;
@@ -43,7 +43,9 @@ class Bench {
     );
   }
 
-  /** What a client, a coordinator or a leader was answered; refused appends leave the log as it was. */
+  /**
+   * Appends and describes the result. Asserts that a rejected or duplicate batch leaves the log unchanged.
+   */
   append(bytes: Buffer, rest: Partial<AppendRequest> = {}): string {
     const before = this.log.logEndOffset;
     const outcome = this.harness.append(this.log, bytes, rest);
@@ -160,7 +162,7 @@ suite('what a log checks of producers', () => {
     };
     const pathPrefix = '/data/t-0/00000000000000000000.log';
     const lift = harness.disk.faults.add({ operation: 'append', pathPrefix, code: 'ENOSPC', times: 1 });
-    // A late batch of the transaction must not come behind its marker: nobody would end it.
+    // A late batch after the marker would start a transaction that never ends.
     assert.deepEqual(both(), ['INVALID_PRODUCER_EPOCH', 'KAFKA_STORAGE_ERROR']);
     lift();
     assert.equal(log.logEndOffset, 2);

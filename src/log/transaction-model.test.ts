@@ -12,7 +12,7 @@ import type { PartitionLog } from './partition-log.ts';
 
 type Fate = 'plain' | 'open' | 'COMMIT' | 'ABORT';
 
-/** A batch of records, or a marker, as the model has it. */
+/** A data batch or marker in the model. */
 interface Written {
   readonly baseOffset: number;
   readonly endOffset: number;
@@ -24,15 +24,14 @@ interface Written {
   readonly values: readonly string[];
 }
 
-/** A transaction, as a walk over everything that was written finds it. */
+/** A transaction derived from the model's batches. */
 interface Transaction {
   readonly firstOffset: number;
-  /** Offset of the marker, infinite while it is open. */
+  /** The offset of the marker, or Infinity while the transaction is open. */
   lastOffset: number;
   fate: Fate;
 }
 
-/** What is known of a producer. */
 interface Known {
   epoch: number;
   lastSequence: number;
@@ -42,7 +41,7 @@ interface Known {
 
 const UNKNOWN: Known = { epoch: -1, lastSequence: -1, coordinatorEpoch: -1, firstOffset: -1 };
 
-/** Everything that was written to a log, from its very start. */
+/** Every batch ever written to the log, including those below the log start offset. */
 class Model {
   written: Written[] = [];
 
@@ -72,7 +71,7 @@ class Model {
     return known;
   }
 
-  /** Transactions in the order in which they began, with the fate of every batch beside. */
+  /** Returns the transactions in start order, and the outcome of each data batch. */
   transactions(): { readonly all: Transaction[]; readonly fates: Map<Written, Fate> } {
     const all: Transaction[] = [];
     const open = new Map<number, { readonly transaction: Transaction; readonly batches: Written[] }>();
@@ -128,8 +127,7 @@ class Model {
 }
 
 /**
- * Reads as a consumer does that knows the protocol only: ranges of bytes, and the aborted transactions told
- * beside each.
+ * Reads like a READ_COMMITTED consumer, filtering each range with the aborted transactions returned for it.
  */
 function readCommitted(log: PartitionLog, from: number, maxBytes: number): string[] {
   const values: string[] = [];
@@ -205,7 +203,7 @@ class Run {
     else this.#restart(() => this.#harness.crash('power'));
   }
 
-  /** Producers 1 to 4 write in transactions, 5 without. */
+  /** Producers 1 to 4 are transactional; producer 5 is not. */
   #writeRecords(): void {
     const producerId = 1 + this.#random.below(5);
     const transactional = producerId < 5;
@@ -232,7 +230,7 @@ class Run {
     });
   }
 
-  /** Ends a transaction, or writes a marker where none is open, as a retry does. */
+  /** Ends a transaction or, like a retry, writes a marker when none is open. */
   #writeMarker(): void {
     const producerId = 1 + this.#random.below(4);
     const known = this.#model.producers().get(producerId);
@@ -287,13 +285,13 @@ class Run {
     assert.ok(this.#harness.clock.runUntilTrue(() => result !== undefined));
     assert.equal(result, null);
     this.#model.cut(offset);
-    // A crash may bring back what was cut, until the cut is durable.
+    // A crash can undo the truncation until it is flushed.
     this.#harness.flush(this.#log);
   }
 
   /**
-   * A snapshot at the start of what is left must be there when what lies before it is not: all is flushed
-   * first, as it is by the time segments grow old.
+   * Flushes first, because the producer snapshot must be durable before the earlier segments are deleted. In
+   * production, segments are flushed long before they expire.
    */
   #moveLogStart(): void {
     const { logStartOffset, highWatermark } = this.#log;
