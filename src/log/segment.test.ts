@@ -15,7 +15,7 @@ function at(harness: LogHarness, log: PartitionLog, timestampMs: number): void {
 }
 
 suite('rolling', () => {
-  test('a segment is rolled when the next batch would not fit, and takes one batch at least', () => {
+  test('a segment rolls when the next batch would not fit, but always takes at least one batch', () => {
     const harness = new LogHarness({ config: { segmentBytes: 400 } }).open();
     const log = harness.log();
     const sizes: number[] = [];
@@ -37,7 +37,7 @@ suite('rolling', () => {
     assert.ok(log.segments.every((segment) => segment.sizeBytes <= 400));
   });
 
-  test('a segment is rolled when its records span more than segment.ms, whatever the clock says', () => {
+  test('a segment rolls when its record timestamps span more than segment.ms, regardless of the clock', () => {
     const harness = new LogHarness({ config: { segmentMs: 1000 } }).open();
     const log = harness.log();
     const now = harness.clock.wallMs();
@@ -51,7 +51,7 @@ suite('rolling', () => {
     assert.equal(log.segmentCount, 2);
   });
 
-  test('a segment of a compacted topic is rolled in time for max.compaction.lag.ms', () => {
+  test('a segment of a compacted topic rolls within max.compaction.lag.ms', () => {
     const lag = { segmentMs: 10_000, maxCompactionLagMs: 1000 };
     for (const [config, expected] of [
       [{ ...lag, cleanupPolicy: ['compact'] }, 3],
@@ -70,7 +70,7 @@ suite('rolling', () => {
     }
   });
 
-  test('a jitter longer than the time of a segment does not end it with every batch', () => {
+  test('jitter larger than the roll interval does not cause a roll on every batch', () => {
     const harness = new LogHarness({
       config: {
         segmentMs: 1_000_000,
@@ -90,7 +90,7 @@ suite('rolling', () => {
     assert.ok(mean < 20, `${mean} segments for 100 batches`);
   });
 
-  test('records without timestamps are measured by the clock', () => {
+  test('the wall clock determines the segment age if records have no timestamps', () => {
     const harness = new LogHarness({ config: { segmentMs: 1000 } }).open();
     const log = harness.log();
     at(harness, log, -1);
@@ -102,7 +102,7 @@ suite('rolling', () => {
     assert.equal(log.segmentCount, 2);
   });
 
-  test('jitter makes segments roll earlier, each by its own measure', () => {
+  test('each segment gets its own roll jitter', () => {
     const harness = new LogHarness({
       config: { segmentBytes: 200, segmentMs: 10_000, segmentJitterMs: 9000 },
     }).open();
@@ -113,19 +113,19 @@ suite('rolling', () => {
     assert.ok(jitters.every((jitter) => jitter >= 0 && jitter < 9000));
   });
 
-  test('jitter counts for the first segments of logs and for those found at a start', () => {
+  test('jitter also applies to the first segment of a log and to segments loaded at startup', () => {
     const harness = new LogHarness({ config: { segmentMs: 10_000, segmentJitterMs: 9000 } }).open();
     const topics = ['a', 'b', 'c', 'd', 'e'];
     const jitters = () =>
       new Set(topics.map((topic) => harness.log(topic).segments.at(-1)?.rollJitterMs)).size;
-    assert.ok(jitters() > 2, 'they do not all roll at once');
+    assert.ok(jitters() > 2, 'the logs do not all roll at the same time');
     harness.close();
     harness.open();
     assert.ok(jitters() > 2);
     harness.close();
   });
 
-  test('a segment is rolled when an index is full', () => {
+  test('a segment rolls when an index is full', () => {
     const harness = new LogHarness({ config: { indexIntervalBytes: 0, indexSizeMaxBytes: 48 } }).open();
     const log = harness.log();
     // The offset index holds 6 entries. The time index holds 4, one of which is reserved for the final entry.
@@ -145,7 +145,7 @@ suite('rolling', () => {
     );
   });
 
-  test('a segment is rolled when offsets get too far from its base', () => {
+  test('a segment rolls when a relative offset would overflow 32 bits', () => {
     const harness = new LogHarness().open();
     const log = harness.log();
     harness.produce(log, harness.batch(1, { partitionLeaderEpoch: 0 }), { origin: 'replica' });
@@ -159,7 +159,7 @@ suite('rolling', () => {
     );
   });
 
-  test('rolling leaves indexes of just their size, a final time entry and a producer snapshot at the new base', () => {
+  test('a roll writes a final time index entry and a producer snapshot at the new base offset', () => {
     const harness = new LogHarness({ config: { segmentBytes: 1000, indexIntervalBytes: 200 } }).open();
     const log = harness.log();
     while (log.segmentCount < 2) {
@@ -179,7 +179,7 @@ suite('rolling', () => {
     assert.equal(timeIndex.readInt32BE(last + 8), base - 1);
   });
 
-  test('index entries are made just as Kafka makes them', () => {
+  test('index entries are added by the same rules as in Kafka', () => {
     const harness = new LogHarness({ config: { segmentBytes: 1 << 20, indexIntervalBytes: 300 } }).open();
     const log = harness.log();
     const expectedOffsets: number[][] = [];
@@ -215,7 +215,7 @@ suite('rolling', () => {
     assert.deepEqual([offsetIndex.count, timeIndex.count], [expectedOffsets.length, expectedTimes.length]);
   });
 
-  test('a roll that finds no room changes nothing, and the next one works', () => {
+  test('a roll that fails for lack of space changes nothing and can be retried', () => {
     expectErrors('log.append_failed');
     const harness = new LogHarness({ config: { segmentBytes: 300 } }).open();
     const log = harness.log();
@@ -231,7 +231,7 @@ suite('rolling', () => {
     assert.equal(log.segmentCount, 2);
   });
 
-  test('a directory that is gone is noticed at the roll: the log goes offline and nothing is acknowledged', () => {
+  test('a roll that finds the directory removed takes it offline and fails the append', () => {
     expectErrors('log_dir.failed', 'log.append_failed');
     const harness = new LogHarness({ config: { segmentBytes: 300 } }).open();
     const log = harness.log();
@@ -244,7 +244,7 @@ suite('rolling', () => {
 });
 
 suite('reading', () => {
-  test('a read gives whole batches up to its bounds, and one at least if it must', () => {
+  test('a read respects maxBytes and the upper bound, unless minOneBatch requires a larger batch', () => {
     const harness = new LogHarness({ config: { segmentBytes: 1 << 20, indexIntervalBytes: 500 } }).open();
     const log = harness.log();
     const sizes: number[] = [];
@@ -277,7 +277,7 @@ suite('reading', () => {
     }
   });
 
-  test('every offset is found among batches of all sizes, and where a large batch begins with one read at most', () => {
+  test('every offset is found among mixed batch sizes, and locating a large batch takes at most one file read', () => {
     const harness = new LogHarness({ config: { segmentBytes: 1 << 20 } }).open();
     const log = harness.log();
     const starts: number[] = [];
@@ -320,7 +320,7 @@ suite('reading', () => {
     return reads;
   }
 
-  test('zeros are only said to stand behind what is read if they do', () => {
+  test('a range reports trailing zeros only if the file has them', () => {
     const harness = new LogHarness({ config: { segmentBytes: 1 << 20 } }).open();
     const log = harness.log();
     for (let i = 0; i < 30; i++) harness.produce(log, harness.batch(harness.records(1 + (i % 3), 5000)));
@@ -346,7 +346,7 @@ suite('reading', () => {
     assert.deepEqual(seen, new Set([0, 3]));
   });
 
-  test('at the tail a read touches no file', () => {
+  test('a read at the tail of the log does not read the file', () => {
     expectErrors('log.read_failed');
     const harness = new LogHarness().open();
     const log = harness.log();
@@ -369,7 +369,7 @@ suite('reading', () => {
     assert.equal(readBatches(log, 11, { maxBytes: 1, upperBoundOffset: 100, minOneBatch: true }).length, 1);
   });
 
-  test('offsets outside the log are out of range, its end is not', () => {
+  test('offsets outside the log are out of range, but the log end offset is valid', () => {
     const harness = new LogHarness().open();
     const log = harness.log();
     harness.produce(log, harness.batch(4));
@@ -388,7 +388,7 @@ suite('reading', () => {
     read.range?.read(before, 0, 0, before.length);
     log.advanceLogStart(3);
     const deleted = () => names(harness).filter((name) => name.endsWith('.log.deleted')).length;
-    assert.equal(deleted(), 0, 'the checkpoint of the log start comes first');
+    assert.equal(deleted(), 0, 'segments are not deleted until the log start offset is checkpointed');
     assert.ok(harness.clock.runUntilTrue(() => deleted() === 3));
     harness.clock.runFor(20);
     assert.equal(names(harness).filter((name) => name.endsWith('.deleted')).length, 0);
@@ -401,7 +401,7 @@ suite('reading', () => {
   });
 });
 
-suite('the largest timestamp of a loaded segment', () => {
+suite('max timestamp of a loaded segment', () => {
   /**
    * Reloads a segment whose first record is the newest, keeps `entries` time index entries, and verifies its
    * max timestamp.
@@ -422,16 +422,16 @@ suite('the largest timestamp of a loaded segment', () => {
     let pieces = 1;
     const scanner = newScanner();
     while (!segment.checkTimes(scanner)) pieces++;
-    assert.ok(pieces > 3, `${pieces}: it is looked for in pieces`);
+    assert.ok(pieces > 3, `the scan should be incremental, but took ${pieces} steps`);
     assert.deepEqual([segment.maxTimestampMs, segment.offsetOfMaxTimestamp], [newest, 0]);
     return segment;
   }
 
-  test('is what the time index says, if nothing behind it is newer', () => {
+  test('matches the time index if no later batch is newer', () => {
     assert.equal(loaded(1).isSuspect, false);
   });
 
-  test('is found without an entry in the time index', () => {
+  test('is found by scanning if the time index is empty', () => {
     loaded(0);
   });
 });

@@ -22,7 +22,7 @@ function stopped(options: ConstructorParameters<typeof LogHarness>[0] = {}): Log
 }
 
 function managerOf(harness: LogHarness): LogManager {
-  return harness.manager ?? assert.fail('the manager is open');
+  return harness.manager ?? assert.fail('the manager is not open');
 }
 
 /** Loads a lazy log. This completes synchronously unless the log needs recovery. */
@@ -31,12 +31,12 @@ function woken(harness: LogHarness, partition: number): PartitionLog {
   managerOf(harness).wake('t', partition, () => {
     isAwake = true;
   });
-  assert.ok(isAwake, 'it is awake when the call returns');
-  return managerOf(harness).get('t', partition) ?? assert.fail('the log is known');
+  assert.ok(isAwake, 'the log loads synchronously');
+  return managerOf(harness).get('t', partition) ?? assert.fail('the log was not loaded');
 }
 
-suite('logs that sleep', () => {
-  test('are loaded when they are woken, and not before', () => {
+suite('lazy logs', () => {
+  test('are loaded only on demand', () => {
     const harness = stopped().open();
     const manager = managerOf(harness);
     assert.deepEqual([manager.get('t', 0), manager.isSleeping('t', 0), [...manager.all()]], [null, true, []]);
@@ -46,7 +46,7 @@ suite('logs that sleep', () => {
     assert.equal(harness.produce(log, harness.batch(1)).baseOffset, 10);
   });
 
-  test('are only left by a clean stop', () => {
+  test('are only used after a clean shutdown', () => {
     const harness = stopped();
     harness.open();
     harness.crash('process');
@@ -55,7 +55,7 @@ suite('logs that sleep', () => {
     assert.equal(managerOf(harness).get('t', 1)?.logEndOffset, 10);
   });
 
-  test('keep what the checkpoints say of them, whatever becomes of others', () => {
+  test('keep their checkpoint entries while other logs change', () => {
     const harness = stopped().open();
     const text = (file: string) => harness.disk.readFile(`/data/${file}`).toString().split('\n');
     const log = woken(harness, 0);
@@ -68,16 +68,16 @@ suite('logs that sleep', () => {
     assert.equal(woken(harness, 1).highWatermark, 10);
   });
 
-  test('lose nothing by a crash that comes before they were woken', () => {
+  test('lose no data in a crash before they are loaded', () => {
     const harness = stopped().open();
     harness.produce(woken(harness, 0), harness.batch(3));
     harness.crash('power');
     harness.open();
-    const log = managerOf(harness).get('t', 1) ?? assert.fail('the log is there');
+    const log = managerOf(harness).get('t', 1) ?? assert.fail('the log was not loaded');
     assert.deepEqual([log.logEndOffset, log.highWatermark], [10, 10]);
   });
 
-  test('are mended when they are woken: who waits for the disk is told then', () => {
+  test('are recovered on load if necessary, and the callbacks wait for the disk', () => {
     expectErrors('log.records_missing_at_end');
     const harness = stopped({ disk: { latency: SSD_LATENCY } }).open();
     woken(harness, 1).advanceLogStart(7);
@@ -90,27 +90,27 @@ suite('logs that sleep', () => {
     assert.equal(
       told,
       0,
-      'where the log begins is only in the name of its first file, which is being made durable',
+      'the load waits until the new segment, whose name records the log start offset, is durable',
     );
     assert.ok(harness.clock.runUntilTrue(() => told === 2));
     assert.deepEqual([manager.get('t', 1)?.logStartOffset, manager.get('t', 1)?.logEndOffset], [7, 7]);
   });
 
-  test('make a stop unclean that comes while they are being mended', () => {
+  test('make a shutdown unclean if they are still being recovered', () => {
     expectErrors('log.records_missing_at_end');
     const harness = stopped({ disk: { latency: SSD_LATENCY } }).open();
     woken(harness, 1).advanceLogStart(7);
     harness.close();
     harness.disk.remove('/data/t-1/00000000000000000000.log');
     harness.open();
-    managerOf(harness).wake('t', 1, () => assert.fail('nobody is told after the stop'));
+    managerOf(harness).wake('t', 1, () => assert.fail('the callback must not run after shutdown'));
     harness.close();
     harness.open();
     assert.equal(harness.directories[0]?.wasClean, false);
     assert.equal(managerOf(harness).get('t', 0)?.logEndOffset, 5);
   });
 
-  test('are loaded once there are descriptors again, wherever an attempt ended', () => {
+  test('retry loading after running out of file descriptors at any step', () => {
     let attempts = 0;
     for (let seed = 1; seed <= 30; seed++) {
       const harness = stopped({ seed, disk: { latency: SSD_LATENCY } });
@@ -130,16 +130,16 @@ suite('logs that sleep', () => {
       attempts += Math.round((harness.clock.monotonicMs() - startMs) / 1000);
       harness.disk.faults.clear();
       assert.equal(harness.directories[0]?.offline, false);
-      const log = manager.get('t', 1) ?? assert.fail('the log is known');
+      const log = manager.get('t', 1) ?? assert.fail('the log was not loaded');
       assert.equal(readAll(log).length, 10);
       assert.equal(harness.produce(log, harness.batch(1)).baseOffset, 10);
       harness.close();
-      assert.ok(harness.disk.openFiles <= openFiles, 'no attempt leaves a file open');
+      assert.ok(harness.disk.openFiles <= openFiles, 'failed attempts leak no open files');
     }
-    assert.ok(attempts > 30, `${attempts} attempts in vain`);
+    assert.ok(attempts > 30, `${attempts} failed attempts`);
   });
 
-  test('are gone once their directory is offline', () => {
+  test('are dropped when their directory goes offline', () => {
     expectErrors('log_dir.failed');
     const harness = stopped().open();
     harness.directories[0]?.fail(new Error('gone'));
@@ -151,7 +151,7 @@ suite('logs that sleep', () => {
     assert.deepEqual([managerOf(harness).get('t', 0), managerOf(harness).isSleeping('t', 0)], [null, false]);
   });
 
-  test('of one name in two directories are an error that names both', () => {
+  test('fail startup if the same log exists in two directories', () => {
     const harness = stopped({ paths: ['/data', '/other'] });
     const [from, to] = harness.disk.exists('/data/t-0') ? ['/data', '/other'] : ['/other', '/data'];
     harness.disk.makeDirectory(`${to}/t-0`);

@@ -41,21 +41,21 @@ const vectors = new Map(
 const compute = new HeldCompute();
 
 function textOf(name: string): string {
-  return vectors.get(name)?.text ?? assert.fail(`no vector ${name}`);
+  return vectors.get(name)?.text ?? assert.fail(`missing test vector ${name}`);
 }
 
 function bytesOf(name: string): Buffer {
-  return Buffer.from(vectors.get(name)?.hex ?? assert.fail(`no vector ${name}`), 'hex');
+  return Buffer.from(vectors.get(name)?.hex ?? assert.fail(`missing test vector ${name}`), 'hex');
 }
 
-suite('files that Kafka wrote', () => {
+suite('files written by Kafka', () => {
   for (const name of [
     'recovery-point-offset-checkpoint',
     'log-start-offset-checkpoint',
     'replication-offset-checkpoint',
     'cleaner-offset-checkpoint',
   ]) {
-    test(`${name} is read, and written to the same bytes`, () => {
+    test(`${name} round-trips byte for byte`, () => {
       const entries = parseOffsetCheckpoint(textOf(name));
       assert.deepEqual(entries, [
         { topic: 'topic-a', partition: 0, offset: 12 },
@@ -65,7 +65,7 @@ suite('files that Kafka wrote', () => {
     });
   }
 
-  test('leader-epoch-checkpoint is read, and written to the same bytes', () => {
+  test('leader-epoch-checkpoint round-trips byte for byte', () => {
     const text = textOf('leader-epoch-checkpoint');
     const entries = parseEpochCheckpoint(text);
     assert.deepEqual(entries, [
@@ -75,19 +75,19 @@ suite('files that Kafka wrote', () => {
     assert.equal(formatEpochCheckpoint(entries), text);
   });
 
-  test('partition.metadata is read, and written to the same bytes', () => {
+  test('partition.metadata round-trips byte for byte', () => {
     const text = textOf('partition.metadata');
     assert.equal(parsePartitionMetadata(text), 'AQIDBAUGBwgJCgsMDQ4PEA');
     assert.equal(formatPartitionMetadata('AQIDBAUGBwgJCgsMDQ4PEA'), text);
   });
 
-  test('the clean shutdown marker is read, and written to the same bytes', () => {
+  test('the clean shutdown marker round-trips byte for byte', () => {
     const text = textOf('clean-shutdown');
     assert.equal(parseCleanShutdown(text), 77);
     assert.equal(formatCleanShutdown(77), text);
   });
 
-  test('meta.properties has the values Kafka put in, and ours reads back', () => {
+  test("meta.properties parses to Kafka's values, and a formatted file parses back", () => {
     const properties = vectors.get('meta.properties')?.properties ?? {};
     const meta = parseMetaProperties(
       `#a comment\n# another\n${formatProperties(Object.entries(properties))}`,
@@ -102,7 +102,7 @@ suite('files that Kafka wrote', () => {
     assert.deepEqual(parseMetaProperties(formatMetaProperties(ours)), { version: 1, ...ours });
   });
 
-  test('a producer snapshot is read, and written to the same bytes', () => {
+  test('a producer snapshot round-trips byte for byte', () => {
     const bytes = bytesOf('producer-snapshot');
     const entries = decodeProducerSnapshot(bytes, compute);
     assert.equal(entries.length, 1);
@@ -117,7 +117,7 @@ suite('files that Kafka wrote', () => {
     assert.deepEqual(encodeProducerSnapshot(entries, compute), bytes);
   });
 
-  test('a producer snapshot with any byte wrong, missing or too many is refused', () => {
+  test('a producer snapshot is rejected if it is corrupt, truncated or has trailing bytes', () => {
     const bytes = bytesOf('producer-snapshot');
     for (let i = 0; i < bytes.length; i++) {
       const wrong = Buffer.from(bytes);
@@ -130,7 +130,7 @@ suite('files that Kafka wrote', () => {
     assert.throws(() => decodeProducerSnapshot(Buffer.concat([bytes, Buffer.alloc(1)]), compute));
   });
 
-  test('an offset index is read, and written to the same bytes', () => {
+  test('an offset index round-trips byte for byte', () => {
     const disk = new VirtualDisk();
     const bytes = bytesOf('offset-index');
     disk.replaceFile('/1000.index', bytes, () => {});
@@ -150,7 +150,7 @@ suite('files that Kafka wrote', () => {
     assert.deepEqual(disk.readFile('/ours'), bytes);
   });
 
-  test('a time index is read, and written to the same bytes', () => {
+  test('a time index round-trips byte for byte', () => {
     const disk = new VirtualDisk();
     const bytes = bytesOf('time-index');
     disk.replaceFile('/1000.timeindex', bytes, () => {});
@@ -173,7 +173,7 @@ suite('files that Kafka wrote', () => {
 });
 
 suite('checkpoint files', () => {
-  test('what is not a checkpoint is refused', () => {
+  test('malformed checkpoints are rejected', () => {
     for (const text of [
       '1\n0\n',
       '0\n',
@@ -198,7 +198,7 @@ suite('checkpoint files', () => {
 });
 
 suite('meta.properties', () => {
-  test('meta.properties without what must be there is refused, and version 0 is read', () => {
+  test('invalid or missing fields are rejected, and version 0 is accepted', () => {
     for (const text of [
       '',
       'cluster.id=c',
@@ -221,7 +221,7 @@ suite('meta.properties', () => {
 });
 
 suite('names', () => {
-  test('offsets have 20 digits', () => {
+  test('offsets in file names have 20 digits', () => {
     assert.equal(offsetFileName(1234, '.log'), '00000000000000001234.log');
     assert.equal(offsetOfFileName('00000000000000001234.log', '.log'), 1234);
     for (const name of [
@@ -234,7 +234,7 @@ suite('names', () => {
     }
   });
 
-  test('a partition directory is split at its last dash, and known by its suffix', () => {
+  test('a partition directory name is split at its last dash, and its suffix gives the state', () => {
     assert.deepEqual(parsePartitionDirectory('a-b-12'), { topic: 'a-b', partition: 12, state: 'live' });
     const id = 'ab'.repeat(16);
     for (const state of ['delete', 'stray', 'future'] as const) {
@@ -249,14 +249,14 @@ suite('names', () => {
     }
   });
 
-  test('the name of a deleted directory keeps within what a file system allows', () => {
+  test("the name of a deleted directory fits the file system's length limit", () => {
     const name = deletedDirectoryName('t'.repeat(249), 4, new Random(1));
     assert.equal(name.length, 255);
     assert.match(name, /^t+-4\.[0-9a-f]{32}-delete$/);
     assert.match(deletedDirectoryName('abc', 4, new Random(1)), /^abc-4\.[0-9a-f]{32}-delete$/);
   });
 
-  test('a marker that cannot be read still says that the stop was clean', () => {
+  test('a malformed clean shutdown marker yields an unknown broker epoch', () => {
     for (const text of ['', '{', 'null', '{"version":9,"brokerEpoch":3}', '{"version":0}']) {
       assert.equal(parseCleanShutdown(text), -1);
     }

@@ -41,13 +41,13 @@ for (const [title, a, b, stray, logEndOffset] of [
   ['next to a new log that is still empty', old, { ...current, records: 0 }, '/a', 0],
   ['that never had a record', { ...old, records: 0 }, current, '/a', 2],
 ] as const)
-  test(`the log of a deleted and recreated topic is set aside: ${title}`, () => {
+  test(`the old log of a recreated topic is marked as stray: ${title}`, () => {
     const harness = openBoth(a, b, TOPIC_ID);
     assert.deepEqual(straysIn(harness), [stray]);
     assert.equal(harness.manager?.get('t', 0)?.logEndOffset, logEndOffset);
   });
 
-test('both copies are set aside if the topic no longer exists', () => {
+test('both copies are marked as stray if the topic no longer exists', () => {
   assert.deepEqual(straysIn(openBoth(old, current, undefined)), ['/a', '/b']);
 });
 

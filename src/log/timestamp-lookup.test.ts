@@ -28,7 +28,7 @@ function findMax(log: PartitionLog): TimestampAndOffset | null {
   return result;
 }
 
-test('a timestamp is found as a walk over all records finds it, whatever the order of timestamps', () => {
+test('timestamp lookups match a linear scan, even if timestamps are out of order', () => {
   for (let seed = 0; seed < 40; seed++) {
     const random = new Random(seed, 3);
     const harness = new LogHarness({
@@ -83,7 +83,7 @@ test('a timestamp is found as a walk over all records finds it, whatever the ord
   }
 });
 
-test('what is not in memory is read by a thread, however many segments are looked at', () => {
+test('a lookup reads uncached data on a worker thread, even across many segments', () => {
   const harness = new LogHarness({ config: { segmentBytes: 100 } }).open();
   const log = harness.log();
   const first = harness.clock.wallMs();
@@ -110,7 +110,7 @@ test('what is not in memory is read by a thread, however many segments are looke
   assert.equal(disk.readsWaitedFor, 0);
 });
 
-test('on a LogAppendTime topic every record has the time of its batch', () => {
+test('on a LogAppendTime topic, every record has the timestamp of its batch', () => {
   const harness = new LogHarness({ config: { messageTimestampType: 'LogAppendTime' } }).open();
   const log = harness.log();
   const first = harness.clock.wallMs();
@@ -122,13 +122,13 @@ test('on a LogAppendTime topic every record has the time of its batch', () => {
   assert.deepEqual(findMax(log), { offset: 3, timestampMs: first + 100, leaderEpoch: 0 });
 });
 
-test('an empty log has no timestamps', () => {
+test('lookups in an empty log find nothing', () => {
   const log = new LogHarness().open().log();
   assert.equal(find(log, 0), null);
   assert.equal(findMax(log), null);
 });
 
-test('a large batch is opened off the thread, and the lookup goes on if the log was cut meanwhile', () => {
+test('a lookup resumes after a batch is decompressed on a worker thread', () => {
   const harness = new LogHarness().open();
   const log = harness.log();
   harness.produce(log, harness.compressedBatch(2));

@@ -66,12 +66,13 @@ function withFlippedBit(at: number): (bytes: Buffer) => Buffer {
   };
 }
 
-suite('an index of aborted transactions', () => {
-  test('that Kafka wrote is read, and written to the same bytes', () => {
+suite('transaction index', () => {
+  test('a file written by Kafka round-trips byte for byte', () => {
     const lines = readFileSync(new URL('../../testdata/log/files.jsonl', import.meta.url), 'utf8').split(
       '\n',
     );
-    const line = lines.find((one) => one.includes('"case":"txn-index"')) ?? assert.fail('no vector');
+    const line =
+      lines.find((one) => one.includes('"case":"txn-index"')) ?? assert.fail('missing test vector txn-index');
     const { hex } = JSON.parse(line) as { hex: string };
     const disk = new VirtualDisk();
     const built = TransactionIndex.none(disk, '/built');
@@ -88,7 +89,7 @@ suite('an index of aborted transactions', () => {
     });
   });
 
-  test('that a follower of Apache Kafka wrote is read, where several batches came at once', () => {
+  test('a file written by an Apache Kafka follower that appended several batches together is accepted', () => {
     const disk = new VirtualDisk();
     const open = (...entries: readonly (readonly [first: number, last: number, stable: number])[]) => {
       const index = TransactionIndex.none(disk, '/follower');
@@ -101,10 +102,10 @@ suite('an index of aborted transactions', () => {
     };
     // The transaction that starts at 1543 was fetched together with the marker at 1538.
     assert.equal(open([1532, 1538, 1543], [1543, 1571, 1572])?.count, 2);
-    assert.equal(open([1532, 1538, 1544], [1543, 1571, 1572]), null, 'the second would not be found');
+    assert.equal(open([1532, 1538, 1544], [1543, 1571, 1572]), null, 'a lookup would miss the second entry');
   });
 
-  test('finds what a walk over its entries finds, and what is cut is gone', () => {
+  test('lookups match a linear scan before and after a truncation', () => {
     const steps = fc.array(fc.tuple(fc.integer({ min: 1, max: 9 }), fc.integer({ min: 0, max: 30 })), {
       maxLength: 40,
     });
@@ -141,7 +142,7 @@ suite('an index of aborted transactions', () => {
     );
   });
 
-  test('has a file only once a transaction was aborted, and goes with its segment', () => {
+  test('the file is created by the first abort and deleted with its segment', () => {
     const harness = new LogHarness({ config: { ...CONFIG, fileDeleteDelayMs: 1000 } }).open();
     const log = harness.log();
     transaction(harness, log, 1, 'COMMIT');
@@ -151,7 +152,7 @@ suite('an index of aborted transactions', () => {
     harness.flush(log);
     assert.ok(log.segmentCount > 2 && txnIndexFiles(harness).length > 1);
     log.highWatermark = log.logEndOffset;
-    const second = log.segments[1] ?? assert.fail('one segment only');
+    const second = log.segments[1] ?? assert.fail('expected more than one segment');
     log.advanceLogStart(second.baseOffset);
     harness.whenIdle(log);
     harness.clock.runFor(10);
@@ -160,19 +161,16 @@ suite('an index of aborted transactions', () => {
     assert.ok(txnIndexFiles(harness).every((name) => !name.startsWith('00000000000000000000')));
   });
 
-  test('that is damaged is built anew from the batches, after a clean stop too', () => {
+  test('a corrupt index is rebuilt from the log, even after a clean shutdown', () => {
     const damages: readonly (readonly [name: string, (bytes: Buffer) => Buffer])[] = [
       ['emptied', () => Buffer.alloc(0)],
-      ['cut within an entry', (bytes) => bytes.subarray(0, bytes.length - 1)],
-      ['another version', (bytes) => Buffer.concat([Buffer.from([9]), bytes.subarray(1)])],
-      [
-        'entries in the wrong order',
-        (bytes) => Buffer.concat([bytes.subarray(34, 68), bytes.subarray(0, 34)]),
-      ],
-      ['an end before its beginning', (bytes) => Buffer.from(bytes).fill(0, 18, 26)],
-      ['too long', (bytes) => Buffer.concat([bytes, Buffer.alloc(68)])],
-      ['without its last entry', (bytes) => bytes.subarray(0, -34)],
-      ...Array.from({ length: 34 }, (_, at) => [`byte ${at} wrong`, withFlippedBit(at)] as const),
+      ['truncated within an entry', (bytes) => bytes.subarray(0, bytes.length - 1)],
+      ['unknown version', (bytes) => Buffer.concat([Buffer.from([9]), bytes.subarray(1)])],
+      ['entries out of order', (bytes) => Buffer.concat([bytes.subarray(34, 68), bytes.subarray(0, 34)])],
+      ['last offset below first offset', (bytes) => Buffer.from(bytes).fill(0, 18, 26)],
+      ['trailing zeros', (bytes) => Buffer.concat([bytes, Buffer.alloc(68)])],
+      ['last entry missing', (bytes) => bytes.subarray(0, -34)],
+      ...Array.from({ length: 34 }, (_, at) => [`byte ${at} corrupt`, withFlippedBit(at)] as const),
     ];
     for (const [name, damage] of damages) {
       const harness = new LogHarness({ config: CONFIG }).open();
@@ -192,7 +190,7 @@ suite('an index of aborted transactions', () => {
     }
   });
 
-  test('is built anew if its file is gone, and believed as far as nothing is known of it', () => {
+  test('a missing index is rebuilt, and entries without a checksum are trusted', () => {
     const harness = new LogHarness({ config: CONFIG }).open();
     for (let i = 0; i < 14; i++)
       transaction(harness, harness.log(), 1 + (i % 2), i % 2 === 0 ? 'ABORT' : 'COMMIT');

@@ -60,15 +60,15 @@ class Bench {
   }
 }
 
-suite('what a log checks of producers', () => {
-  test('one of the last five batches is a duplicate, an older one is out of order', () => {
+suite('producer validation', () => {
+  test('a retry of one of the last five batches is a duplicate, and an older one is out of order', () => {
     const bench = new Bench();
     for (let i = 0; i < 7; i++) assert.equal(bench.append(bench.data(2 * i)), 'NONE');
     for (let i = 2; i < 7; i++) assert.equal(bench.append(bench.data(2 * i)), `duplicate of ${2 * i}`);
     assert.equal(bench.append(bench.data(2)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
   });
 
-  test('an older epoch is refused, a newer one must begin at 0', () => {
+  test('an older epoch is rejected, and a newer epoch must start at sequence 0', () => {
     const bench = new Bench();
     assert.equal(bench.append(bench.data(0, 4)), 'NONE');
     assert.equal(bench.append(bench.data(2, 3)), 'INVALID_PRODUCER_EPOCH');
@@ -76,14 +76,14 @@ suite('what a log checks of producers', () => {
     assert.equal(bench.append(bench.data(0, 5)), 'NONE');
   });
 
-  test('a gap is refused, the sequence after 2147483647 is 0, and a producer that is not known begins anywhere', () => {
+  test('an unknown producer may start at any sequence, a gap is rejected, and sequences wrap to 0', () => {
     const bench = new Bench();
     assert.equal(bench.append(bench.data(2147483646)), 'NONE');
     assert.equal(bench.append(bench.data(2)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
     assert.equal(bench.append(bench.data(0)), 'NONE');
   });
 
-  test('while a transaction is open a batch outside of it is refused', () => {
+  test('a non-transactional batch is rejected while a transaction is open', () => {
     const bench = new Bench();
     assert.equal(bench.append(bench.transactional(0)), 'NONE');
     assert.equal(bench.append(bench.data(2)), 'INVALID_TXN_STATE');
@@ -92,29 +92,29 @@ suite('what a log checks of producers', () => {
     assert.equal(bench.append(bench.data(4)), 'NONE');
   });
 
-  test('a marker of an older epoch is refused', () => {
+  test('a marker with an older epoch is rejected', () => {
     const bench = new Bench();
     assert.equal(bench.append(bench.transactional(0, 3)), 'NONE');
     assert.equal(bench.mark(bench.marker(2)), 'INVALID_PRODUCER_EPOCH');
     assert.equal(bench.mark(bench.marker(3)), 'NONE');
-    assert.equal(bench.mark(bench.marker(3)), 'NONE', 'what is over may be ended again');
+    assert.equal(bench.mark(bench.marker(3)), 'NONE', 'a marker may be repeated');
     assert.equal(bench.mark(bench.marker(5)), 'NONE');
     assert.equal(bench.append(bench.transactional(0, 4)), 'INVALID_PRODUCER_EPOCH');
   });
 
-  test('from transaction version 2 on a marker has a newer epoch than its transaction', () => {
+  test('with transaction version 2, a marker must bump the epoch of its transaction', () => {
     const bench = new Bench();
     assert.equal(bench.append(bench.transactional(0, 3)), 'NONE');
     assert.equal(bench.mark(bench.marker(2), 2), 'INVALID_PRODUCER_EPOCH');
     assert.equal(bench.mark(bench.marker(3), 2), 'INVALID_PRODUCER_EPOCH');
     assert.equal(bench.mark(bench.marker(4), 2), 'NONE');
-    assert.equal(bench.mark(bench.marker(4), 2), 'NONE', 'a retry of what is over');
+    assert.equal(bench.mark(bench.marker(4), 2), 'NONE', 'a marker may be retried');
     assert.equal(bench.mark(bench.marker(3), 2), 'INVALID_PRODUCER_EPOCH');
     assert.equal(bench.append(bench.transactional(2, 3)), 'INVALID_PRODUCER_EPOCH');
     assert.equal(bench.append(bench.transactional(0, 4)), 'NONE');
   });
 
-  test('a marker of a coordinator that was replaced is refused', () => {
+  test('a marker from a fenced coordinator is rejected', () => {
     const bench = new Bench();
     assert.equal(bench.append(bench.transactional(0)), 'NONE');
     assert.equal(bench.mark(bench.marker(0, 5)), 'NONE');
@@ -124,7 +124,7 @@ suite('what a log checks of producers', () => {
     assert.equal(bench.mark(bench.marker(0, 6)), 'NONE');
   });
 
-  test('a client writes no markers, neither as such nor inside of a transaction', () => {
+  test('clients cannot write control batches', () => {
     const bench = new Bench();
     assert.equal(bench.append(bench.transactional(0)), 'NONE');
     assert.equal(bench.append(bench.marker(0)), 'INVALID_RECORD');
@@ -133,7 +133,7 @@ suite('what a log checks of producers', () => {
     assert.equal(bench.log.producers().next().value?.currentTxnFirstOffset, 0);
   });
 
-  test('a replica takes what its leader took', () => {
+  test('follower appends skip producer validation', () => {
     const bench = new Bench();
     const copy = (bytes: Buffer): string => {
       bytes.writeBigInt64BE(BigInt(bench.log.logEndOffset), 0);
@@ -147,7 +147,7 @@ suite('what a log checks of producers', () => {
     assert.equal(bench.log.segments[0]?.txnIndex.count, 1);
   });
 
-  test('a marker on its way counts like one in the log, until its write fails', () => {
+  test('an in-flight marker fences the producer until its write fails', () => {
     expectErrors('log.append_failed');
     const bench = new Bench({ disk: { latency: { ...SSD_LATENCY, inlineAppends: 0 } } });
     const { harness, log } = bench;

@@ -333,7 +333,7 @@ class Run {
   }
 }
 
-test('READ_COMMITTED readers see just what was committed, and the last stable offset is right, through cuts, crashes and restarts', () => {
+test('READ_COMMITTED reads and the last stable offset match the model across truncations, crashes and restarts', () => {
   for (let seed = 0; seed < rounds(60); seed++) {
     try {
       new Run(seed).go(150);
