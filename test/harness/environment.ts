@@ -3,19 +3,18 @@ import { delimiter, join } from 'node:path';
 import process from 'node:process';
 import type { TestContext } from 'node:test';
 
-/** Root of the checkout. */
 export const ROOT_DIRECTORY = join(import.meta.dirname, '..', '..');
 
-/** True where every foreign tool must be there: a missing one fails the test instead of skipping it. */
+/** In CI, a missing third-party tool fails the test instead of skipping it. */
 export const IN_CI = process.env['CI'] === 'true' || process.env['CI'] === '1';
 
-/** How many numbered records go through each client (`ODRADEK_RECORDS`; a million is the full proof). */
+/** Number of records sent through each client. Set `ODRADEK_RECORDS=1000000` for a full run. */
 export const RECORD_COUNT = positiveInteger('ODRADEK_RECORDS', 20_000);
 
-/** Deadline of one step that moves `RECORD_COUNT` records, in ms: at least a minute, and 0.5 ms a record. */
+/** Timeout for a step that transfers `RECORD_COUNT` records: one minute plus 0.5 ms per record. */
 export const STEP_TIMEOUT_MS = 60_000 + Math.ceil(RECORD_COUNT / 2);
 
-/** Absolute path of a program on `PATH`, or null. */
+/** Returns the path of an executable on `PATH`, or null. */
 export function findTool(name: string): string | null {
   for (const directory of (process.env['PATH'] ?? '').split(delimiter)) {
     if (directory === '') continue;
@@ -31,9 +30,8 @@ export function findTool(name: string): string | null {
 }
 
 /**
- * Path of a program the test needs. Where the machine lacks it the test is marked as skipped, with the
- * reason, and null is returned; in CI that is a failure.
- * @throws Error in CI when the program is missing.
+ * Returns the path of a required program. If it is missing, skips the test and returns null.
+ * @throws Error in CI if the program is missing.
  */
 export function toolOrSkip(t: TestContext, name: string): string | null {
   const path = findTool(name);
@@ -42,8 +40,8 @@ export function toolOrSkip(t: TestContext, name: string): string | null {
 }
 
 /**
- * Skips the test for a missing tool.
- * @throws Error in CI, where nothing may be skipped.
+ * Skips the test because a tool is missing.
+ * @throws Error in CI, where skipping is not allowed.
  */
 export function skipOrFail(t: TestContext, reason: string): void {
   if (IN_CI) throw new Error(`${reason}, and in CI nothing is skipped`);

@@ -10,18 +10,18 @@ import { type LogFields, nullLogger } from '../../src/base/logger.ts';
 import { describeError } from '../../src/base/printable.ts';
 import { eventOf } from './logged-events.ts';
 
-/** A summary of suppressed repeats counts as the event that was repeated. */
+/** A summary of suppressed log lines is treated as the event that it summarizes. */
 const SUPPRESSED_EVENT = /"suppressedEvent":"([^"]+)"/;
-/** How the logger and Node print an exception that is a programming error. */
+/** Matches exceptions that indicate a programming error, as printed by the logger or by Node. */
 const BUG = /\b(TypeError|RangeError|ReferenceError)( \[\w+\])?: /;
 
 /**
- * An event code; a code together with a pattern that the line must match; or only a pattern, for assertion
- * failures and for an injected fault such as ENOSPC that many events may report.
+ * An event code, an event code with a pattern that the line must match, or a pattern alone. A bare pattern
+ * suits assertion failures and injected faults such as ENOSPC, which many events may report.
  */
 export type ExpectedError = LogEvent | RegExp | { readonly event: LogEvent; readonly matching: RegExp };
 
-/** Descriptions by the error object or log line. */
+/** Descriptions of unexpected errors, keyed by the error object or by a unique key per log line. */
 const unexpected = new Map<unknown, string>();
 const expectedInFile: ExpectedError[] = [];
 let expectedInTest: ExpectedError[] | null = null;
@@ -29,8 +29,8 @@ let expectedInTest: ExpectedError[] | null = null;
 let isInstalled = false;
 
 /**
- * Declares error logs and assertion failures that a test provokes. Inside a test this lasts until the next
- * top-level test; at the top of a file it covers the whole file.
+ * Declares error logs and assertion failures that a test provokes. Inside a test, the declaration lasts until
+ * the next top-level test. At the top of a file, it covers the whole file.
  */
 export function expectErrors(...expected: ExpectedError[]): void {
   (expectedInTest ?? expectedInFile).push(...expected);
@@ -41,7 +41,7 @@ export function excuseFailure(error: unknown): void {
   unexpected.delete(error);
 }
 
-/** To be called by every test logger for every line. */
+/** Every test logger must call this for every line. */
 export function reportLog(level: string, message: string, fields: LogFields = {}): void {
   if (level !== 'error' && ![message, ...Object.values(fields)].some(isBug)) return;
   const details = Object.entries(fields).map(([name, value]) =>
@@ -50,13 +50,12 @@ export function reportLog(level: string, message: string, fields: LogFields = {}
   report({}, [`Error log: ${message}`, ...details].join(' '), fields['suppressedEvent'] ?? fields['event']);
 }
 
-/** To be called with every output line of a broker process. */
+/** Must be called for every output line of a broker process. */
 export function reportOutputLine(processName: string, line: string): void {
   if (line.includes('"level":"error"') || line.includes('AssertionFailure') || BUG.test(line))
     report({}, `Error log of ${processName}: ${line}`, SUPPRESSED_EVENT.exec(line)?.[1] ?? eventOf(line));
 }
 
-/** Installs the guard in this test process. */
 export function installErrorGuard(): void {
   isInstalled = true;
   for (const level of ['debug', 'info', 'warn', 'error'] as const)
@@ -68,7 +67,8 @@ export function installErrorGuard(): void {
     if ('after' in context) file = context;
   });
   beforeEach(() => {
-    // Hooks run in the order of registration, and those of the file may stop brokers.
+    // Hooks run in registration order. Register this one late, so that it follows the file's hooks, which may
+    // stop brokers.
     file?.after(check);
     file = null;
     if (running++ === 0) expectedInTest = [];

@@ -16,27 +16,26 @@ import { realPorts } from './own-client.ts';
 import { temporaryDirectory } from './temporary.ts';
 import { eventually, PATIENCE } from './wait.ts';
 
-/** A version of Produce that names topics. */
+/** A Produce version that identifies topics by name. */
 const PRODUCE_VERSION = 11;
 const METADATA_VERSION = 9;
 const READ_TIMEOUT_MS = 120_000;
 
-/** The topic of all fault tests; its partitions are spread over the directories. */
+/** The topic used by all fault tests. It has one partition in each log directory. */
 export const TOPIC = 't';
 
-/** What became of one record. */
 export interface Produced {
   readonly errorCode: ErrorCode;
   readonly baseOffset: number;
 }
 
 /**
- * A broker as a process, with two log directories and a metadata directory that tests do harm to, and what it
- * has acknowledged.
+ * A broker process with two log directories and a metadata directory for tests to inject faults into. Tracks
+ * acknowledged records for later verification.
  */
 export class FaultBench {
   readonly broker: BrokerProcess;
-  /** The two directories of data logs. */
+  /** The two log directories. */
   readonly directories: readonly [string, string];
   readonly #ports = realPorts();
   readonly #acknowledged = new Map<number, Map<number, string>>();
@@ -48,8 +47,8 @@ export class FaultBench {
   }
 
   /**
-   * @param prepare called with the parent of the three directories `a`, `b` and `metadata` before the broker
-   * starts; what it returns takes that back at the end
+   * @param prepare called before the broker starts with the parent of the directories `a`, `b` and
+   * `metadata`. Returns a cleanup function.
    */
   static async start(
     t: TestContext,
@@ -73,7 +72,7 @@ export class FaultBench {
     return bench;
   }
 
-  /** Makes the topic with a partition or more in each directory. */
+  /** Creates `TOPIC` and waits until both partition directories exist. */
   async createTopic(configs: Readonly<Record<string, string>> = {}): Promise<void> {
     await this.makeTopic(TOPIC, 2, configs);
     await eventually(
@@ -86,7 +85,7 @@ export class FaultBench {
     );
   }
 
-  /** Makes a topic, trying again as long as the controller is not there. */
+  /** Creates a topic, retrying while the controller is unavailable. */
   async makeTopic(
     name: string,
     numPartitions: number,
@@ -101,24 +100,24 @@ export class FaultBench {
     }
   }
 
-  /** The partition that lies in a directory. */
+  /** Returns the partition that is stored in `directory`. */
   partitionIn(directory: string): number {
     const found = [0, 1].find((partition) => existsSync(join(directory, `${TOPIC}-${partition}`)));
     assert.notEqual(found, undefined, `${directory} has a partition`);
     return found as number;
   }
 
-  /** The first file of records of a partition. */
+  /** Returns the path of the first segment of the partition in `directory`. */
   logFile(directory: string): string {
     return join(directory, `${TOPIC}-${this.partitionIn(directory)}`, `${'0'.repeat(20)}.log`);
   }
 
-  /** Writes one record, with no second try, and keeps what was acknowledged. */
+  /** Produces one record without retries and tracks it if it is acknowledged. */
   async produce(partition: number, value: string): Promise<Produced> {
     return this.#produceOver(await this.#connected(), partition, value);
   }
 
-  /** As `produce`, over a connection of its own. */
+  /** Like `produce`, but uses a new connection. */
   async produceApart(partition: number, value: string): Promise<Produced> {
     return this.#produceOver(await this.#connect(), partition, value);
   }
@@ -143,12 +142,12 @@ export class FaultBench {
     return { errorCode, baseOffset };
   }
 
-  /** Writes a record that must be acknowledged. */
+  /** Produces one record and asserts that it is acknowledged. */
   async mustProduce(partition: number, value: string): Promise<void> {
     assert.equal((await this.produce(partition, value)).errorCode, ErrorCode.NONE);
   }
 
-  /** Leader of a partition as clients are told; -1 for none. */
+  /** Returns the partition's leader according to Metadata, or -1. */
   async leaderOf(partition: number): Promise<number> {
     const client = await this.#connected();
     const { topics } = await client.call(Metadata, METADATA_VERSION, {
@@ -158,7 +157,7 @@ export class FaultBench {
     return topics[0]?.partitions.find(({ partitionIndex }) => partitionIndex === partition)?.leaderId ?? -1;
   }
 
-  /** Asks for a replica to be moved to a directory. */
+  /** Requests a move of the replica to the log directory `path`. */
   async moveReplica(partition: number, path: string): Promise<ErrorCode> {
     const client = await this.#connected();
     const { results } = await client.call(AlterReplicaLogDirs, 2, {
@@ -167,7 +166,7 @@ export class FaultBench {
     return results[0]?.partitions[0]?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR;
   }
 
-  /** Reads a partition and asserts that everything acknowledged is where it was acknowledged. */
+  /** Asserts that every acknowledged record of the partition can be read at its acknowledged offset. */
   async checkAcknowledged(partition: number): Promise<void> {
     const expected = this.#acknowledged.get(partition) ?? new Map<number, string>();
     const left = new Map(expected);
@@ -191,19 +190,19 @@ export class FaultBench {
     }
   }
 
-  /** The broker's log lines with this event code. */
+  /** Returns the broker's log lines with this event code. */
   lines(event: LogEvent): string[] {
     return this.broker.lines.filter(isEvent(event));
   }
 
-  /** Stops the broker however it is doing and starts it again. */
+  /** Kills and restarts the broker. */
   async restart(): Promise<void> {
     await this.broker.kill();
     this.#client = null;
     await this.broker.start();
   }
 
-  /** Waits until a partition takes records. */
+  /** Waits until the partition accepts writes. */
   async untilWritable(partition: number): Promise<void> {
     await eventually(
       `partition ${partition} takes records again`,

@@ -4,7 +4,7 @@ import { attachStrace } from './strace.ts';
 
 const DETACH_TIMEOUT_MS = 10_000;
 
-/** Makes system calls of a running process fail or take long, through `strace -e inject`. */
+/** Injects errors or delays into the system calls of a running process with `strace -e inject`. */
 export class FaultInjection {
   readonly #child: ChildProcess;
   readonly #endWithTest = (): void => void this.#child.kill('SIGKILL');
@@ -15,9 +15,11 @@ export class FaultInjection {
   }
 
   /**
-   * Attaches. @param calls names of system calls, such as `pwritev,write`. @param what as strace says it:
-   * `error=EIO`, `delay_enter=2000000`, with `:when=1+3`.
-   * @param paths files that the calls must be about; any file without them
+   * Attaches strace to the process.
+   * @param calls system call names, such as `pwritev,write`.
+   * @param action in strace syntax, such as `error=EIO` or `delay_enter=2000000`, optionally with
+   * `:when=1+3`.
+   * @param paths restricts the injection to calls on these files.
    */
   static async attach(
     strace: string,
@@ -29,13 +31,13 @@ export class FaultInjection {
     return new FaultInjection(await attachStrace(strace, pid, [...args, '-o', '/dev/null']));
   }
 
-  /** Detaches: the process has its system calls as they are again. */
+  /** Detaches strace, which ends the injection. */
   async lift(): Promise<void> {
     process.off('exit', this.#endWithTest);
     if (this.#child.exitCode !== null || this.#child.signalCode !== null) return;
     const ended = new Promise((resolve) => this.#child.once('exit', resolve));
     this.#child.kill('SIGINT');
-    // It waits for ever for a process that ended while it was being attached to.
+    // strace hangs if the process exited while strace was attaching to it.
     const patience = setTimeout(() => this.#child.kill('SIGKILL'), DETACH_TIMEOUT_MS);
     await ended;
     clearTimeout(patience);

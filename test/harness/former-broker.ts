@@ -13,9 +13,7 @@ import { latest, withClient } from './node-content.ts';
 
 const BROKER_ID = 7;
 
-/**
- * Registers a second broker, which never comes, with the controller of Apache Kafka, and removes it again.
- */
+/** Registers a second broker with Kafka's controller, without ever starting it, and then unregisters it. */
 export async function addAndRemoveBroker({ process, controllerPort }: KafkaBroker): Promise<void> {
   await withClient(controllerPort, async (client) => {
     const answer = await latest(client, BrokerRegistrationRequest, BrokerRegistrationResponse, {

@@ -8,12 +8,13 @@ import { run } from './run.ts';
 
 const SOURCE = join(import.meta.dirname, 'franz-go');
 const FILES = ['go.mod', 'go.sum', 'main.go'];
-/** Downloads the client and compiles it with Go's own TLS. */
+/** Covers downloading and compiling franz-go and Go's TLS packages. */
 const BUILD_TIMEOUT_MS = 300_000;
 
 /**
- * The program in `franz-go/`, or why there is none. It is built once, and kept outside of the tree.
- * @param builds false takes only one that is there
+ * Returns the path of the Go test client, or the reason why it is unavailable. The client is built once and
+ * cached outside the repository.
+ * @param allowBuild if false, only a cached build is used.
  */
 export async function franzGo(builds: boolean): Promise<{ program: string } | { reason: string }> {
   const digest = createHash('sha256');

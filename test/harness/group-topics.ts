@@ -1,10 +1,10 @@
 import { Kafka, logLevel } from 'kafkajs';
 import { untilHolds } from './wait.ts';
 
-/** Partitions of the topics that tests of groups read. */
+/** Partition count of the topics used in group tests. */
 export const PARTITIONS = 4;
 
-/** kafkajs that asks again while a broker begins. */
+/** Returns a kafkajs client with enough retries to outlast broker startup. */
 export function kafkaOf(bootstrap: string, clientId: string): Kafka {
   return new Kafka({
     brokers: [bootstrap],
@@ -14,7 +14,7 @@ export function kafkaOf(bootstrap: string, clientId: string): Kafka {
   });
 }
 
-/** Makes a topic with `count` records spread over its partitions. */
+/** Creates a topic with `count` records spread across its partitions. */
 export async function filledTopic(bootstrap: string, topic: string, count: number): Promise<void> {
   const admin = kafkaOf(bootstrap, 'writer').admin();
   await admin.connect();
@@ -23,7 +23,7 @@ export async function filledTopic(bootstrap: string, topic: string, count: numbe
   await fill(bootstrap, topic, 0, count);
 }
 
-/** Writes the numbers from `from` up to `to`, in turns to the partitions. */
+/** Produces the numbers in `[from, to)` round-robin across the partitions. */
 export async function fill(bootstrap: string, topic: string, from: number, to: number): Promise<void> {
   const producer = kafkaOf(bootstrap, 'writer').producer();
   await producer.connect();
@@ -33,11 +33,11 @@ export async function fill(bootstrap: string, topic: string, from: number, to: n
   await producer.disconnect();
 }
 
-/** Sum of what group `g` has committed of topic `t`. */
+/** Returns the sum of the offsets that group `g` has committed for topic `t`. */
 export async function committed(bootstrap: string): Promise<number> {
   const admin = kafkaOf(bootstrap, 'asker').admin();
   await admin.connect();
-  // A coordinator that loads says so, and kafkajs does not ask again by itself.
+  // kafkajs does not retry COORDINATOR_LOAD_IN_PROGRESS.
   const offsets = await untilHolds(() => admin.fetchOffsets({ groupId: 'g', topics: ['t'] }));
   await admin.disconnect();
   let sum = 0;

@@ -7,14 +7,13 @@ import { Producer } from '../../src/client/producer.ts';
 import { realPorts } from './own-client.ts';
 import { eventually } from './wait.ts';
 
-/** What is watched. */
 export interface Watched {
   readonly groupId: string;
   readonly topic: string;
   readonly partitions: number;
 }
 
-/** Writes numbers to a topic and watches the group that reads them. */
+/** Produces sequential numbers to a topic and monitors the group that consumes them. */
 export class GroupWatch {
   readonly #watched: Watched;
   readonly #producer: Producer;
@@ -27,7 +26,7 @@ export class GroupWatch {
     this.#groups = groups;
   }
 
-  /** Makes the topic and begins to watch, until the test ends. */
+  /** Creates the topic and the clients, which are closed after the test. */
   static async begin(t: TestContext, bootstrap: string, watched: Watched): Promise<GroupWatch> {
     const { ports, close } = realPorts();
     const options = { bootstrap: [bootstrap] };
@@ -45,7 +44,8 @@ export class GroupWatch {
   }
 
   /**
-   * Writes the next numbers, one partition after the other. @throws ClientError when one is not acknowledged.
+   * Produces the next `count` numbers round-robin across the partitions.
+   * @throws ClientError if a record is not acknowledged.
    */
   async write(count: number): Promise<void> {
     const { topic, partitions } = this.#watched;
@@ -56,20 +56,19 @@ export class GroupWatch {
     await Promise.all(sent);
   }
 
-  /** The group as it is now. @throws ClientError */
   async describe(): Promise<GroupDescription> {
     const [group] = await this.#groups.describeGroups([this.#watched.groupId]);
     assert.ok(group !== undefined);
     return group;
   }
 
-  /** What the group has committed. @throws ClientError */
   async committed(): Promise<CommittedOffset[]> {
     return await this.#groups.committedOffsets(this.#watched.groupId);
   }
 
   /**
-   * Waits until the group is stable with so many members that own every partition once; or empty, for none.
+   * Waits until the group is stable with `memberCount` members and each partition has exactly one owner. With
+   * a count of 0, waits until the group is empty.
    */
   async settled(memberCount: number, timeoutMs: number): Promise<void> {
     const { partitions } = this.#watched;
@@ -92,7 +91,7 @@ export class GroupWatch {
     });
   }
 
-  /** Waits until every number that was written is among those read. */
+  /** Waits until `numbers` returns every number that was produced. */
   async allRead(numbers: () => readonly number[], timeoutMs: number): Promise<void> {
     await eventually('every record is read', () => new Set(numbers()).size === this.#written, {
       timeoutMs,
@@ -102,7 +101,7 @@ export class GroupWatch {
     assert.ok(numbers().every((number) => number >= 0 && number < this.#written));
   }
 
-  /** Which numbers nobody has read, by partition, and how far the group says it is. */
+  /** Describes the unread offsets and the committed offset of each partition. */
   async #unread(read: ReadonlySet<number>): Promise<string> {
     const { partitions } = this.#watched;
     const committed = await this.committed();
@@ -116,7 +115,7 @@ export class GroupWatch {
     return `not every record was read\n${lines.join('\n')}`;
   }
 
-  /** Waits until the group has committed all that was written. */
+  /** Waits until the group has committed every produced record. */
   async allCommitted(timeoutMs: number): Promise<void> {
     await eventually(
       'all is committed',

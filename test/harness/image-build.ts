@@ -1,6 +1,6 @@
 /**
- * Builds a Dockerfile where there is no container engine: the system of this machine is the base image, an
- * overlay takes what a stage writes, and the steps run in it as they stand.
+ * Builds a Dockerfile without a container engine. The host's root file system serves as the base image, and
+ * each stage runs its instructions in an overlay on top of it.
  */
 import { copyFileSync, mkdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -9,9 +9,8 @@ import { run } from './run.ts';
 
 const BUILD_TIMEOUT_MS = 600_000;
 
-/** What a container is started with. */
 export interface Image {
-  /** Layers from the base up, as an overlay takes them. */
+  /** Upper directory of the overlay, which holds everything that the stage wrote. */
   readonly upper: string;
   readonly user: string;
   readonly directory: string;
@@ -23,12 +22,11 @@ interface Stage extends Image {
   readonly name: string;
 }
 
-/** Quotes a text for a shell. */
 function quoted(text: string): string {
   return `'${text.replaceAll("'", `'\\''`)}'`;
 }
 
-/** The lines that enter an image: what follows them in the script runs inside by `inside COMMAND`. */
+/** Returns a shell preamble that mounts the image and defines `inside COMMAND` to run a command in it. */
 function mounting({ upper, directory, variables, user }: Image): string {
   const merged = `${upper}.root`;
   const settings = variables.map(quoted).join(' ');
@@ -48,7 +46,7 @@ async function inNamespace(script: string): Promise<void> {
   await run('unshare', ['--mount', 'bash', '-c', script], { timeoutMs: BUILD_TIMEOUT_MS });
 }
 
-/** One instruction a line, comments and continuations resolved. */
+/** Splits a Dockerfile into instructions, dropping comments and joining continuation lines. */
 function instructions(text: string): { readonly word: string; readonly rest: string }[] {
   const lines = text
     .replaceAll(/^#.*\n/gm, '')
@@ -72,8 +70,9 @@ function copying(rest: string, stages: readonly Stage[], context: string, stage:
 }
 
 /**
- * Carries out all steps of a Dockerfile. @param context what `COPY` takes files from
- * @throws Error for an instruction it does not know, and with the output of a step that fails
+ * Executes the Dockerfile and returns its final stage.
+ * @param context the directory that `COPY` reads from.
+ * @throws Error if an instruction is unsupported or fails.
  */
 export async function buildImage(dockerfile: string, context: string, work: string): Promise<Image> {
   const stages: Stage[] = [];
@@ -98,7 +97,7 @@ export async function buildImage(dockerfile: string, context: string, work: stri
   return stage;
 }
 
-/** A stage on the machine's system with the Node that runs this. */
+/** Creates a stage that consists of the host system and the running Node binary. */
 function newStage(upper: string, rest: string): Stage {
   const node = join(upper, 'usr/local/bin/node');
   mkdirSync(dirname(node), { recursive: true });
@@ -133,7 +132,7 @@ function configured(stage: Stage, word: string, rest: string): Stage {
   }
 }
 
-/** The program and arguments that run the image's entry point, in the same process. */
+/** Returns a command that executes the image's entry point without forking, so that signals reach it. */
 export function containerCommand(image: Image, args: readonly string[], variables: readonly string[]) {
   const entry = [...image.entrypoint, ...args].map(quoted).join(' ');
   const script = `${mounting({ ...image, variables: [...image.variables, ...variables] })} inside ${entry}`;

@@ -4,10 +4,10 @@ import { BrokerProcess } from './broker-process.ts';
 import type { KafkaTools } from './kafka-tools.ts';
 import { freePort } from './temporary.ts';
 
-/** Bounded, and without the slow compiler: it runs for a few seconds. */
+/** A bounded heap and no C2 compiler, because test brokers run for only a few seconds. */
 const BROKER_FLAGS = ['-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1'];
 
-/** Those that Kafka's own scripts start it with, for benchmarks. */
+/** The JVM flags of Kafka's start scripts, for benchmarks. */
 export const FULL_FLAGS = [
   '-Xms1g',
   '-Xmx1g',
@@ -18,43 +18,35 @@ export const FULL_FLAGS = [
   '-XX:MaxInlineLevel=15',
 ];
 
-/** Cluster id that the directories are formatted with. */
 export const KAFKA_CLUSTER_ID = 'a2Fma2Etb3JhY2xlLTAwMA';
 
-/** Apache Kafka itself, the oracle: one node in KRaft combined mode on the loopback interface. */
+/** A single Apache Kafka node in KRaft combined mode on the loopback interface, used as the test oracle. */
 export interface KafkaBroker {
   readonly process: BrokerProcess;
-  /** Its `log.dirs`. */
+  /** The value of `log.dirs`. */
   readonly dataDirectory: string;
-  /** Its configuration. */
   readonly propertiesFile: string;
   readonly controllerPort: number;
 }
 
-/** What a node is besides its settings. */
+/** Options that are not broker settings. */
 export interface KafkaShape {
-  /**
-   * Where the node's quorum knows its voter from: the configuration (kraft.version 0), or the log
-   * (kraft.version 1).
-   */
+  /** Whether the voter set comes from the configuration (kraft.version 0) or the log (kraft.version 1). */
   readonly voters?: 'configured' | 'in-log';
-  /** Port of a listener with SASL, if there is to be one. */
+  /** Adds a SASL listener on this port. */
   readonly saslPort?: number;
-  /**
-   * Release whose levels of features the cluster begins with, such as `3.6`; the newest where it is not
-   * given.
-   */
+  /** Release that determines the initial feature levels, such as `3.6`. Defaults to the latest. */
   readonly releaseVersion?: string;
-  /** Formats the directories of a configuration in place of Kafka's own tool. */
+  /** Formats the directories instead of Kafka's StorageTool. */
   readonly format?: (propertiesFile: string) => Promise<void>;
-  /** Of its virtual machine; few and small ones where it is not given, for tests. */
+  /** JVM flags. Defaults to `BROKER_FLAGS`. */
   readonly flags?: readonly string[];
 }
 
 /**
- * Formats a directory and prepares a broker on free ports; `process.start()` starts it.
- * @param directory where `data/` and `server.properties` go; exists.
- * @param settings lines over the defaults, by name.
+ * Formats a data directory and configures a broker on free ports, without starting it.
+ * @param directory an existing directory for `data/` and `server.properties`.
+ * @param settings overrides for the default settings.
  */
 export async function prepareKafka(
   tools: KafkaTools,

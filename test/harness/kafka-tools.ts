@@ -9,21 +9,21 @@ import { type RunOptions, type RunResult, run } from './run.ts';
 
 const JAVA_DIRECTORY = join(ROOT_DIRECTORY, 'test', 'java');
 
-/** The plugin that copies jars, by version so that two machines do the same. */
+/** The Maven goal that copies jars, pinned for reproducibility. */
 const COPY_GOAL = 'org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies';
 
-/** Downloading some 55 MB from a cold cache. */
+/** A cold cache requires a download of about 55 MB. */
 const DOWNLOAD_TIMEOUT_MS = 600_000;
 
-/** Running a tool once and writing its classes. */
+/** Covers running a tool once and writing its class data archive. */
 const ARCHIVE_TIMEOUT_MS = 120_000;
 
-/** Short-lived tools: little memory, the quick compiler only. */
+/** A small heap and no C2 compiler, because the tools are short-lived. */
 const TOOL_FLAGS = ['-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Xshare:auto'];
 
-/** Apache Kafka's own programs, run by main class. */
+/** Runs Apache Kafka's Java programs by main class. */
 export class KafkaTools {
-  /** Path of `java`. */
+  /** Path of the `java` executable. */
   readonly java: string;
   readonly #jarDirectory: string;
 
@@ -33,10 +33,10 @@ export class KafkaTools {
   }
 
   /**
-   * The tools, downloaded at first use (see `jarDirectory`). Null, with the test skipped, where there is no
-   * Java or they cannot be had.
-   * @param pom the file that names the jars
-   * @throws Error in CI instead.
+   * Returns the tools, downloading them on first use (see `provideJars`). If Java or the jars are
+   * unavailable, skips the test and returns null.
+   * @param pom the file that lists the jars.
+   * @throws Error in CI instead of skipping.
    */
   static async orSkip(
     t: TestContext,
@@ -56,14 +56,17 @@ export class KafkaTools {
     }
   }
 
-  /** The tools outside of a test. @throws Error where there is no Java or they cannot be had */
+  /**
+   * Returns the tools for use outside a test.
+   * @throws Error if Java or the jars are unavailable.
+   */
   static async provide(): Promise<KafkaTools> {
     const java = findTool('java');
     if (java === null) throw new Error('java is not installed');
     return new KafkaTools(java, await provideJars('pom.xml'));
   }
 
-  /** Arguments of `java` that run a main class with everything of Kafka on the class path. */
+  /** Returns the `java` arguments that run a main class with all Kafka jars on the class path. */
   javaArguments(mainClass: string, args: readonly string[], flags: readonly string[] = TOOL_FLAGS): string[] {
     return [
       ...flags,
@@ -76,8 +79,9 @@ export class KafkaTools {
   }
 
   /**
-   * Runs a main class to its end. @throws Error as `run` does.
-   * @param archive a file of `archiveClasses`.
+   * Runs a main class to completion.
+   * @param archive a file written by `archiveClasses`.
+   * @throws Error under the same conditions as `run`.
    */
   async run(
     mainClass: string,
@@ -90,8 +94,8 @@ export class KafkaTools {
   }
 
   /**
-   * Runs a main class once and keeps the classes that it loaded in a file, with which it starts much faster.
-   * @throws Error as `run` does.
+   * Runs a main class once and writes a class data sharing archive, which makes later runs start much faster.
+   * @throws Error under the same conditions as `run`.
    */
   async archiveClasses(archive: string, mainClass: string, args: readonly string[]): Promise<void> {
     const flags = [...TOOL_FLAGS, `-XX:ArchiveClassesAtExit=${archive}`];
@@ -100,9 +104,9 @@ export class KafkaTools {
 }
 
 /**
- * Directory with the jars that a file in `test/java` names: `$ODRADEK_CACHE` or `~/.cache/odradek`, below it
- * one directory per content of that file. Filled through Maven when it is not there; complete once it exists,
- * because it is renamed into place.
+ * Returns a directory with the jars listed in a POM in `test/java`, downloading them with Maven if necessary.
+ * It is cached in `$ODRADEK_CACHE` or `~/.cache/odradek`, keyed by the POM's hash. The directory is renamed
+ * into place, so it is complete if it exists.
  */
 async function provideJars(name: string): Promise<string> {
   const pom = join(JAVA_DIRECTORY, name);

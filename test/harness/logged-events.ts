@@ -2,21 +2,21 @@
 import type { LogEvent } from '../../src/base/log-events.ts';
 import type { LogFields } from '../../src/base/logger.ts';
 
-/** A line of output in JSON or human format, or a recorded call of a logger. */
+/** An output line in JSON or human format, or a recorded logger call. */
 export type AnyLogLine = string | { readonly fields: LogFields };
 
 // The logger writes the event code last. In the human format, color codes may surround the field name.
 const JSON_EVENT = /"event":"([a-z_.]+)"\}\s*$/;
 const HUMAN_EVENT = /[ m]event=(?:\W\[0m)?([a-z_.]+)\s*$/;
 
-/** The event code of a line; undefined for other output and for lines of versions that had no codes. */
+/** Returns the line's event code, or undefined for other output and for releases without event codes. */
 export function eventOf(line: AnyLogLine): unknown {
   return typeof line === 'string'
     ? (JSON_EVENT.exec(line) ?? HUMAN_EVENT.exec(line))?.[1]
     : line.fields['event'];
 }
 
-/** A predicate for lines that have one of the given codes. */
+/** Returns a predicate that matches lines with any of the given codes. */
 export function isEvent(...events: readonly LogEvent[]): (line: AnyLogLine) => boolean {
   return (line) => events.some((event) => event === eventOf(line));
 }

@@ -1,4 +1,4 @@
-/** Clients that log in to a listener by each mechanism they know, write lines, and read them back. */
+/** Adapters for third-party clients that authenticate to a listener, produce lines and consume them again. */
 import {
   Consumer,
   MessagesStreamModes,
@@ -16,7 +16,7 @@ import type { KafkaTools } from './kafka-tools.ts';
 import { run, type RunOptions, type RunResult } from './run.ts';
 import { eventually } from './wait.ts';
 
-/** Ways to log in; a certificate is shown while TLS begins. */
+/** Authentication methods. A client certificate is presented during the TLS handshake. */
 export const LOGIN_KINDS = [
   'PLAIN',
   'SCRAM-SHA-256',
@@ -25,37 +25,35 @@ export const LOGIN_KINDS = [
   'delegation token',
   'client certificate',
 ] as const;
-/** One of them. */
 export type LoginKind = (typeof LOGIN_KINDS)[number];
 
-/** What a client is given to get in. */
+/** Connection details and credentials for a client. */
 export interface Login {
   readonly kind: LoginKind;
   readonly bootstrap: string;
-  /** File with the authority to trust; null without TLS. */
+  /** CA certificate file, or null without TLS. */
   readonly authority: string | null;
-  /** User, or id of the token; empty for a certificate. */
+  /** User name or delegation token ID. Empty for a client certificate. */
   readonly user: string;
-  /** Password, HMAC of the token, or scope of a token of OAUTHBEARER; empty for a certificate. */
+  /** Password, delegation token HMAC or OAUTHBEARER scope. Empty for a client certificate. */
   readonly password: string;
-  /** File with key and certificate; null without. */
+  /** PEM file with the client's key and certificate, if any. */
   readonly identity: string | null;
 }
 
-/** One client. */
 export interface LoginClient {
   readonly name: string;
   readonly kinds: readonly LoginKind[];
-  /** Writes lines to a topic that does not exist yet, and reads them back. */
+  /** Produces the lines to a new topic and returns what it consumes from it. */
   exchange(login: Login, topic: string, lines: readonly string[]): Promise<string[]>;
-  /** What a person sees who is not let in. */
+  /** Attempts an authentication that must fail and returns the error text that the user sees. */
   refusal(login: Login): Promise<string>;
 }
 
 const TIMEOUT_MS = 30_000;
 const LIMIT = { timeoutMs: TIMEOUT_MS };
 const WITHOUT_TOKENS = LOGIN_KINDS.filter((kind) => kind !== 'delegation token');
-/** Tokens log in by SCRAM. */
+/** Delegation tokens authenticate with SCRAM. */
 const TOKEN_MECHANISM = 'SCRAM-SHA-512';
 
 function mechanismOf({ kind }: Login): string | null {
@@ -67,7 +65,10 @@ function linesOf(output: string): string[] {
   return output.split('\n').slice(0, -1);
 }
 
-/** What a client for Node says of work that must fail, with all reasons. @throws Error if it does not */
+/**
+ * Runs `work`, closes the client, and returns the messages of the resulting error and all its causes.
+ * @throws Error if `work` succeeds.
+ */
 async function messageOf(client: { close: () => Promise<unknown> }, work: () => Promise<unknown>) {
   try {
     await work();
@@ -85,7 +86,6 @@ function messagesIn(error: unknown): string[] {
   return [error.message, ...[error.cause, ...inner].flatMap(messagesIn)];
 }
 
-/** Properties of librdkafka. */
 function librdkafkaProperties(login: Login): Record<string, string> {
   const { authority, bootstrap, identity, kind, user, password } = login;
   const mechanism = mechanismOf(login);
@@ -107,7 +107,7 @@ function librdkafkaProperties(login: Login): Record<string, string> {
   return { ...properties, 'sasl.mechanism': mechanism, ...credentials };
 }
 
-/** librdkafka as the system has it: before 2.6.1 it repeats a nonce of SCRAM, and is not let in. */
+/** kcat with the system's librdkafka. Versions before 2.6.1 repeat the SCRAM nonce and are rejected. */
 export async function kcatClient(program: string): Promise<LoginClient> {
   const { stdout } = await run(program, ['-V'], LIMIT);
   const [, ...version] = /librdkafka (\d+)\.(\d+)\.(\d+)/.exec(stdout) ?? [];
@@ -131,7 +131,10 @@ export async function kcatClient(program: string): Promise<LoginClient> {
   };
 }
 
-/** A newer librdkafka in Python, which `npm run test:foreign` brings; null before that. */
+/**
+ * confluent-kafka for Python, which bundles a newer librdkafka. Null until `npm run test:foreign` has
+ * installed it.
+ */
 export function confluentClient(): LoginClient | null {
   const cache = process.env['ODRADEK_CACHE'] ?? join(homedir(), '.cache', 'odradek');
   const [found] = globSync(join(cache, 'confluent-kafka-*', '.complete'))
@@ -150,7 +153,7 @@ export function confluentClient(): LoginClient | null {
   ]);
 }
 
-/** Apache Kafka's tools, each in a Java of its own. */
+/** Apache Kafka's console tools, each run in a separate JVM. */
 export function javaClient(tools: KafkaTools, directory: string): LoginClient {
   const config = (login: Login): string => {
     const { authority, identity } = login;
@@ -202,7 +205,7 @@ function jaasOf({ kind, user, password }: Login): string {
   return `${security}.${module} required username="${user}" password="${password}"${token};`;
 }
 
-/** A token without a signature, as librdkafka and Java write them by themselves. */
+/** Returns an unsigned JWT like those that librdkafka and the Java client generate. */
 function bearerToken({ user, password }: Login): string {
   const now = Math.floor(Date.now() / 1000);
   const claims = { sub: user, scope: password, iat: now, exp: now + 3600 };
@@ -210,7 +213,7 @@ function bearerToken({ user, password }: Login): string {
   return `${encoded({ alg: 'none' })}.${encoded(claims)}.`;
 }
 
-/** TLS as Node's own options, which both clients for Node take. */
+/** Returns Node's TLS options, which both Node clients accept. */
 function nodeTls({ authority, identity }: Login) {
   if (authority === null) return null;
   const pem = identity === null ? undefined : readFileSync(identity);
@@ -243,7 +246,7 @@ export const KAFKAJS: LoginClient = {
     const admin = kafkajsOf(login).admin();
     return await messageOf({ close: () => admin.disconnect() }, async () => {
       await admin.connect();
-      // It takes no notice of what a broker says of a token.
+      // kafkajs ignores an OAUTHBEARER error during connect, so only a request reveals the failure.
       await admin.listTopics();
     });
   },
@@ -310,7 +313,8 @@ function platformaticOptions(login: Login) {
 }
 
 /**
- * franz-go, or why it cannot be had. @param builds whether it may be built, which takes a minute once
+ * Returns the franz-go client, or the reason why it is unavailable.
+ * @param allowBuild whether to build the client if it is not cached, which takes about a minute.
  */
 export async function franzGoClient(builds: boolean): Promise<LoginClient | string> {
   const found = await franzGo(builds);
@@ -336,8 +340,8 @@ export async function franzGoClient(builds: boolean): Promise<LoginClient | stri
 }
 
 /**
- * A client that is a program: it writes the lines of its input to a topic, and prints them as it reads them.
- * @param commandOf with null for the topic where it is not to be let in
+ * Adapts an external program that produces its input lines to a topic and prints them as it consumes them.
+ * @param commandOf receives a null topic when authentication is expected to fail.
  */
 function programClient(
   name: string,

@@ -4,8 +4,8 @@ import type { TestContext } from 'node:test';
 import { Cli } from './cli.ts';
 
 /**
- * A client in a process of its own that reads as a member of a group and prints each value, a number, as a
- * line. Killed after the test.
+ * A consumer group member in a separate process, which prints each numeric record value on its own line. The
+ * process is killed after the test.
  */
 export class MemberProcess {
   readonly #child: ChildProcess;
@@ -24,32 +24,31 @@ export class MemberProcess {
     t.after(async () => await this.end('SIGKILL'));
   }
 
-  /** `odradek WORDS`. */
+  /** Runs the `odradek` CLI with the given arguments. */
   static odradek(t: TestContext, bootstrap: string, words: readonly string[]): MemberProcess {
     return new MemberProcess(t, process.execPath, new Cli(bootstrap).arguments(words));
   }
 
-  /** What it has printed. */
+  /** Standard output so far. */
   get output(): string {
     return this.#stdout;
   }
 
-  /** The same as numbers, whole lines only. */
+  /** Returns the numbers printed so far, ignoring an incomplete last line. */
   numbers(): number[] {
     return this.#stdout.split('\n').slice(0, -1).map(Number);
   }
 
-  /** True until it has ended. */
   get running(): boolean {
     return this.#child.exitCode === null && this.#child.signalCode === null;
   }
 
-  /** Sends a signal and does not wait. */
+  /** Sends a signal without waiting. */
   signal(signal: NodeJS.Signals): void {
     this.#child.kill(signal);
   }
 
-  /** Sends a signal that ends it, and waits until it is gone. */
+  /** Sends a terminating signal and waits for the exit. */
   async end(signal: NodeJS.Signals): Promise<void> {
     if (this.running) this.#child.kill(signal);
     await this.#closed;

@@ -11,18 +11,22 @@ import type { ProduceRequest } from '../../src/protocol/messages/produce.ts';
 import { addToSequence, assignOffsetAndEpoch, BatchView, isCrcValid } from '../../src/records/batch.ts';
 import type { Reaction, ScriptedRequest } from './scripted-network.ts';
 
-/** A request that a test may meddle with. */
+/** A request that the mock broker has received. */
 export interface SeenRequest {
   readonly apiKey: number;
   readonly apiVersion: number;
-  /** The decoded request; null for a version that the model does not serve. */
+  /** The decoded request, or null if its version is unsupported. */
   readonly body: unknown;
 }
 
 /**
- * What a test does to a request: nothing (null), `lose-request` (nothing happens, the connection ends),
- * `lose-answer` (it is carried out, then the connection ends), `silence` (it is carried out and never
- * answered), or answer Produce and Fetch partitions with an error code, for Produce also after the append.
+ * A fault to inject for a request:
+ *
+ * - null: none
+ * - `lose-request`: close the connection without handling the request
+ * - `lose-answer`: handle the request, then close the connection
+ * - `silence`: handle the request but never respond
+ * - an error code: return it for each Produce or Fetch partition; `isAppended` appends the batch anyway
  */
 export type Meddling =
   | null
@@ -35,16 +39,15 @@ function isError(meddling: Meddling): meddling is Exclude<Meddling, string | nul
   return meddling !== null && typeof meddling === 'object';
 }
 
-/** Leader epoch of a new topic. */
 const FIRST_EPOCH = 3;
 
 interface ModelPartition {
   readonly batches: Buffer[];
   endOffset: number;
   leaderEpoch: number;
-  /** Ends of the epochs before, by epoch. */
+  /** End offsets of earlier epochs, by epoch. */
   readonly epochEnds: Map<number, number>;
-  /** Per producer id: epoch, and sequences and offsets of the last five batches. */
+  /** By producer ID: the producer epoch, and the sequences and offsets of the last five batches. */
   readonly producers: Map<number, { epoch: number; last: { first: number; next: number; offset: number }[] }>;
 }
 
@@ -53,11 +56,10 @@ interface ModelTopic {
   readonly partitions: ModelPartition[];
 }
 
-/** What a model is made of. */
 export interface ModelOptions {
   readonly port: number;
   readonly compute: Compute;
-  /** Highest version served by API key; all of the schema's by default. */
+  /** Highest supported version by API key. Defaults to the highest version in the schema. */
   readonly maxVersions?: Readonly<Record<number, number>>;
 }
 
@@ -71,14 +73,13 @@ const SERVED: readonly number[] = [
 ];
 
 /**
- * A broker of one node that fits on a page: topics in memory, idempotent dedupe of the last five batches,
- * fetch sessions held to the letter. It serves to test the client, not as a model of the real one's ways of
- * failing: those are put in by `meddle`.
+ * A minimal single-node broker for testing the client. It keeps topics in memory, deduplicates the last five
+ * batches per producer and enforces fetch sessions strictly. It fails only as directed by `injectFault`.
  */
 export class ModelBroker {
   readonly topics = new Map<string, ModelTopic>();
   meddle: (request: SeenRequest) => Meddling = () => null;
-  /** False while partitions are without a leader. */
+  /** Set to false to report all partitions as leaderless. */
   hasLeaders = true;
   /** Every request in order of arrival. */
   readonly seen: SeenRequest[] = [];
@@ -91,7 +92,6 @@ export class ModelBroker {
     this.#options = options;
   }
 
-  /** Makes a topic. */
   createTopic(name: string, partitionCount: number): void {
     const id = Buffer.alloc(16, this.#nextTopic++).toString('base64url');
     const partitions = Array.from({ length: partitionCount }, () => ({
@@ -104,12 +104,12 @@ export class ModelBroker {
     this.topics.set(name, { id, partitions });
   }
 
-  /** The values of all records of a partition, in order, with the fetched bytes of each. */
+  /** Returns the partition's batches in offset order. */
   batches(topic: string, partition: number): readonly Buffer[] {
     return this.topics.get(topic)?.partitions[partition]?.batches ?? [];
   }
 
-  /** Begins a new leader epoch without the last `count` batches, as after an unclean election. */
+  /** Drops the last `count` batches and starts a new leader epoch, as an unclean election would. */
   truncate(topic: string, partition: number, count: number): void {
     const cut = this.#partition(topic, partition);
     const [first] = cut.batches.splice(-count);
@@ -119,12 +119,12 @@ export class ModelBroker {
     cut.producers.clear();
   }
 
-  /** Forgets fetch sessions, as a restart does. */
+  /** Drops the fetch session, as a restart would. */
   forgetSessions(): void {
     this.#session = { id: 0, epoch: 0, partitions: new Map() };
   }
 
-  /** The model as a host of the scripted network. */
+  /** The request handler to register with the scripted network. */
   readonly host = ({ frame }: ScriptedRequest): Reaction => {
     const header = decodeRequestHeader(frame, 0, frame.length);
     const { apiKey, apiVersion, correlationId } = header;
@@ -248,7 +248,7 @@ export class ModelBroker {
     return { errorCode: 0, baseOffset };
   }
 
-  /** Null when the batch is the producer's next one. */
+  /** Returns null if the batch has the expected sequence, otherwise the partition's response. */
   #checkSequence(
     partition: ModelPartition,
     view: BatchView,
@@ -305,7 +305,7 @@ export class ModelBroker {
     const { name, partition, fetchOffset, lastFetchedEpoch } = wanted;
     const { batches, endOffset, epochEnds, leaderEpoch } = this.#partition(name, partition);
     const topic = { topic: name, topicId: this.topics.get(name)?.id };
-    // Of an epoch that was never here the one before it is told.
+    // For an epoch newer than the leader's, report the leader's epoch.
     const epoch = Math.min(lastFetchedEpoch, leaderEpoch);
     const epochEnd = epochEnds.get(epoch) ?? endOffset;
     if (epoch < lastFetchedEpoch || (epochEnds.has(epoch) && epochEnd < fetchOffset)) {
@@ -317,7 +317,7 @@ export class ModelBroker {
     const found = batches.filter((batch) => view.at(batch, 0).endOffset > fetchOffset).slice(0, 3);
     const code = fetchOffset > endOffset ? ErrorCode.OFFSET_OUT_OF_RANGE : errorCode;
     if (incremental && code === 0 && found.length === 0) return null;
-    // The last batch may be cut short, as in an answer of limited size.
+    // Truncate the last batch, as a size-limited response may.
     const cut = found.length > 1 ? 10 : 0;
     const records = Buffer.concat(found);
     return {

@@ -1,5 +1,5 @@
-// Writes the lines of standard input to a topic and prints them as they are read back. What is wrong goes to
-// standard error, as franz-go says it.
+// Produces the lines of standard input to a topic, then consumes and prints them. Errors from franz-go are
+// printed unchanged to standard error.
 package main
 
 import (
