@@ -44,7 +44,7 @@ export function toolOrSkip(t: TestContext, name: string): string | null {
  * @throws Error in CI, where skipping is not allowed.
  */
 export function skipOrFail(t: TestContext, reason: string): void {
-  if (IN_CI) throw new Error(`${reason}, and in CI nothing is skipped`);
+  if (IN_CI) throw new Error(`${reason}; tests must not be skipped in CI`);
   t.skip(reason);
 }
 
@@ -53,6 +53,6 @@ function positiveInteger(name: string, otherwise: number): number {
   if (text === undefined || text === '') return otherwise;
   const value = Number(text);
   if (!Number.isSafeInteger(value) || value <= 0)
-    throw new Error(`${name}=${text} is not a whole number above 0`);
+    throw new Error(`invalid ${name}=${text}: expected a positive integer`);
   return value;
 }

@@ -76,7 +76,7 @@ export class FaultBench {
   async createTopic(configs: Readonly<Record<string, string>> = {}): Promise<void> {
     await this.makeTopic(TOPIC, 2, configs);
     await eventually(
-      'the logs of the topic are there',
+      'both partition directories exist',
       () =>
         [0, 1].every((partition) =>
           this.directories.some((path) => existsSync(join(path, `${TOPIC}-${partition}`))),
@@ -103,7 +103,7 @@ export class FaultBench {
   /** Returns the partition that is stored in `directory`. */
   partitionIn(directory: string): number {
     const found = [0, 1].find((partition) => existsSync(join(directory, `${TOPIC}-${partition}`)));
-    assert.notEqual(found, undefined, `${directory} has a partition`);
+    assert.notEqual(found, undefined, `${directory} contains no partition`);
     return found as number;
   }
 
@@ -136,7 +136,7 @@ export class FaultBench {
     if (errorCode === ErrorCode.NONE) {
       const offsets = this.#acknowledged.get(partition) ?? new Map<number, string>();
       this.#acknowledged.set(partition, offsets);
-      assert.equal(offsets.has(baseOffset), false, `offset ${baseOffset} is acknowledged once`);
+      assert.equal(offsets.has(baseOffset), false, `offset ${baseOffset} was acknowledged twice`);
       offsets.set(baseOffset, value);
     }
     return { errorCode, baseOffset };
@@ -175,12 +175,12 @@ export class FaultBench {
     const deadlineMs = performance.now() + READ_TIMEOUT_MS * PATIENCE;
     try {
       while (left.size > 0) {
-        assert.ok(performance.now() < deadlineMs, `${left.size} acknowledged records cannot be read`);
+        assert.ok(performance.now() < deadlineMs, `cannot read ${left.size} acknowledged records`);
         for (const { records } of await consumer.fetch(2_000)) {
           for (const { offset, value } of records) {
             const wanted = expected.get(offset);
             if (wanted !== undefined)
-              assert.ok(value?.toString() === wanted, `offset ${offset} has its value`);
+              assert.ok(value?.toString() === wanted, `wrong value at offset ${offset}`);
             left.delete(offset);
           }
         }
@@ -205,7 +205,7 @@ export class FaultBench {
   /** Waits until the partition accepts writes. */
   async untilWritable(partition: number): Promise<void> {
     await eventually(
-      `partition ${partition} takes records again`,
+      `partition ${partition} accepts writes again`,
       async () => (await this.produce(partition, 'again')).errorCode === ErrorCode.NONE,
       { timeoutMs: 20_000, intervalMs: 100 },
     );

@@ -25,7 +25,7 @@ export async function franzGo(builds: boolean): Promise<{ program: string } | { 
   if (existsSync(program)) return { program };
   const go = findTool('go');
   if (go === null) return { reason: 'Go is not installed' };
-  if (!builds) return { reason: 'its client is not built yet; the whole matrix does that' };
+  if (!builds) return { reason: 'the franz-go client is not built yet; run the full matrix to build it' };
   const partial = `${directory}.${process.pid}`;
   mkdirSync(partial, { recursive: true });
   try {

@@ -74,7 +74,7 @@ export class GroupWatch {
     const { partitions } = this.#watched;
     let last = '';
     await eventually(
-      `the group settles with ${memberCount} members`,
+      `the group is stable with ${memberCount} members`,
       async () => {
         const { state, members } = await this.describe();
         const owned = members.flatMap(({ assignment }) => assignment.map(({ partition }) => partition));
@@ -85,7 +85,7 @@ export class GroupWatch {
       },
       { timeoutMs },
     ).catch((error: unknown) => {
-      throw new Error(`the group did not settle with ${memberCount} members, it is ${last}`, {
+      throw new Error(`the group did not stabilize with ${memberCount} members; last seen as ${last}`, {
         cause: error,
       });
     });
@@ -110,7 +110,7 @@ export class GroupWatch {
       for (let number = partition; number < this.#written; number += partitions)
         if (!read.has(number)) missing.push(Math.floor(number / partitions));
       const at = committed.find((offset) => offset.partition === partition)?.offset ?? 'nothing';
-      return `partition ${partition}: not read at offsets ${missing.join() || 'none'}; committed ${at}`;
+      return `partition ${partition}: unread offsets ${missing.join() || 'none'}; committed ${at}`;
     });
     return `not every record was read\n${lines.join('\n')}`;
   }
@@ -118,7 +118,7 @@ export class GroupWatch {
   /** Waits until the group has committed every produced record. */
   async allCommitted(timeoutMs: number): Promise<void> {
     await eventually(
-      'all is committed',
+      'all offsets are committed',
       async () => (await this.committed()).reduce((sum, { offset }) => sum + offset, 0) === this.#written,
       { timeoutMs },
     );

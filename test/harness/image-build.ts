@@ -64,7 +64,7 @@ function copying(rest: string, stages: readonly Stage[], context: string, stage:
   const words = rest.split(' ');
   const from = words[0]?.startsWith('--from=') ? words.shift()?.slice('--from='.length) : undefined;
   const source = from === undefined ? context : stages.find(({ name }) => name === from)?.upper;
-  if (source === undefined) throw new Error(`no stage is called ${from}`);
+  if (source === undefined) throw new Error(`unknown stage ${from}`);
   const target = join('.', words.pop()?.replace(/^\.$/, stage.directory) ?? '');
   return `cp -r ${words.map((word) => `${source}/${word}`).join(' ')} .${join('/', target)}`;
 }
@@ -86,14 +86,14 @@ export async function buildImage(dockerfile: string, context: string, work: stri
       stages.push(stage);
       continue;
     }
-    if (stage === undefined) throw new Error(`${word} comes before FROM`);
+    if (stage === undefined) throw new Error(`${word} appears before FROM`);
     if (word === 'RUN') await inNamespace(`${mounting(stage)} inside bash -c ${quoted(rest)}`);
     else if (word === 'COPY') await inNamespace(mounting(stage) + copying(rest, stages, context, stage));
     else stage = configured(stage, word, rest);
     if (word === 'WORKDIR') await inNamespace(`${mounting({ ...stage, directory: '/' })} mkdir -p .${rest}`);
     stages[stages.length - 1] = stage;
   }
-  if (stage === undefined) throw new Error('there is no FROM');
+  if (stage === undefined) throw new Error('the Dockerfile has no FROM instruction');
   return stage;
 }
 
@@ -128,7 +128,7 @@ function configured(stage: Stage, word: string, rest: string): Stage {
     case 'HEALTHCHECK':
       return stage;
     default:
-      throw new Error(`${word} is not known here`);
+      throw new Error(`unsupported instruction ${word}`);
   }
 }
 

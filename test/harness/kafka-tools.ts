@@ -50,7 +50,7 @@ export class KafkaTools {
       if (IN_CI) throw error;
       skipOrFail(
         t,
-        `Apache Kafka's jars cannot be had: ${error instanceof Error ? error.message : String(error)}`,
+        `cannot download Apache Kafka's jars: ${error instanceof Error ? error.message : String(error)}`,
       );
       return null;
     }

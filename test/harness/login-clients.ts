@@ -77,7 +77,7 @@ async function messageOf(client: { close: () => Promise<unknown> }, work: () => 
   } finally {
     await client.close();
   }
-  throw new Error('the client was let in');
+  throw new Error('authentication succeeded unexpectedly');
 }
 
 function messagesIn(error: unknown): string[] {

@@ -113,7 +113,7 @@ export class ModelBroker {
   truncate(topic: string, partition: number, count: number): void {
     const cut = this.#partition(topic, partition);
     const [first] = cut.batches.splice(-count);
-    assert.ok(first !== undefined, 'there is something to cut');
+    assert.ok(first !== undefined, 'the partition has no batch to truncate');
     cut.endOffset = new BatchView().at(first, 0).baseOffset;
     cut.epochEnds.set(cut.leaderEpoch++, cut.endOffset);
     cut.producers.clear();
@@ -129,13 +129,9 @@ export class ModelBroker {
     const header = decodeRequestHeader(frame, 0, frame.length);
     const { apiKey, apiVersion, correlationId } = header;
     const api = apiByKey(apiKey);
-    assert.ok(api !== null && SERVED.includes(apiKey), `API ${apiKey} is not served`);
+    assert.ok(api !== null && SERVED.includes(apiKey), `API ${apiKey} is not supported`);
     if (apiVersion > this.#maxVersion(apiKey)) {
-      assert.equal(
-        apiKey,
-        ApiKey.API_VERSIONS,
-        'only ApiVersions may be asked for in a version that is not served',
-      );
+      assert.equal(apiKey, ApiKey.API_VERSIONS, 'only ApiVersions may be sent with an unsupported version');
       this.seen.push({ apiKey, apiVersion, body: null });
       const body = {
         errorCode: ErrorCode.UNSUPPORTED_VERSION,
@@ -145,7 +141,7 @@ export class ModelBroker {
     }
     const codec = codecOf(api.request, apiVersion);
     const body: unknown = codec.decode(frame, header.bodyStart, frame.length);
-    assert.equal(codec.lastEnd, frame.length, 'no bytes follow the request');
+    assert.equal(codec.lastEnd, frame.length, 'the request has trailing bytes');
     const request = { apiKey, apiVersion, body };
     this.seen.push(request);
     const meddling = this.meddle(request);
@@ -235,8 +231,8 @@ export class ModelBroker {
 
   #append(partition: ModelPartition, batch: Buffer): { errorCode: number; baseOffset?: number } {
     const view = new BatchView().at(batch, 0);
-    assert.equal(view.sizeBytes, batch.length, 'one whole batch per partition');
-    assert.ok(isCrcValid(this.#options.compute, batch, 0, batch.length), 'the crc is right');
+    assert.equal(view.sizeBytes, batch.length, 'expected exactly one complete batch per partition');
+    assert.ok(isCrcValid(this.#options.compute, batch, 0, batch.length), 'invalid batch CRC');
     if (view.producerId >= 0) {
       const outcome = this.#checkSequence(partition, view);
       if (outcome !== null) return outcome;
@@ -285,7 +281,7 @@ export class ModelBroker {
       for (const index of topic.partitions) {
         assert.ok(
           partitions.delete(`${this.#nameOf(topic)}-${index}`),
-          'only what is remembered is forgotten',
+          'a forgotten partition is not in the fetch session',
         );
       }
     }
@@ -337,7 +333,7 @@ export class ModelBroker {
     const name = topic.name || topic.topic;
     if (name !== undefined && name !== '') return name;
     const found = [...this.topics].find(([, { id }]) => id === topic.topicId);
-    assert.ok(found !== undefined, `no topic has id ${topic.topicId}`);
+    assert.ok(found !== undefined, `unknown topic ID ${topic.topicId}`);
     return found[0];
   }
 
