@@ -1,5 +1,6 @@
-// Controllers and brokers of Odradek and of Apache Kafka form one cluster: they elect each other, follow each
-// other's log, load each other's snapshots, and brokers of both kinds serve its topics.
+// Forms one cluster from Odradek and Apache Kafka controllers and brokers. The controllers elect each other,
+// replicate each other's log and load each other's snapshots, and brokers of both implementations serve its
+// topics.
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,14 +15,14 @@ import { KafkaTools } from '../harness/kafka-tools.ts';
 import { eventually, untilHolds } from '../harness/wait.ts';
 
 const LATE = 3;
-/** Of a name in the directory of a log. */
+/** Width of the offset in segment and snapshot file names. */
 const OFFSET_DIGITS = 20;
-/** Before the rest of a record batch stand its first offset and the length of the rest. */
+/** Size of the base offset and batch length fields, which the batch length does not include. */
 const BATCH_PREFIX_BYTES = 12;
 const BATCH_LENGTH_AT = 8;
 const ENOUGH_BATCHES = 20;
 
-/** Snapshots come soon. */
+/** Makes the controllers snapshot frequently. */
 const SETTINGS = { 'metadata.log.max.record.bytes.between.snapshots': '3000' };
 
 for (const majority of ['Odradek', 'Apache Kafka'] as const) {
@@ -38,7 +39,7 @@ for (const majority of ['Odradek', 'Apache Kafka'] as const) {
         { id: 2, roles: 'controller', program: many },
         { id: LATE, roles: 'controller', program: one },
         { id: 4, roles: 'broker', program: ODRADEK_NODE },
-        // Every kind of broker registers with the other kind of controllers.
+        // At least one broker always differs in implementation from the majority of the controllers.
         { id: 5, roles: 'broker', program: many === kafka ? ODRADEK_NODE : kafka },
       ],
     });
@@ -50,7 +51,7 @@ for (const majority of ['Odradek', 'Apache Kafka'] as const) {
   });
 }
 
-/** Two of three controllers are enough, and brokers of both kinds register with them. */
+/** Starts two of the three controllers and checks that both brokers register and serve a topic. */
 async function withoutTheThird(t: TestContext, cluster: NodeCluster): Promise<void> {
   t.diagnostic('brokers of both kinds serve a topic');
   await cluster.start([1, 2, 4, 5]);
@@ -66,7 +67,7 @@ async function withoutTheThird(t: TestContext, cluster: NodeCluster): Promise<vo
   assert.deepEqual(leadersOf(await describedBy(one), 'spread'), new Set([4, 5]));
 }
 
-/** A controller that comes late begins with the leader's snapshot. */
+/** Starts the third controller and checks that it bootstraps from the leader's snapshot. */
 async function snapshotOfTheOtherKind(t: TestContext, cluster: NodeCluster): Promise<void> {
   t.diagnostic('a snapshot is loaded by a controller of the other kind');
   const [one, other] = brokersOf(cluster);
@@ -90,7 +91,7 @@ async function snapshotOfTheOtherKind(t: TestContext, cluster: NodeCluster): Pro
   assert.ok(copy?.equals(original as Buffer), 'it has the bytes of the leader');
 }
 
-/** Whoever leads, both brokers stay in the cluster and learn of every change. */
+/** Checks that both brokers stay active and see every change under each controller implementation. */
 async function leadershipOfBothKinds(
   t: TestContext,
   cluster: NodeCluster,
@@ -123,7 +124,8 @@ async function leadershipOfBothKinds(
 }
 
 /**
- * What the controllers have of the same offsets is the same, whoever wrote it. An idle one goes on writing.
+ * Checks that the controllers' logs are byte-identical where they overlap. End offsets may differ, because an
+ * idle leader keeps appending no-op records.
  */
 async function sameLogs(t: TestContext, cluster: NodeCluster): Promise<void> {
   t.diagnostic('the controllers have the same log');
@@ -143,7 +145,7 @@ async function sameLogs(t: TestContext, cluster: NodeCluster): Promise<void> {
   }
 }
 
-/** The whole batches of a metadata log by their first offsets. */
+/** Returns the complete batches of a node's metadata log, keyed by base offset. */
 function batchesOf(node: ClusterNode): Map<number, Buffer> {
   const batches = new Map<number, Buffer>();
   for (const name of readdirSync(metadataDirectory(node)).filter((file) => file.endsWith('.log'))) {
@@ -177,7 +179,7 @@ function metadataDirectory(node: ClusterNode): string {
   return join(node.dataDirectory, '__cluster_metadata-0');
 }
 
-/** Names of snapshots with content, the oldest first. */
+/** Returns snapshot file names, oldest first, excluding the bootstrap snapshot at offset 0. */
 function snapshotsOf(node: ClusterNode): string[] {
   return readdirSync(metadataDirectory(node))
     .filter((name) => name.endsWith('.checkpoint') && !name.startsWith('0'.repeat(OFFSET_DIGITS)))

@@ -1,5 +1,5 @@
-// Brokers of Odradek and of Apache Kafka replicate the same partitions: each kind leads, each kind follows,
-// and their logs have the same bytes.
+// Replicates partitions between Odradek and Apache Kafka brokers. Each implementation acts as both leader and
+// follower, and the logs must be byte-identical.
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -42,7 +42,7 @@ async function allInSync(cli: Cli): Promise<void> {
   );
 }
 
-/** The records of a partition as they lie in its log. */
+/** Returns the concatenated segments of a replica. */
 function logOf(cluster: NodeCluster, id: number, partition: number): Buffer {
   const directory = join(cluster.node(id).dataDirectory, `shared-${partition}`);
   const names = readdirSync(directory).filter((name) => name.endsWith('.log'));

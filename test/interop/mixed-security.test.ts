@@ -1,4 +1,4 @@
-// Nodes of Odradek and of Apache Kafka log in to one another over TLS, and are one cluster.
+// Checks that Odradek and Apache Kafka nodes authenticate to each other over TLS and form one cluster.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -68,7 +68,8 @@ test('nodes of both kinds form a cluster over SASL_SSL', async (t) => {
   const [first, second] = clis as [Cli, Cli];
   const create = ['topics', 'create', 'lines', '--partitions', '3', ...config];
   await eventually('three brokers', async () => (await first.call(create)).code === 0, LIMIT);
-  // Each kind leads a partition, and acknowledges what both others have copied.
+  // Each broker leads one partition, and min.insync.replicas=3 requires both followers to replicate every
+  // write.
   for (const [i, cli] of clis.entries())
     await cli.text(['produce', 'lines', '--partition', String(i), ...config], {
       input: `${LINES.join('\n')}\n`,

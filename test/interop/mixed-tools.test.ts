@@ -1,4 +1,5 @@
-// Apache Kafka's tools get the same answers from nodes of both kinds in one cluster, whichever kind leads.
+// Checks that Apache Kafka's tools print the same output for Odradek and Kafka nodes of one cluster,
+// whichever implementation is the quorum leader.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -14,16 +15,19 @@ const QUORUM = 'org.apache.kafka.tools.MetadataQuorumCommand';
 const FEATURES = 'org.apache.kafka.tools.FeatureCommand';
 const CLUSTER = 'org.apache.kafka.tools.ClusterTool';
 
-/** A use of a tool that changes nothing; each wants the address at another place. */
+/**
+ * A tool invocation that changes no state. ADDRESS marks the bootstrap option, whose position depends on the
+ * tool.
+ */
 type Use = readonly [tool: string, use: string];
 
-/** What every node answers by itself. */
+/** Commands that every node handles locally. */
 const OF_NODES: readonly Use[] = [
   [FEATURES, 'ADDRESS describe'],
   [CLUSTER, 'cluster-id ADDRESS'],
   [CLUSTER, 'list-endpoints ADDRESS'],
 ];
-/** What the leader answers, whichever node is asked. */
+/** Commands that are handled by the quorum leader, whichever node receives them. */
 const OF_LEADER: readonly Use[] = [
   [QUORUM, 'ADDRESS describe --status'],
   [QUORUM, 'ADDRESS describe --replication'],
@@ -57,7 +61,7 @@ test('tools get the same answers from Odradek and from Apache Kafka in one clust
   const told = new Map<string, string>();
   for (const use of [...OF_NODES, ...OF_LEADER])
     for (const addresses of [controllers, brokers]) {
-      // Nodes hear of one another at different times.
+      // Retry, because metadata reaches the nodes at different times.
       await untilHolds(async () => {
         const [ofOdradek = '', ofKafka] = await Promise.all(addresses.map((address) => ask(use, address)));
         assert.equal(ofOdradek, ofKafka, use[1]);
@@ -78,7 +82,10 @@ test('tools get the same answers from Odradek and from Apache Kafka in one clust
   }
 });
 
-/** Uses tools at an address. The many starts are quick with an archive of their classes. */
+/**
+ * Returns a function that runs a tool against an address. A class data archive speeds up the many JVM
+ * launches.
+ */
 async function asking(
   tools: KafkaTools,
   archive: string,
@@ -97,7 +104,7 @@ async function asking(
   };
 }
 
-/** An answer without times, offsets and who leads. */
+/** Removes timestamps, offsets and the leader's identity from tool output. */
 function comparable(output: string): string {
   return output
     .split('\n')
@@ -106,7 +113,7 @@ function comparable(output: string): string {
       line
         .replace(/^((Leader|High|MaxFollower)\w+):\s+-?\d+/, '$1')
         .replace(/Epoch: \d+/, 'Epoch')
-        // Apache Kafka keeps replicas in no order.
+        // Apache Kafka lists replicas in no particular order.
         .replace(/(?<=^Current\w+:\s+)\[(.*)\]$/, (_, items: string) =>
           items
             .split(/(?<=\}), /)

@@ -1,4 +1,5 @@
-// Clients of other makers read from the replica in their rack, and from others when it dies.
+// Follower fetching (KIP-392): third-party consumers read from the replica in their rack and recover when it
+// fails.
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { allInSync, cliOf, metricsOf, partitionsOf, startInRacks } from '../cluster/own-cluster.ts';
@@ -11,18 +12,18 @@ import { MIXED, sizedValue } from '../harness/sized-records.ts';
 import { eventually } from '../harness/wait.ts';
 
 const TOPIC = 'orders';
-/** So many each time, from a few bytes to a batch of a record. */
+/** Records per write. Their sizes range from a few bytes to a full batch. */
 const RECORDS = 1_000;
 const WAIT = { timeoutMs: 60_000, intervalMs: 250 };
 
-/** What a reader in rack `b` is to read, after which it ends. */
+/** The records that a consumer in rack `b` reads before it exits. */
 interface Wanted {
   readonly bootstrap: string;
   readonly partition: number;
   readonly count: number;
 }
 
-/** Gives what it printed, one value a line. */
+/** Runs a consumer and returns its output, one value per line. */
 type Reader = (wanted: Wanted) => Promise<string>;
 
 function kcatReader(t: TestContext): Reader | null {
@@ -46,7 +47,7 @@ async function javaReader(t: TestContext): Promise<Reader | null> {
   };
 }
 
-/** Bytes of records that a node has given to consumers. */
+/** Returns the record bytes that a node has served to consumers. */
 async function givenBytes(cluster: NodeCluster, id: number): Promise<number> {
   const name = 'fetched_record_bytes_total';
   return Number((await metricsOf(cluster, id, /^odradek_fetched_record_bytes_total /))[name]);
@@ -82,7 +83,7 @@ test('librdkafka and the Java consumer read from the replica in their rack, and 
   await cluster.node(2).process.kill();
   await write(RECORDS);
   assert.ok((await byJava) === expected, 'Java reads every record once, in order');
-  // librdkafka stays with a replica for five minutes, whether it is up or not.
+  // librdkafka keeps its preferred read replica for five minutes, even while that replica is down.
   await cluster.start([2]);
   assert.ok((await byKcat) === expected, 'librdkafka reads every record once, in order');
 });
@@ -98,7 +99,7 @@ test('brokers of Odradek and Apache Kafka send consumers to each other', async (
   const partitions = await partitionsOf(cluster, 1, TOPIC);
   const values = Array.from({ length: RECORDS }, (_, i) => String(sizedValue(i, MIXED)));
   const input = `${values.join('\n')}\n`;
-  // From Apache Kafka's leader to Odradek's follower, and the reverse.
+  // First a Kafka leader with an Odradek follower, then the reverse.
   for (const [leader, rack, given] of [
     [2, 'a', input.length],
     [1, 'b', 0],

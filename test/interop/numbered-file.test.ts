@@ -1,5 +1,6 @@
-// A numbered file goes in by every producer and comes out equal and in order by every reader: at once, after
-// a clean restart and after a kill. ODRADEK_RECORDS sets how many records; the full proof is a million:
+// Writes a file of numbered records with every producer and checks that every consumer reads it back
+// unchanged and in order: immediately, after a clean restart and after a crash. ODRADEK_RECORDS sets the
+// record count. For a full run:
 //   ODRADEK_RECORDS=1000000 npm run test:interop -- numbered-file
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
@@ -20,21 +21,22 @@ import {
 import { writeNumberedFile } from '../harness/numbered-records.ts';
 import { startTarget } from '../harness/target.ts';
 
-/** A client that writes; false when the machine lacks it. */
+/** `produce` returns false if the client is not installed. */
 interface Way {
   readonly topic: string;
   produce(t: TestContext, topic: NumberedTopic): Promise<boolean>;
 }
 
 /**
- * A client that reads: null when the partition holds the numbered file, or when the machine lacks the client.
+ * `read` returns null if the partition matches the file or the client is not installed, and otherwise the
+ * mismatch.
  */
 interface Reader {
   readonly name: string;
   read(t: TestContext, topic: NumberedTopic): Promise<string | null>;
 }
 
-/** Nearly the largest that a broker takes. */
+/** Batches close to the broker's maximum size. */
 const LARGE_BATCHES = { batchBytes: 1_000_000, lingerMs: 100 };
 
 const WAYS: readonly Way[] = [

@@ -1,5 +1,5 @@
-// A node is killed in the midst of transactions, and the other program goes on with its directory: from
-// Apache Kafka to Odradek, and back.
+// Kills a node that has open transactions and starts the other implementation on its directory, alternating
+// between Apache Kafka and Odradek.
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { Kafka, logLevel, type Transaction } from 'kafkajs';
@@ -15,7 +15,7 @@ const WAIT = { timeoutMs: 40_000, intervalMs: 200 };
 const LONG_MS = 600_000;
 const SHORT_MS = 12_000;
 
-/** What has been committed so far. */
+/** The values and the group offset committed so far. */
 interface Expected {
   readonly values: string[];
   offset: number;
@@ -69,7 +69,10 @@ async function write(transaction: Transaction, value: string, offset: number): P
   await sendOffsets(transaction, { consumerGroupId: 'billing', topics: [{ topic: 'orders', partitions }] });
 }
 
-/** One transaction is committed, and two stay open: for a successor to abort, and for the time. */
+/**
+ * Commits one transaction and leaves two open: one to be aborted by a new producer instance, and one to time
+ * out.
+ */
 async function leaveTransactions(
   t: TestContext,
   bootstrap: string,
@@ -114,7 +117,7 @@ async function goOn(
   );
   assert.deepEqual((await read()).sort(), [...expected.values].sort());
   assert.doesNotMatch(await states(), /Ongoing/);
-  // The group hears of the end of a transaction by a marker of its own.
+  // The offset becomes visible only after a separate transaction marker reaches the group coordinator.
   const offset = new RegExp(` orders +0 +${expected.offset} `);
   await untilHolds(async () => assert.match(await cli.text(['groups', 'describe', 'billing']), offset));
 }

@@ -1,5 +1,5 @@
-// The package as a Node developer gets it: from a tarball and from git, with each npm that is in use, into an
-// empty folder, with the scripts of dependencies switched off.
+// Installs the package into an empty project as a user would: from a tarball with install scripts disabled
+// and from git, with each supported npm version.
 import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
@@ -14,16 +14,16 @@ import { freePort, temporaryDirectory } from '../harness/temporary.ts';
 
 const TIMEOUT_MS = 300_000;
 const NPM_VERSIONS = ['10', '11'];
-/** What a Node developer has beside the package. */
+/** Other dependencies of the test project. */
 const OTHER_PACKAGES = ['kafkajs@2', 'typescript@5', '@types/node@22'];
-/** Programs of such a developer. */
+/** Sample programs that use the package. */
 const PROGRAMS = join(ROOT_DIRECTORY, 'testdata/package');
 
 const work = temporaryDirectory('package');
-/** What a user's `PATH` begins with: the pinned Node. */
+/** Prepended to `PATH` so that commands use the pinned Node version. */
 const bin = join(work.path, 'bin');
 
-/** The environment of a user's shell: nothing that npm or the test runner tell their children. */
+/** Returns an environment without the variables that npm and the test runner pass to child processes. */
 function userEnvironment(more: Readonly<Record<string, string>> = {}): Record<string, string | undefined> {
   const told = Object.keys(process.env).filter((name) => /^(npm_|NODE_TEST_CONTEXT|INIT_CWD)/i.test(name));
   const path = [bin, process.env['PATH']].join(delimiter);
@@ -39,12 +39,12 @@ function runIn(
   return run(command, args, { timeoutMs: TIMEOUT_MS, cwd: directory, env: userEnvironment(more) });
 }
 
-/** The script of an npm that `before` has installed. */
+/** Returns the entry point of an npm version installed by the `before` hook. */
 function npmScript(version: string): string {
   return join(work.path, `node_modules/npm${version}/bin/npm-cli.js`);
 }
 
-/** The checkout as it stands, as a repository that git can clone. */
+/** Commits a copy of the working tree to a new repository that npm can clone. */
 async function makeRepository(): Promise<string> {
   const repository = join(work.path, 'repository');
   await copyCheckout(repository);
@@ -55,7 +55,7 @@ async function makeRepository(): Promise<string> {
   return repository;
 }
 
-/** An empty folder with `source` and what a developer has beside it. */
+/** Creates an empty project and installs `source` and OTHER_PACKAGES into it. */
 async function install(
   name: string,
   npm: string,
@@ -70,7 +70,10 @@ async function install(
   return directory;
 }
 
-/** The command starts a broker that `implementation` serves, and the command line talks to it. */
+/**
+ * Starts the installed broker, creates a topic with the installed CLI, and checks which I/O implementation is
+ * in use.
+ */
 async function checkCommand(
   directory: string,
   npm: string,
@@ -98,7 +101,7 @@ async function checkCommand(
   }
 }
 
-/** Programs run, and tests pass. */
+/** Runs the sample program and the sample tests. */
 async function checkPrograms(directory: string): Promise<void> {
   for (const name of readdirSync(PROGRAMS)) cpSync(join(PROGRAMS, name), join(directory, name));
   const program = await runIn(directory, 'node', ['program.ts']);
@@ -107,7 +110,7 @@ async function checkPrograms(directory: string): Promise<void> {
   assert.match(tests.stdout, /pass 3\n/);
 }
 
-/** Types are found however TypeScript looks for them. */
+/** Checks that the type declarations resolve under each module resolution mode. */
 async function checkTypes(directory: string): Promise<void> {
   const strict = ['--strict', '--noEmit', '--target', 'es2022', '--types', 'node'];
   for (const [module, resolution] of [

@@ -1,5 +1,5 @@
-// Partition directories change between Apache Kafka and Odradek, both ways, after clean and unclean stops:
-// every codec, transactions, aborted ones among them, tombstones, headers.
+// Copies partition directories between Apache Kafka and Odradek in both directions, after clean and unclean
+// shutdowns. The logs contain every codec, committed and aborted transactions, tombstones and headers.
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -24,13 +24,13 @@ import {
   writeTopic,
 } from '../harness/written-topic.ts';
 
-/** About 3 MB a topic, in segments of 1 MiB. The records are old. */
+/** About 3 MB per topic, in 1 MiB segments. Retention is disabled because the records have old timestamps. */
 const ROUNDS = 30;
 const CONFIGS = { 'segment.bytes': '1048576', 'retention.ms': '-1' };
-/** What each node adds to what the other left: transactions by Kafka, plain batches by Odradek. */
+/** Amounts appended after each copy: rounds of transactions on Kafka, plain batches on Odradek. */
 const MORE_ROUNDS = 2;
 const MORE_BATCHES = 50;
-/** A topic whose last transaction nobody ends. */
+/** The topic whose last transaction is left open. */
 const OPEN = 'open';
 const ISOLATIONS = ['read_committed', 'read_uncommitted'] as const;
 const DUMP_TIMEOUT_MS = 120_000;
@@ -60,8 +60,8 @@ test('Kafka’s partition directories are served by Odradek, and Odradek’s by 
   for (const name of [...CODECS.map(([codec]) => codec), OPEN]) {
     await withClient(kafka.process.port, (client) => createTopics(client, [name], CONFIGS));
     await withClient(odradek.process.port, (client) => createTopics(client, [name], CONFIGS));
-    // A log has its identity in a file from its first record on; the record itself goes when Kafka's
-    // directory comes.
+    // Produce one record so that partition.metadata is written. The record is discarded when Kafka's
+    // directory is copied in.
     await writePlain({ bootstrap: odradek.process.bootstrap, topic: name, codec: 0 }, 1);
   }
   await writeAll(kafka, topics, (target) => writeTopic(target, ROUNDS));
@@ -99,7 +99,7 @@ test('Kafka’s partition directories are served by Odradek, and Odradek’s by 
   await dumpAll(tools, kafka, topics);
 });
 
-/** Writes into every topic of a codec and notes what was written. */
+/** Writes to the topic of each codec and adds the written records to `topics`. */
 async function writeAll(
   node: Node,
   topics: Map<string, WrittenRecord[]>,
@@ -109,15 +109,16 @@ async function writeAll(
     const written = await write({ bootstrap: node.process.bootstrap, topic, codec });
     const all = [...(topics.get(topic) ?? []), ...written];
     topics.set(topic, all);
-    // A transaction has ended before its markers are written, and nobody writes them in another node.
+    // Wait for the transaction markers. They are written after EndTxn returns, and the other broker would
+    // never write them.
     await expectByOwnClient(node.process.bootstrap, topic, all, 'read_committed');
   }
 }
 
 /**
- * Puts partition 0 of the topics, as one node has it, in the place of another node's; the topics keep the ids
- * that the other node knows. Both are stopped. After clean stops of both the files are taken on trust:
- * indexes, producer snapshots and all.
+ * Replaces partition 0 of each topic in `to` with the copy in `from`, keeping the topic IDs of `to`. Both
+ * brokers must be stopped. With `clean`, the broker skips recovery and trusts the copied indexes and producer
+ * snapshots.
  */
 function moveIn(from: Node, to: Node, topics: Iterable<string>, stopped: 'clean' | 'killed'): void {
   for (const topic of topics) {
@@ -132,7 +133,7 @@ function moveIn(from: Node, to: Node, topics: Iterable<string>, stopped: 'clean'
     assert.ok(existsSync(marker), 'the node that takes the directories was stopped in good order');
     return;
   }
-  // What the marker and the checkpoints say is not of these files.
+  // Force recovery, because the marker and the checkpoint do not describe the copied files.
   for (const path of [marker, join(to.dataDirectory, 'recovery-point-offset-checkpoint')]) {
     if (existsSync(path)) rmSync(path);
   }
@@ -162,7 +163,7 @@ async function expectAll(
   }
 }
 
-/** Kafka's own tool finds nothing wrong in any file. */
+/** Validates every file with DumpLogSegments. */
 async function dumpAll(tools: KafkaTools, node: Node, topics: Topics): Promise<void> {
   const files = [...topics.keys()].flatMap((topic) => {
     const directory = join(node.dataDirectory, `${topic}-0`);

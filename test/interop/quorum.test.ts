@@ -1,5 +1,5 @@
-// Apache Kafka's tools for the quorum and for features say of an Odradek what they say of an Apache Kafka,
-// word for word but for what is a node's own.
+// Compares the output of MetadataQuorumCommand and FeatureCommand for Odradek and Apache Kafka. The output
+// must be identical except for node-specific values.
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
@@ -14,7 +14,7 @@ const QUORUM = 'org.apache.kafka.tools.MetadataQuorumCommand';
 const FEATURES = 'org.apache.kafka.tools.FeatureCommand';
 const OTHER_DIRECTORY = 'AAAAAAAAAAAAAAAAAAAAZw';
 
-/** One use of a tool, in the order of the table: each finds what those before left. */
+/** Tool invocations. Order matters because some change state that later ones read. */
 const USES: readonly (readonly [tool: string, ...args: string[]])[] = [
   [QUORUM, 'describe', '--status'],
   [QUORUM, 'describe', '--replication'],
@@ -35,7 +35,7 @@ const USES: readonly (readonly [tool: string, ...args: string[]])[] = [
   [QUORUM, 'remove-controller', '--controller-id', '9', '--controller-directory-id', OTHER_DIRECTORY],
 ];
 
-/** The same, asked of the controller listener. */
+/** Invocations that are sent to the controller listener. */
 const CONTROLLER_USES: readonly (readonly [tool: string, ...args: string[]])[] = [
   [QUORUM, 'describe', '--status'],
   [FEATURES, 'describe'],
@@ -131,10 +131,7 @@ test('a cluster of an old release goes up to the present one under Odradek, whic
   assert.deepEqual(topics.trim().split('\n').sort(), ['after', 'before']);
 });
 
-/**
- * Output without what is a node's own: uuids, ports, times, offsets, epochs, and the places of an exception's
- * frames.
- */
+/** Masks node-specific values (UUIDs, ports, timestamps, offsets and epochs) and removes stack frames. */
 function comparable(output: string): string {
   return output
     .split('\n')
@@ -145,7 +142,7 @@ function comparable(output: string): string {
         .replace(/Epoch: \d+/g, 'Epoch: …')
         .replace(/(?<![.\w-])[\w-]{22}(?![\w-])/g, 'uuid')
         .replace(/(Local|The) controller( 1)?/g, 'The controller')
-        // Which error it is, is Kafka's; what it says of voters is in each one's own words.
+        // Compare only the exception class, because the two brokers word these messages differently.
         .replace(/(errors\.(UnsupportedVersion|VoterNotFound)Exception): .*/, '$1')
         .replace(/127\.0\.0\.1:\d+/g, 'address')
         .replace(/\b\d{5,}\b/g, 'time')
@@ -155,7 +152,7 @@ function comparable(output: string): string {
     .join('\n');
 }
 
-/** An Odradek on what Kafka's `format` made, with Kafka's configuration. */
+/** Creates an Odradek process with Kafka's configuration and the directory that Kafka formatted. */
 function odradekOn(kafka: KafkaBroker): BrokerProcess {
   const file = kafka.propertiesFile.replace('server', 'odradek');
   writeFileSync(file, readFileSync(kafka.propertiesFile));

@@ -1,4 +1,5 @@
-// Quotas as Apache Kafka's tools, its producer and the commands set, show and feel them.
+// Manages client quotas with Apache Kafka's ConfigCommand and `odradek quotas`, and checks that they are
+// enforced.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { quotasCases } from '../cli/configs-cases.ts';

@@ -1,4 +1,4 @@
-// Every example of README.md, followed literally and in order, does what stands there.
+// Runs every example in README.md verbatim and in order, and checks the documented output.
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,10 +14,10 @@ import { eventually } from '../harness/wait.ts';
 
 const TIMEOUT_MS = 120_000;
 const DEFAULT_PORT = 9092;
-/** What `.ci/run` does before and beside this test. */
+/** Skipped here because `.ci/run` already runs them. */
 const RUN_ELSEWHERE = ['npm ci', 'npm test'];
 
-/** A code block: its language and text. */
+/** A fenced code block. */
 interface Block {
   readonly language: string;
   readonly text: string;
@@ -30,7 +30,7 @@ function blocksOf(page: string): Block[] {
   }));
 }
 
-/** A person with a terminal who follows the page. */
+/** Simulates a user who follows the README in a terminal. */
 class Reader {
   readonly #t: TestContext;
   readonly #environment: Readonly<Record<string, string | undefined>>;
@@ -77,7 +77,7 @@ class Reader {
     return stdout;
   }
 
-  /** Ctrl-C for the broker of before, and another in its place. */
+  /** Stops the previous broker, if any, and starts a new one. */
   async #start(command: string): Promise<void> {
     await this.stopBroker();
     const broker = new BrokerProcess({
@@ -97,7 +97,7 @@ class Reader {
     this.#broker = broker;
   }
 
-  /** Lines after `$ ` are typed; what follows each is what the reader sees. */
+  /** Runs each line that starts with `$ ` and compares its output with the lines that follow. */
   async #compare(text: string): Promise<void> {
     for (const step of text.split(/^\$ /m).slice(1)) {
       const end = step.indexOf('\n');
@@ -106,7 +106,7 @@ class Reader {
     }
   }
 
-  /** A program, with its name in the first line. */
+  /** Saves a program under the file name given in its first-line comment. */
   #write(text: string): void {
     const name = /^\/\/ (\S+)\n/.exec(text)?.[1];
     assert.ok(name !== undefined, 'a program begins with its name');

@@ -1,4 +1,4 @@
-// odradek topics reassign moves and throttles partitions of Apache Kafka's brokers.
+// Runs the reassignment and throttling cases of `odradek topics reassign` against Apache Kafka brokers.
 import { test } from 'node:test';
 import { reassignByCommand } from '../cli/reassignments.ts';
 import { kafkaProgram } from '../harness/cluster/node-program.ts';

@@ -1,4 +1,4 @@
-// The broker is killed in the midst of a rebalance: no committed offset is lost, and the group settles within
+// Kills the broker during a rebalance. No committed offset may be lost, and the group must stabilize within
 // one session timeout.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -31,7 +31,7 @@ test('kill -9 of the broker in the midst of a rebalance loses no committed offse
     await watch.allRead(all, STEP_TIMEOUT_MS);
     await watch.allCommitted(STEP_TIMEOUT_MS);
     await watch.write(60);
-    // One that does not answer keeps the rebalance open that the new one begins.
+    // A paused member cannot rejoin, which keeps open the rebalance that the new member triggers.
     const silent = members[round % members.length];
     assert.ok(silent !== undefined);
     silent.signal('SIGSTOP');

@@ -1,6 +1,7 @@
-// A cluster of Apache Kafka becomes one of Odradek while clients write, read, commit offsets and make
-// transactions: node by node over the same directories and settings, and back; or by new nodes that take over
-// the partitions. With ODRADEK_CLUSTER (npm run test:cluster) nodes are killed in between, too.
+// Migrates an Apache Kafka cluster to Odradek while clients produce, consume, commit offsets and run
+// transactions. The migration is either a rolling in-place replacement, which is also reversed, or a
+// reassignment to new nodes. With ODRADEK_CLUSTER set (npm run test:cluster), nodes are also killed during
+// the migration.
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { describeBrokers } from '../../src/client/cluster-description.ts';
@@ -11,9 +12,9 @@ import { KafkaTools } from '../harness/kafka-tools.ts';
 import { TARGET_NODES } from '../harness/target.ts';
 import { Migration } from '../migration/migration.ts';
 
-/** Where there is time for everything. */
+/** Test options for the long cases, which run only in the cluster suite. */
 const WHOLE = { skip: TARGET_NODES === 1 };
-/** Of the clients in the short form, which must not take long. */
+/** Client pace for the short case, reduced to keep it fast. */
 const SHORT_PACE = 0.3;
 const HEAP_MEGABYTES = 400;
 const REASSIGN_TIMEOUT_MS = 120_000;
@@ -26,7 +27,7 @@ const NEWEST_FEATURES = [
 const KAFKA_IDS = ['1', '2', '3'];
 const ODRADEK_IDS = ['4', '5', '6'];
 
-/** @param release whose levels of features the cluster begins with */
+/** @param release the release that determines the initial feature levels */
 async function kafkaOrSkip(t: TestContext, release?: string): Promise<NodeProgram | null> {
   const tools = await KafkaTools.orSkip(t);
   return tools && kafkaProgram(tools, smallFlags(HEAP_MEGABYTES), release);
