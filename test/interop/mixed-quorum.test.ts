@@ -26,7 +26,7 @@ const ENOUGH_BATCHES = 20;
 const SETTINGS = { 'metadata.log.max.record.bytes.between.snapshots': '3000' };
 
 for (const majority of ['Odradek', 'Apache Kafka'] as const) {
-  test(`two controllers of ${majority} and one of the other kind are one quorum`, async (t) => {
+  test(`two ${majority} controllers form a quorum with one controller of the other implementation`, async (t) => {
     const tools = await KafkaTools.orSkip(t);
     if (tools === null) return;
     const kafka = kafkaProgram(tools);
@@ -53,7 +53,7 @@ for (const majority of ['Odradek', 'Apache Kafka'] as const) {
 
 /** Starts two of the three controllers and checks that both brokers register and serve a topic. */
 async function withoutTheThird(t: TestContext, cluster: NodeCluster): Promise<void> {
-  t.diagnostic('brokers of both kinds serve a topic');
+  t.diagnostic('both brokers serve a topic');
   await cluster.start([1, 2, 4, 5]);
   const [one, other] = brokersOf(cluster);
   await one.text(['topics', 'create', 'spread', '--partitions', '6']);
@@ -69,7 +69,7 @@ async function withoutTheThird(t: TestContext, cluster: NodeCluster): Promise<vo
 
 /** Starts the third controller and checks that it bootstraps from the leader's snapshot. */
 async function snapshotOfTheOtherKind(t: TestContext, cluster: NodeCluster): Promise<void> {
-  t.diagnostic('a snapshot is loaded by a controller of the other kind');
+  t.diagnostic('a controller loads a snapshot written by the other implementation');
   const [one, other] = brokersOf(cluster);
   const names = Array.from({ length: 24 }, (_, i) => `topic-${i}`);
   await one.text(['topics', 'create', ...names.slice(0, 12), '-c', 'retention.ms=123456']);
@@ -80,7 +80,7 @@ async function snapshotOfTheOtherKind(t: TestContext, cluster: NodeCluster): Pro
   const late = cluster.node(LATE);
   await late.process.start();
   const loaded = await eventually(
-    'the log of the late controller begins behind a snapshot',
+    "the late controller's log starts at the end of a snapshot",
     () => {
       const log = readdirSync(metadataDirectory(late)).find((name) => name.endsWith('.log')) ?? '';
       return snapshotsOf(late).find((name) => name.startsWith(log.slice(0, OFFSET_DIGITS)));
@@ -88,7 +88,7 @@ async function snapshotOfTheOtherKind(t: TestContext, cluster: NodeCluster): Pro
     { timeoutMs: 10_000 },
   );
   const [copy, original] = [late, leader].map((node) => readFileSync(join(metadataDirectory(node), loaded)));
-  assert.ok(copy?.equals(original as Buffer), 'it has the bytes of the leader');
+  assert.ok(copy?.equals(original as Buffer), "the snapshot must be identical to the leader's");
 }
 
 /** Checks that both brokers stay active and see every change under each controller implementation. */
@@ -99,13 +99,13 @@ async function leadershipOfBothKinds(
 ): Promise<void> {
   const [one, other] = brokersOf(cluster);
   for (const kind of kinds) {
-    t.diagnostic(`${kind.name} leads`);
+    t.diagnostic(`${kind.name} is the quorum leader`);
     await elect(cluster, kind);
     const topic = `under-${kind.name.toLowerCase().replace(' ', '-')}`;
     await one.text(['topics', 'create', topic, '--partitions', '4']);
     await other.text(['topics', 'alter', topic, '-c', 'retention.ms=7654321', '--partitions', '6']);
     await eventually(
-      'both brokers know the same',
+      'both brokers have the same metadata',
       async () => {
         const [mine, others] = [await describedBy(one), await describedBy(other)];
         return isDeepStrictEqual(mine, others) && leadersOf(mine, topic).size === 2;
@@ -128,7 +128,7 @@ async function leadershipOfBothKinds(
  * idle leader keeps appending no-op records.
  */
 async function sameLogs(t: TestContext, cluster: NodeCluster): Promise<void> {
-  t.diagnostic('the controllers have the same log');
+  t.diagnostic('the controller logs are identical');
   for (const id of [2, LATE]) {
     const [batches, others] = await eventually(
       `controllers 1 and ${id} have ${ENOUGH_BATCHES} batches in common`,

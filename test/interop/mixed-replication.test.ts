@@ -49,7 +49,7 @@ function logOf(cluster: NodeCluster, id: number, partition: number): Buffer {
   return Buffer.concat(names.sort().map((name) => readFileSync(join(directory, name))));
 }
 
-test('brokers of both kinds lead and follow the same partitions, also after each was killed', async (t) => {
+test('Odradek and Kafka brokers replicate from each other and recover after either is killed', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const cluster = await NodeCluster.prepare(t, {
@@ -80,7 +80,7 @@ test('brokers of both kinds lead and follow the same partitions, also after each
   }
   for (const { partition } of await partitionsOf(cliOf(1))) {
     await eventually(
-      `the logs of partition ${partition} are the same`,
+      `the replicas of partition ${partition} are identical`,
       () => {
         const [first, ...others] = [1, 2, KAFKA_ID].map((id) => logOf(cluster, id, partition));
         return others.every((other) => first?.equals(other));

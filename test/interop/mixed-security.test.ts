@@ -18,7 +18,7 @@ const LINES = [1, 1_000, 70_000, 900_000].map((size) => 'x'.repeat(size));
 const MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 const NODE = 'username="node" password="node-secret" user_node="node-secret"';
 
-test('nodes of both kinds form a cluster over SASL_SSL', async (t) => {
+test('Odradek and Kafka nodes form a cluster over SASL_SSL', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const { path, remove } = temporaryDirectory('mixed-security');
@@ -67,7 +67,11 @@ test('nodes of both kinds form a cluster over SASL_SSL', async (t) => {
   const clis = cluster.nodes.map(({ process: node }) => new Cli(node.bootstrap));
   const [first, second] = clis as [Cli, Cli];
   const create = ['topics', 'create', 'lines', '--partitions', '3', ...config];
-  await eventually('three brokers', async () => (await first.call(create)).code === 0, LIMIT);
+  await eventually(
+    'all three brokers are available',
+    async () => (await first.call(create)).code === 0,
+    LIMIT,
+  );
   // Each broker leads one partition, and min.insync.replicas=3 requires both followers to replicate every
   // write.
   for (const [i, cli] of clis.entries())
@@ -84,5 +88,5 @@ test('nodes of both kinds form a cluster over SASL_SSL', async (t) => {
   }[];
   const leaders = topics[0]?.partitions.map(({ leader }) => leader).sort();
   assert.deepEqual(leaders, [1, 2, 3]);
-  assert.notEqual((await first.call(['topics', 'list'])).code, 0, 'nobody gets in without a login');
+  assert.notEqual((await first.call(['topics', 'list'])).code, 0, 'unauthenticated clients must be rejected');
 });

@@ -35,7 +35,7 @@ const OF_LEADER: readonly Use[] = [
   [CLUSTER, 'unregister --id 9 ADDRESS'],
 ];
 
-test('tools get the same answers from Odradek and from Apache Kafka in one cluster', async (t) => {
+test('tools print the same output for Odradek and Apache Kafka nodes in a mixed cluster', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const kafka = kafkaProgram(tools);
@@ -77,7 +77,8 @@ test('tools get the same answers from Odradek and from Apache Kafka in one clust
     await untilHolds(async () => {
       const addresses = [controllers[0] ?? '', brokers[0] ?? ''];
       const answers = await Promise.all(addresses.map((address) => ask(use, address)));
-      for (const answer of answers) assert.equal(answer, told.get(use[1]), `${use[1]}, Apache Kafka leads`);
+      for (const answer of answers)
+        assert.equal(answer, told.get(use[1]), `${use[1]} with an Apache Kafka leader`);
     });
   }
 });

@@ -53,7 +53,7 @@ async function givenBytes(cluster: NodeCluster, id: number): Promise<number> {
   return Number((await metricsOf(cluster, id, /^odradek_fetched_record_bytes_total /))[name]);
 }
 
-test('librdkafka and the Java consumer read from the replica in their rack, and go on after its death', async (t) => {
+test('librdkafka and the Java consumer fetch from the replica in their rack and continue after it is killed', async (t) => {
   const kcat = kcatReader(t);
   const java = await javaReader(t);
   if (kcat === null || java === null) return;
@@ -75,11 +75,12 @@ test('librdkafka and the Java consumer read from the replica in their rack, and 
   const [byKcat, byJava] = [kcat(wanted), java(wanted)];
   const bytes = expected.length;
   await eventually(
-    'the follower in the rack has given everything twice',
+    'the follower in rack b has served all records to both consumers',
     async () => (await givenBytes(cluster, 2)) >= 2 * bytes,
     WAIT,
   );
-  for (const id of [1, 3]) assert.equal(await givenBytes(cluster, id), 0, `node ${id} gives nothing`);
+  for (const id of [1, 3])
+    assert.equal(await givenBytes(cluster, id), 0, `node ${id} must not serve any records`);
   await cluster.node(2).process.kill();
   await write(RECORDS);
   assert.ok((await byJava) === expected, 'Java reads every record once, in order');
@@ -88,7 +89,7 @@ test('librdkafka and the Java consumer read from the replica in their rack, and 
   assert.ok((await byKcat) === expected, 'librdkafka reads every record once, in order');
 });
 
-test('brokers of Odradek and Apache Kafka send consumers to each other', async (t) => {
+test("Odradek and Apache Kafka leaders redirect consumers to each other's followers", async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const programs = [ODRADEK_NODE, kafkaProgram(tools), ODRADEK_NODE];
@@ -108,9 +109,9 @@ test('brokers of Odradek and Apache Kafka send consumers to each other', async (
     await cli.text(['produce', TOPIC, '--partition', partition], { input });
     const before = await givenBytes(cluster, 1);
     const printed = await cli.text(['consume', TOPIC, '--partition', partition, '--rack', rack]);
-    assert.ok(printed === input, 'every record once, in order');
+    assert.ok(printed === input, 'every record is read once, in order');
     const bytes = (await givenBytes(cluster, 1)) - before;
-    assert.ok(given === 0 ? bytes === 0 : bytes >= given, `node 1 has given ${bytes} bytes`);
+    assert.ok(given === 0 ? bytes === 0 : bytes >= given, `node 1 served ${bytes} bytes`);
     assert.equal(await givenBytes(cluster, 3), 0);
   }
 });

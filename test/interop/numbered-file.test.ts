@@ -59,7 +59,7 @@ const WAYS: readonly Way[] = [
 ];
 
 const READERS: readonly Reader[] = [
-  { name: 'own client', read: (_t, topic) => readWithOwnClient(topic) },
+  { name: 'the built-in client', read: (_t, topic) => readWithOwnClient(topic) },
   {
     name: 'kcat',
     read: async (t, topic) => {
@@ -91,7 +91,7 @@ function byKcat(extra: readonly string[]): Way['produce'] {
   };
 }
 
-test(`a numbered file of ${RECORD_COUNT} records goes in and out by every client, over restart and kill`, async (t) => {
+test(`${RECORD_COUNT} numbered records round-trip through every client and survive a restart and a crash`, async (t) => {
   const target = await startTarget(t);
   const file = join(target.workDirectory, 'numbered');
   writeNumberedFile(file, RECORD_COUNT);
@@ -101,7 +101,7 @@ test(`a numbered file of ${RECORD_COUNT} records goes in and out by every client
 
   for (const way of WAYS) {
     const topic = { bootstrap, topic: way.topic, count: RECORD_COUNT, file, workDirectory };
-    await t.test(`${way.topic} writes it`, async (step) => {
+    await t.test(`${way.topic} produces the file`, async (step) => {
       if (await way.produce(step, topic)) written.push(topic);
     });
   }
@@ -114,15 +114,15 @@ test(`a numbered file of ${RECORD_COUNT} records goes in and out by every client
       }
     }
   };
-  await readAll('at once');
-  await t.test('it stops when it is asked to, and starts again', async () => {
+  await readAll('immediately');
+  await t.test('the broker shuts down cleanly and restarts', async () => {
     await target.process.stop(60_000);
     await target.process.start();
   });
   await readAll('after a restart');
-  await t.test('it starts again after a kill', async () => {
+  await t.test('the broker restarts after being killed', async () => {
     await target.process.kill();
     await target.process.start();
   });
-  await readAll('after a kill');
+  await readAll('after a crash');
 });

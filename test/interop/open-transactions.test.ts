@@ -21,7 +21,7 @@ interface Expected {
   offset: number;
 }
 
-test('transactions that a killed node leaves open are aborted by the other program, and decided ones are kept', async (t) => {
+test('after a crash, the other implementation aborts open transactions and keeps committed ones', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const kafka = kafkaProgram(tools);
@@ -35,7 +35,7 @@ test('transactions that a killed node leaves open are aborted by the other progr
   await cli.text(['topics', 'create', 'orders', '--partitions', '2']);
   const expected: Expected = { values: [], offset: 0 };
   for (const [round, next] of [ODRADEK_NODE, kafka, ODRADEK_NODE].entries()) {
-    t.diagnostic(`${node.program.name} is killed, and ${next.name} goes on`);
+    t.diagnostic(`killing ${node.program.name} and starting ${next.name}`);
     await leaveTransactions(t, cluster.bootstrap, round, expected);
     await node.process.kill();
     node.changeProgram(next);
@@ -80,9 +80,9 @@ async function leaveTransactions(
   expected: Expected,
 ): Promise<void> {
   const done = await begin(t, bootstrap, `done-${round}`, LONG_MS);
-  await write(done, `kept ${round}`, ++expected.offset);
+  await write(done, `committed ${round}`, ++expected.offset);
   await done.commit();
-  expected.values.push(`kept ${round}`, `kept ${round}`);
+  expected.values.push(`committed ${round}`, `committed ${round}`);
   for (const [name, timeoutMs] of [
     ['left', LONG_MS],
     ['timed', SHORT_MS],
@@ -99,19 +99,19 @@ async function goOn(
 ): Promise<void> {
   const states = async (): Promise<string> => await cli.text(['transactions', 'list']);
   await eventually(
-    'the transactions are known',
+    'the transaction state is loaded',
     async () => (await states()).includes(`left-${round}`),
     WAIT,
   );
   assert.match(await states(), new RegExp(`left-${round} .* Ongoing`));
   const heir = await begin(t, bootstrap, `left-${round}`, LONG_MS);
-  await write(heir, `heir ${round}`, ++expected.offset);
+  await write(heir, `successor ${round}`, ++expected.offset);
   await heir.commit();
-  expected.values.push(`heir ${round}`, `heir ${round}`);
+  expected.values.push(`successor ${round}`, `successor ${round}`);
   const read = async (): Promise<string[]> =>
     (await cli.text(['consume', 'orders', '--isolation', 'read_committed'])).trimEnd().split('\n');
   await eventually(
-    'the last open transaction is aborted, and readers go on',
+    'the last open transaction is aborted and the last stable offset advances',
     async () => (await read()).length >= expected.values.length,
     WAIT,
   );

@@ -51,7 +51,7 @@ async function makeRepository(): Promise<string> {
   const author = ['-c', 'user.name=test', '-c', 'user.email=test@localhost'];
   await runIn(repository, 'git', ['init', '-q']);
   await runIn(repository, 'git', ['add', '-A']);
-  await runIn(repository, 'git', [...author, 'commit', '-q', '-m', 'The state under test']);
+  await runIn(repository, 'git', [...author, 'commit', '-q', '-m', 'Snapshot under test']);
   return repository;
 }
 
@@ -122,7 +122,7 @@ async function checkTypes(directory: string): Promise<void> {
   }
 }
 
-suite('the package', () => {
+suite('npm package', () => {
   let tarball = '';
   let repository = '';
 
@@ -139,7 +139,7 @@ suite('the package', () => {
   });
   after(work.remove);
 
-  test('holds what runs and what describes it, and nothing else', async () => {
+  test('contains only the build output, type declarations and package documentation', async () => {
     const { stdout } = await run('tar', ['tzf', tarball], { timeoutMs: TIMEOUT_MS });
     const names = stdout
       .trim()
@@ -157,14 +157,14 @@ suite('the package', () => {
   });
 
   for (const npm of NPM_VERSIONS) {
-    test(`works from a tarball, installed by npm ${npm} without any scripts`, async () => {
+    test(`works when npm ${npm} installs it from a tarball with scripts disabled`, async () => {
       const directory = await install(`tarball-${npm}`, npm, tarball, { npm_config_ignore_scripts: 'true' });
       await checkCommand(directory, npm, 'addon');
       await checkPrograms(directory);
       await checkTypes(directory);
     });
 
-    test(`works from git, installed by npm ${npm} without a compiler`, async () => {
+    test(`works when npm ${npm} installs it from git without a C compiler`, async () => {
       const source = `git+file://${repository}`;
       const directory = await install(`git-${npm}`, npm, source, { CC: '/nowhere/cc' });
       await checkCommand(directory, npm, 'portable');

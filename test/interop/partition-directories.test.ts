@@ -42,7 +42,7 @@ interface Node {
 
 type Topics = ReadonlyMap<string, readonly WrittenRecord[]>;
 
-test('Kafka’s partition directories are served by Odradek, and Odradek’s by Kafka, after clean stops and after kills', async (t) => {
+test("Odradek and Kafka serve each other's partition directories after clean shutdowns and crashes", async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const directory = temporaryDirectory('partitions');
@@ -54,7 +54,7 @@ test('Kafka’s partition directories are served by Odradek, and Odradek’s by 
   const topics = new Map<string, WrittenRecord[]>();
   const readers = { t, tools, workDirectory: directory.path, topics };
 
-  t.diagnostic('Kafka writes; both have the topics');
+  t.diagnostic('creating the topics on both brokers and producing to Kafka');
   await kafka.process.start();
   await odradek.process.start();
   for (const name of [...CODECS.map(([codec]) => codec), OPEN]) {
@@ -66,7 +66,7 @@ test('Kafka’s partition directories are served by Odradek, and Odradek’s by 
   }
   await writeAll(kafka, topics, (target) => writeTopic(target, ROUNDS));
 
-  t.diagnostic('Odradek serves what Kafka left at a clean stop, and adds to it');
+  t.diagnostic("Odradek serves and appends to Kafka's logs after a clean shutdown");
   await kafka.process.stop();
   await odradek.process.stop();
   moveIn(kafka, odradek, topics.keys(), 'clean');
@@ -74,7 +74,7 @@ test('Kafka’s partition directories are served by Odradek, and Odradek’s by 
   await expectAll(readers, odradek, ISOLATIONS);
   await writeAll(odradek, topics, (target) => writePlain(target, MORE_BATCHES));
 
-  t.diagnostic('Kafka serves what Odradek left at a clean stop, and adds to it');
+  t.diagnostic("Kafka serves and appends to Odradek's logs after a clean shutdown");
   await odradek.process.stop();
   await dumpAll(tools, odradek, topics);
   moveIn(odradek, kafka, topics.keys(), 'clean');
@@ -82,7 +82,7 @@ test('Kafka’s partition directories are served by Odradek, and Odradek’s by 
   await expectAll(readers, kafka, ['read_committed']);
   await writeAll(kafka, topics, (target) => writeTopic(target, MORE_ROUNDS));
 
-  t.diagnostic('Odradek serves what Kafka left when it was killed, with a transaction open, and adds to it');
+  t.diagnostic("Odradek serves and appends to Kafka's logs after a crash with an open transaction");
   const target = { bootstrap: kafka.process.bootstrap, topic: OPEN, codec: 0 } as const;
   const open = await writeOpen(target, () => kafka.process.kill());
   moveIn(kafka, odradek, [...topics.keys(), OPEN], 'killed');
@@ -90,7 +90,7 @@ test('Kafka’s partition directories are served by Odradek, and Odradek’s by 
   await expectAll({ ...readers, topics: new Map([...topics, [OPEN, open]]) }, odradek, ISOLATIONS);
   await writeAll(odradek, topics, (to) => writePlain(to, MORE_BATCHES));
 
-  t.diagnostic('Kafka serves what Odradek left when it was killed');
+  t.diagnostic("Kafka serves Odradek's logs after a crash");
   await odradek.process.kill();
   moveIn(odradek, kafka, topics.keys(), 'killed');
   await kafka.process.start();
@@ -130,7 +130,7 @@ function moveIn(from: Node, to: Node, topics: Iterable<string>, stopped: 'clean'
   }
   const marker = join(to.dataDirectory, '.kafka_cleanshutdown');
   if (stopped === 'clean') {
-    assert.ok(existsSync(marker), 'the node that takes the directories was stopped in good order');
+    assert.ok(existsSync(marker), 'the destination broker must have shut down cleanly');
     return;
   }
   // Force recovery, because the marker and the checkpoint do not describe the copied files.
@@ -170,8 +170,8 @@ async function dumpAll(tools: KafkaTools, node: Node, topics: Topics): Promise<v
     return readdirSync(directory).map((name) => join(directory, name));
   });
   const of = (suffix: string) => files.filter((file) => file.endsWith(suffix));
-  assert.ok(of('.log').length > 2 * topics.size, 'there are several segments');
-  assert.ok(of('.txnindex').length >= topics.size, 'there are aborted transactions');
+  assert.ok(of('.log').length > 2 * topics.size, 'expected several segments per topic');
+  assert.ok(of('.txnindex').length >= topics.size, 'expected aborted transactions in every topic');
   const dump = async (args: string[], names: string[]) => {
     const result = await tools.run('kafka.tools.DumpLogSegments', [...args, '--files', names.join(',')], {
       timeoutMs: DUMP_TIMEOUT_MS,

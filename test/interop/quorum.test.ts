@@ -42,7 +42,7 @@ const CONTROLLER_USES: readonly (readonly [tool: string, ...args: string[]])[] =
   [FEATURES, 'upgrade', '--feature', 'group.version=7'],
 ];
 
-test('the tools for the quorum and for features say of Odradek what they say of Apache Kafka', async (t) => {
+test('the quorum and feature tools print the same output for Odradek and Apache Kafka', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const answers: string[][] = [];
@@ -78,7 +78,7 @@ test('the tools for the quorum and for features say of Odradek what they say of 
       assert.match(dump.stdout, /KRaftVersion \{"version":0,"kRaftVersion":1\}/);
       assert.match(dump.stdout, /KRaftVoters \{"version":0,"voters":\[\{"voterId":1,/);
 
-      t.diagnostic('Kafka goes on with it, and with its voters in the log');
+      t.diagnostic('Kafka restarts on the directory, with the voter set now stored in the log');
       await kafka.process.start();
       const status = await tools.run(
         QUORUM,
@@ -94,7 +94,7 @@ test('the tools for the quorum and for features say of Odradek what they say of 
   assert.deepEqual(ofOdradek, ofKafka);
 });
 
-test('a cluster of an old release goes up to the present one under Odradek, which then tells its directories', async (t) => {
+test('after a metadata.version upgrade from 3.6, Odradek registers again with its log directories', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const directory = temporaryDirectory('release');
@@ -119,11 +119,11 @@ test('a cluster of an old release goes up to the present one under Odradek, whic
     { timeoutMs: 60_000 },
   );
   const registrations = dump.stdout.split('\n').filter((line) => line.includes('"REGISTER_BROKER_RECORD"'));
-  assert.equal(registrations.length, 2, 'once at the start, once after the upgrade');
+  assert.equal(registrations.length, 2, 'expected one registration at startup and one after the upgrade');
   assert.ok(!registrations[0]?.includes('"logDirs"'));
   assert.match(registrations[1] ?? '', /"logDirs":\["[\w-]{22}"\]/);
   const epochs = registrations.map((line) => /"brokerEpoch":(\d+)/.exec(line)?.[1]);
-  assert.equal(epochs[0], epochs[1], 'in the same incarnation');
+  assert.equal(epochs[0], epochs[1], 'the broker epoch must not change');
 
   await kafka.process.start();
   t.after(() => kafka.process.dispose());

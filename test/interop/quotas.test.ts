@@ -9,7 +9,7 @@ import { startTarget } from '../harness/target.ts';
 
 const TOOL = { timeoutMs: 60_000 };
 
-test('quotas of clients', async (t) => {
+test('client quotas', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const target = await startTarget(t);
@@ -22,7 +22,7 @@ test('quotas of clients', async (t) => {
 
   for (const { title, run } of quotasCases) await t.test(title, (step) => run(cli, step));
 
-  await t.test("Apache Kafka's ConfigCommand sets them, and shows what is set", async () => {
+  await t.test("Apache Kafka's ConfigCommand sets and describes quotas", async () => {
     const both = '--entity-type users --entity-name alice --entity-type clients --entity-name app';
     await configs(`--alter ${both} --add-config producer_byte_rate=1024`);
     await configs('--alter --entity-type ips --entity-default --add-config connection_creation_rate=500');
@@ -38,7 +38,7 @@ test('quotas of clients', async (t) => {
     assert.deepEqual(await cli.json(['quotas', 'list', 'user']), []);
   });
 
-  await t.test('the command sets quotas, lists and removes them', async () => {
+  await t.test('odradek quotas sets, lists and removes quotas', async () => {
     const of = ['user=bob', 'client-id'];
     assert.equal(
       await cli.text(['quotas', 'set', ...of, 'consumer_byte_rate=5', 'request_percentage=2.5']),
@@ -57,7 +57,7 @@ test('quotas of clients', async (t) => {
     await cli.text(['quotas', 'remove', 'user=bob']);
   });
 
-  await t.test('a slip is told with what would be right', async () => {
+  await t.test('invalid arguments get an error that explains the fix', async () => {
     const refused = async (...words: string[]) =>
       (await cli.failure(['quotas', ...words])).stderr.split('\n')[0];
     assert.equal(
@@ -72,7 +72,7 @@ test('quotas of clients', async (t) => {
     assert.match((await refused('set', 'user=bob', 'producer_byte_rate=0.5')) ?? '', /fractional/);
   });
 
-  await t.test('a producer over its quota is told to wait', async () => {
+  await t.test('a producer that exceeds its quota is throttled', async () => {
     await cli.text(['quotas', 'set', 'client-id=greedy', 'producer_byte_rate=50000']);
     const produce = [
       '--topic',

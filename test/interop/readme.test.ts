@@ -49,7 +49,7 @@ class Reader {
     if (language === 'sh') await this.#runLines(text.trim().split('\n'));
     else if (language === 'console') await this.#compare(text);
     else if (language === 'js') this.#write(text);
-    else assert.fail(`a block of ${language} cannot be followed`);
+    else assert.fail(`unsupported code block language: ${language}`);
   }
 
   async stopBroker(): Promise<void> {
@@ -109,12 +109,12 @@ class Reader {
   /** Saves a program under the file name given in its first-line comment. */
   #write(text: string): void {
     const name = /^\/\/ (\S+)\n/.exec(text)?.[1];
-    assert.ok(name !== undefined, 'a program begins with its name');
+    assert.ok(name !== undefined, 'a js block must start with a comment that names its file');
     writeFileSync(join(this.#directory, name), text);
   }
 }
 
-test('the examples of the README work in their order', async (t) => {
+test('the README examples work when run in order', async (t) => {
   if (toolOrSkip(t, 'kcat') === null) return;
   const work = temporaryDirectory('readme');
   t.after(work.remove);
@@ -122,7 +122,7 @@ test('the examples of the README work in their order', async (t) => {
   await copyCheckout(checkout);
   symlinkSync(join(ROOT_DIRECTORY, 'node_modules'), join(checkout, 'node_modules'));
   const blocks = blocksOf(readFileSync(join(ROOT_DIRECTORY, 'README.md'), 'utf8'));
-  assert.ok(blocks.length >= 7, 'the README has its examples');
+  assert.ok(blocks.length >= 7, 'expected at least 7 code blocks in the README');
   const reader = new Reader(t, checkout);
   for (const block of blocks) await reader.follow(block);
   await reader.stopBroker();

@@ -4,7 +4,7 @@ import { reassignByCommand } from '../cli/reassignments.ts';
 import { kafkaProgram } from '../harness/cluster/node-program.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
 
-test('odradek topics moves the partitions of Apache Kafka while a producer writes to them', async (t) => {
+test('odradek topics reassigns partitions on Apache Kafka under producer load', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools !== null) await reassignByCommand(t, kafkaProgram(tools));
 });

@@ -12,7 +12,7 @@ const STEP_TIMEOUT_MS = 60_000;
 const PARTITIONS = 6;
 const ROUNDS = 3;
 
-test('kill -9 of the broker in the midst of a rebalance loses no committed offset, and the group settles', async (t) => {
+test('a broker crash during a rebalance loses no committed offsets and the group stabilizes', async (t) => {
   const target = await startTarget(t, { 'group.initial.rebalance.delay.ms': '0' });
   const { process: broker } = target;
   const watch = await GroupWatch.begin(t, broker.bootstrap, {
@@ -37,7 +37,7 @@ test('kill -9 of the broker in the midst of a rebalance loses no committed offse
     silent.signal('SIGSTOP');
     members.push(begin());
     await eventually(
-      'a rebalance is under way',
+      'a rebalance is in progress',
       async () => (await watch.describe()).state.endsWith('Rebalance'),
       { timeoutMs: STEP_TIMEOUT_MS, intervalMs: 10 },
     );
@@ -47,14 +47,17 @@ test('kill -9 of the broker in the midst of a rebalance loses no committed offse
     await broker.start();
     const after = new Map((await watch.committed()).map(({ partition, offset }) => [partition, offset]));
     for (const { partition, offset } of before)
-      assert.ok((after.get(partition) ?? -1) >= offset, `partition ${partition}: ${offset} was committed`);
+      assert.ok(
+        (after.get(partition) ?? -1) >= offset,
+        `partition ${partition} lost committed offset ${offset}`,
+      );
     const startedMs = performance.now();
     await watch.settled(members.length, STEP_TIMEOUT_MS);
     const tookMs = performance.now() - startedMs;
-    assert.ok(tookMs < SESSION_TIMEOUT_MS, `the group settled after ${tookMs} ms`);
+    assert.ok(tookMs < SESSION_TIMEOUT_MS, `the group took ${tookMs} ms to stabilize`);
     assert.ok(
       members.every(({ running }) => running),
-      'no member has given up',
+      'every member must still be running',
     );
   }
   await watch.allRead(all, STEP_TIMEOUT_MS);

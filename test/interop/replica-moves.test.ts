@@ -6,7 +6,7 @@ import { ErrorCode } from '../../src/base/errors.ts';
 import { FaultBench, TOPIC } from '../harness/fault-bench.ts';
 import { eventually } from '../harness/wait.ts';
 
-test('a replica moves between real directories under load and through kill -9', async (t) => {
+test('a replica move between log directories completes under load and across broker crashes', async (t) => {
   const bench = await FaultBench.start(t);
   await bench.createTopic({ 'segment.bytes': '1048576' });
   const [from, to] = bench.directories;
@@ -19,7 +19,7 @@ test('a replica moves between real directories under load and through kill -9', 
     for (let i = 0; i < 5 * round; i++) await bench.mustProduce(partition, `round ${round}, ${i}`);
     await bench.restart();
     await eventually(
-      'the replica is where it was to go',
+      'the replica is in the target directory',
       () => existsSync(join(target, name)) && !existsSync(join(source, name)),
       { timeoutMs: 20_000 },
     );

@@ -33,7 +33,7 @@ async function kafkaOrSkip(t: TestContext, release?: string): Promise<NodeProgra
   return tools && kafkaProgram(tools, smallFlags(HEAP_MEGABYTES), release);
 }
 
-test('a cluster of Apache Kafka becomes one of Odradek node by node, and back', async (t) => {
+test('a rolling migration from Apache Kafka to Odradek and back keeps clients working', async (t) => {
   const kafka = await kafkaOrSkip(t);
   if (kafka === null) return;
   const migration = await Migration.start(t, { program: kafka, pace: SHORT_PACE });
@@ -41,7 +41,7 @@ test('a cluster of Apache Kafka becomes one of Odradek node by node, and back', 
   await migration.finish();
 });
 
-test('nodes of both kinds are killed on the way, and features are raised in between', WHOLE, async (t) => {
+test('a rolling migration survives node crashes and a feature upgrade', WHOLE, async (t) => {
   const kafka = await kafkaOrSkip(t, '3.9');
   if (kafka === null) return;
   const migration = await Migration.start(t, { program: kafka, clients: await foreignClients() });
@@ -55,12 +55,12 @@ test('nodes of both kinds are killed on the way, and features are raised in betw
   await migration.replaceAll(ODRADEK_NODE, killBoth);
   await new Cli(cluster.bootstrap).text(['cluster', 'upgrade', ...NEWEST_FEATURES]);
   await migration.untilClientsGoOn();
-  migration.tell('the features are raised');
+  migration.tell('upgraded the features');
   await migration.replaceAll(kafka, killBoth);
   await migration.finish();
 });
 
-test('new nodes of Odradek take over from those of Apache Kafka', WHOLE, async (t) => {
+test('new Odradek nodes take over the quorum and partitions from Apache Kafka nodes', WHOLE, async (t) => {
   const kafka = await kafkaOrSkip(t);
   if (kafka === null) return;
   const migration = await Migration.start(t, { program: kafka, successor: ODRADEK_NODE });
@@ -70,11 +70,11 @@ test('new nodes of Odradek take over from those of Apache Kafka', WHOLE, async (
   await cluster.start(ODRADEK_IDS.map(Number));
   await cli.text(['cluster', 'add-controller', ...ODRADEK_IDS]);
   await cli.text(['cluster', 'remove-controller', ...KAFKA_IDS]);
-  migration.tell('the controllers are replaced');
+  migration.tell('replaced the controllers');
   await cli.text(['topics', 'reassign', '--all', '--away-from', KAFKA_IDS.join()], {
     timeoutMs: REASSIGN_TIMEOUT_MS,
   });
-  migration.tell('the partitions are moved');
+  migration.tell('reassigned the partitions');
   for (const id of KAFKA_IDS) {
     await cluster.node(Number(id)).process.stop();
     await cli.text(['cluster', 'unregister', id]);
