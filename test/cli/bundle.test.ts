@@ -1,4 +1,4 @@
-// What only the bundled broker has: modules that are evaluated when they are first used (tools/bundle.mjs).
+// Tests lazy module evaluation, which exists only in the bundled broker (tools/bundle.mjs).
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';

@@ -1,4 +1,4 @@
-// odradek cluster and odradek log-dirs against an Odradek of their own; test/interop runs the same cases
+// Runs the `odradek cluster` and `odradek log-dirs` cases against Odradek. test/interop runs the same cases
 // against Apache Kafka.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';

@@ -1,5 +1,5 @@
-// What V8 made of the program is kept between its runs. Nothing that happens to those files may keep the
-// program from running: V8 takes the process down where its own code is damaged.
+// Tests the V8 code cache that the program keeps between runs. No state of the cache files may prevent the
+// program from running, and V8 crashes the process if it is given corrupt code.
 import assert from 'node:assert/strict';
 import {
   chmodSync,
@@ -25,7 +25,7 @@ process.once('exit', folder.remove);
 process.env['NODE_COMPILE_CACHE'] = join(folder.path, 'cache');
 beforeEach(() => rmSync(join(folder.path, 'cache'), { recursive: true, force: true }));
 
-/** Paths of the kept code, the broker's first. */
+/** Returns the paths of the code cache files, with the broker's file first. */
 function kept(): string[] {
   return readdirSync(join(folder.path, 'cache'), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.includes('odradek-'))
@@ -81,7 +81,7 @@ test('code that others could have written is not run, and a broker replaces it',
   await runBroker();
   const [path = ''] = kept();
   const sound = readFileSync(path);
-  // Whole by its checksum, and nothing that V8 would survive.
+  // The checksum is valid, but the content would crash V8.
   const others = Buffer.from(sound);
   others.fill(255, 1000, others.length - 4);
   others.writeUInt32LE(crc32(others.subarray(0, -4)), others.length - 4);

@@ -1,4 +1,4 @@
-// The scripts of odradek completion in real shells: what is typed with the tab key does what it should.
+// Tests the scripts from `odradek completion` in real shells by running tab-completed command lines.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import { ODRADEK_PROGRAM } from '../harness/odradek-broker.ts';
 import { type RunOptions, run } from '../harness/run.ts';
 import { startTarget } from '../harness/target.ts';
 
-/** A broker with a topic and a group, and a directory in which `odradek` is a command. */
+/** Starts a broker with topics and a group, and puts an `odradek` executable on the PATH. */
 async function prepare(t: TestContext): Promise<{ readonly cli: Cli; readonly options: RunOptions }> {
   const target = await startTarget(t, { 'group.initial.rebalance.delay.ms': '0' });
   const directory = target.workDirectory;

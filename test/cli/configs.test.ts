@@ -1,4 +1,4 @@
-// odradek configs against an Odradek of its own; test/interop runs the same cases against Apache Kafka.
+// Runs the `odradek configs` cases against Odradek. test/interop runs the same cases against Apache Kafka.
 import { test } from 'node:test';
 import { Cli } from '../harness/cli.ts';
 import { startTarget } from '../harness/target.ts';

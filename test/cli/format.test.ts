@@ -1,4 +1,4 @@
-// odradek format prepares directories on which a node starts. Nothing is written when something is wrong.
+// Tests that `odradek format` produces directories that a node can start from, and writes nothing on error.
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,7 +12,7 @@ import { freePort, temporaryDirectory } from '../harness/temporary.ts';
 
 const CLUSTER_ID = '4L6g3nShT-eMCtK--X86sw';
 
-/** A node with two directories, not formatted yet. */
+/** Writes the config of a node with two unformatted log directories. */
 async function prepare(t: TestContext, settings: Readonly<Record<string, string>> = {}) {
   const directory = temporaryDirectory('format');
   t.after(directory.remove);

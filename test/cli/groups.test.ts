@@ -1,5 +1,4 @@
-// odradek groups, as processes of their own, against an Odradek of their own; test/interop runs the same
-// cases against Apache Kafka.
+// Runs the `odradek groups` cases against Odradek. test/interop runs the same cases against Apache Kafka.
 import { test } from 'node:test';
 import { Cli } from '../harness/cli.ts';
 import { startTarget } from '../harness/target.ts';

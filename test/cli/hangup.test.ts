@@ -1,5 +1,5 @@
-// A closed terminal ends the broker that was started on it, unless `nohup` started it: both on a terminal
-// of `script`, which is killed.
+// Closing the terminal shuts down the broker unless it was started with `nohup`. The tests get a terminal
+// from `script` and close it by killing that process.
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -14,7 +14,7 @@ import { eventually, sleep } from '../harness/wait.ts';
 
 const WAIT = { timeoutMs: 20_000, intervalMs: 25 };
 
-/** Starts a broker on a terminal of its own, which then is closed. */
+/** Starts a broker on a new pseudo-terminal, then closes the terminal. */
 async function closeTerminal(t: TestContext, prefix: string) {
   const script = toolOrSkip(t, 'script');
   if (script === null) return null;

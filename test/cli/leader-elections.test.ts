@@ -1,5 +1,5 @@
-// odradek topics finds partitions whose replicas are missing and elects leaders; test/interop does the same
-// with Apache Kafka's brokers.
+// Tests the partition filters and leader elections of `odradek topics`. test/interop runs the same scenario
+// against Apache Kafka brokers.
 import { test } from 'node:test';
 import { ODRADEK_NODE } from '../harness/cluster/node-program.ts';
 import { electLeadersByCommand } from './leader-elections.ts';

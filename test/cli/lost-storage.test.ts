@@ -1,4 +1,4 @@
-// A broker without its disks must end, so that whoever supervises it sees that it does not serve.
+// A broker that loses its storage must exit so that its supervisor notices the failure.
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,5 +1,5 @@
-// docs/command-line.md says what the commands do: its examples print what stands there, and the commands of
-// its comparison exist with their options.
+// Checks docs/command-line.md against the CLI. The examples must print the documented output, and the
+// commands and options in the comparison table must exist.
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -46,7 +46,7 @@ test('the commands of the comparison exist with their options', async () => {
     let command = await COMMANDS.find((one) => one.name === name)?.load();
     assert.ok(command !== undefined, line);
     const verb = command.commands.find((one) => one.name() === words[0]);
-    // Only a command with options of its own does something without a verb.
+    // A command that has subcommands can run without one only if it takes options itself.
     const needsVerb = command.commands.length > 0 && command.options.length === 0;
     assert.ok(verb !== undefined || !needsVerb, line);
     command = verb ?? command;

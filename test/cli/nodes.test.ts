@@ -1,4 +1,4 @@
-// `odradek start --nodes 3`: a cluster for development as one command.
+// Tests `odradek start --nodes 3`, which starts a development cluster with one command.
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -19,7 +19,7 @@ import { eventually, sleep } from '../harness/wait.ts';
 
 const WAIT = { timeoutMs: 15_000, intervalMs: 25 };
 
-// The cleanup of a test kills the command, which its nodes log after that test has ended.
+// Test cleanup kills the parent process, and the nodes log that after the test has finished.
 expectErrors('node.parent_exited');
 
 interface Line {
@@ -30,7 +30,7 @@ interface Line {
   readonly startAgain?: string;
 }
 
-/** A cluster that the command starts, again and again on the same ports and directory. */
+/** A development cluster that can be restarted on the same ports and data directory. */
 class StartedNodes {
   readonly process: BrokerProcess;
   readonly directory: string;
@@ -87,7 +87,7 @@ function linesOf(own: BrokerProcess): Line[] {
   return own.lines.filter((line) => line.startsWith('{')).map((line) => JSON.parse(line) as Line);
 }
 
-/** Nodes and process ids as the log tells them. */
+/** Returns the node IDs and process IDs from the parent's log. */
 function nodesOf(own: BrokerProcess): { readonly nodeId: number; readonly pid: number }[] {
   return linesOf(own)
     .filter(({ event }) => event === 'cluster.node_starting')
@@ -190,7 +190,7 @@ test('no node outlives the command, and a second signal ends all at once', async
 
   await cluster.start();
   const [first = 0, ...others] = [1, 2, 3].map((id) => cluster.pid(id));
-  // A node that does not answer cannot be waited for.
+  // A suspended node never finishes a graceful shutdown.
   process.kill(first, 'SIGSTOP');
   cluster.process.signal('SIGINT');
   await cluster.said('cluster.stopping');

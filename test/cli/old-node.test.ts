@@ -1,5 +1,5 @@
-// `npx odradek` takes whatever Node the user has: one that is too old is told so in a line, not by a syntax
-// error in the bundle.
+// `npx odradek` runs on whichever Node is installed. An unsupported version must produce a one-line message
+// rather than a syntax error from the bundle.
 import assert from 'node:assert/strict';
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';

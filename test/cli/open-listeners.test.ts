@@ -1,4 +1,4 @@
-// Before it starts, a node names the listeners that are open to the network without a login.
+// At startup, a node warns about listeners that accept unauthenticated connections from other machines.
 import assert from 'node:assert/strict';
 import { hostname } from 'node:os';
 import process from 'node:process';
@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { ODRADEK_PROGRAM } from '../harness/odradek-broker.ts';
 import { run } from '../harness/run.ts';
 
-/** Lines on standard error of a start that only reads its settings. */
+/** Returns the stderr lines of `odradek start --check`. */
 async function warningsOf(...words: readonly string[]): Promise<string[]> {
   const args = [ODRADEK_PROGRAM, 'start', '--check', ...words];
   const { stderr } = await run(process.execPath, args, { timeoutMs: 10_000 });
@@ -33,7 +33,7 @@ test('nothing is said of the loopback interface, also by name, nor of listeners 
   assert.deepEqual(await warningsOf('--set', 'listeners=PLAINTEXT://localhost:9092'), []);
   assert.deepEqual(await warningsOf('--secure'), []);
   assert.deepEqual(await warningsOf('--secure', '--nodes', '3', '--set', 'listeners=SSL://:9092'), []);
-  // Whether a machine's own name stands for the loopback interface is up to its resolver.
+  // Whether the host name resolves to a loopback address depends on the machine.
   const named = await warningsOf('--set', `listeners=PLAINTEXT://${hostname()}:9092`);
   assert.ok(named.length <= 1, named.join('\n'));
 });

@@ -1,4 +1,4 @@
-// odradek produce --transactional-id, as processes of their own, against an Odradek of their own.
+// Runs the `odradek produce --transactional-id` cases against Odradek.
 import { test } from 'node:test';
 import { Cli } from '../harness/cli.ts';
 import { startTarget } from '../harness/target.ts';

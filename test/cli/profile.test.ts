@@ -1,5 +1,5 @@
-// Profiles, and which of flag, variable and profile names the broker. The commands have no --bootstrap-server
-// unless a test gives it.
+// Tests profiles and the precedence of the flag, the environment variable and the profile. Commands get
+// --bootstrap-server only where a test passes it explicitly.
 import assert from 'node:assert/strict';
 import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,7 +10,9 @@ import { run } from '../harness/run.ts';
 import { startTarget } from '../harness/target.ts';
 import { freePort, temporaryDirectory } from '../harness/temporary.ts';
 
-/** Runs commands for a user of their own; gives the exit code and both outputs. */
+/**
+ * Creates an isolated user config directory. `call` returns the exit code, stdout and stderr as one string.
+ */
 function userOf(t: TestContext) {
   const directory = temporaryDirectory('profile');
   t.after(() => directory.remove());

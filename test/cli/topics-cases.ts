@@ -12,7 +12,7 @@ interface Described {
   }[];
 }
 
-/** What `odradek topics` does. */
+/** Test cases for `odradek topics`. */
 export const topicsCases: readonly CliCase[] = [
   {
     title: 'topics are created with partitions and settings, listed, described and deleted',

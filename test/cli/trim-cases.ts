@@ -8,19 +8,19 @@ interface Described {
   readonly partitions: readonly { readonly earliest: number; readonly latest: number }[];
 }
 
-/** Earliest offsets of a topic's partitions. */
+/** Returns the earliest offset of each partition of the topic. */
 async function earliest(cli: Cli, topic: string): Promise<number[]> {
   const [described] = (await cli.json(['topics', 'describe', topic])) as Described[];
   return described?.partitions.map((partition) => partition.earliest) ?? [];
 }
 
-/** Writes records of one timestamp each, one a line, to a partition. */
+/** Produces one record per timestamp to the partition. */
 async function write(cli: Cli, topic: string, partition: number, timestampsMs: readonly number[]) {
   const lines = timestampsMs.map((timestampMs) => JSON.stringify({ value: 'x', timestampMs }));
   await cli.text(['produce', topic, '-p', String(partition), '--json'], { input: `${lines.join('\n')}\n` });
 }
 
-/** What `odradek topics trim` does. */
+/** Test cases for `odradek topics trim`. */
 export const trimCases: readonly CliCase[] = [
   {
     title:
