@@ -20,7 +20,7 @@ test('odradek acls', async (t) => {
       .sort();
   const add = ['acls', 'add', 'topic', 'orders', '-o', 'read'];
 
-  await t.test('repeated users and hosts accumulate', async () => {
+  await t.test('--user and --host can be repeated', async () => {
     await cli.text([...add, '--user', 'a', '--user', 'b', '--deny']);
     await cli.text([...add, '--user', 'a', '--host', '127.0.0.1', '--host', '::1', '--allow']);
     assert.deepEqual(await rules('--user', 'a', '--user', 'b', '--deny'), ['deny User:a *', 'deny User:b *']);
@@ -28,7 +28,7 @@ test('odradek acls', async (t) => {
     assert.equal((await cli.failure([...add, '--user', 'a', '--allow', '--deny'])).code, 2);
   });
 
-  await t.test('a rule that cannot match causes a warning, and a dry run changes nothing', async () => {
+  await t.test('warns about an ACL that can never match, and a dry run changes nothing', async () => {
     const { stdout, stderr } = await cli.call([
       ...add,
       'app-*',
@@ -46,14 +46,14 @@ test('odradek acls', async (t) => {
     assert.equal((await rules()).length, 4);
   });
 
-  await t.test('remove names each DENY rule, and --allow keeps them', async () => {
+  await t.test('remove warns about each DENY ACL, and --allow keeps them', async () => {
     assert.equal((await cli.call(['acls', 'remove', 'topic', '-u', 'a', '--allow', '--yes'])).stderr, '');
     const { stderr } = await cli.call(['acls', 'remove', 'topic', '-u', 'a', '--yes']);
     assert.match(stderr, /^Warning: removing DENY read on topic orders for User:a from \* may grant access/);
     assert.deepEqual(await rules(), ['deny User:b *']);
   });
 
-  await t.test('a single-valued option cannot be given two values', async () => {
+  await t.test('a single-valued option rejects two different values', async () => {
     const { code, stderr } = await cli.failure(['topics', 'create', 'x', '-p', '1', '-p', '2']);
     assert.match(stderr, /--partitions.* takes one value and is already set to '1'/);
     assert.equal(code, 2);

@@ -8,7 +8,7 @@ import { TestClient } from '../broker/test-client.ts';
 import { prepareOdradek } from '../harness/odradek-broker.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 
-test('a member subscribes by a regular expression, whose engine is loaded by that', async (t) => {
+test('the regex engine is loaded on demand when a member subscribes to a pattern', async (t) => {
   const directory = temporaryDirectory('bundle');
   t.after(directory.remove);
   const { process: broker } = await prepareOdradek(directory.path);

@@ -17,7 +17,7 @@ test('odradek cluster and log-dirs', async (t) => {
   for (const { title, run } of clusterCases) await t.test(title, (step) => run(cli, step));
 });
 
-test('a log directory that cannot be used is told to be offline', async (t) => {
+test('an unusable log directory is reported as offline', async (t) => {
   expectErrors('log_dir.open_failed');
   const directory = temporaryDirectory('offline');
   const good = join(directory.path, 'good');
@@ -34,7 +34,7 @@ test('a log directory that cannot be used is told to be offline', async (t) => {
   assert.match(text, /^broker 1 {2}\S+ {2}OFFLINE \(.*KAFKA_STORAGE_ERROR\)$/m);
 });
 
-test('a controller listener is asked directly, and each kind of address says which option it needs', async (t) => {
+test('connects directly to a controller, and suggests the right option for the wrong kind of listener', async (t) => {
   const directory = temporaryDirectory('controller');
   const [port, controllerPort] = [await freePort(), await freePort()];
   const listeners = `PLAINTEXT://127.0.0.1:${port},CONTROLLER://127.0.0.1:${controllerPort}`;
@@ -49,11 +49,7 @@ test('a controller listener is asked directly, and each kind of address says whi
   assert.match(described, new RegExp(`^ +1 +controller +127\\.0\\.0\\.1:${controllerPort} +- +active$`, 'm'));
   assert.match(described, new RegExp(`^ +1 +leader .* CONTROLLER://127\\.0\\.0\\.1:${controllerPort}$`, 'm'));
   const oneOfTwo = controllerCli(`${broker.process.bootstrap},127.0.0.1:${controllerPort}`);
-  assert.match(
-    await oneOfTwo.text(['cluster']),
-    /^ +1 +leader /m,
-    'an address that does not help is passed by',
-  );
+  assert.match(await oneOfTwo.text(['cluster']), /^ +1 +leader /m, 'the broker address is skipped');
   const living = await controllers.failure(['cluster', 'unregister', '1']);
   assert.match(living.stderr, /: broker 1 runs and follows the metadata: stop it first; /);
   const absent = await controllers.failure(['cluster', 'unregister', '3']);

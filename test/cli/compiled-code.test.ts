@@ -44,7 +44,7 @@ async function runBroker(): Promise<void> {
   assert.deepEqual(await broker.stop(), { code: 0, signal: null });
 }
 
-test('the first run keeps its code, a broker its own beside it, and later runs find it there', async () => {
+test('a command and a broker each write a separate code cache, which later runs reuse', async () => {
   await runVersion();
   assert.deepEqual(
     kept().map((path) => path.endsWith('-called')),
@@ -54,14 +54,14 @@ test('the first run keeps its code, a broker its own beside it, and later runs f
   const [started = '', called = ''] = kept();
   assert.ok(called.endsWith('-called') && !started.endsWith('-called'));
   const contents = readFileSync(started);
-  assert.ok(contents.length > readFileSync(called).length, 'the code of a start is more than that of a call');
+  assert.ok(contents.length > readFileSync(called).length, "the broker's cache is larger than the command's");
   await runBroker();
   await runVersion();
   assert.equal(kept().length, 2);
-  assert.ok(readFileSync(started).equals(contents), 'it is written once');
+  assert.ok(readFileSync(started).equals(contents), 'the cache is not rewritten');
 });
 
-test('code that is damaged, cut or empty is not run, and a broker replaces it', async () => {
+test('a corrupt, truncated or empty cache is ignored, and the broker replaces it', async () => {
   await runBroker();
   const [path = ''] = kept();
   const sound = readFileSync(path);
@@ -74,10 +74,10 @@ test('code that is damaged, cut or empty is not run, and a broker replaces it', 
     await runVersion();
   }
   await runBroker();
-  assert.ok(readFileSync(path).length > sound.length >> 1, 'it was replaced');
+  assert.ok(readFileSync(path).length > sound.length >> 1, 'the cache was replaced');
 });
 
-test('code that others could have written is not run, and a broker replaces it', async () => {
+test('a cache that other users can write to is ignored, and the broker replaces it', async () => {
   await runBroker();
   const [path = ''] = kept();
   const sound = readFileSync(path);
@@ -93,7 +93,7 @@ test('code that others could have written is not run, and a broker replaces it',
   assert.equal(statSync(path).mode & 0o777, 0o600);
 });
 
-test('what many earlier programs left does not stay', async () => {
+test('cache files of older builds are evicted', async () => {
   await runVersion();
   const [own = ''] = kept();
   const left = Array.from({ length: 30 }, (_, i) => join(dirname(own), `odradek-earlier-${i}`));
@@ -107,12 +107,15 @@ test('what many earlier programs left does not stay', async () => {
   await runBroker();
   const names = kept();
   assert.equal(names.length, 8);
-  assert.ok(names.includes(own) && names.includes(own.replace('-called', '')), 'the newest stay');
-  assert.ok(names.includes(left.at(-1) ?? '') && !names.includes(left[0] ?? ''), 'the oldest go first');
+  assert.ok(names.includes(own) && names.includes(own.replace('-called', '')), 'the newest files are kept');
+  assert.ok(
+    names.includes(left.at(-1) ?? '') && !names.includes(left[0] ?? ''),
+    'the oldest files are evicted first',
+  );
   assert.ok(existsSync(others));
 });
 
-test('without a place for the code the program runs all the same', async () => {
+test('the program runs even if the cache directory cannot be created', async () => {
   writeFileSync(join(folder.path, 'cache'), 'a file where the folder should be');
   chmodSync(join(folder.path, 'cache'), 0o400);
   await runVersion();

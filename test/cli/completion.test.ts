@@ -38,7 +38,7 @@ for (const { shell, command, setUp } of [
     setUp: 'autoload -U compinit; compinit -u -D\nsource <(odradek completion zsh)',
   },
 ]) {
-  test(`${shell} completes commands, options, topics, groups, settings and files`, async (t) => {
+  test(`${shell} completes commands, options, topics, groups, configs and files`, async (t) => {
     const script = toolOrSkip(t, 'script');
     if (script === null || toolOrSkip(t, shell) === null) return;
     const { cli, options } = await prepare(t);
@@ -66,7 +66,7 @@ for (const { shell, command, setUp } of [
   });
 }
 
-test('fish completes commands, options, topics, groups, settings and files', async (t) => {
+test('fish completes commands, options, topics, groups, configs and files', async (t) => {
   const fish = toolOrSkip(t, 'fish');
   if (fish === null) return;
   const { options } = await prepare(t);

@@ -43,7 +43,7 @@ async function prepare(t: TestContext, settings: Readonly<Record<string, string>
   return { port, controllerPort, data, file, call, format };
 }
 
-test('a node starts on the directories that were formatted for it alone', async (t) => {
+test('a node starts from directories formatted with --standalone', async (t) => {
   const { port, controllerPort, data, file, format } = await prepare(t);
   const scram = 'SCRAM-SHA-512=[name=alice,password=never-printed]';
   const { code, stdout, stderr } = await format('-t', CLUSTER_ID, '--standalone', '--add-scram', scram);
@@ -52,9 +52,9 @@ test('a node starts on the directories that were formatted for it alone', async 
   assert.match(
     stdout,
     new RegExp(
-      `^Formatted ${data}/a with the metadata log, directory id (${id})\nFormatted ${data}/b, directory id ${id}\n` +
-        `Node 7 of cluster ${CLUSTER_ID}, metadata\\.version 4\\.2-IV1, kraft\\.version 1\n` +
-        `First voters: 7@127\\.0\\.0\\.1:${controllerPort}:\\1\n$`,
+      `^Formatted ${data}/a \\(metadata log\\), directory ID (${id})\nFormatted ${data}/b, directory ` +
+        `ID ${id}\nNode 7 of cluster ${CLUSTER_ID}, metadata\\.version 4\\.2-IV1, kraft\\.version 1\n` +
+        `Initial voters: 7@127\\.0\\.0\\.1:${controllerPort}:\\1\n$`,
     ),
   );
   const node = new BrokerProcess({
@@ -82,7 +82,7 @@ test('a node starts on the directories that were formatted for it alone', async 
   assert.match(other.stderr, /belongs to cluster 4L6g3nShT-eMCtK--X86sw by its meta.properties, not another/);
 });
 
-test('a wrong command line or configuration ends with 2 and writes nothing', async (t) => {
+test('an invalid command line or config exits with status 2 and writes nothing', async (t) => {
   const { data, file, call, format } = await prepare(t);
   for (const [words, message] of [
     [['-s'], /^odradek: --cluster-id is missing: .*random-uuid/],
@@ -107,7 +107,7 @@ test('a wrong command line or configuration ends with 2 and writes nothing', asy
   assert.equal(existsSync(data), false);
 });
 
-test('a voter of three takes the directory id that all were told, from a container’s variables too', async (t) => {
+test('a voter takes its directory ID from --initial-controllers and the cluster ID from the environment', async (t) => {
   const { data, file, call } = await prepare(t);
   const ids: string[] = [];
   for (let i = 0; i < 3; i++) ids.push((await call(['random-uuid'])).stdout.trim());
@@ -115,7 +115,7 @@ test('a voter of three takes the directory id that all were told, from a contain
   const voters = ids.map((id, i) => `${i + 6}@kafka-${i}:9093:${id}`).join(',');
   const { code, stdout, stderr } = await call(['format', '-c', file, '-I', voters], { CLUSTER_ID });
   assert.deepEqual([code, stderr], [0, '']);
-  assert.ok(stdout.endsWith(`First voters: ${voters}\n`), stdout);
+  assert.ok(stdout.endsWith(`Initial voters: ${voters}\n`), stdout);
   assert.match(
     readFileSync(join(data, 'a', 'meta.properties'), 'utf8'),
     new RegExp(`^directory\\.id=${ids[1]}$`, 'm'),

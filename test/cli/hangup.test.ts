@@ -33,18 +33,18 @@ async function closeTerminal(t: TestContext, prefix: string) {
     });
   });
   t.after(() => existsSync(`/proc/${pid}`) && process.kill(pid, 'SIGKILL'));
-  await eventually('the broker answers', () => answers(port), WAIT);
+  await eventually('the broker responds', () => answers(port), WAIT);
   terminal.kill('SIGKILL');
   const isClean = () => existsSync(`${directory}/.kafka_cleanshutdown`);
   return { pid, port, isClean };
 }
 
-test('a broker stops cleanly when its terminal is closed', async (t) => {
+test('a broker shuts down cleanly when its terminal is closed', async (t) => {
   const broker = await closeTerminal(t, '');
-  if (broker !== null) await eventually('a clean stop', broker.isClean, WAIT);
+  if (broker !== null) await eventually('a clean shutdown', broker.isClean, WAIT);
 });
 
-test('a broker that nohup started outlives its terminal', async (t) => {
+test('a broker started with nohup outlives its terminal', async (t) => {
   const broker = await closeTerminal(t, 'nohup');
   if (broker === null) return;
   await sleep(1000);
@@ -53,5 +53,5 @@ test('a broker that nohup started outlives its terminal', async (t) => {
   await sleep(500);
   assert.equal(await answers(broker.port), true);
   process.kill(broker.pid, 'SIGTERM');
-  await eventually('a clean stop', broker.isClean, WAIT);
+  await eventually('a clean shutdown', broker.isClean, WAIT);
 });

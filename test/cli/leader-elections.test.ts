@@ -4,6 +4,6 @@ import { test } from 'node:test';
 import { ODRADEK_NODE } from '../harness/cluster/node-program.ts';
 import { electLeadersByCommand } from './leader-elections.ts';
 
-test('odradek topics elects the leaders of Odradek', async (t) => {
+test('odradek topics elects leaders in an Odradek cluster', async (t) => {
   await electLeadersByCommand(t, ODRADEK_NODE);
 });

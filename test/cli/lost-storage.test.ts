@@ -12,7 +12,7 @@ const END_TIMEOUT_MS = 20_000;
 
 expectErrors(/look for \S+: ENOENT/);
 
-test('the process ends with status 1 and says why when its data directory is removed', async (t) => {
+test('the process logs the reason and exits with status 1 when its data directory is removed', async (t) => {
   const directory = temporaryDirectory('lost');
   t.after(directory.remove);
   const broker = await prepareOdradek(join(directory.path, 'data'));
@@ -23,7 +23,7 @@ test('the process ends with status 1 and says why when its data directory is rem
   assert.match(broker.process.lines.join('\n'), /All log directories have failed.*"node\.storage_failed"/);
 });
 
-test('one of several directories may go, the one with the metadata may not', async (t) => {
+test('the broker survives losing one of two log directories, but not the metadata log directory', async (t) => {
   const directory = temporaryDirectory('lost');
   t.after(directory.remove);
   const [first, second, metadata] = ['a', 'b', 'metadata'].map((name) => join(directory.path, name));
@@ -39,7 +39,7 @@ test('one of several directories may go, the one with the metadata may not', asy
   assert.match(broker.process.lines.join('\n'), /The log directory with the metadata has failed/);
 });
 
-test('a broker inside another program closes itself and tells why', async (t) => {
+test('an embedded broker shuts itself down and reports the reason', async (t) => {
   const directory = temporaryDirectory('lost');
   t.after(directory.remove);
   const dataDirectory = join(directory.path, 'data');

@@ -14,7 +14,7 @@ import { startTarget } from '../harness/target.ts';
 
 const PAGE = readFileSync(join(ROOT_DIRECTORY, 'docs', 'command-line.md'), 'utf8');
 
-test('the examples of the page print what stands there', async (t) => {
+test('the examples print the documented output', async (t) => {
   const target = await startTarget(t);
   const directory = target.workDirectory;
   const program = `#!/bin/sh\nexec '${process.execPath}' '${ODRADEK_PROGRAM}' "$@"\n`;
@@ -35,7 +35,7 @@ test('the examples of the page print what stands there', async (t) => {
   }
 });
 
-test('the commands of the comparison exist with their options', async () => {
+test('the commands and options in the comparison table exist', async () => {
   const rows = PAGE.split('\n').filter((line) => /^\| [^|]+ \| `/.test(line));
   const typed = rows
     .map((row) => /^\| [^|]+ \| `([^`]+)`/.exec(row)?.[1] ?? '')

@@ -57,7 +57,7 @@ class StartedNodes {
     t.after(async () => {
       const pids = nodesOf(own).map(({ pid }) => pid);
       await own.kill();
-      await eventually('no node outlives the command', () => pids.every((pid) => !isAlive(pid)), WAIT);
+      await eventually('no node outlives the parent process', () => pids.every((pid) => !isAlive(pid)), WAIT);
       temporary.remove();
     });
     return new StartedNodes(ports, directory, own);
@@ -99,7 +99,7 @@ function isAlive(pid: number): boolean {
 }
 
 for (const nodeId of [1, 2, 3].slice(0, rounds(3)))
-  test(`when node ${nodeId} of three is killed, every record is there and all partitions take more`, async (t) => {
+  test(`killing node ${nodeId} of three loses no records and leaves all partitions writable`, async (t) => {
     const cluster = await StartedNodes.prepare(t);
     await cluster.start();
     await cluster.cli(1).text(['topics', 'create', 'spread', '--partitions', '6']);
@@ -140,13 +140,13 @@ for (const nodeId of [1, 2, 3].slice(0, rounds(3)))
     assert.deepEqual(topics.map(({ name }) => name).sort(), ['later', 'spread']);
   });
 
-test('one signal stops all nodes cleanly, and a second start takes their data up', async (t) => {
+test('one signal shuts down all nodes cleanly, and a restart keeps their data', async (t) => {
   const cluster = await StartedNodes.prepare(t, ['--set', 'num.partitions=6', '--admin-port', '0']);
   await cluster.start();
   const { connectTo } = await cluster.said('cluster.ready');
   assert.equal(connectTo, cluster.ports.map((port) => `127.0.0.1:${port}`).join());
   const settings = statSync(join(cluster.directory, 'node1.properties'));
-  assert.equal(settings.mode & 0o777, 0o600, 'there may be passwords in it');
+  assert.equal(settings.mode & 0o777, 0o600, 'the file may contain passwords');
   const values = Array.from({ length: 3_000 }, (_, i) => sizedValue(i, MOSTLY_SMALL).toString('latin1'));
   await cluster.cli(2).text(['topics', 'create', 'kept']);
   await cluster.cli(2).text(['produce', 'kept'], { input: `${values.join('\n')}\n` });
@@ -177,16 +177,17 @@ test('one signal stops all nodes cleanly, and a second start takes their data up
   ]);
   assert.deepEqual(await start('--port', '0'), [
     1,
-    'odradek: DIR holds a cluster of several nodes: start as many nodes as it has, or choose another data directory',
+    'odradek: DIR contains a multi-node cluster: start it with its number of nodes, or choose another ' +
+      'data directory',
   ]);
 });
 
-test('no node outlives the command, and a second signal ends all at once', async (t) => {
+test('no node outlives the parent process, and a second signal kills all nodes immediately', async (t) => {
   const cluster = await StartedNodes.prepare(t);
   await cluster.start();
   const pids = [1, 2, 3].map((id) => cluster.pid(id));
   await cluster.process.kill();
-  await eventually('the nodes have ended', () => !pids.some(isAlive), WAIT);
+  await eventually('the nodes have exited', () => !pids.some(isAlive), WAIT);
 
   await cluster.start();
   const [first = 0, ...others] = [1, 2, 3].map((id) => cluster.pid(id));
@@ -197,10 +198,10 @@ test('no node outlives the command, and a second signal ends all at once', async
   await sleep(400);
   cluster.process.signal('SIGINT');
   assert.deepEqual(await cluster.process.waitEnd(5_000), { code: 130, signal: null });
-  await eventually('the nodes have ended', () => ![first, ...others].some(isAlive), WAIT);
+  await eventually('the nodes have exited', () => ![first, ...others].some(isAlive), WAIT);
 });
 
-test('a node that cannot start ends the others, and the command says why', async (t) => {
+test('if one node fails to start, the others are stopped and the command reports why', async (t) => {
   expectErrors('cluster.node_start_failed');
   const cluster = await StartedNodes.prepare(t);
   const other = createServer();
@@ -223,7 +224,7 @@ const REFUSED: readonly (readonly [words: readonly string[], message: RegExp])[]
   [['3', '--set', 'num.partitions=x'], /num\.partitions = "x" \(--set\) is not valid/],
 ];
 for (const [words, message] of REFUSED)
-  test(`--nodes ${words.join(' ')} is refused with a reason`, async () => {
+  test(`--nodes ${words.join(' ')} is rejected with a reason`, async () => {
     const args = [ODRADEK_PROGRAM, 'start', '--nodes', ...words];
     const { code, stderr } = await run(process.execPath, args, { timeoutMs: 10_000, expectCodes: 'any' });
     assert.equal(code, 2);

@@ -11,14 +11,14 @@ import { run } from '../harness/run.ts';
 const ANY = { timeoutMs: 60_000, expectCodes: 'any' } as const;
 
 for (const version of ['20.20.2', '22.17.1']) {
-  test(`Node ${version} hears in one line which one is needed`, async () => {
+  test(`Node ${version} gets a one-line message with the required version`, async () => {
     const pretend = `Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '${version}' } })`;
     const source = `data:text/javascript,${encodeURIComponent(pretend)}`;
     isTold(await run(process.execPath, ['--import', source, ODRADEK_PROGRAM, '--help'], ANY));
   });
 }
 
-test('so does every older Node on this machine, which has to read the program to say it', async () => {
+test('every older Node on the PATH can parse the entry point and prints the same message', async () => {
   for (const directory of (process.env.PATH ?? '').split(delimiter)) {
     const node = join(directory, 'node');
     if (!isExecutable(node)) continue;

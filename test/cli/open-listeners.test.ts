@@ -13,11 +13,12 @@ async function warningsOf(...words: readonly string[]): Promise<string[]> {
   return stderr.split('\n').slice(0, -1);
 }
 
-test('one line names each listener that others reach, and what to do', async () => {
+test('prints one warning with a remedy for each exposed listener', async () => {
   const [line = '', ...more] = await warningsOf('--set', 'listeners=PLAINTEXT://:9092');
   assert.equal(
     line,
-    'odradek: PLAINTEXT://:9092 lets everyone in who reaches this machine: give PLAINTEXT the protocol SASL_SSL or SSL in listener.security.protocol.map, or listen on 127.0.0.1',
+    'odradek: PLAINTEXT://:9092 accepts unauthenticated connections from other machines; REMEDY, or ' +
+      'listen on 127.0.0.1',
   );
   assert.deepEqual(more, []);
   const nodes = await warningsOf('--nodes', '3', '--set', 'listeners=PLAINTEXT://:9092');
@@ -27,7 +28,7 @@ test('one line names each listener that others reach, and what to do', async () 
   );
 });
 
-test('nothing is said of the loopback interface, also by name, nor of listeners with a login', async () => {
+test('does not warn about loopback listeners, including localhost, or authenticated listeners', async () => {
   assert.deepEqual(await warningsOf(), []);
   assert.deepEqual(await warningsOf('--nodes', '3'), []);
   assert.deepEqual(await warningsOf('--set', 'listeners=PLAINTEXT://localhost:9092'), []);

@@ -27,15 +27,15 @@ function userOf(t: TestContext) {
   return { call, directory: directory.path };
 }
 
-test('profiles are made, listed, chosen, shown and deleted', async (t) => {
+test('creates, lists, selects, shows and deletes profiles', async (t) => {
   const { call, directory } = userOf(t);
   assert.equal(
     await call(['profile', 'list']),
-    '0 There are no profiles: odradek profile create makes one.\n',
+    '0 No profiles found. Create one with "odradek profile create".\n',
   );
   assert.equal(
     await call(['profile', 'create', 'test', '-b', 'a:1,b']),
-    '0 Created profile test, which is in use now.\n',
+    '0 Created profile test and set it as the current profile.\n',
   );
   const passphrase = 'sasl.oauthbearer.assertion.private.key.passphrase';
   const secret = ['-c', 'ssl.truststore.password=swordfish', '-c', `${passphrase}=swordfish`];
@@ -54,7 +54,7 @@ test('profiles are made, listed, chosen, shown and deleted', async (t) => {
   );
   assert.equal(statSync(path).mode & 0o777, 0o600);
   assert.equal(statSync(join(directory, 'odradek')).mode & 0o777, 0o700);
-  assert.equal(await call(['profile', 'use', 'test']), '0 Profile test is in use now.\n');
+  assert.equal(await call(['profile', 'use', 'test']), '0 Switched to profile test.\n');
   assert.equal(await call(['profile', 'delete', 'test']), '0 Deleted profile test.\n');
   assert.match(await call(['profile', 'show']), /^2 odradek: no profile is in use: name one\n$/);
   assert.match(
@@ -73,13 +73,13 @@ test('profiles are made, listed, chosen, shown and deleted', async (t) => {
   assert.deepEqual(readdirSync(join(directory, 'odradek', 'profiles')), ['prod.properties']);
 });
 
-test('the flag counts before the variable, that before the profile in use, and a named profile before both', async (t) => {
+test('the flag overrides --profile, which overrides the environment, which overrides the current profile', async (t) => {
   const target = await startTarget(t);
   const { call } = userOf(t);
   const { bootstrap } = target.process;
   const gone = `127.0.0.1:${await freePort()}`;
   const list = ['topics', 'list'];
-  const none = '0 There are no topics.\n';
+  const none = '0 No topics found.\n';
   const variable = (address: string) => ({ ODRADEK_BOOTSTRAP_SERVERS: address });
 
   await call(['profile', 'create', 'here', '-b', bootstrap]);
@@ -95,7 +95,7 @@ test('the flag counts before the variable, that before the profile in use, and a
   assert.equal(await call([...list, '-b', bootstrap]), none);
 });
 
-test('how a profile connects holds only for the address that it has', async (t) => {
+test("the current profile's security settings apply only to its own bootstrap servers", async (t) => {
   const target = await startTarget(t);
   const { call, directory } = userOf(t);
   const { bootstrap } = target.process;

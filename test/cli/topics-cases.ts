@@ -15,7 +15,7 @@ interface Described {
 /** Test cases for `odradek topics`. */
 export const topicsCases: readonly CliCase[] = [
   {
-    title: 'topics are created with partitions and settings, listed, described and deleted',
+    title: 'creates a topic with partitions and configs, then lists, describes and deletes it',
     async run(cli) {
       const create = ['topics', 'create', 'life', '-p', '3', '-c', 'retention.ms=5000'];
       assert.equal(await cli.text(create), 'Created topic life.\n');
@@ -44,7 +44,8 @@ export const topicsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'a topic that is there, or is not, is a failure unless it was said that it is none',
+    title:
+      'creating an existing topic or deleting a missing topic fails without --if-not-exists or --if-exists',
     async run(cli) {
       await cli.text(['topics', 'create', 'twice']);
       const again = await cli.failure(['topics', 'create', 'twice', 'thrice']);
@@ -69,7 +70,7 @@ export const topicsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'a dry run creates nothing, and says what the broker would refuse',
+    title: "a dry run creates nothing but reports the broker's validation errors",
     async run(cli) {
       assert.match(await cli.text(['topics', 'create', 'dry', '--dry-run']), /could be created/);
       assert.doesNotMatch(await cli.text(['topics', 'list']), /^dry/m);
@@ -79,7 +80,7 @@ export const topicsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'where nobody can be asked a topic is deleted only with --yes',
+    title: 'deleting a topic without a terminal requires --yes',
     async run(cli) {
       await cli.text(['topics', 'create', 'kept']);
       const refused = await cli.failure(['topics', 'delete', 'kept']);
@@ -89,7 +90,7 @@ export const topicsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'settings are set, extended and removed, and partitions added',
+    title: 'alter sets, appends to and deletes configs, and adds partitions',
     async run(cli) {
       await cli.text(['topics', 'create', 'altered', '-p', '2', '-c', 'retention.ms=5000']);
       const alter = async (...words: string[]) => await cli.text(['topics', 'alter', 'altered', ...words]);
@@ -112,7 +113,7 @@ export const topicsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'an alteration that cannot be says why, and names what was probably meant',
+    title: 'a failed alter reports the reason and suggests a correction',
     async run(cli) {
       await cli.text(['topics', 'create', 'cannot-alter', '-p', '3']);
       const alter = async (...words: string[]) => {
@@ -137,14 +138,14 @@ export const topicsCases: readonly CliCase[] = [
       );
       assert.equal(
         await cli.text(['topics', 'alter', 'gone-for-good', '-p', '9', '--if-exists']),
-        'There is no topic gone-for-good.\n',
+        'Topic gone-for-good does not exist.\n',
       );
       assert.match(await alter('cannot-alter'), /^2 odradek: say what is to change/);
       assert.match(await alter('cannot-alter', '-c', 'a=1', '-d', 'a'), /^2 odradek: a is changed twice/);
     },
   },
   {
-    title: 'topics are chosen by regular expressions for whole names',
+    title: 'selects topics by regular expressions that must match the entire name',
     async run(cli) {
       await cli.text(['topics', 'create', 'logs-a', 'logs-b', 'old-logs-a']);
       const listed = async (...patterns: string[]) =>
@@ -175,16 +176,19 @@ export const topicsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'leaders are elected where that is needed, and partitions with all replicas are no trouble',
+    title: 'healthy partitions need no election and match none of the under-replication filters',
     async run(cli) {
       await cli.text(['topics', 'create', 'led', '-p', '3']);
       const elect = async (...words: string[]) => await cli.call(['topics', 'elect-leaders', ...words]);
-      assert.equal((await elect('led:0,2')).stdout, 'The preferred replica leads already: led:0,2.\n');
+      assert.equal(
+        (await elect('led:0,2')).stdout,
+        'The preferred replica is already the leader for led:0,2.\n',
+      );
       assert.equal(
         (await elect('led', '--unclean', '--yes')).stdout,
-        'There is a leader already: led:0,1,2.\n',
+        'A leader is already available for led:0,1,2.\n',
       );
-      assert.equal((await elect('--all')).stderr, 'No partition needs an election.\n');
+      assert.equal((await elect('--all')).stderr, 'No partitions need an election.\n');
       assert.match((await elect('leed')).stderr, /UNKNOWN_TOPIC_OR_PARTITION \(did you mean led\?\)\n$/);
       for (const words of [[], ['led', '--all']]) {
         const { code, stderr } = await elect(...words);
@@ -194,13 +198,13 @@ export const topicsCases: readonly CliCase[] = [
       for (const filter of ['--under-replicated', '--under-min-isr', '--unavailable'])
         assert.equal(
           (await cli.call(['topics', 'describe', 'led', filter])).stderr,
-          'There is no such partition.\n',
+          'No matching partitions found.\n',
         );
       assert.match(await cli.text(['topics', 'describe', 'led', '--at-min-isr']), /^led +2 +1 +1 +1 +1$/m);
     },
   },
   {
-    title: 'the offsets of topics are told, also that of a time',
+    title: 'shows the earliest and latest offsets, and the offset at a timestamp',
     async run(cli) {
       await cli.text(['topics', 'create', 'timed', '-p', '2']);
       const now = Date.now();

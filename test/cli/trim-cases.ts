@@ -23,8 +23,7 @@ async function write(cli: Cli, topic: string, partition: number, timestampsMs: r
 /** Test cases for `odradek topics trim`. */
 export const trimCases: readonly CliCase[] = [
   {
-    title:
-      'the oldest records go before an offset, of a partition or of all, and no further than there are any',
+    title: 'deletes records before an offset in one or all partitions, at most up to the end offset',
     async run(cli) {
       await cli.text(['topics', 'create', 'trimmed', '-p', '3']);
       const now = Date.now();
@@ -36,7 +35,7 @@ export const trimCases: readonly CliCase[] = [
       assert.deepEqual(await earliest(cli, 'trimmed'), [0, 0, 0]);
       assert.equal(
         await trim('trimmed:0', '--offset', '2'),
-        'Deleted the records of 2 offsets in 1 partition of trimmed.\n',
+        'Deleted up to 2 records from 1 partition of trimmed.\n',
       );
       assert.deepEqual(await earliest(cli, 'trimmed'), [2, 0, 0]);
       assert.match(
@@ -46,11 +45,11 @@ export const trimCases: readonly CliCase[] = [
       assert.deepEqual(await earliest(cli, 'trimmed'), [3, 2, 0]);
       assert.match(await trim('trimmed', '--all'), /^Deleted the records of 2 offsets in 1 partition /);
       assert.deepEqual(await earliest(cli, 'trimmed'), [5, 2, 0]);
-      assert.equal(await trim('trimmed', '--all'), 'There are no such records.\n');
+      assert.equal(await trim('trimmed', '--all'), 'No records to delete.\n');
     },
   },
   {
-    title: 'a topic with more partitions than a request takes is trimmed as a whole',
+    title: 'trims every partition of a topic that has more partitions than fit in one request',
     async run(cli) {
       const count = 201;
       await cli.text(['topics', 'create', 'wide', '-p', String(count)]);
@@ -60,14 +59,14 @@ export const trimCases: readonly CliCase[] = [
       await cli.text(['produce', 'wide', '--json'], { input: `${lines.join('\n')}\n` });
       assert.equal(
         await cli.text(['topics', 'trim', 'wide', '--all', '--yes']),
-        `Deleted the records of ${count} offsets in ${count} partitions of wide.\n`,
+        `Deleted up to ${count} records from ${count} partitions of wide.\n`,
       );
       assert.deepEqual(await earliest(cli, 'wide'), Array<number>(count).fill(1));
       await cli.text(['topics', 'delete', 'wide', '--yes']);
     },
   },
   {
-    title: 'records before a time go, and those of the time itself stay',
+    title: '--before deletes older records and keeps those at exactly that timestamp',
     async run(cli) {
       await cli.text(['topics', 'create', 'aged', '-p', '2']);
       const now = Date.now();
@@ -79,11 +78,11 @@ export const trimCases: readonly CliCase[] = [
       assert.deepEqual(await earliest(cli, 'aged'), [1, 1]);
       await trim('2h');
       assert.deepEqual(await earliest(cli, 'aged'), [2, 2]);
-      assert.equal(await trim(new Date(hours(3)).toISOString()), 'There are no such records.\n');
+      assert.equal(await trim(new Date(hours(3)).toISOString()), 'No records to delete.\n');
     },
   },
   {
-    title: "a file names the offsets, as lines or as Apache Kafka's JSON",
+    title: "--from-file reads offsets from CSV or from Apache Kafka's JSON format",
     async run(cli, t) {
       const directory = temporaryDirectory('trim');
       t.after(() => directory.remove());
@@ -109,7 +108,7 @@ export const trimCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'what cannot be trimmed stays, and is told with what would help',
+    title: 'a rejected trim deletes nothing and explains the error',
     async run(cli) {
       await cli.text(['topics', 'create', 'compacted', '-c', 'cleanup.policy=compact']);
       await cli.text(['produce', 'compacted', '--key', 'k'], { input: 'v\n' });

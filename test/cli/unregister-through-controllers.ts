@@ -26,7 +26,7 @@ export async function unregisteringThroughControllers(t: TestContext, program: N
     );
   const assertStrands = async (id: string, partitions: string): Promise<void> => {
     const { code, stderr } = await controllers.failure(['cluster', 'unregister', id]);
-    assert.ok(stderr.includes(`broker ${id} may have the only complete replica of ${partitions}: `), stderr);
+    assert.ok(stderr.includes(`broker ${id} may have the only complete replica of ${partitions}; `), stderr);
     assert.equal(code, 1);
   };
   await cli.text(['topics', 'create', 'shared', '-p', '1', '-r', '2', '-c', 'min.insync.replicas=2']);
