@@ -55,7 +55,7 @@ test('odradek acls', async (t) => {
 
   await t.test('a single-valued option rejects two different values', async () => {
     const { code, stderr } = await cli.failure(['topics', 'create', 'x', '-p', '1', '-p', '2']);
-    assert.match(stderr, /--partitions.* takes one value and is already set to '1'/);
+    assert.match(stderr, /--partitions.* takes a single value and is already set to '1'/);
     assert.equal(code, 2);
     await cli.text(['topics', 'create', 'x', '-p', '2', '-p', '2', '--timeout', '1ms', '--timeout', '30s']);
   });

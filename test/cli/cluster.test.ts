@@ -51,11 +51,11 @@ test('connects directly to a controller, and suggests the right option for the w
   const oneOfTwo = controllerCli(`${broker.process.bootstrap},127.0.0.1:${controllerPort}`);
   assert.match(await oneOfTwo.text(['cluster']), /^ +1 +leader /m, 'the broker address is skipped');
   const living = await controllers.failure(['cluster', 'unregister', '1']);
-  assert.match(living.stderr, /: broker 1 runs and follows the metadata: stop it first; /);
+  assert.match(living.stderr, /: broker 1 is running and fetching metadata; stop it first, /);
   const absent = await controllers.failure(['cluster', 'unregister', '3']);
   assert.match(absent.stderr, /BROKER_ID_NOT_REGISTERED/);
   const asBroker = await new Cli(`127.0.0.1:${controllerPort}`).failure(['cluster']);
-  assert.match(asBroker.stderr, /\(if it is a controller: odradek cluster --bootstrap-controller\)/);
+  assert.match(asBroker.stderr, /\(if this is a controller, use "odradek cluster --bootstrap-controller"\)/);
   const asController = await controllerCli(broker.process.bootstrap).failure(['cluster']);
-  assert.match(asController.stderr, /\(for brokers there is --bootstrap-server\)/);
+  assert.match(asController.stderr, /\(use --bootstrap-server to connect to a broker\)/);
 });

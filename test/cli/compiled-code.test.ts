@@ -82,14 +82,14 @@ test('a cache that other users can write to is ignored, and the broker replaces 
   const [path = ''] = kept();
   const sound = readFileSync(path);
   // The checksum is valid, but the content would crash V8.
-  const others = Buffer.from(sound);
-  others.fill(255, 1000, others.length - 4);
-  others.writeUInt32LE(crc32(others.subarray(0, -4)), others.length - 4);
-  writeFileSync(path, others);
+  const tampered = Buffer.from(sound);
+  tampered.fill(255, 1000, tampered.length - 4);
+  tampered.writeUInt32LE(crc32(tampered.subarray(0, -4)), tampered.length - 4);
+  writeFileSync(path, tampered);
   chmodSync(path, 0o622);
   await runVersion();
   await runBroker();
-  assert.ok(!readFileSync(path).equals(others));
+  assert.ok(!readFileSync(path).equals(tampered));
   assert.equal(statSync(path).mode & 0o777, 0o600);
 });
 
@@ -101,9 +101,9 @@ test('cache files of older builds are evicted', async () => {
     writeFileSync(path, 'code');
     utimesSync(path, i + 1, i + 1);
   }
-  const others = join(dirname(own), 'others');
-  writeFileSync(others, 'not ours');
-  utimesSync(others, 1, 1);
+  const unrelatedFile = join(dirname(own), 'others');
+  writeFileSync(unrelatedFile, 'not ours');
+  utimesSync(unrelatedFile, 1, 1);
   await runBroker();
   const names = kept();
   assert.equal(names.length, 8);
@@ -112,7 +112,7 @@ test('cache files of older builds are evicted', async () => {
     names.includes(left.at(-1) ?? '') && !names.includes(left[0] ?? ''),
     'the oldest files are evicted first',
   );
-  assert.ok(existsSync(others));
+  assert.ok(existsSync(unrelatedFile));
 });
 
 test('the program runs even if the cache directory cannot be created', async () => {

@@ -75,7 +75,10 @@ test('a node starts from directories formatted with --standalone', async (t) => 
   assert.deepEqual([again.code, again.stdout], [1, '']);
   assert.match(again.stderr, /^odradek: .*data\/a is formatted already: .* --ignore-formatted\n$/);
   const ignored = await format('-t', CLUSTER_ID, '-s', '-g');
-  assert.match(ignored.stdout, /^Left as it is: .*\/a with the metadata log.*\nLeft as it is: .*\/b, .*\n$/);
+  assert.match(
+    ignored.stdout,
+    /^Skipped already formatted directory .*\/a \(metadata log\).*\nSkipped already formatted directory .*\/b, .*\n$/,
+  );
   assert.equal(readFileSync(join(data, 'a', 'meta.properties'), 'utf8'), before);
   const other = await format('-t', 'another', '-s', '-g');
   assert.equal(other.code, 1);
@@ -85,16 +88,19 @@ test('a node starts from directories formatted with --standalone', async (t) => 
 test('an invalid command line or config exits with status 2 and writes nothing', async (t) => {
   const { data, file, call, format } = await prepare(t);
   for (const [words, message] of [
-    [['-s'], /^odradek: --cluster-id is missing: .*random-uuid/],
-    [['-t', CLUSTER_ID], /^odradek: no option says which controllers vote/],
+    [['-s'], /^odradek: --cluster-id is required; .*random-uuid/],
+    [['-t', CLUSTER_ID], /^odradek: no initial voters specified/],
     [['-t', CLUSTER_ID, '-s', '-N'], /'-s, --standalone' cannot be used with option '-N, --no-initial-cont/],
     [
       ['-t', CLUSTER_ID, '-N', '-I', 'x'],
       /'-I, --initial-controllers <voters>' cannot be used with option '-N/,
     ],
-    [['-t', CLUSTER_ID, '-s', '-r', '9.9'], /^odradek: --release-version 9\.9 is not supported/],
+    [['-t', CLUSTER_ID, '-s', '-r', '9.9'], /^odradek: unsupported --release-version "9\.9"/],
     [['-t', CLUSTER_ID, '-s', '--set', 'node.id=me'], /^odradek: node\.id = "me" \(--set\)/],
-    [['-t', CLUSTER_ID, '-s', '-r', '3.4', '-S', 'SCRAM-SHA-256=[name=a,password=b]'], /needs release 3\.5/],
+    [
+      ['-t', CLUSTER_ID, '-s', '-r', '3.4', '-S', 'SCRAM-SHA-256=[name=a,password=b]'],
+      /requires release version 3\.5/,
+    ],
   ] as const) {
     const { code, stdout, stderr } = await format(...words);
     assert.deepEqual([code, stdout], [2, ''], stderr);
@@ -103,7 +109,7 @@ test('an invalid command line or config exits with status 2 and writes nothing',
   }
   const missing = await call(['format', '-c', `${file}.old`, '-t', CLUSTER_ID, '-s']);
   assert.equal(missing.code, 2);
-  assert.match(missing.stderr, /^odradek: Cannot read the configuration .*server\.properties\.old/);
+  assert.match(missing.stderr, /^odradek: Cannot read config file .*server\.properties\.old/);
   assert.equal(existsSync(data), false);
 });
 
@@ -127,5 +133,5 @@ test('a voter takes its directory ID from --initial-controllers and the cluster 
     },
   );
   assert.equal(outside.code, 0);
-  assert.match(outside.stderr, /^odradek: node 9 is not among the first voters/);
+  assert.match(outside.stderr, /^odradek: node 9 is not an initial voter/);
 });

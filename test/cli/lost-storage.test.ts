@@ -32,11 +32,11 @@ test('the broker survives losing one of two log directories, but not the metadat
   t.after(() => broker.process.dispose());
   await broker.process.start();
   rmSync(first as string, { recursive: true });
-  await assert.rejects(broker.process.waitEnd(1500), /had not ended/);
+  await assert.rejects(broker.process.waitEnd(1500), /did not exit within/);
   await broker.process.start();
   rmSync(metadata as string, { recursive: true });
   assert.deepEqual(await broker.process.waitEnd(END_TIMEOUT_MS), { code: 1, signal: null });
-  assert.match(broker.process.lines.join('\n'), /The log directory with the metadata has failed/);
+  assert.match(broker.process.lines.join('\n'), /The metadata log directory has failed/);
 });
 
 test('an embedded broker shuts itself down and reports the reason', async (t) => {

@@ -215,9 +215,9 @@ test('if one node fails to start, the others are stopped and the command reports
 });
 
 const REFUSED: readonly (readonly [words: readonly string[], message: RegExp])[] = [
-  [['0'], /--nodes 0 is not a whole number from 1 to 20/],
-  [['three'], /--nodes three is not a whole number/],
-  [['3', '--config', 'server.properties'], /--nodes and --config cannot be combined/],
+  [['0'], /invalid --nodes "0": expected an integer from 1 to 20/],
+  [['three'], /invalid --nodes "three": expected an integer/],
+  [['3', '--config', 'server.properties'], /--nodes cannot be combined with --config/],
   [['3', '--set', 'node.id=4'], /node\.id = "4" \(--set\) is not valid; .* assigned per node/],
   [['2', '--racks', 'a,'], /rack names must not be empty/],
   [['3', '--port', '65534'], /cannot assign ports to 3 nodes starting at listener port 65534/],

@@ -31,7 +31,7 @@ test('every older Node on the PATH can parse the entry point and prints the same
 });
 
 function isTold({ code, stdout, stderr }: { code: number | null; stdout: string; stderr: string }): void {
-  assert.match(stderr, /^odradek needs Node 22\.18 or newer; this is v\S+ \(.+\)\n$/);
+  assert.match(stderr, /^odradek requires Node 22\.18 or newer, but this is v\S+ \(.+\)\n$/);
   assert.deepEqual({ code, stdout }, { code: 1, stdout: '' });
 }
 

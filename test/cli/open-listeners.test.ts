@@ -23,7 +23,7 @@ test('prints one warning with a remedy for each exposed listener', async () => {
   assert.deepEqual(more, []);
   const nodes = await warningsOf('--nodes', '3', '--set', 'listeners=PLAINTEXT://:9092');
   assert.deepEqual(
-    nodes.map((each) => /PLAINTEXT:\/\/:(\d+) lets/.exec(each)?.[1]),
+    nodes.map((each) => /PLAINTEXT:\/\/:(\d+) accepts/.exec(each)?.[1]),
     ['9092', '9093', '9094'],
   );
 });

@@ -41,7 +41,7 @@ test('creates, lists, selects, shows and deletes profiles', async (t) => {
   const secret = ['-c', 'ssl.truststore.password=swordfish', '-c', `${passphrase}=swordfish`];
   assert.match(
     await call(['profile', 'create', 'prod', '-b', 'c:2', '-c', 'security.protocol=SASL_SSL', ...secret]),
-    /^0 Created profile prod, which is in use now\.\nodradek: profile prod: .*sasl\.mechanism is GSSAPI/,
+    /^0 Created profile prod and set it as the current profile\.\nodradek: profile prod: .*sasl\.mechanism is GSSAPI/,
   );
   assert.equal(
     await call(['profile', 'list']),
@@ -56,20 +56,23 @@ test('creates, lists, selects, shows and deletes profiles', async (t) => {
   assert.equal(statSync(join(directory, 'odradek')).mode & 0o777, 0o700);
   assert.equal(await call(['profile', 'use', 'test']), '0 Switched to profile test.\n');
   assert.equal(await call(['profile', 'delete', 'test']), '0 Deleted profile test.\n');
-  assert.match(await call(['profile', 'show']), /^2 odradek: no profile is in use: name one\n$/);
+  assert.match(
+    await call(['profile', 'show']),
+    /^2 odradek: no current profile is set; specify a profile name\n$/,
+  );
   assert.match(
     await call(['profile', 'use', 'prd']),
-    /^2 odradek: there is no profile prd \(did you mean prod\?\)\n$/,
+    /^2 odradek: profile prd does not exist \(did you mean prod\?\)\n$/,
   );
   assert.match(
     await call(['profile', 'create', 'prod', '-b', 'd']),
-    /^2 .*there is a profile prod already: --force/,
+    /^2 .*profile prod already exists; use --force/,
   );
   assert.match(
     await call(['profile', 'create', '../prod', '-b', 'd']),
-    /^2 .*\.\.\/prod is no name of a profile/,
+    /^2 .*invalid profile name "\.\.\/prod"/,
   );
-  assert.match(await call(['profile', 'create', 'empty']), /^2 .*say where the cluster is/);
+  assert.match(await call(['profile', 'create', 'empty']), /^2 .*no bootstrap servers specified/);
   assert.deepEqual(readdirSync(join(directory, 'odradek', 'profiles')), ['prod.properties']);
 });
 
@@ -84,12 +87,12 @@ test('the flag overrides --profile, which overrides the environment, which overr
 
   await call(['profile', 'create', 'here', '-b', bootstrap]);
   assert.equal(await call(list), none);
-  assert.match(await call(list, variable(gone)), /^1 .*\(the address is from ODRADEK_BOOTSTRAP_SERVERS\)/);
+  assert.match(await call(list, variable(gone)), /^1 .*\(address taken from ODRADEK_BOOTSTRAP_SERVERS\)/);
   assert.equal(await call([...list, '-b', bootstrap], variable(gone)), none);
   assert.equal(await call([...list, '--profile', 'here'], variable(gone)), none);
 
   await call(['profile', 'create', 'gone', '-b', gone]);
-  assert.match(await call(list), /^1 odradek: no connection to .* \(the address is from profile gone\)/);
+  assert.match(await call(list), /^1 odradek: cannot connect to .* \(address taken from profile gone\)/);
   assert.equal(await call(list, variable(bootstrap)), none);
   assert.equal(await call([...list, '--profile', 'here']), none);
   assert.equal(await call([...list, '-b', bootstrap]), none);
@@ -101,7 +104,7 @@ test("the current profile's security settings apply only to its own bootstrap se
   const { bootstrap } = target.process;
   await call(['profile', 'create', 'secure', '-b', bootstrap, '-c', 'security.protocol=SSL']);
   const list = ['topics', 'list'];
-  const refused = /^1 odradek: no connection to .* in the TLS handshake; is this a PLAINTEXT listener\?/;
+  const refused = /^1 odradek: cannot connect to .* in the TLS handshake; is this a PLAINTEXT listener\?/;
   assert.match(await call(list), refused);
   assert.match(await call([...list, '--profile', 'secure', '-b', bootstrap]), refused);
   assert.match(await call([...list, '-b', bootstrap]), /^0 /);

@@ -123,7 +123,7 @@ async function joiningAgain(t: TestContext, cluster: NodeCluster, cli: Cli): Pro
 async function unregistering(t: TestContext, cluster: NodeCluster, controllers: Cli): Promise<void> {
   t.diagnostic('a broker can be unregistered only after it has stopped');
   const living = await controllers.failure(['cluster', 'unregister', '4']);
-  assert.match(living.stderr, /: broker 4 is still running and fetching metadata; stop it first, /);
+  assert.match(living.stderr, /: broker 4 is running and fetching metadata; stop it first, /);
   await cluster.node(4).process.stop();
   assert.equal(await controllers.text(['cluster', 'unregister', '4']), 'Unregistered broker 4.\n');
   const again = await controllers.failure(['cluster', 'unregister', '4']);

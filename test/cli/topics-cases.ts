@@ -51,7 +51,7 @@ export const topicsCases: readonly CliCase[] = [
       const again = await cli.failure(['topics', 'create', 'twice', 'thrice']);
       assert.equal(again.code, 1);
       assert.match(again.stderr, /^odradek: create topic twice: TOPIC_ALREADY_EXISTS: .*twice/);
-      assert.match(await cli.text(['topics', 'create', 'twice', '--if-not-exists']), /is there already/);
+      assert.match(await cli.text(['topics', 'create', 'twice', '--if-not-exists']), /already exists/);
       assert.equal(
         await cli.text(['topics', 'delete', 'twice', 'thrice', '--yes']),
         'Deleted topic twice.\nDeleted topic thrice.\n',
@@ -60,7 +60,7 @@ export const topicsCases: readonly CliCase[] = [
       assert.deepEqual([gone.code, gone.stderr.split(':').at(2)?.trim()], [1, 'UNKNOWN_TOPIC_OR_PARTITION']);
       assert.match(
         await cli.text(['topics', 'delete', 'twice', '--yes', '--if-exists']),
-        /There is no topic/,
+        /Topic twice does not exist/,
       );
       const described = await cli.failure(['topics', 'describe', 'twice']);
       assert.deepEqual(described, {
@@ -72,7 +72,7 @@ export const topicsCases: readonly CliCase[] = [
   {
     title: "a dry run creates nothing but reports the broker's validation errors",
     async run(cli) {
-      assert.match(await cli.text(['topics', 'create', 'dry', '--dry-run']), /could be created/);
+      assert.match(await cli.text(['topics', 'create', 'dry', '--dry-run']), /Would create topic dry/);
       assert.doesNotMatch(await cli.text(['topics', 'list']), /^dry/m);
       const refused = await cli.failure(['topics', 'create', 'dry', '--dry-run', '-c', 'retention.ms=soon']);
       assert.equal(refused.code, 1);
@@ -85,7 +85,7 @@ export const topicsCases: readonly CliCase[] = [
       await cli.text(['topics', 'create', 'kept']);
       const refused = await cli.failure(['topics', 'delete', 'kept']);
       assert.equal(refused.code, 2);
-      assert.match(refused.stderr, /Delete topic kept with all its records\? .*--yes/);
+      assert.match(refused.stderr, /Delete topic kept and all its records\? .*--yes/);
       assert.match(await cli.text(['topics', 'list']), /^kept/m);
     },
   },
@@ -130,7 +130,7 @@ export const topicsCases: readonly CliCase[] = [
       ])
         assert.match(
           await alter('cannot-alter', ...words),
-          /^1 odradek: alter configs of topic cannot-alter: .*retension\.ms.* \(did you mean retention\.ms\?\)\n$/,
+          /^1 odradek: (?:cannot )?alter configs (?:of|for) topic cannot-alter: .*retension\.ms.* \(did you mean retention\.ms\?\)\n$/,
         );
       assert.match(
         await alter('canot-alter', '-p', '9'),
@@ -140,8 +140,11 @@ export const topicsCases: readonly CliCase[] = [
         await cli.text(['topics', 'alter', 'gone-for-good', '-p', '9', '--if-exists']),
         'Topic gone-for-good does not exist.\n',
       );
-      assert.match(await alter('cannot-alter'), /^2 odradek: say what is to change/);
-      assert.match(await alter('cannot-alter', '-c', 'a=1', '-d', 'a'), /^2 odradek: a is changed twice/);
+      assert.match(await alter('cannot-alter'), /^2 odradek: no changes specified/);
+      assert.match(
+        await alter('cannot-alter', '-c', 'a=1', '-d', 'a'),
+        /^2 odradek: config a is specified more than once/,
+      );
     },
   },
   {
@@ -164,14 +167,14 @@ export const topicsCases: readonly CliCase[] = [
       );
       const refused = await cli.failure(['topics', 'delete', '--regex', 'logs-.*']);
       assert.equal(refused.code, 2);
-      assert.match(refused.stderr, /^odradek: Delete topics logs-a, logs-b with all their records\? .*--yes/);
+      assert.match(refused.stderr, /^odradek: Delete topics logs-a, logs-b and all their records\? .*--yes/);
       await cli.text(['topics', 'delete', '--regex', 'logs-.*', '--yes']);
       assert.deepEqual(await listed('.*logs-.*'), ['old-logs-a']);
       const none = await cli.failure(['topics', 'delete', '--regex', 'logs-.*', '--yes']);
       assert.deepEqual(none, { code: 1, stderr: 'odradek: no topic matches logs-.*\n' });
       assert.match(
         (await cli.failure(['topics', 'list', '('])).stderr,
-        /^odradek: \( is no regular expression/,
+        /^odradek: invalid regular expression "\("/,
       );
     },
   },
@@ -193,7 +196,10 @@ export const topicsCases: readonly CliCase[] = [
       for (const words of [[], ['led', '--all']]) {
         const { code, stderr } = await elect(...words);
         assert.equal(code, 2);
-        assert.match(stderr, /^odradek: name topics, or partitions of them as topic:0,1, or give --all\n/);
+        assert.match(
+          stderr,
+          /^odradek: specify either topics \(use topic:0,1 to select partitions\) or --all\n/,
+        );
       }
       for (const filter of ['--under-replicated', '--under-min-isr', '--unavailable'])
         assert.equal(

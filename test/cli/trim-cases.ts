@@ -38,12 +38,9 @@ export const trimCases: readonly CliCase[] = [
         'Deleted up to 2 records from 1 partition of trimmed.\n',
       );
       assert.deepEqual(await earliest(cli, 'trimmed'), [2, 0, 0]);
-      assert.match(
-        await trim('trimmed', '--offset', '3'),
-        /^Deleted the records of 3 offsets in 2 partitions/,
-      );
+      assert.match(await trim('trimmed', '--offset', '3'), /^Deleted up to 3 records from 2 partitions/);
       assert.deepEqual(await earliest(cli, 'trimmed'), [3, 2, 0]);
-      assert.match(await trim('trimmed', '--all'), /^Deleted the records of 2 offsets in 1 partition /);
+      assert.match(await trim('trimmed', '--all'), /^Deleted up to 2 records from 1 partition /);
       assert.deepEqual(await earliest(cli, 'trimmed'), [5, 2, 0]);
       assert.equal(await trim('trimmed', '--all'), 'No records to delete.\n');
     },
@@ -118,18 +115,21 @@ export const trimCases: readonly CliCase[] = [
       };
       assert.match(
         await failure('compacted', '--all', '--yes'),
-        /^1 odradek: delete records of compacted-0: POLICY_VIOLATION: .*cleanup\.policy/,
+        /^1 odradek: delete records from compacted-0: POLICY_VIOLATION: .*cleanup\.policy/,
       );
-      assert.match(await failure('compacted', '--all'), /^2 odradek: Delete the records of 1 offset .*--yes/);
+      assert.match(await failure('compacted', '--all'), /^2 odradek: Delete up to 1 record .*--yes/);
       assert.deepEqual(await earliest(cli, 'compacted'), [0]);
       assert.match(
         await failure('compactd', '--all'),
         /UNKNOWN_TOPIC_OR_PARTITION \(did you mean compacted\?\)/,
       );
       assert.match(await failure('compacted:3', '--all'), /^2 odradek: .*has partitions 0 to 0/);
-      assert.match(await failure('compacted'), /^2 odradek: say once what goes/);
-      assert.match(await failure('compacted', '--all', '--offset', '3'), /^2 odradek: say once what goes/);
-      assert.match(await failure('--all'), /^2 odradek: name topics/);
+      assert.match(await failure('compacted'), /^2 odradek: specify exactly one of --offset/);
+      assert.match(
+        await failure('compacted', '--all', '--offset', '3'),
+        /^2 odradek: specify exactly one of --offset/,
+      );
+      assert.match(await failure('--all'), /^2 odradek: no topics specified/);
     },
   },
 ];
