@@ -1,4 +1,4 @@
-// Transactions by the project's own producer, in both protocols of Kafka.
+// Transactions through the built-in producer, under both transaction protocol versions.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Admin } from '../../src/client/admin.ts';
@@ -12,15 +12,15 @@ import { BatchView } from '../../src/records/batch.ts';
 import type { Broker } from '../../src/node/broker.ts';
 import { type TestWorld, testInWorlds, virtualWorld } from './worlds.ts';
 
-/** The finalized levels with which clients speak one protocol or the other. */
+/** The finalized `transaction.version` level that selects each protocol. */
 const LEVELS = { 'first protocol': 1, 'newer protocol': 2 };
 const MAX_BATCH_BYTES = 1_048_588;
 
-/** One broker, clients of it, and what a reader of committed records sees. */
+/** A single broker, its clients, and a read_committed view of its topics. */
 class Stage {
   readonly world: TestWorld;
   readonly broker: Broker;
-  /** Of the feature `transaction.version`. */
+  /** The finalized `transaction.version` level. */
   readonly level: number;
   readonly #closing: { close(): void }[] = [];
 
@@ -67,13 +67,13 @@ class Stage {
     return offsets.map(({ topic, partition, offset }) => `${topic}-${partition} ${offset}`);
   }
 
-  /** Values of a partition for a reader of committed records, once there are so many. */
+  /** Reads a partition with read_committed until it has at least `count` values. */
   async read(topic: string, partition: number, count: number): Promise<Buffer[]> {
     const isolationLevel = 'read_committed';
     const consumer = new Consumer(this.world.clientPorts, { ...this.options, isolationLevel, maxWaitMs: 50 });
     consumer.assign([{ topic, partition, offset: 'earliest' }]);
     const values: Buffer[] = [];
-    // One more answer tells that there is no other record.
+    // Stop only after an empty fetch, so that unexpected extra records are detected.
     for (let rounds = 0; rounds < 200; rounds++) {
       const fetched = await this.world.wait(consumer.fetch(100));
       if (fetched.length === 0 && values.length >= count) break;
@@ -106,7 +106,7 @@ function testInProtocols(title: string, run: (stage: Stage) => Promise<void>): v
     });
 }
 
-/** Producer epochs of the batches of records. */
+/** Returns the producer epochs of the data batches. */
 function epochsIn(bytes: Buffer): Set<number> {
   const view = new BatchView();
   const epochs = new Set<number>();
@@ -135,7 +135,7 @@ testInProtocols(
         await world.wait(Promise.all(sent));
         await world.wait(producer.abort());
       } else {
-        // Committed without waiting for the records first.
+        // Commit without first waiting for the sends.
         await world.wait(producer.commit());
         await Promise.all(sent);
         expected.push(value);
@@ -161,7 +161,7 @@ testInProtocols('an abort drops what waits, and the producer goes on', async (st
   const early = producer.send({ topic: 'a', partition: 0, value: 'early' }).catch((error: unknown) => error);
   await world.wait(producer.abort());
   assert.equal(((await early) as ClientError).reason, 'TRANSACTION_FAILED');
-  // Nothing was written: there is nothing for the coordinator to end.
+  // An empty transaction needs no EndTxn.
   await world.wait(producer.begin());
   await world.wait(producer.commit());
   await world.wait(producer.begin());
@@ -226,7 +226,7 @@ testInProtocols('offsets of a group are committed with the records, or not at al
   await world.wait(producer.send({ topic: 'b', value: 'copy' }));
   await world.wait(producer.abort());
   assert.deepEqual(await stage.committedOffsets('copiers'), ['a-0 5', 'a-2 5']);
-  // A member of a generation that has passed must not say how far the group is.
+  // A member with the wrong generation must not commit offsets.
   await world.wait(producer.begin());
   const old = { ...member.metadata, generationId: 99 };
   await assert.rejects(world.wait(producer.sendOffsets(offsets(10), old)), /ILLEGAL_GENERATION/);
@@ -261,7 +261,7 @@ test('a transaction goes on when its coordinator was killed and has come back', 
         const values = Array.from({ length: 20 }, (_, i) => `${round}/${i}`);
         const sent = values.map((value) => producer.send({ topic: 'a', partition: 0, value }));
         const isAborted = round % 4 === 3;
-        // The broker dies before, in and behind the requests of the end.
+        // Across rounds, the kill happens before, during and after the requests that end the transaction.
         const ended = Promise.all(sent).then(() => (isAborted ? producer.abort() : producer.commit()));
         await world.pass(round * 0.4);
         world.kill();

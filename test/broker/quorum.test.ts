@@ -1,4 +1,4 @@
-// What clients may ask the metadata quorum through a broker, and how they change its features.
+// Quorum and feature APIs, called through a broker.
 import assert from 'node:assert/strict';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { AddRaftVoter, ApiVersions, DescribeQuorum, RemoveRaftVoter, UpdateFeatures } from './apis.ts';

@@ -1,6 +1,6 @@
 /**
- * Every row of formats §9 that one node can meet: Kafka's error code, and where there is one, nothing in the
- * log, not a byte. Producer sequences: see `sequences.test.ts`.
+ * Produce validation on a single node. Each invalid batch must get Kafka's error code and leave the log
+ * byte-for-byte unchanged. Producer sequences are covered by `sequences.test.ts`.
  */
 import assert from 'node:assert/strict';
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
@@ -18,7 +18,7 @@ interface Row {
   readonly version?: number;
   readonly acks?: number;
   readonly clientId?: string;
-  /** Indexes of the records that are named in the answer. */
+  /** Record indexes expected in the response's `recordErrors`. */
   readonly recordErrors?: readonly number[];
 }
 
@@ -76,7 +76,7 @@ function framing(good: Good): Row[] {
       code: CORRUPT_MESSAGE,
       bytes: raw((batch) => batch.writeUInt32BE(1, BatchField.crc)),
     },
-    // Kafka's reader sees no batch in one that is cut short.
+    // Kafka treats a partial batch as no batch at all.
     ...[1, 12, 17, 60, 70].map((bytes) => ({
       name: `${bytes} bytes of a batch`,
       code: INVALID_RECORD,
@@ -129,7 +129,9 @@ function headers(good: Good, nowMs: number): Row[] {
   ];
 }
 
-/** Bodies of records that are wrong: what stands after the attributes. */
+/**
+ * Malformed records blocks. The fields of a record are timestamp delta, offset delta, key, value and headers.
+ */
 const BAD_RECORDS: readonly (readonly [string, Buffer])[] = [
   ['nothing', Buffer.alloc(0)],
   ['a length past the end', bytesOf(100, Buffer.alloc(8))],

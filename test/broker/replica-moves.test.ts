@@ -34,7 +34,10 @@ async function move(bench: Bench, path: string, topic = 't', partition = 0): Pro
   return answer.results[0]?.partitions[0]?.errorCode as ErrorCode;
 }
 
-/** Where t-0 lies, and where a copy of it is made: `/data/a`, or `/data/a future` with its lag. */
+/**
+ * Returns the directory of each replica, such as `/data/a`. A future replica is listed as `/data/a future
+ * LAG`.
+ */
 async function places(bench: Bench): Promise<string[]> {
   const { results } = await bench.world.wait(bench.client.call(DescribeLogDirs, 4, { topics: null }));
   return results.flatMap(({ logDir, topics }) =>

@@ -1,7 +1,4 @@
-/**
- * The rows of formats §29 that need no transaction, against a whole broker: sequences of idempotent
- * producers.
- */
+/** Sequence number validation for idempotent, non-transactional producers. */
 import assert from 'node:assert/strict';
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
 import { Bench, batchOf } from './records.ts';
@@ -11,8 +8,8 @@ const { NONE, INVALID_PRODUCER_EPOCH, OUT_OF_ORDER_SEQUENCE_NUMBER } = ErrorCode
 const LAST = 0x7fffffff;
 
 /**
- * Producer id, epoch, first sequence, records; what is answered, at which offset; in this order. Offsets of
- * what was there before are below the end.
+ * Cases that run in order. The columns are name, producer ID, epoch, base sequence, record count, expected
+ * error and expected offset. A name that ends in "again" marks a retry, which must not grow the log.
  */
 const ROWS: readonly (readonly [string, number, number, number, number, ErrorCode, number])[] = [
   ['a producer that is not known begins at 0', 1, 0, 0, 2, NONE, 0],

@@ -206,7 +206,7 @@ testInWorlds('configs of topics and of the broker are described, changed, and ta
   const values = topic.configs
     .map(({ name, value, configSource }) => `${name} ${value} ${configSource}`)
     .sort();
-  // As on Apache Kafka, hours in the file are no source of a config in milliseconds.
+  // As in Kafka, a static log.retention.hours is not reported as the source of retention.ms.
   assert.deepEqual(values, [
     'max.message.bytes 1048588 5',
     'retention.ms 18000000 5',

@@ -21,7 +21,7 @@ const HOST = '127.0.0.1';
 const SOON = { timeoutMs: 30_000, intervalMs: 10 };
 const [first, second] = [certificateFor('node'), certificateFor('node')];
 
-/** A broker with the listeners PLAINTEXT and SSL, and a directory for its keystores. */
+/** Starts a broker with PLAINTEXT and SSL listeners and a temporary directory for keystores. */
 async function open(t: TestContext, more: Readonly<Record<string, string>> = {}) {
   const directory = temporaryDirectory('tls-listeners');
   const world = realWorld('addon');
@@ -134,7 +134,7 @@ test('an error about a dynamic store does not reveal what its variables stand fo
 });
 
 test('connection limits count a TLS connection once, from accept to close', async (t) => {
-  // One of the three is the plaintext client.
+  // The plaintext client uses one of the three slots.
   const { broker } = await open(t, { 'max.connections.per.ip': '3' });
   const secure = await secureSocket(broker);
   const silent = net.connect(portOf(broker), HOST).resume();
