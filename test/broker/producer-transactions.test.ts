@@ -13,7 +13,7 @@ import type { Broker } from '../../src/node/broker.ts';
 import { type TestWorld, testInWorlds, virtualWorld } from './worlds.ts';
 
 /** The finalized `transaction.version` level that selects each protocol. */
-const LEVELS = { 'first protocol': 1, 'newer protocol': 2 };
+const LEVELS = { 'transaction V1': 1, 'transaction V2': 2 };
 const MAX_BATCH_BYTES = 1_048_588;
 
 /** A single broker, its clients, and a read_committed view of its topics. */
@@ -120,41 +120,42 @@ function epochsIn(bytes: Buffer): Set<number> {
 
 const texts = (values: readonly Buffer[]) => values.map(String);
 
-testInProtocols(
-  'transactions are read whole or not at all, whatever the size of their records',
-  async (stage) => {
-    const { world } = stage;
-    const producer = stage.producer('sizes');
-    const sizes = [1, 127, 128, 16_383, 16_384, 131_071, 131_072, 500_000, MAX_BATCH_BYTES - 100];
-    const expected: Buffer[] = [];
-    for (const [round, size] of sizes.entries()) {
-      await world.wait(producer.begin());
-      const value = Buffer.alloc(size, round + 1);
-      const sent = [producer.send({ topic: 'a', partition: 0, value }), producer.send({ topic: 'b', value })];
-      if (round % 3 === 1) {
-        await world.wait(Promise.all(sent));
-        await world.wait(producer.abort());
-      } else {
-        // Commit without first waiting for the sends.
-        await world.wait(producer.commit());
-        await Promise.all(sent);
-        expected.push(value);
-      }
+testInProtocols('transactions are atomic for all record sizes', async (stage) => {
+  const { world } = stage;
+  const producer = stage.producer('sizes');
+  const sizes = [1, 127, 128, 16_383, 16_384, 131_071, 131_072, 500_000, MAX_BATCH_BYTES - 100];
+  const expected: Buffer[] = [];
+  for (const [round, size] of sizes.entries()) {
+    await world.wait(producer.begin());
+    const value = Buffer.alloc(size, round + 1);
+    const sent = [producer.send({ topic: 'a', partition: 0, value }), producer.send({ topic: 'b', value })];
+    if (round % 3 === 1) {
+      await world.wait(Promise.all(sent));
+      await world.wait(producer.abort());
+    } else {
+      // Commit without first waiting for the sends.
+      await world.wait(producer.commit());
+      await Promise.all(sent);
+      expected.push(value);
     }
-    for (const topic of ['a', 'b']) {
-      const values = await stage.read(topic, 0, expected.length);
-      assert.deepEqual(
-        values.map(({ length }) => length),
-        expected.map(({ length }) => length),
-      );
-      assert.ok(values.every((value, i) => value.equals(expected[i] as Buffer)));
-      const epochs = epochsIn(world.segmentBytes(`${topic}-0`));
-      assert.equal(epochs.size, stage.level === 2 ? sizes.length : 1, 'epochs as the protocol has them');
-    }
-  },
-);
+  }
+  for (const topic of ['a', 'b']) {
+    const values = await stage.read(topic, 0, expected.length);
+    assert.deepEqual(
+      values.map(({ length }) => length),
+      expected.map(({ length }) => length),
+    );
+    assert.ok(values.every((value, i) => value.equals(expected[i] as Buffer)));
+    const epochs = epochsIn(world.segmentBytes(`${topic}-0`));
+    assert.equal(
+      epochs.size,
+      stage.level === 2 ? sizes.length : 1,
+      'only V2 bumps the epoch per transaction',
+    );
+  }
+});
 
-testInProtocols('an abort drops what waits, and the producer goes on', async (stage) => {
+testInProtocols('an abort fails unsent records and leaves the producer usable', async (stage) => {
   const { world } = stage;
   const producer = stage.producer('dropping', { lingerMs: 60_000 });
   await world.wait(producer.begin());
@@ -170,7 +171,7 @@ testInProtocols('an abort drops what waits, and the producer goes on', async (st
   assert.deepEqual(texts(await stage.read('a', 0, 1)), ['kept']);
 });
 
-testInProtocols('a record that is refused leaves only the abort', async (stage) => {
+testInProtocols('after a record is rejected, the transaction can only be aborted', async (stage) => {
   const { world } = stage;
   const producer = stage.producer('refused');
   await world.wait(producer.begin());
@@ -193,7 +194,7 @@ testInProtocols('a record that is refused leaves only the abort', async (stage) 
   for (const partition of [0, 1, 2]) assert.deepEqual(texts(await stage.read('a', partition, 1)), ['next']);
 });
 
-testInProtocols('a second producer ends the transaction of the first, which is fenced', async (stage) => {
+testInProtocols('a second producer fences the first and aborts its transaction', async (stage) => {
   const { world } = stage;
   const first = stage.producer('one-only');
   await world.wait(first.begin());
@@ -212,7 +213,7 @@ testInProtocols('a second producer ends the transaction of the first, which is f
   assert.deepEqual(texts(await stage.read('a', 0, 1)), ['of the second']);
 });
 
-testInProtocols('offsets of a group are committed with the records, or not at all', async (stage) => {
+testInProtocols('group offsets are committed atomically with the transaction', async (stage) => {
   const { world } = stage;
   const producer = stage.producer('copier');
   const member = stage.member('copiers');
@@ -235,7 +236,7 @@ testInProtocols('offsets of a group are committed with the records, or not at al
   assert.deepEqual(await stage.committedOffsets('copiers'), ['a-0 5', 'a-2 5']);
 });
 
-testInWorlds('calls that do not fit are refused with what does', async (world) => {
+testInWorlds('out-of-order calls and an excessive transaction timeout are rejected', async (world) => {
   const stage = await Stage.open(world, 2);
   const producer = stage.producer('order');
   const misuse = { reason: 'TRANSACTION_STATE' };
@@ -249,7 +250,7 @@ testInWorlds('calls that do not fit are refused with what does', async (world) =
   stage.close();
 });
 
-test('a transaction goes on when its coordinator was killed and has come back', async () => {
+test('a transaction continues after its coordinator is killed and restarted', async () => {
   for (const level of Object.values(LEVELS)) {
     const world = virtualWorld();
     try {

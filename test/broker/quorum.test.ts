@@ -34,40 +34,37 @@ async function finalized(bench: Bench, feature: string): Promise<number> {
   return finalizedFeatures?.find(({ name }) => name === feature)?.maxVersionLevel ?? 0;
 }
 
-testInWorlds(
-  'DescribeQuorum tells in every version who leads the metadata, and how far it is',
-  async (world) => {
-    const bench = await Bench.open(world);
-    await bench.createTopic('t');
-    for (const version of [0, 1, 2]) {
-      const { errorCode, topics, nodes } = await describe(bench, version);
-      assert.equal(errorCode, 0);
-      assert.equal(topics[0]?.topicName, '__cluster_metadata');
-      const [partition] = topics[0]?.partitions ?? [];
-      assert.ok(partition);
-      const { currentVoters, observers, ...rest } = partition;
-      assert.equal(rest.errorCode, 0);
-      assert.equal(rest.leaderId, 1);
-      assert.ok(rest.leaderEpoch >= 1 && rest.highWatermark > 10);
-      assert.deepEqual(observers, []);
-      const [voter] = currentVoters;
-      assert.equal(currentVoters.length, 1);
-      assert.equal(voter?.replicaId, 1);
-      assert.ok((voter?.logEndOffset ?? 0) >= rest.highWatermark);
-      if (version >= 1) {
-        assert.ok(Math.abs((voter?.lastFetchTimestamp ?? 0) - world.wallMs()) < 60_000);
-        assert.equal(voter?.lastCaughtUpTimestamp, voter?.lastFetchTimestamp);
-      }
-      if (version >= 2)
-        assert.deepEqual(
-          nodes?.map(({ nodeId }) => nodeId),
-          [1],
-        );
+testInWorlds('every DescribeQuorum version reports the leader and its offsets', async (world) => {
+  const bench = await Bench.open(world);
+  await bench.createTopic('t');
+  for (const version of [0, 1, 2]) {
+    const { errorCode, topics, nodes } = await describe(bench, version);
+    assert.equal(errorCode, 0);
+    assert.equal(topics[0]?.topicName, '__cluster_metadata');
+    const [partition] = topics[0]?.partitions ?? [];
+    assert.ok(partition);
+    const { currentVoters, observers, ...rest } = partition;
+    assert.equal(rest.errorCode, 0);
+    assert.equal(rest.leaderId, 1);
+    assert.ok(rest.leaderEpoch >= 1 && rest.highWatermark > 10);
+    assert.deepEqual(observers, []);
+    const [voter] = currentVoters;
+    assert.equal(currentVoters.length, 1);
+    assert.equal(voter?.replicaId, 1);
+    assert.ok((voter?.logEndOffset ?? 0) >= rest.highWatermark);
+    if (version >= 1) {
+      assert.ok(Math.abs((voter?.lastFetchTimestamp ?? 0) - world.wallMs()) < 60_000);
+      assert.equal(voter?.lastCaughtUpTimestamp, voter?.lastFetchTimestamp);
     }
-  },
-);
+    if (version >= 2)
+      assert.deepEqual(
+        nodes?.map(({ nodeId }) => nodeId),
+        [1],
+      );
+  }
+});
 
-testInWorlds('DescribeQuorum knows no other topic and no other partition', async (world) => {
+testInWorlds('DescribeQuorum rejects other topics and partitions', async (world) => {
   const bench = await Bench.open(world);
   for (const topics of [
     [{ topicName: 'other', partitions: [{ partitionIndex: 0 }] }],
@@ -79,37 +76,33 @@ testInWorlds('DescribeQuorum knows no other topic and no other partition', async
   }
 });
 
-testInWorlds(
-  'kraft.version goes up on a running node: voters may change from then on, and it stays after a restart',
-  async (world) => {
-    const bench = await Bench.open(world);
-    const clusterId = bench.broker.clusterId;
-    const remove = (voterId: number, voterDirectoryId: string) =>
-      world.wait(bench.client.call(RemoveRaftVoter, 0, { clusterId, voterId, voterDirectoryId }));
-    assert.equal((await remove(7, OTHER_DIRECTORY)).errorCode, ErrorCode.UNSUPPORTED_VERSION);
-    assert.equal((await update(bench, 'kraft.version', 1, 1, true)).errorCode, 0);
-    assert.equal(await finalized(bench, 'kraft.version'), 0);
-    assert.equal((await update(bench, 'kraft.version', 2)).errorCode, ErrorCode.INVALID_UPDATE_VERSION);
-    assert.equal((await update(bench, 'kraft.version', 1)).errorCode, 0);
-    assert.equal(await finalized(bench, 'kraft.version'), 1);
-    assert.equal((await update(bench, 'kraft.version', 1)).errorCode, 0);
-    assert.equal((await update(bench, 'kraft.version', 0, 2)).errorCode, ErrorCode.INVALID_UPDATE_VERSION);
-    await bench.createTopic('after');
+testInWorlds('upgrading kraft.version online enables voter changes and survives a restart', async (world) => {
+  const bench = await Bench.open(world);
+  const clusterId = bench.broker.clusterId;
+  const remove = (voterId: number, voterDirectoryId: string) =>
+    world.wait(bench.client.call(RemoveRaftVoter, 0, { clusterId, voterId, voterDirectoryId }));
+  assert.equal((await remove(7, OTHER_DIRECTORY)).errorCode, ErrorCode.UNSUPPORTED_VERSION);
+  assert.equal((await update(bench, 'kraft.version', 1, 1, true)).errorCode, 0);
+  assert.equal(await finalized(bench, 'kraft.version'), 0);
+  assert.equal((await update(bench, 'kraft.version', 2)).errorCode, ErrorCode.INVALID_UPDATE_VERSION);
+  assert.equal((await update(bench, 'kraft.version', 1)).errorCode, 0);
+  assert.equal(await finalized(bench, 'kraft.version'), 1);
+  assert.equal((await update(bench, 'kraft.version', 1)).errorCode, 0);
+  assert.equal((await update(bench, 'kraft.version', 0, 2)).errorCode, ErrorCode.INVALID_UPDATE_VERSION);
+  await bench.createTopic('after');
 
-    assert.equal((await remove(7, OTHER_DIRECTORY)).errorCode, ErrorCode.VOTER_NOT_FOUND);
-    const own =
-      (await describe(bench, 2)).topics[0]?.partitions[0]?.currentVoters[0]?.replicaDirectoryId ?? '';
-    const last = await remove(1, own);
-    assert.equal(last.errorCode, ErrorCode.INVALID_REQUEST, last.errorMessage ?? '');
-    await bench.restart();
-    assert.equal(await finalized(bench, 'kraft.version'), 1);
-    const again = (await describe(bench, 2)).topics[0]?.partitions[0]?.currentVoters[0];
-    assert.equal(again?.replicaDirectoryId, own);
-  },
-);
+  assert.equal((await remove(7, OTHER_DIRECTORY)).errorCode, ErrorCode.VOTER_NOT_FOUND);
+  const own = (await describe(bench, 2)).topics[0]?.partitions[0]?.currentVoters[0]?.replicaDirectoryId ?? '';
+  const last = await remove(1, own);
+  assert.equal(last.errorCode, ErrorCode.INVALID_REQUEST, last.errorMessage ?? '');
+  await bench.restart();
+  assert.equal(await finalized(bench, 'kraft.version'), 1);
+  const again = (await describe(bench, 2)).topics[0]?.partitions[0]?.currentVoters[0];
+  assert.equal(again?.replicaDirectoryId, own);
+});
 
 testInWorlds(
-  'a voter that cannot be reached is not added, whatever is asked is answered with Kafka’s codes, and the node goes on',
+  "AddRaftVoter fails with Kafka's error codes for invalid or unreachable voters",
   async (world) => {
     const bench = await Bench.open(world, CONTROLLER);
     const clusterId = bench.broker.clusterId;
@@ -138,7 +131,7 @@ testInWorlds(
   },
 );
 
-testInWorlds('features of the metadata go down and up on a running node', async (world) => {
+testInWorlds('features can be downgraded and upgraded online', async (world) => {
   const bench = await Bench.open(world);
   assert.equal(await finalized(bench, 'metadata.version'), 29);
   assert.equal((await update(bench, 'metadata.version', 28, 2)).errorCode, 0);

@@ -67,7 +67,7 @@ function framing(good: Good): Row[] {
       bytes: raw((batch) => batch.writeInt8(magic, BatchField.magic)),
     })),
     {
-      name: 'a magic that does not exist',
+      name: 'an unknown magic',
       code: CORRUPT_MESSAGE,
       bytes: raw((batch) => batch.writeInt8(3, BatchField.magic)),
     },
@@ -78,7 +78,7 @@ function framing(good: Good): Row[] {
     },
     // Kafka treats a partial batch as no batch at all.
     ...[1, 12, 17, 60, 70].map((bytes) => ({
-      name: `${bytes} bytes of a batch`,
+      name: `a batch truncated to ${bytes} bytes`,
       code: INVALID_RECORD,
       bytes: good().subarray(0, bytes),
     })),
@@ -122,7 +122,7 @@ function headers(good: Good, nowMs: number): Row[] {
     attributes('the control bit, compressed', 0x21, INVALID_RECORD),
     ...[5, 6, 7].map((codec) => attributes(`codec ${codec}`, codec, ErrorCode.UNSUPPORTED_COMPRESSION_TYPE)),
     {
-      name: 'a producer id without a sequence',
+      name: 'a producer ID without a sequence',
       code: INVALID_RECORD,
       bytes: batchOf(['x'], { producerId: 5, producerEpoch: 0 }, nowMs),
     },
@@ -137,23 +137,23 @@ const BAD_RECORDS: readonly (readonly [string, Buffer])[] = [
   ['a length past the end', bytesOf(100, Buffer.alloc(8))],
   ['a negative length', bytesOf(-1, Buffer.alloc(8))],
   ['a length of 0', bytesOf(0, recordOf(0, 0, -1, -1, 0))],
-  ['a length that does not end', Buffer.alloc(8, 0xff)],
+  ['an unterminated length varint', Buffer.alloc(8, 0xff)],
   ['a length of 2^31 - 1', bytesOf(0x7fffffff, Buffer.alloc(8))],
-  ['a timestamp delta that does not end', recordOf(Buffer.alloc(11, 0x80))],
-  ['an offset delta that does not end', recordOf(0, Buffer.alloc(6, 0x80))],
+  ['an unterminated timestamp delta', recordOf(Buffer.alloc(11, 0x80))],
+  ['an unterminated offset delta', recordOf(0, Buffer.alloc(6, 0x80))],
   ['a key past the end', recordOf(0, 0, 50, -1, 0)],
   ['a key of 2^31 - 1 bytes', recordOf(0, 0, 0x7fffffff, -1, 0)],
   ['a value past the end', recordOf(0, 0, -1, 50, 0)],
   ['a value of 2^31 - 1 bytes', recordOf(0, 0, -1, 0x7fffffff, 0)],
-  ['a negative number of headers', recordOf(0, 0, -1, -1, -1)],
-  ['a header that is not there', recordOf(0, 0, -1, -1, 1)],
+  ['a negative header count', recordOf(0, 0, -1, -1, -1)],
+  ['a missing header', recordOf(0, 0, -1, -1, 1)],
   ['2^31 - 1 headers', recordOf(0, 0, -1, -1, 0x7fffffff)],
-  ['a header without a name', recordOf(0, 0, -1, -1, 1, -1, -1)],
-  ['a header name past the end', recordOf(0, 0, -1, -1, 1, 9, -1)],
+  ['a null header key', recordOf(0, 0, -1, -1, 1, -1, -1)],
+  ['a header key past the end', recordOf(0, 0, -1, -1, 1, 9, -1)],
   ['a header value past the end', recordOf(0, 0, -1, -1, 1, 0, 9)],
-  ['a byte too many in the record', recordOf(0, 0, -1, -1, 0, 0)],
-  ['a byte too many after the record', bytesOf(recordOf(0, 0, -1, -1, 0), 0)],
-  ['a second record that is not counted', bytesOf(recordOf(0, 0, -1, -1, 0), recordOf(0, 1, -1, -1, 0))],
+  ['an extra byte inside the record', recordOf(0, 0, -1, -1, 0, 0)],
+  ['an extra byte after the record', bytesOf(recordOf(0, 0, -1, -1, 0), 0)],
+  ['more records than the record count', bytesOf(recordOf(0, 0, -1, -1, 0), recordOf(0, 1, -1, -1, 0))],
 ];
 
 function contents(nowMs: number): Row[] {
@@ -169,14 +169,14 @@ function contents(nowMs: number): Row[] {
     for (const [name, block] of BAD_RECORDS) as(name, INVALID_RECORD, block);
     if (codec === 0) continue;
     const inner = batchOf(['x'], {}, nowMs);
-    as('a batch within the batch', INVALID_RECORD, inner);
+    as('a nested batch', INVALID_RECORD, inner);
     const nested = forged(blockOf(inner), { codec: 1, timestampMs: nowMs });
-    as('a compressed batch within the batch', INVALID_RECORD, nested);
+    as('a nested compressed batch', INVALID_RECORD, nested);
     as('records that are compressed twice', INVALID_RECORD, blockOf(forged(blockOf(inner), { codec })));
-    as('what is not compressed', CORRUPT_MESSAGE, blockOf(inner), true);
-    as('nothing that could be decompressed', CORRUPT_MESSAGE, Buffer.alloc(0), true);
+    as('an uncompressed payload', CORRUPT_MESSAGE, blockOf(inner), true);
+    as('an empty payload', CORRUPT_MESSAGE, Buffer.alloc(0), true);
     const packed = blockOf(forged(blockOf(inner), { codec }));
-    as('half of the compressed bytes', CORRUPT_MESSAGE, packed.subarray(0, packed.length >> 1), true);
+    as('a truncated payload', CORRUPT_MESSAGE, packed.subarray(0, packed.length >> 1), true);
   }
   return found;
 }
@@ -186,18 +186,18 @@ function expansion(nowMs: number): Row[] {
     forged(recordOf(0, 0, -1, valueBytes, Buffer.alloc(valueBytes), 0), { codec, timestampMs: nowMs });
   return [
     ...([1, 4] as const).map((codec) => ({
-      name: `${CODEC_NAMES[codec]}: a batch that is small enough, of a record of 800 kB`,
+      name: `${CODEC_NAMES[codec]}: an 800 kB record that compresses below the limit`,
       code: NONE,
       bytes: one(codec, 800_000),
     })),
     ...CODECS.map((codec) => ({
-      name: `${CODEC_NAMES[codec]}: a batch that is small enough, and too large when it is stored plain`,
+      name: `${CODEC_NAMES[codec]}: a batch that exceeds the limit when stored uncompressed`,
       code: ErrorCode.MESSAGE_TOO_LARGE,
       topic: 'plain',
       bytes: one(codec, 3_000),
     })),
     ...CODECS.map((codec) => ({
-      name: `${CODEC_NAMES[codec]}: offset deltas that are not 0, 1, 2`,
+      name: `${CODEC_NAMES[codec]}: non-sequential offset deltas`,
       code: NONE,
       bytes: forged(Buffer.concat([recordOf(0, 7, -1, -1, 0), recordOf(0, -3, -1, -1, 0)]), {
         codec,
@@ -206,7 +206,7 @@ function expansion(nowMs: number): Row[] {
       }),
     })),
     {
-      name: 'zstd: a batch of a few kilobytes that would expand to more than 128 MiB',
+      name: 'zstd: a few kilobytes that expand to more than 128 MiB',
       code: ErrorCode.MESSAGE_TOO_LARGE,
       topic: 'appendTime',
       bytes: one(4, 135_000_000),
@@ -217,27 +217,31 @@ function expansion(nowMs: number): Row[] {
 function times(good: Good, nowMs: number): Row[] {
   return [
     {
-      name: 'a time too long ago',
+      name: 'a timestamp too far in the past',
       code: ErrorCode.INVALID_TIMESTAMP,
       bytes: good(['x'], nowMs - HOUR_MS - 60_000),
       recordErrors: [0],
     },
-    { name: 'a time just not so long ago', code: NONE, bytes: good(['x'], nowMs - HOUR_MS + 60_000) },
     {
-      name: 'a time too far ahead',
+      name: 'a past timestamp just within the limit',
+      code: NONE,
+      bytes: good(['x'], nowMs - HOUR_MS + 60_000),
+    },
+    {
+      name: 'a timestamp too far in the future',
       code: ErrorCode.INVALID_TIMESTAMP,
       bytes: good(['x', 'y'], nowMs + HOUR_MS + 60_000),
       recordErrors: [0, 1],
     },
-    { name: 'no time', code: NONE, bytes: good(['x'], -1) },
+    { name: 'no timestamp', code: NONE, bytes: good(['x'], -1) },
     {
-      name: 'a time ahead where the broker gives it',
+      name: 'a future timestamp on a LogAppendTime topic',
       code: NONE,
       topic: 'appendTime',
       bytes: good(['x'], nowMs + 9 * HOUR_MS),
     },
     {
-      name: 'a claim that the broker gave the time',
+      name: 'a client batch with the LogAppendTime attribute',
       code: ErrorCode.INVALID_TIMESTAMP,
       topic: 'appendTime',
       bytes: batchOf(['x'], { logAppendTimeMs: nowMs }, nowMs),
@@ -263,11 +267,15 @@ function rules(good: Good, nowMs: number): Row[] {
     },
     { name: 'acks 2', code: ErrorCode.INVALID_REQUIRED_ACKS, acks: 2, bytes: good() },
     { name: 'acks -2', code: ErrorCode.INVALID_REQUIRED_ACKS, acks: -2, bytes: good() },
-    { name: 'a batch of max.message.bytes', code: NONE, bytes: sized(MAX_MESSAGE_BYTES) },
-    { name: 'one byte more', code: ErrorCode.MESSAGE_TOO_LARGE, bytes: sized(MAX_MESSAGE_BYTES + 1) },
-    { name: 'a batch of a segment', code: NONE, topic: 'segments', bytes: sized(500) },
+    { name: 'a batch of exactly max.message.bytes', code: NONE, bytes: sized(MAX_MESSAGE_BYTES) },
     {
-      name: 'one byte more than a segment',
+      name: 'one byte over max.message.bytes',
+      code: ErrorCode.MESSAGE_TOO_LARGE,
+      bytes: sized(MAX_MESSAGE_BYTES + 1),
+    },
+    { name: 'a batch of exactly the segment size', code: NONE, topic: 'segments', bytes: sized(500) },
+    {
+      name: 'one byte over the segment size',
       code: ErrorCode.RECORD_LIST_TOO_LARGE,
       topic: 'segments',
       bytes: sized(501),
@@ -295,7 +303,7 @@ function rules(good: Good, nowMs: number): Row[] {
       bytes: good(),
     },
     {
-      name: 'an internal topic by the admin client',
+      name: 'an internal topic with the admin client ID',
       code: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
       topic: '__consumer_offsets',
       clientId: '__admin_client',
@@ -310,11 +318,11 @@ function rules(good: Good, nowMs: number): Row[] {
   ];
 }
 
-testInWorlds('every batch that is refused has Kafka’s error code and leaves no byte', async (world) => {
+testInWorlds("every rejected batch gets Kafka's error code and leaves the log unchanged", async (world) => {
   const bench = await Bench.open(world, { 'auto.create.topics.enable': 'false' });
   for (const [name, configs] of Object.entries(TOPICS)) await bench.createTopic(name, 1, configs);
   const table = rows(world.wallMs());
-  assert.equal(new Set(table.map(({ name }) => name)).size, table.length, 'each row has its name');
+  assert.equal(new Set(table.map(({ name }) => name)).size, table.length, 'case names are unique');
   const ends = new Map<string, number>();
   for (const {
     name,
@@ -344,8 +352,11 @@ testInWorlds('every batch that is refused has Kafka’s error code and leaves no
       assert.ok(highWatermark > end, name);
     } else {
       assert.equal(result.baseOffset, -1, name);
-      assert.equal(highWatermark, end, `${name}: the end of the log`);
-      assert.ok(world.segmentBytes(`${topic}-0`).equals(before as Buffer), `${name}: the bytes of the log`);
+      assert.equal(highWatermark, end, `${name}: the high watermark is unchanged`);
+      assert.ok(
+        world.segmentBytes(`${topic}-0`).equals(before as Buffer),
+        `${name}: the segment bytes are unchanged`,
+      );
     }
     ends.set(topic, highWatermark);
   }

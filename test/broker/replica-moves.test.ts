@@ -66,7 +66,7 @@ function other(place: string | undefined): string {
   return place === '/data/a' ? '/data/b' : '/data/a';
 }
 
-testWithDisk('a replica moves to another directory while it is written and read', async (world) => {
+testWithDisk('a replica moves to another directory while it serves reads and writes', async (world) => {
   const bench = await Bench.open(world, SETTINGS);
   await bench.createTopic('t', 1, { 'segment.bytes': '1048576' });
   const values = await fill(bench, 800);
@@ -82,7 +82,7 @@ testWithDisk('a replica moves to another directory while it is written and read'
   assert.deepEqual(names(world, to), ['t-0']);
   assert.ok(
     names(world, from as string).every((name) => name.endsWith('-delete')),
-    'the original is on its way out',
+    'the original log is marked for deletion',
   );
   await world.pass(70_000);
   assert.deepEqual(names(world, from as string), []);
@@ -92,7 +92,7 @@ testWithDisk('a replica moves to another directory while it is written and read'
   assert.equal((await bench.produce('t', batchOf(['more']))).baseOffset, 910);
 });
 
-testWithDisk('a move goes as fast as its quota says, and one that waits is cancelled', async (world) => {
+testWithDisk('a move is throttled by its quota and can be canceled while throttled', async (world) => {
   const bench = await Bench.open(world, SETTINGS);
   await bench.createTopic('t', 1, { 'segment.bytes': '1048576' });
   const values = await fill(bench, 2000);
@@ -108,7 +108,7 @@ testWithDisk('a move goes as fast as its quota says, and one that waits is cance
   const to = other(from);
   assert.equal(await move(bench, to), ErrorCode.NONE);
   await world.pass(7000);
-  assert.equal((await places(bench)).length, 2, 'it is under way');
+  assert.equal((await places(bench)).length, 2, 'the move is still in progress');
   await world.pass(5000);
   assert.deepEqual(await places(bench), [to]);
   assert.equal(await move(bench, from as string), ErrorCode.NONE);
@@ -122,7 +122,7 @@ testWithDisk('a move goes as fast as its quota says, and one that waits is cance
   assert.deepEqual(await bench.readAll('t'), values);
 });
 
-testWithDisk('an idempotent producer goes on over a move', async (world) => {
+testWithDisk('producer state survives a move', async (world) => {
   const bench = await Bench.open(world, SETTINGS);
   await bench.createTopic('t');
   const batch = (sequence: number) =>
@@ -132,11 +132,11 @@ testWithDisk('an idempotent producer goes on over a move', async (world) => {
   assert.equal(await move(bench, other(from)), ErrorCode.NONE);
   await world.pass(1000);
   assert.deepEqual(await places(bench), [other(from)]);
-  assert.equal((await bench.produce('t', batch(2))).baseOffset, 2, 'a retry is known');
+  assert.equal((await bench.produce('t', batch(2))).baseOffset, 2, 'the retry is detected as a duplicate');
   assert.equal((await bench.produce('t', batch(3))).baseOffset, 3);
 });
 
-testWithDisk('asking for the present directory cancels a move', async (world) => {
+testWithDisk('requesting the current directory cancels a move', async (world) => {
   const bench = await Bench.open(world, SETTINGS);
   await bench.createTopic('t');
   const values = await fill(bench, 50);
@@ -157,7 +157,7 @@ testWithDisk('asking for the present directory cancels a move', async (world) =>
   assert.deepEqual(await bench.readAll('t'), values);
 });
 
-testWithDisk('what cannot be moved is refused with the code of Apache Kafka', async (world) => {
+testWithDisk("invalid moves are rejected with Kafka's error codes", async (world) => {
   expectErrors('log_dir.failed', 'broker.log_dir_offline', 'replica.move_failed');
   const bench = await Bench.open(world, SETTINGS);
   await bench.createTopic('t');
@@ -169,11 +169,11 @@ testWithDisk('what cannot be moved is refused with the code of Apache Kafka', as
   await fill(bench, 3);
   assert.equal(await move(bench, other(at)), ErrorCode.NONE);
   await world.pass(2000);
-  assert.deepEqual(await places(bench), [at], 'a move that fails leaves the replica where it is');
+  assert.deepEqual(await places(bench), [at], 'a failed move leaves the replica in its directory');
   assert.equal((await bench.readAll('t')).length, 3);
 });
 
-testWithDisk('a replica whose directory was chosen before it is made goes there', async (world) => {
+testWithDisk('a replica is created in the directory that was requested before it existed', async (world) => {
   const bench = await Bench.open(world, SETTINGS);
   for (const [topic, path] of [
     ['one', '/data/b'],
@@ -186,7 +186,7 @@ testWithDisk('a replica whose directory was chosen before it is made goes there'
   assert.deepEqual(await places(bench), ['/data/b', '/data/b', '/data/b']);
 });
 
-testWithDisk('a stop between the two renames of a move is finished at the next start', async (world) => {
+testWithDisk('a move interrupted between its two renames is completed at startup', async (world) => {
   const bench = await Bench.open(world, SETTINGS);
   await bench.createTopic('t');
   const values = await fill(bench, 20);
@@ -201,7 +201,7 @@ testWithDisk('a stop between the two renames of a move is finished at the next s
   assert.equal((await bench.produce('t', batchOf(['more']))).baseOffset, 20);
 });
 
-testWithDisk('a copy that a stop left unfinished is made anew', async (world) => {
+testWithDisk('an incomplete future replica is copied again after a restart', async (world) => {
   const bench = await Bench.open(world, SETTINGS);
   await bench.createTopic('t');
   const values = await fill(bench, 20);
@@ -215,7 +215,7 @@ testWithDisk('a copy that a stop left unfinished is made anew', async (world) =>
   assert.deepEqual(await bench.readAll('t'), values);
 });
 
-testWithDisk('a topic that is deleted while it moves leaves nothing behind', async (world) => {
+testWithDisk('a topic deleted during a move leaves no files behind', async (world) => {
   const bench = await Bench.open(world, SETTINGS);
   await bench.createTopic('t');
   await fill(bench, 50);
@@ -226,7 +226,7 @@ testWithDisk('a topic that is deleted while it moves leaves nothing behind', asy
   for (const directory of ['/data/a', '/data/b']) assert.deepEqual(names(world, directory), []);
 });
 
-testWithDisk('a rename that fails half way leaves the replica where it was', async (world) => {
+testWithDisk('a failed rename leaves the replica in its original directory', async (world) => {
   expectErrors('replica.move_failed', 'log_dir.failed', 'broker.log_dir_offline');
   const bench = await Bench.open(world, SETTINGS);
   await bench.createTopic('t');
@@ -242,7 +242,7 @@ testWithDisk('a rename that fails half way leaves the replica where it was', asy
   assert.equal((await bench.produce('t', batchOf(['more']))).baseOffset, 20);
 });
 
-test('a crash at any moment of a move loses nothing, and the move is finished afterwards', {
+test('a crash at any point during a move loses no records, and the move completes after restart', {
   timeout: 120_000,
 }, async () => {
   for (const power of [false, true]) {
@@ -259,7 +259,7 @@ test('a crash at any moment of a move loses nothing, and the move is finished af
       await bench.startAgain(SETTINGS);
       await world.pass(3000);
       const where = await places(bench);
-      const what = `moment ${moment}, ${power ? 'power' : 'process'}`;
+      const what = `step ${moment}, ${power ? 'power' : 'process'} crash`;
       assert.equal(where.length, 1, what);
       assert.deepEqual(await bench.readAll('t'), values, what);
       assert.equal((await bench.produce('t', batchOf(['more']))).baseOffset, 10, what);
@@ -271,7 +271,7 @@ test('a crash at any moment of a move loses nothing, and the move is finished af
 
 for (const operation of ['open', 'flushDirectory'] as const) {
   testWithDisk(
-    `a move waits for descriptors or leaves the replica where it was: ${operation}`,
+    `a move waits or fails safely when ${operation} runs out of file descriptors`,
     async (world) => {
       expectErrors('replica.move_failed');
       const bench = await Bench.open(world, SETTINGS);
@@ -299,7 +299,7 @@ for (const operation of ['open', 'flushDirectory'] as const) {
   );
 }
 
-test('a replica that is sent back at any moment of its move, and again, is where it was sent last', {
+test('a replica redirected at any point during a move ends up in the last requested directory', {
   timeout: 120_000,
 }, async () => {
   for (let moment = 0; moment < 90; moment++) {
@@ -319,7 +319,7 @@ test('a replica that is sent back at any moment of its move, and again, is where
     for (const { results } of await world.wait(Promise.all(answers)))
       assert.equal(results[0]?.partitions[0]?.errorCode, ErrorCode.NONE);
     await world.pass(3000);
-    assert.deepEqual(await places(bench), [ways.at(-1)], `moment ${moment}`);
+    assert.deepEqual(await places(bench), [ways.at(-1)], `step ${moment}`);
     assert.deepEqual(await bench.readAll('t'), values);
     assert.ok(!world.lines.some(isDirectoryOffline));
     await world.end();

@@ -19,7 +19,7 @@ import { testInWorlds } from './worlds.ts';
 
 const SOFTWARE = { clientSoftwareName: 'test', clientSoftwareVersion: '1.0' };
 
-testInWorlds('ApiVersions tells what is served, and only that', async (world) => {
+testInWorlds('ApiVersions lists the supported APIs, versions and features', async (world) => {
   const bench = await Bench.open(world);
   const answer = await world.wait(bench.client.call(ApiVersions, 4, SOFTWARE));
   assert.equal(answer.errorCode, ErrorCode.NONE);
@@ -53,23 +53,20 @@ testInWorlds('ApiVersions tells what is served, and only that', async (world) =>
   }
 });
 
-testInWorlds(
-  'a client that wants SASL on a listener without it is told so, whatever it asks first',
-  async (world) => {
-    const bench = await Bench.open(world);
-    for (const version of [0, 1]) {
-      const shaken = await world.wait(bench.client.call(SaslHandshake, version, { mechanism: 'PLAIN' }));
-      assert.deepEqual([shaken.errorCode, shaken.mechanisms], [ErrorCode.ILLEGAL_SASL_STATE, []]);
-    }
-    for (const version of [0, 1, 2]) {
-      const authBytes = Buffer.from('\0user\0secret');
-      const answer = await world.wait(bench.client.call(SaslAuthenticate, version, { authBytes }));
-      assert.equal(answer.errorCode, ErrorCode.ILLEGAL_SASL_STATE);
-    }
-  },
-);
+testInWorlds('SASL requests on a non-SASL listener return ILLEGAL_SASL_STATE', async (world) => {
+  const bench = await Bench.open(world);
+  for (const version of [0, 1]) {
+    const shaken = await world.wait(bench.client.call(SaslHandshake, version, { mechanism: 'PLAIN' }));
+    assert.deepEqual([shaken.errorCode, shaken.mechanisms], [ErrorCode.ILLEGAL_SASL_STATE, []]);
+  }
+  for (const version of [0, 1, 2]) {
+    const authBytes = Buffer.from('\0user\0secret');
+    const answer = await world.wait(bench.client.call(SaslAuthenticate, version, { authBytes }));
+    assert.equal(answer.errorCode, ErrorCode.ILLEGAL_SASL_STATE);
+  }
+});
 
-testInWorlds('software names and versions must have the form of names', async (world) => {
+testInWorlds('ApiVersions validates the client software name and version', async (world) => {
   const bench = await Bench.open(world);
   const code = async (clientSoftwareName: string, clientSoftwareVersion: string) =>
     (await world.wait(bench.client.call(ApiVersions, 3, { clientSoftwareName, clientSoftwareVersion })))
@@ -80,23 +77,26 @@ testInWorlds('software names and versions must have the form of names', async (w
   assert.equal(await code('x y', '1'), ErrorCode.INVALID_REQUEST);
 });
 
-testInWorlds('an ApiVersions request that is too new gets the bytes that Kafka gives', async (world) => {
-  const bench = await Bench.open(world);
-  const path = join(import.meta.dirname, '../../testdata/protocol/frames.jsonl');
-  const frames = readFileSync(path, 'utf8')
-    .trim()
-    .split('\n')
-    .map((line) => JSON.parse(line) as { case: string; requestHex: string; responseHex: string });
-  const vector = frames.find((frame) => frame.case === 'ApiVersions-unsupported-version');
-  assert.ok(vector);
-  const expected = Buffer.from(vector.responseHex, 'hex').subarray(4);
-  const answer = bench.client.expect(readCorrelationId(expected, 0, expected.length));
-  bench.client.sendRaw(Buffer.from(vector.requestHex, 'hex'));
-  assert.equal((await world.wait(answer)).toString('hex'), expected.toString('hex'));
-  assert.equal((await world.wait(bench.client.call(ApiVersions, 4, SOFTWARE))).errorCode, ErrorCode.NONE);
-});
+testInWorlds(
+  'an unsupported ApiVersions version gets the same response bytes as from Kafka',
+  async (world) => {
+    const bench = await Bench.open(world);
+    const path = join(import.meta.dirname, '../../testdata/protocol/frames.jsonl');
+    const frames = readFileSync(path, 'utf8')
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line) as { case: string; requestHex: string; responseHex: string });
+    const vector = frames.find((frame) => frame.case === 'ApiVersions-unsupported-version');
+    assert.ok(vector);
+    const expected = Buffer.from(vector.responseHex, 'hex').subarray(4);
+    const answer = bench.client.expect(readCorrelationId(expected, 0, expected.length));
+    bench.client.sendRaw(Buffer.from(vector.requestHex, 'hex'));
+    assert.equal((await world.wait(answer)).toString('hex'), expected.toString('hex'));
+    assert.equal((await world.wait(bench.client.call(ApiVersions, 4, SOFTWARE))).errorCode, ErrorCode.NONE);
+  },
+);
 
-testInWorlds('a frame that is no request ends its connection and touches nothing else', async (world) => {
+testInWorlds('a malformed frame closes only its own connection', async (world) => {
   const bench = await Bench.open(world);
   await bench.createTopic('t');
   const prefixed = (body: Buffer) => {
@@ -111,13 +111,13 @@ testInWorlds('a frame that is no request ends its connection and touches nothing
     ['an unknown API', prefixed(Buffer.from('7fff0000000000010000', 'hex'))],
     ['a removed API', prefixed(Buffer.from('00040001000000010000', 'hex'))],
     [
-      'a version of Produce that is advertised but not served',
+      'a Produce version that is advertised but not supported',
       prefixed(Buffer.from('00000002000000010000', 'hex')),
     ],
-    ['a hidden version', prefixed(Buffer.from('001600060000000100000000', 'hex'))],
+    ['an unreleased version', prefixed(Buffer.from('001600060000000100000000', 'hex'))],
     ['an HTTP request', Buffer.from('GET / HTTP/1.1\r\nHost: x\r\n\r\n')],
     [
-      'a body that says it is larger than it is',
+      'a body with an array length past the end',
       prefixed(Buffer.from('000300000000000100007fffffff', 'hex')),
     ],
   ];
@@ -147,7 +147,7 @@ testInWorlds('bytes after the end of a request are ignored and counted', async (
   assert.equal(bench.broker.counters.trailingBytes, 8);
 });
 
-testInWorlds('each listener tells its own addresses', async (world) => {
+testInWorlds('each listener advertises its own address', async (world) => {
   const host = world.name === 'virtual' ? 'broker' : '127.0.0.1';
   const [one, two] = world.name === 'virtual' ? [9092, 9093] : [0, 0];
   const bench = await Bench.open(world, {
@@ -166,7 +166,7 @@ testInWorlds('each listener tells its own addresses', async (world) => {
   assert.deepEqual(await told(inside), [`${host}:${ports.get('INTERNAL')}`]);
 });
 
-testInWorlds('DescribeCluster tells the brokers of the listener', async (world) => {
+testInWorlds("DescribeCluster returns the brokers on the client's listener", async (world) => {
   const bench = await Bench.open(world);
   for (let version = 0; version <= 2; version++) {
     const answer = await world.wait(
@@ -184,107 +184,114 @@ testInWorlds('DescribeCluster tells the brokers of the listener', async (world) 
   );
   assert.equal(controllers.errorCode, ErrorCode.MISMATCHED_ENDPOINT_TYPE);
   assert.match(controllers.errorMessage ?? '', /of type BROKER.* of type CONTROLLER/);
-  assert.equal(controllers.endpointType, 1, 'the type is that of the endpoint, not the one asked for');
-});
-
-testInWorlds('configs of topics and of the broker are described, changed, and take effect', async (world) => {
-  const bench = await Bench.open(world, { 'log.retention.hours': '5' });
-  await bench.createTopic('t', 1, { 'segment.bytes': '2000000' });
-  const describe = async (resourceType: number, resourceName: string, keys: string[] | null) => {
-    const answer = await world.wait(
-      bench.client.call(DescribeConfigs, 4, {
-        resources: [{ resourceType, resourceName, configurationKeys: keys }],
-        includeSynonyms: true,
-        includeDocumentation: true,
-      }),
-    );
-    const [result] = answer.results;
-    assert.ok(result);
-    return result;
-  };
-  const topic = await describe(2, 't', ['segment.bytes', 'retention.ms', 'max.message.bytes']);
-  const values = topic.configs
-    .map(({ name, value, configSource }) => `${name} ${value} ${configSource}`)
-    .sort();
-  // As in Kafka, a static log.retention.hours is not reported as the source of retention.ms.
-  assert.deepEqual(values, [
-    'max.message.bytes 1048588 5',
-    'retention.ms 18000000 5',
-    'segment.bytes 2000000 1',
-  ]);
-  assert.ok(topic.configs.every(({ documentation }) => (documentation?.length ?? 0) > 10));
-  assert.ok((await describe(2, 't', null)).configs.length > 20);
-  const broker = await describe(4, '1', ['log.retention.hours', 'num.partitions']);
-  assert.deepEqual(
-    broker.configs.map(({ name, value, configSource }) => `${name} ${value} ${configSource}`).sort(),
-    ['log.retention.hours 5 4', 'num.partitions 1 5'],
+  assert.equal(
+    controllers.endpointType,
+    1,
+    'the response has the actual endpoint type, not the requested one',
   );
-  assert.equal((await describe(2, 'unknown', null)).errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-  assert.equal((await describe(4, '7', null)).errorCode, ErrorCode.INVALID_REQUEST);
-  const altered = await world.wait(
-    bench.client.call(IncrementalAlterConfigs, 1, {
-      resources: [
-        {
-          resourceType: 2,
-          resourceName: 't',
-          configs: [{ name: 'max.message.bytes', configOperation: 0, value: '500' }],
-        },
-      ],
-      validateOnly: false,
-    }),
-  );
-  assert.equal(altered.responses[0]?.errorCode, ErrorCode.NONE);
-  const tooLarge = await bench.produce('t', batchOf(['x'.repeat(600)]));
-  assert.equal(tooLarge.errorCode, ErrorCode.MESSAGE_TOO_LARGE);
-  await bench.restart();
-  assert.equal((await bench.produce('t', batchOf(['x'.repeat(600)]))).errorCode, ErrorCode.MESSAGE_TOO_LARGE);
 });
 
 testInWorlds(
-  'a config set for all brokers counts for topics that do not set it themselves',
+  'topic and broker configs can be described and altered, and changes take effect',
   async (world) => {
-    const bench = await Bench.open(world);
-    await bench.createTopic('plain');
-    await bench.createTopic('own', 1, { 'max.message.bytes': '1000' });
-    const alter = (resourceName: string, value: string) =>
-      world.wait(
-        bench.client.call(IncrementalAlterConfigs, 1, {
-          resources: [
-            {
-              resourceType: 4,
-              resourceName,
-              configs: [{ name: 'message.max.bytes', configOperation: 0, value }],
-            },
-          ],
-          validateOnly: false,
+    const bench = await Bench.open(world, { 'log.retention.hours': '5' });
+    await bench.createTopic('t', 1, { 'segment.bytes': '2000000' });
+    const describe = async (resourceType: number, resourceName: string, keys: string[] | null) => {
+      const answer = await world.wait(
+        bench.client.call(DescribeConfigs, 4, {
+          resources: [{ resourceType, resourceName, configurationKeys: keys }],
+          includeSynonyms: true,
+          includeDocumentation: true,
         }),
       );
-    const takes = async (topic: string, length: number) =>
-      (await bench.produce(topic, batchOf(['x'.repeat(length)]))).errorCode === ErrorCode.NONE;
-    assert.equal((await alter('', '500')).responses[0]?.errorCode, ErrorCode.NONE);
-    assert.deepEqual([await takes('plain', 600), await takes('own', 600)], [false, true]);
-    const described = await world.wait(
-      bench.client.call(DescribeConfigs, 4, {
-        resources: ['plain', 'own'].map((resourceName) => ({
-          resourceType: 2,
-          resourceName,
-          configurationKeys: ['max.message.bytes'],
-        })),
-        includeSynonyms: true,
+      const [result] = answer.results;
+      assert.ok(result);
+      return result;
+    };
+    const topic = await describe(2, 't', ['segment.bytes', 'retention.ms', 'max.message.bytes']);
+    const values = topic.configs
+      .map(({ name, value, configSource }) => `${name} ${value} ${configSource}`)
+      .sort();
+    // As in Kafka, a static log.retention.hours is not reported as the source of retention.ms.
+    assert.deepEqual(values, [
+      'max.message.bytes 1048588 5',
+      'retention.ms 18000000 5',
+      'segment.bytes 2000000 1',
+    ]);
+    assert.ok(topic.configs.every(({ documentation }) => (documentation?.length ?? 0) > 10));
+    assert.ok((await describe(2, 't', null)).configs.length > 20);
+    const broker = await describe(4, '1', ['log.retention.hours', 'num.partitions']);
+    assert.deepEqual(
+      broker.configs.map(({ name, value, configSource }) => `${name} ${value} ${configSource}`).sort(),
+      ['log.retention.hours 5 4', 'num.partitions 1 5'],
+    );
+    assert.equal((await describe(2, 'unknown', null)).errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+    assert.equal((await describe(4, '7', null)).errorCode, ErrorCode.INVALID_REQUEST);
+    const altered = await world.wait(
+      bench.client.call(IncrementalAlterConfigs, 1, {
+        resources: [
+          {
+            resourceType: 2,
+            resourceName: 't',
+            configs: [{ name: 'max.message.bytes', configOperation: 0, value: '500' }],
+          },
+        ],
+        validateOnly: false,
       }),
     );
-    assert.deepEqual(
-      described.results.map(({ configs }) =>
-        configs.map(({ value, configSource, synonyms }) => [value, configSource, synonyms.length]),
-      ),
-      [[['500', 3, 2]], [['1000', 1, 3]]],
+    assert.equal(altered.responses[0]?.errorCode, ErrorCode.NONE);
+    const tooLarge = await bench.produce('t', batchOf(['x'.repeat(600)]));
+    assert.equal(tooLarge.errorCode, ErrorCode.MESSAGE_TOO_LARGE);
+    await bench.restart();
+    assert.equal(
+      (await bench.produce('t', batchOf(['x'.repeat(600)]))).errorCode,
+      ErrorCode.MESSAGE_TOO_LARGE,
     );
-    assert.equal((await alter('1', '2000')).responses[0]?.errorCode, ErrorCode.NONE);
-    assert.deepEqual([await takes('plain', 600), await takes('own', 1100)], [true, false]);
   },
 );
 
-testInWorlds('the admin port tells health and metrics', async (world) => {
+testInWorlds('a dynamic broker config applies to topics that do not override it', async (world) => {
+  const bench = await Bench.open(world);
+  await bench.createTopic('plain');
+  await bench.createTopic('own', 1, { 'max.message.bytes': '1000' });
+  const alter = (resourceName: string, value: string) =>
+    world.wait(
+      bench.client.call(IncrementalAlterConfigs, 1, {
+        resources: [
+          {
+            resourceType: 4,
+            resourceName,
+            configs: [{ name: 'message.max.bytes', configOperation: 0, value }],
+          },
+        ],
+        validateOnly: false,
+      }),
+    );
+  const takes = async (topic: string, length: number) =>
+    (await bench.produce(topic, batchOf(['x'.repeat(length)]))).errorCode === ErrorCode.NONE;
+  assert.equal((await alter('', '500')).responses[0]?.errorCode, ErrorCode.NONE);
+  assert.deepEqual([await takes('plain', 600), await takes('own', 600)], [false, true]);
+  const described = await world.wait(
+    bench.client.call(DescribeConfigs, 4, {
+      resources: ['plain', 'own'].map((resourceName) => ({
+        resourceType: 2,
+        resourceName,
+        configurationKeys: ['max.message.bytes'],
+      })),
+      includeSynonyms: true,
+    }),
+  );
+  assert.deepEqual(
+    described.results.map(({ configs }) =>
+      configs.map(({ value, configSource, synonyms }) => [value, configSource, synonyms.length]),
+    ),
+    [[['500', 3, 2]], [['1000', 1, 3]]],
+  );
+  assert.equal((await alter('1', '2000')).responses[0]?.errorCode, ErrorCode.NONE);
+  assert.deepEqual([await takes('plain', 600), await takes('own', 1100)], [true, false]);
+});
+
+testInWorlds('the admin port serves health checks and metrics', async (world) => {
   const bench = await Bench.open(world, { 'odradek.admin.port': '0' });
   await bench.createTopic('t');
   await bench.produce('t', batchOf(['a', 'b']));
@@ -300,15 +307,12 @@ testInWorlds('the admin port tells health and metrics', async (world) => {
   assert.equal((await world.http(bench.broker, '/other')).status, 404);
 });
 
-testInWorlds(
-  'a listener that is taken, a foreign directory and an unformatted one stop the start',
-  async (world) => {
-    const bench = await Bench.open(world);
-    await bench.createTopic('t');
-    await world.wait(bench.broker.close());
-    await assert.rejects(world.start({ 'node.id': '2' }), { code: 'DIRECTORY_MISMATCH' });
-    await assert.rejects(world.start({ 'odradek.cluster.id': 'other' }), { code: 'DIRECTORY_MISMATCH' });
-    await bench.startAgain({ 'odradek.auto.format': 'false' });
-    assert.equal((await bench.metadata(['t'])).topics[0]?.errorCode, ErrorCode.NONE);
-  },
-);
+testInWorlds('startup fails if the directory belongs to another node or cluster', async (world) => {
+  const bench = await Bench.open(world);
+  await bench.createTopic('t');
+  await world.wait(bench.broker.close());
+  await assert.rejects(world.start({ 'node.id': '2' }), { code: 'DIRECTORY_MISMATCH' });
+  await assert.rejects(world.start({ 'odradek.cluster.id': 'other' }), { code: 'DIRECTORY_MISMATCH' });
+  await bench.startAgain({ 'odradek.auto.format': 'false' });
+  assert.equal((await bench.metadata(['t'])).topics[0]?.errorCode, ErrorCode.NONE);
+});

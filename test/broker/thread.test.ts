@@ -25,7 +25,7 @@ async function writeAndRead(world: TestWorld): Promise<void> {
 }
 
 testInWorlds(
-  'what was acknowledged survives the end of the process',
+  'acknowledged records survive a process kill',
   async (world) => {
     const bench = await Bench.open(world);
     await bench.createTopic('t', 3);
@@ -46,7 +46,7 @@ testInWorlds(
 );
 
 testInWorlds(
-  'a second broker on the same directory is refused and harms nobody',
+  'a second broker on the same directory fails to start without affecting the first',
   async (world) => {
     const one = await Bench.open(world);
     await assert.rejects(world.start(), { code: 'DIRECTORY_LOCKED' });
@@ -57,7 +57,7 @@ testInWorlds(
 );
 
 testInWorlds(
-  'two brokers in one process know nothing of each other',
+  'two brokers in one process are independent',
   async (world) => {
     const one = await Bench.open(world);
     const other = await Broker.start();

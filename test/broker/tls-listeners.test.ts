@@ -70,7 +70,7 @@ async function presents(broker: Broker, { certificate }: KeyPair): Promise<boole
   return serialNumber === new X509Certificate(certificate).serialNumber;
 }
 
-test('a keystore that cannot be used is rejected before it is stored', async (t) => {
+test('an unusable keystore is rejected before the config is stored', async (t) => {
   const { broker, write, alter } = await open(t, { 'inter.broker.listener.name': 'SSL' });
   const renamed = certificateFor('other');
   const untrusted = makeCertificate(
@@ -100,7 +100,7 @@ test('a keystore that cannot be used is rejected before it is stored', async (t)
   assert.ok(await presents(broker, first));
 });
 
-test('a dynamic password comes from a config provider, and a keystore that is gone does not prevent startup', async (t) => {
+test('a dynamic password can come from a config provider, and a missing dynamic keystore does not prevent startup', async (t) => {
   const { world, settings, broker, write, alter } = await open(t);
   const key = createPrivateKey(second.key).export({
     type: 'pkcs8',
@@ -121,7 +121,7 @@ test('a dynamic password comes from a config provider, and a keystore that is go
   assert.ok(world.lines.some(isEvent('tls.dynamic_config_invalid')));
 });
 
-test('an error about a dynamic store does not reveal what its variables stand for', async (t) => {
+test('an error about a dynamic keystore or truststore does not reveal resolved config provider values', async (t) => {
   const { write, alter } = await open(t);
   const secrets = write('secrets', 'long=hunter2\nshort=@#');
   for (const name of ['ssl.keystore.location', 'ssl.truststore.location'])
