@@ -18,7 +18,7 @@ testInWorlds(
     let deleted = false;
     const write = async (topic: 'doomed' | 'kept', partition: number): Promise<void> => {
       const client = await world.connect(bench.broker);
-      // Those of the doomed topic go on until they are told.
+      // Writers of the doomed topic continue until they get an error.
       let last = 'NONE';
       for (let i = 0; topic === 'kept' ? i < ROUNDS : last === 'NONE'; i++) {
         const answer = await bench.produceLater(topic, batchOf(['v'.repeat(200)]), { partition }, client);
@@ -98,7 +98,7 @@ test('directories of new partitions are made off the loop, and a topic deleted m
       bench.client.call(CreateTopics, 7, {
         topics: [{ name, numPartitions: 100, replicationFactor: 1, assignments: [], configs: [] }],
       });
-    // Both requests are with the controller before the first directory is there.
+    // Both requests reach the controller before the first directory exists.
     const remover = await world.connect(bench.broker);
     const made = create('doomed');
     let deleted = false;

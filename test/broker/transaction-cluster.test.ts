@@ -1,4 +1,4 @@
-// Coordinators in a virtual cluster with default timeouts, where a broker hangs or its metadata lags.
+// Coordinator behavior in a virtual cluster with default timeouts when a broker hangs or its metadata lags.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ClusterMachines } from '../../sim/cluster/cluster-machines.ts';
@@ -177,8 +177,9 @@ test('a verification in flight to a hung coordinator follows the leadership', as
 });
 
 /**
- * Broker 2 leads the coordinators' partitions and topic `a`, until it is fenced behind a network partition.
- * @param prepare runs while it is still the coordinator
+ * Makes broker 2 the leader of the coordinator partitions and topic `a`, then partitions it from the
+ * controller until it is fenced.
+ * @param prepare runs while broker 2 is still the coordinator
  */
 async function deposeBroker2<T>(prepare: (cluster: Cluster, client: TestClient) => Promise<T>) {
   const cluster = await Cluster.start({ 'transaction.state.log.min.isr': '1' });
@@ -190,7 +191,7 @@ async function deposeBroker2<T>(prepare: (cluster: Cluster, client: TestClient) 
   return { cluster, successor, deposed, prepared };
 }
 
-/** Heartbeats of broker 2 succeed again, but it has not received the metadata that deposed it. */
+/** Lets broker 2's heartbeats succeed again while withholding the metadata that deposed it. */
 async function healBeforeMetadata(cluster: Cluster, forMs: number): Promise<void> {
   cluster.machines.internet.heal();
   cluster.machines.internet.stallResponses('raft-2');

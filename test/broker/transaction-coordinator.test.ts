@@ -1,4 +1,4 @@
-// Transactions as producers make them, by requests.
+// The transaction coordinator, driven by the requests that producers send.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
@@ -129,7 +129,7 @@ test('nothing is written behind the marker of its transaction, whichever comes f
         const written = await world.wait(writing);
         outcomes.add(`${errorName(written)}`);
         const ended = await world.wait(ending);
-        // Nothing had been written: there was no transaction to end.
+        // EndTxn failed because it arrived before the transaction had started, so retry it.
         if (ended !== ErrorCode.NONE) await world.wait(producer.end(true, protocol.endTxn));
         await world.pass(200);
         const request = { topics: [{ name: topic, partitionIndexes: [0] }] };
@@ -148,7 +148,7 @@ testInWorlds('a transaction may begin at once after the last, by either protocol
   const bench = await Bench.open(world);
   await bench.createTopic('a');
   for (const protocol of [FIRST_PROTOCOL, NEWER_PROTOCOL]) {
-    // A client changes its protocol only together with its epoch.
+    // A client can switch protocols only with a new epoch.
     const producer = await TransactionalProducer.open(bench, 'quick');
     for (let round = 0; round < 5; round++) {
       if (protocol === FIRST_PROTOCOL)

@@ -1,4 +1,4 @@
-// Transaction requests that race with markers, contradict themselves or meet a failing log.
+// Transaction requests that race with markers, are inconsistent, or hit a failing log.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { errorName } from '../../src/base/errors.ts';
@@ -104,7 +104,7 @@ brokerTest(
       ]),
     );
     await world.wait(produce(client, 9, producer, [{ topic: 'a', sequence: 0 }]));
-    // The verification of `b` waits for this record of another transactional id.
+    // The verification of `b` queues behind this record for another transactional ID.
     const busy = init(client, 'busy');
     await world.pass(1);
     const writing = produce(other, 9, producer, [
@@ -285,7 +285,7 @@ test('DeleteGroups with 150,000 names gets a result for each', async () => {
   }
 });
 
-/** Sends a request with invalid UTF-8 for `LONG_NAME`, which decodes to three times its size. */
+/** Sends a request with `LONG_NAME` replaced by invalid UTF-8, which triples in size when decoded. */
 async function callWithInvalidName<Q extends MessageSpec, R extends MessageSpec>(
   client: TestClient,
   api: TestApi<Q, R>,

@@ -1,5 +1,5 @@
-// Transactions as readers see them. There is no coordinator yet: the batches of transactions and their
-// markers go into the log through the partition, as one would send them.
+// Transactions from the consumer's side. The tests bypass the coordinator and append transactional batches
+// and markers directly to the partition.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
@@ -14,7 +14,7 @@ const READ_UNCOMMITTED = 0;
 const READ_COMMITTED = 1;
 const LATEST = -1n;
 
-/** A bench whose producers have transactions in partition 0 of `t`. */
+/** Writes and reads transactions in partition 0 of topic `t`. */
 class TransactionBench {
   readonly bench: Bench;
   readonly #sequences = new Map<number, number>();
@@ -30,7 +30,7 @@ class TransactionBench {
     return this.#append(batchOf(values, more, this.bench.world.wallMs()));
   }
 
-  /** Outside of any transaction. */
+  /** Produces a non-transactional record. */
   async plain(value: string): Promise<void> {
     const { bench } = this;
     const { errorCode } = await bench.produce('t', batchOf([value], {}, bench.world.wallMs()));
@@ -65,7 +65,6 @@ class TransactionBench {
     return outcome;
   }
 
-  /** What a reader of this isolation is told at an offset. */
   async fetch(offset: number, isolationLevel: number) {
     const answer = await this.bench.fetch('t', offset, { isolationLevel });
     const { errorCode, highWatermark, lastStableOffset, abortedTransactions, records } = answer;
@@ -90,7 +89,7 @@ class TransactionBench {
   }
 }
 
-/** Values of the records of fetched bytes that are not control records. */
+/** Returns the values of the fetched records, skipping control batches. */
 function dataIn(bytes: Buffer | null, offset: number): string[] {
   const values: string[] = [];
   const view = new BatchView();

@@ -1,5 +1,5 @@
-// Clients of a broker that wait for records and for their group, write, and come back when their connections
-// end. Writes a line when they are busy, and runs until it is killed.
+// Child process that keeps a broker busy with long polls, group joins, writes and reconnects. Prints a line
+// once the load is established and runs until it is killed.
 import process from 'node:process';
 import { Kafka, logLevel } from 'kafkajs';
 

@@ -1,4 +1,4 @@
-// Several nodes in one process, of which a test stops and kills some.
+// In-process clusters whose nodes are stopped and killed.
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -26,7 +26,7 @@ function valuesOf(count: number, first = 0): Buffer[] {
   return Array.from({ length: count }, (_, i) => sizedValue(first + i, MIXED));
 }
 
-/** The partition of a topic that a node leads. */
+/** Returns a partition of the topic that the node leads. */
 async function partitionLedBy(cluster: Cluster, topic: string, { nodeId }: ClusterNode): Promise<number> {
   const kafka = new Kafka({ brokers: cluster.bootstrapServers.split(','), logLevel: logLevel.NOTHING });
   const admin = kafka.admin();
@@ -38,7 +38,7 @@ async function partitionLedBy(cluster: Cluster, topic: string, { nodeId }: Clust
   return found.partitionId;
 }
 
-/** Writes values to one partition and reads all that is there. */
+/** Writes values to one partition and returns all of the partition's values. */
 async function writeAndRead(
   cluster: Cluster,
   partition: number,
@@ -120,7 +120,7 @@ test('a killed node closes its connections at once and leaves no marker of a cle
   await second.kill();
   await closed;
   assert.equal(existsSync(join(second.dataDirectory, CLEAN_MARKER)), false);
-  // Its directory and port are free: a node of its own takes them.
+  // The kill released the directory and port, so the node can start again.
   await second.start();
   await third.stop();
   assert.equal(existsSync(join(third.dataDirectory, CLEAN_MARKER)), true);
@@ -146,7 +146,7 @@ test('a node is killed while it starts and while it stops', async () => {
   assert.equal(second.isRunning, true);
   const all = cluster.nodes.map((node) => node.kill());
   await Promise.all(all);
-  // Alone it finds no controller, and does not keep the cluster from closing.
+  // A lone node cannot reach a controller, but that must not block closing the cluster.
   const alone = assert.rejects(second.start(), { code: 'START_ABANDONED' });
   await eventually('the node starts', () => second.isRunning, { timeoutMs: 1_000 });
   await cluster.close();
@@ -193,7 +193,7 @@ test('consumers read from the node in their rack', async () => {
   });
   const values = valuesOf(900);
   await cluster.produce('orders', values);
-  // A leader that names a replica sends no records.
+  // kafkajs logs each redirect to a preferred read replica.
   const moves: string[] = [];
   const kafka = new Kafka({
     brokers: cluster.bootstrapServers.split(','),

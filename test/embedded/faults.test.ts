@@ -1,4 +1,4 @@
-// Faults on demand, and what clients make of them.
+// Fault injection with `failNext`, and how clients recover.
 import assert from 'node:assert/strict';
 import { after, afterEach, before, test } from 'node:test';
 import { Kafka, logLevel } from 'kafkajs';
@@ -62,7 +62,7 @@ const RETRIED: readonly FaultOptions[] = [
   { error: 'NOT_LEADER_OR_FOLLOWER', times: 2 },
   { error: 'NOT_ENOUGH_REPLICAS' },
   { disconnect: 'before' },
-  // The idempotent producer sends again what is written already, once.
+  // The producer resends a batch that was already appended, and the broker deduplicates it.
   { disconnect: 'after' },
   { delayMs: 50, error: 'REQUEST_TIMED_OUT' },
   { delayMs: 50 },
@@ -72,7 +72,7 @@ for (const options of RETRIED)
     const from = await endOffset();
     const values = ['x'.repeat(900_000), 'small', 'y'.repeat(900_000)];
     await withProducer(async (producer) => {
-      // A broker takes any sequence from a producer that it does not know.
+      // Establish producer state first, because the broker accepts any sequence from an unknown producer.
       await producer.send({ topic: TOPIC, value: 'known' });
       const startedMs = performance.now();
       const fault = broker.failNext('Produce', options);

@@ -1,4 +1,4 @@
-// When an embedded broker ends, and what it leaves behind.
+// How an embedded broker affects process exit, and what it cleans up.
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -17,7 +17,7 @@ const IMPLEMENTATIONS = ['addon', 'portable'] as const;
 const TIMEOUT_MS = 30_000;
 const ENTRY = pathToFileURL(join(ROOT_DIRECTORY, 'dist/index.mjs')).href;
 
-/** Runs a module in a process of its own, with `TMPDIR` in `directory`. */
+/** Runs a module in a child process with `TMPDIR` set to `directory`. */
 function runModule(code: string, directory: string): Promise<{ readonly stdout: string }> {
   const module = `import { Broker } from ${JSON.stringify(ENTRY)};\n${code}`;
   return run(process.execPath, ['--input-type=module', '-e', module], {
@@ -77,7 +77,7 @@ test('a program that only runs a broker on its port stays alive', async (t) => {
     setTimeout(() => process.kill(process.pid, 'SIGTERM'), 1500).unref();`,
     directory.path,
   );
-  // The timer does not count: without the broker the process would end before it fires, and by no signal.
+  // The timer is unref'd, so it fires and sends SIGTERM only if the broker keeps the process alive.
   await ended;
   assert.deepEqual(readdirSync(directory.path), []);
 });

@@ -1,4 +1,4 @@
-// The program in docs/embedding.md does what the page says.
+// Runs the examples in docs/embedding.md.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-// Topics, records and settings of an embedded broker, without a client.
+// The embedded broker's API for topics, records and settings.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { CompressionTypes, Kafka, logLevel } from 'kafkajs';
