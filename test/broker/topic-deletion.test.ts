@@ -9,7 +9,7 @@ const WRITERS = 4;
 const ROUNDS = 40;
 
 testInWorlds(
-  'writers and readers of a topic that is deleted are told so, those of others notice nothing',
+  'clients of a deleted topic get errors, while clients of other topics are unaffected',
   async (world) => {
     const bench = await Bench.open(world);
     await bench.createTopic('doomed', 2, { 'internal.segment.bytes': '3000' });
@@ -62,7 +62,7 @@ testInWorlds(
   },
 );
 
-test('the files of a deleted topic stay for file.delete.delay.ms, also when one of its name is made anew', async () => {
+test('the files of a deleted topic remain for file.delete.delay.ms, even if the topic is recreated', async () => {
   const world = virtualWorld();
   const bench = await Bench.open(world);
   const configs = { 'internal.segment.bytes': '300', 'file.delete.delay.ms': '5000' };
@@ -79,7 +79,7 @@ test('the files of a deleted topic stay for file.delete.delay.ms, also when one 
   assert.equal(
     world.disk.list(`/data/${old.name}`).filter(({ name }) => name.endsWith('.log')).length,
     10,
-    'all of it is still there',
+    'all segments still exist',
   );
   await world.pass(1500);
   assert.deepEqual(named('t-0.', '-delete'), []);
@@ -87,12 +87,12 @@ test('the files of a deleted topic stay for file.delete.delay.ms, also when one 
   await world.end();
 });
 
-test('directories of new partitions are made off the loop, and a topic deleted meanwhile leaves none', async () => {
+test('partition directories are created off the event loop, and a concurrent deletion leaves none behind', async () => {
   const world = virtualWorld();
   try {
     const bench = await Bench.open(world);
     const { disk } = world;
-    disk.makeDirectory = (path) => assert.fail(`${path} is made on the loop`);
+    disk.makeDirectory = (path) => assert.fail(`${path} was created on the event loop`);
     await bench.createTopic('kept', 100);
     const create = (name: string) =>
       bench.client.call(CreateTopics, 7, {

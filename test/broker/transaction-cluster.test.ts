@@ -113,7 +113,7 @@ class Cluster {
   }
 }
 
-test('a coordinator whose metadata lags does not accept a partition that it would write no marker for', async () => {
+test('a coordinator with stale metadata rejects a partition that it could not write a marker to', async () => {
   const cluster = await Cluster.start();
   const [leader, coordinator] = [await cluster.connect(1), await cluster.connect(2)];
   await cluster.createTopic(leader, STATE_TOPIC, [2]);
@@ -148,7 +148,7 @@ test('a marker that waits for a hung follower does not delay the start of other 
 /** A hung broker is fenced after about 2 s. */
 const SHORT_SESSIONS = { 'broker.session.timeout.ms': '2000', 'broker.heartbeat.interval.ms': '500' };
 
-test('a marker in flight to a hung leader follows the leadership', async () => {
+test('a marker in flight to a hung leader is resent to the new leader', async () => {
   const cluster = await Cluster.start(SHORT_SESSIONS);
   const [coordinator, leader] = [await cluster.connect(1), await cluster.connect(2)];
   await cluster.createTopic(coordinator, STATE_TOPIC, [1]);
@@ -161,7 +161,7 @@ test('a marker in flight to a hung leader follows the leadership', async () => {
   assert.equal(await cluster.wait(stateOf(coordinator, producer)), 'CompleteCommit');
 });
 
-test('a verification in flight to a hung coordinator follows the leadership', async () => {
+test('a verification in flight to a hung coordinator is resent to the new coordinator', async () => {
   const cluster = await Cluster.start(SHORT_SESSIONS);
   const [leader, coordinator] = [await cluster.connect(1), await cluster.connect(2)];
   await cluster.createTopic(leader, STATE_TOPIC, [2, 1]);
@@ -199,7 +199,7 @@ async function healBeforeMetadata(cluster: Cluster, forMs: number): Promise<void
 }
 
 for (const heartbeats of ['fail', 'succeed'])
-  test(`a deposed coordinator whose heartbeats ${heartbeats} does not fail a producer from stale state`, async () => {
+  test(`a deposed coordinator whose heartbeats ${heartbeats} does not fail a producer based on stale state`, async () => {
     const { cluster, successor, deposed, prepared } = await deposeBroker2(async (cluster, client) => {
       const producer = await cluster.init(client, 'app');
       assert.equal(await cluster.wait(end(client, 5, producer, true)), 'INVALID_TXN_STATE');
@@ -216,7 +216,7 @@ for (const heartbeats of ['fail', 'succeed'])
     assert.equal(await cluster.write(successor, next, 'a'), 'NONE');
   });
 
-test('a deposed coordinator does not take a commit for a retry of the previous one', async () => {
+test('a deposed coordinator does not mistake a new commit for a retry of the previous one', async () => {
   const { cluster, successor, deposed, prepared } = await deposeBroker2(async (cluster, client) => {
     const producer = await cluster.init(client, 'app');
     assert.equal(await cluster.wait(add(client, producer, [['a', 0]])), 'NONE');

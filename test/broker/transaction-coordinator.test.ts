@@ -37,7 +37,7 @@ async function readableEnd({ world, client }: Bench, topic: string): Promise<num
   return answer.topics[0]?.partitions[0]?.offset ?? -2;
 }
 
-testInWorlds('transactions are listed and described by their coordinator', async (world) => {
+testInWorlds('the coordinator lists and describes transactions', async (world) => {
   const bench = await Bench.open(world);
   for (const topic of ['a', 'b']) await bench.createTopic(topic);
   const open = await TransactionalProducer.open(bench, 'open-1', 30_000);
@@ -80,7 +80,7 @@ testInWorlds('transactions are listed and described by their coordinator', async
   assert.equal(errorName((await list(bench, { pattern: '(' })).errorCode), 'INVALID_REGULAR_EXPRESSION');
 });
 
-testInWorlds('a transaction whose producer is gone is aborted at its time-out', async (world) => {
+testInWorlds('an abandoned transaction is aborted when it times out', async (world) => {
   const bench = await Bench.open(world, {
     'transaction.abort.timed.out.transaction.cleanup.interval.ms': '100',
   });
@@ -90,7 +90,7 @@ testInWorlds('a transaction whose producer is gone is aborted at its time-out', 
   assert.equal(await readableEnd(bench, 'a'), 0);
   const startMs = world.nowMs();
   while ((await readableEnd(bench, 'a')) === 0) {
-    assert.ok(world.nowMs() - startMs < 20_000, 'aborted in time');
+    assert.ok(world.nowMs() - startMs < 20_000, 'the transaction is aborted in time');
     await world.pass(50);
   }
   assert.equal(await readableEnd(bench, 'a'), 2, 'the record and its marker');
@@ -102,7 +102,7 @@ testInWorlds('a transaction whose producer is gone is aborted at its time-out', 
   assert.ok(next.producerEpoch > producer.producerEpoch);
 });
 
-test('nothing is written behind the marker of its transaction, whichever comes first', async () => {
+test('a write that races with EndTxn is never appended after the marker', async () => {
   const outcomes = new Set<string>();
   const random = new Random(5);
   for (const protocol of [FIRST_PROTOCOL, NEWER_PROTOCOL]) {
@@ -135,26 +135,29 @@ test('nothing is written behind the marker of its transaction, whichever comes f
         const request = { topics: [{ name: topic, partitionIndexes: [0] }] };
         const answer = await world.wait(bench.client.call(DescribeProducers, 0, request));
         for (const { currentTxnStartOffset } of answer.topics[0]?.partitions[0]?.activeProducers ?? [])
-          assert.equal(currentTxnStartOffset, -1, `${topic} has a transaction that nobody ends`);
+          assert.equal(currentTxnStartOffset, -1, `${topic} has a hanging transaction`);
       }
     } finally {
       await world.end();
     }
   }
-  assert.ok(outcomes.size > 1, `both come first at times: ${[...outcomes].join(' ')}`);
+  assert.ok(outcomes.size > 1, `both orderings occur: ${[...outcomes].join(' ')}`);
 });
 
-testInWorlds('a transaction may begin at once after the last, by either protocol', async (world) => {
-  const bench = await Bench.open(world);
-  await bench.createTopic('a');
-  for (const protocol of [FIRST_PROTOCOL, NEWER_PROTOCOL]) {
-    // A client can switch protocols only with a new epoch.
-    const producer = await TransactionalProducer.open(bench, 'quick');
-    for (let round = 0; round < 5; round++) {
-      if (protocol === FIRST_PROTOCOL)
-        assert.equal(errorName(await world.wait(producer.add('a'))), 'NONE', `round ${round}`);
-      assert.equal(errorName(await world.wait(producer.write('a', 'x', protocol.produce))), 'NONE');
-      assert.equal(errorName(await world.wait(producer.end(true, protocol.endTxn))), 'NONE');
+testInWorlds(
+  'a transaction can start immediately after the previous one in both protocols',
+  async (world) => {
+    const bench = await Bench.open(world);
+    await bench.createTopic('a');
+    for (const protocol of [FIRST_PROTOCOL, NEWER_PROTOCOL]) {
+      // A client can switch protocols only with a new epoch.
+      const producer = await TransactionalProducer.open(bench, 'quick');
+      for (let round = 0; round < 5; round++) {
+        if (protocol === FIRST_PROTOCOL)
+          assert.equal(errorName(await world.wait(producer.add('a'))), 'NONE', `round ${round}`);
+        assert.equal(errorName(await world.wait(producer.write('a', 'x', protocol.produce))), 'NONE');
+        assert.equal(errorName(await world.wait(producer.end(true, protocol.endTxn))), 'NONE');
+      }
     }
-  }
-});
+  },
+);

@@ -119,14 +119,11 @@ brokerTest(
   },
 );
 
-brokerTest(
-  'a new producer of the second protocol must start at sequence 0',
-  async ({ world, client, producer }) => {
-    const write = (sequence: number) => world.wait(produce(client, 12, producer, [{ topic: 'a', sequence }]));
-    assert.equal(await write(1), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
-    assert.deepEqual([await write(0), await write(1)], ['NONE', 'NONE']);
-  },
-);
+brokerTest('a new transaction V2 producer must start at sequence 0', async ({ world, client, producer }) => {
+  const write = (sequence: number) => world.wait(produce(client, 12, producer, [{ topic: 'a', sequence }]));
+  assert.equal(await write(1), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
+  assert.deepEqual([await write(0), await write(1)], ['NONE', 'NONE']);
+});
 
 brokerTest(
   'a batch that fails verification does not block the earlier batches of its producer',
@@ -140,7 +137,7 @@ brokerTest(
 );
 
 brokerTest(
-  'a transactional batch without a producer id is appended but opens no transaction',
+  'a transactional batch without a producer ID is appended but opens no transaction',
   async ({ world, client, producer }) => {
     const anonymous = { ...producer, producerId: -1 };
     assert.equal(await world.wait(produce(client, 12, anonymous, [{ topic: 'a', sequence: 0 }])), 'NONE');
@@ -148,7 +145,7 @@ brokerTest(
   },
 );
 
-brokerTest('a Produce request with two producer ids is rejected', async ({ world, client, producer }) => {
+brokerTest('a Produce request with two producer IDs is rejected', async ({ world, client, producer }) => {
   const second = await world.wait(init(client, 'second'));
   const writes = [
     { topic: 'a', sequence: 0, producer: second },
@@ -179,7 +176,7 @@ brokerTest(
 );
 
 brokerTest(
-  'offsets of a fenced producer fail without affecting other clients',
+  'an offset commit from a fenced producer fails without affecting other clients',
   async ({ world, bench, client, other, producer }) => {
     assert.equal(await world.wait(commitOffsets(client, 5, producer, ['a'])), 'NONE');
     await world.wait(abortMarker(client, { ...producer, producerEpoch: 1 }, OFFSETS));
@@ -207,7 +204,7 @@ brokerTest(
 );
 
 brokerTest(
-  'offsets with a stale member epoch get an error that lets the producer abort',
+  'an offset commit with a stale member epoch gets an abortable error',
   async ({ world, client, producer }) => {
     const { memberEpoch } = await world.wait(client.call(ConsumerGroupHeartbeat, 1, JOIN));
     const commit = (generationId: number) =>
@@ -218,7 +215,7 @@ brokerTest(
 );
 
 brokerTest(
-  'offsets and markers without a valid producer id are rejected',
+  'offset commits and markers without a valid producer ID are rejected',
   async ({ world, client, producer }) => {
     const nobody = { ...producer, producerId: -1, producerEpoch: -1 };
     assert.equal(await world.wait(commitOffsets(client, 3, nobody, ['a'])), 'INVALID_PRODUCER_ID_MAPPING');
@@ -229,7 +226,7 @@ brokerTest(
 );
 
 brokerTest(
-  'errors of the transaction log reach clients as coordinator errors, and markers complete later',
+  'transaction log failures are returned as coordinator errors, and the commit completes later',
   async ({ world, client, producer }) => {
     await world.wait(add(client, producer, [['a', 0]]));
     expectErrors(/ENOSPC/);
@@ -261,7 +258,7 @@ brokerTest(
 );
 
 brokerTest(
-  'offsets of a topic that is created while the request waits are not acknowledged',
+  'offsets for a topic that is created while the request waits are not acknowledged',
   async ({ world, bench, other, producer }) => {
     const committing = commitOffsets(other, 5, producer, ['a', 'late']);
     await world.pass(0.5);
@@ -305,7 +302,7 @@ async function callWithInvalidName<Q extends MessageSpec, R extends MessageSpec>
 }
 
 brokerTest(
-  'a name that fits a request but not a record fails only that request',
+  'a name that fits in a request but not in a record fails only that request',
   async ({ world, client }) => {
     const initialized = callWithInvalidName(client, InitProducerId, 4, {
       transactionalId: LONG_NAME,
@@ -318,16 +315,13 @@ brokerTest(
   },
 );
 
-brokerTest(
-  'partition verification is switched off and on while the broker runs',
-  async ({ world, client, producer }) => {
-    const writeWith = async (value: string, topic: string) => {
-      const configs = [{ name: 'transaction.partition.verification.enable', configOperation: 0, value }];
-      const resources = [{ resourceType: 4, resourceName: '', configs }];
-      await world.wait(client.call(IncrementalAlterConfigs, 1, { resources, validateOnly: false }));
-      return await world.wait(produce(client, 9, producer, [{ topic, sequence: 0 }]));
-    };
-    assert.equal(await writeWith('false', 'a'), 'NONE');
-    assert.equal(await writeWith('true', 'b'), 'INVALID_TXN_STATE');
-  },
-);
+brokerTest('partition verification can be toggled dynamically', async ({ world, client, producer }) => {
+  const writeWith = async (value: string, topic: string) => {
+    const configs = [{ name: 'transaction.partition.verification.enable', configOperation: 0, value }];
+    const resources = [{ resourceType: 4, resourceName: '', configs }];
+    await world.wait(client.call(IncrementalAlterConfigs, 1, { resources, validateOnly: false }));
+    return await world.wait(produce(client, 9, producer, [{ topic, sequence: 0 }]));
+  };
+  assert.equal(await writeWith('false', 'a'), 'NONE');
+  assert.equal(await writeWith('true', 'b'), 'INVALID_TXN_STATE');
+});

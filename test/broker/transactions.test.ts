@@ -107,7 +107,7 @@ async function open(world: Parameters<typeof Bench.open>[0]): Promise<Transactio
 }
 
 testInWorlds(
-  'READ_COMMITTED stops before the first open transaction and is told what was aborted',
+  'READ_COMMITTED stops at the first open transaction and lists aborted transactions',
   async (world) => {
     const transactions = await open(world);
     await transactions.plain('0');
@@ -143,7 +143,7 @@ testInWorlds(
 );
 
 testInWorlds(
-  'a long poll of READ_COMMITTED is answered by the marker, not by records of the transaction',
+  "a READ_COMMITTED long poll is completed by the marker, not by the transaction's records",
   async (world) => {
     const transactions = await open(world);
     const { bench } = transactions;
@@ -163,28 +163,31 @@ testInWorlds(
   },
 );
 
-testInWorlds('a session of READ_COMMITTED gets the aborted transactions of each answer', async (world) => {
-  const transactions = await open(world);
-  const { bench } = transactions;
-  const session = async (sessionId: number, sessionEpoch: number, fetchOffset: number) => {
-    const partitions = [{ partition: 0, fetchOffset, partitionMaxBytes: 1 << 20 }];
-    const topics = [{ topic: 't', partitions }];
-    const bounds = { maxWaitMs: 0, minBytes: 1, maxBytes: 1 << 20, isolationLevel: READ_COMMITTED };
-    return world.wait(bench.client.call(Fetch, 12, { ...bounds, sessionId, sessionEpoch, topics }));
-  };
-  const { sessionId } = await session(0, 0, 0);
-  await transactions.write(1, 'a');
-  await transactions.end(1, 'ABORT');
-  const first = (await session(sessionId, 1, 0)).responses[0]?.partitions[0];
-  assert.deepEqual(first?.abortedTransactions, [{ producerId: 1, firstOffset: 0 }]);
-  await transactions.write(1, 'b');
-  await transactions.end(1, 'COMMIT');
-  const second = (await session(sessionId, 2, 2)).responses[0]?.partitions[0];
-  assert.deepEqual(second?.abortedTransactions, []);
-  assert.deepEqual(dataIn(second?.records ?? null, 2), ['b']);
-});
+testInWorlds(
+  'each response in a READ_COMMITTED fetch session lists its own aborted transactions',
+  async (world) => {
+    const transactions = await open(world);
+    const { bench } = transactions;
+    const session = async (sessionId: number, sessionEpoch: number, fetchOffset: number) => {
+      const partitions = [{ partition: 0, fetchOffset, partitionMaxBytes: 1 << 20 }];
+      const topics = [{ topic: 't', partitions }];
+      const bounds = { maxWaitMs: 0, minBytes: 1, maxBytes: 1 << 20, isolationLevel: READ_COMMITTED };
+      return world.wait(bench.client.call(Fetch, 12, { ...bounds, sessionId, sessionEpoch, topics }));
+    };
+    const { sessionId } = await session(0, 0, 0);
+    await transactions.write(1, 'a');
+    await transactions.end(1, 'ABORT');
+    const first = (await session(sessionId, 1, 0)).responses[0]?.partitions[0];
+    assert.deepEqual(first?.abortedTransactions, [{ producerId: 1, firstOffset: 0 }]);
+    await transactions.write(1, 'b');
+    await transactions.end(1, 'COMMIT');
+    const second = (await session(sessionId, 2, 2)).responses[0]?.partitions[0];
+    assert.deepEqual(second?.abortedTransactions, []);
+    assert.deepEqual(dataIn(second?.records ?? null, 2), ['b']);
+  },
+);
 
-testInWorlds('open and aborted transactions outlive a stop and a kill', async (world) => {
+testInWorlds('open and aborted transactions survive a shutdown and a kill', async (world) => {
   const transactions = await open(world);
   const { bench } = transactions;
   await transactions.write(1, 'aborted');
@@ -221,7 +224,7 @@ testInWorlds('open and aborted transactions outlive a stop and a kill', async (w
   assert.equal(await transactions.latest(READ_COMMITTED), 5);
 });
 
-testInWorlds('DescribeProducers says what a log knows of its producers', async (world) => {
+testInWorlds("DescribeProducers returns the partition's producer state", async (world) => {
   const transactions = await open(world);
   const startMs = world.wallMs();
   assert.deepEqual((await transactions.producers()).activeProducers, []);
@@ -248,7 +251,7 @@ testInWorlds('DescribeProducers says what a log knows of its producers', async (
   assert.equal(await errorOf('no/topic'), 'INVALID_TOPIC_EXCEPTION');
 });
 
-test('the aborted transactions of segments that are not in memory are read by a thread', async () => {
+test('the transaction index of a cold segment is read on a worker thread', async () => {
   const world = virtualWorld();
   try {
     const bench = await Bench.open(world, { 'log.segment.bytes': '1048576' });

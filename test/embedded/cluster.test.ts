@@ -53,7 +53,7 @@ async function writeAndRead(
 }
 
 for (const io of ['addon', 'portable'])
-  test(`what is acknowledged survives the death of a node, and the others go on (${io})`, async () => {
+  test(`acknowledged records survive a node kill, and the other nodes keep serving (${io})`, async () => {
     await using cluster = await Broker.startCluster({
       topics: { orders: { partitions: 6 } },
       settings: { 'odradek.io': io },
@@ -78,7 +78,7 @@ for (const io of ['addon', 'portable'])
     }
   });
 
-test('a node that is killed under load has every acknowledged record afterwards, and none twice', async () => {
+test('a node killed under load keeps every acknowledged record without duplicates', async () => {
   await using cluster = await Broker.startCluster({ topics: { orders: { partitions: 3 } } });
   for (const [round, node] of cluster.nodes.entries()) {
     const partition = await partitionLedBy(cluster, 'orders', node);
@@ -97,7 +97,7 @@ test('a node that is killed under load has every acknowledged record afterwards,
     const written = (await settled).flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
     const found = (await cluster.records('orders', { partition })).map(({ value }) => String(value));
     const distinct = new Set(found);
-    assert.ok(before < 2_000, 'it was killed while records were written');
+    assert.ok(before < 2_000, 'the node was killed while writes were in flight');
     assert.equal(distinct.size, found.length);
     assert.deepEqual(
       written.filter((value) => !distinct.has(String(value))),
@@ -106,7 +106,7 @@ test('a node that is killed under load has every acknowledged record afterwards,
   }
 });
 
-test('a killed node closes its connections at once and leaves no marker of a clean stop, a stopped one does', async () => {
+test('kill closes connections immediately, and only a graceful stop writes the clean shutdown marker', async () => {
   await using cluster = await Broker.startCluster({ topics: ['orders'] });
   const [first, second, third] = cluster.nodes as [ClusterNode, ClusterNode, ClusterNode];
   const socket = connect(second.port, '127.0.0.1');
@@ -133,7 +133,7 @@ test('a killed node closes its connections at once and leaves no marker of a cle
   );
 });
 
-test('a node is killed while it starts and while it stops', async () => {
+test('a node can be killed during startup and shutdown', async () => {
   await using cluster = await Broker.startCluster();
   const [, second] = cluster.nodes as [ClusterNode, ClusterNode];
   const stopped = assert.rejects(second.stop(), { code: 'KILLED' });
@@ -153,7 +153,7 @@ test('a node is killed while it starts and while it stops', async () => {
   await alone;
 });
 
-test('a data directory is taken up by as many nodes, and by nothing else', async (t) => {
+test("a cluster's data directory can be reopened only with the same number of nodes", async (t) => {
   const directory = temporaryDirectory('cluster');
   t.after(directory.remove);
   const dataDirectory = join(directory.path, 'data');
@@ -169,7 +169,7 @@ test('a data directory is taken up by as many nodes, and by nothing else', async
   assert.equal(found.length, values.length);
 });
 
-test('a forgotten cluster lets the process end and removes its directory', async (t) => {
+test('an unclosed cluster lets the process exit and removes its directory', async (t) => {
   const directory = temporaryDirectory('forgotten-cluster');
   t.after(directory.remove);
   const entry = pathToFileURL(join(ROOT_DIRECTORY, 'dist/index.mjs')).href;
@@ -214,7 +214,11 @@ test('consumers read from the node in their rack', async () => {
   await eventually('all records are read', () => bytes >= expected, { timeoutMs: 20_000 });
   await consumer.disconnect();
   assert.equal(bytes, expected);
-  assert.deepEqual(moves, Array(2).fill('Preferred read replica is now 2'), 'node 2 leads the third');
+  assert.deepEqual(
+    moves,
+    Array(2).fill('Preferred read replica is now 2'),
+    'node 2 already leads the third partition',
+  );
 });
 
 const REFUSED: readonly (readonly [ClusterOptions, RegExp])[] = [
@@ -226,7 +230,7 @@ const REFUSED: readonly (readonly [ClusterOptions, RegExp])[] = [
   [{ port: 65_535 }, /port 65535 of listeners cannot be counted up for 3 nodes/],
 ];
 for (const [options, message] of REFUSED)
-  test(`a cluster with ${JSON.stringify(options)} says what is wrong`, async () => {
+  test(`starting a cluster with ${JSON.stringify(options)} fails with a descriptive error`, async () => {
     await assert.rejects(Broker.startCluster(options), (error: BrokerError) => {
       assert.equal(error.code, 'CONFIG_INVALID');
       assert.match(error.message, message);

@@ -47,7 +47,7 @@ async function endOffset(): Promise<number> {
   return ((await broker.records(TOPIC)).at(-1)?.offset ?? -1) + 1;
 }
 
-test('kafkajs produces again after an error, and nothing was written before', async () => {
+test('kafkajs retries after an injected error, and the failed attempts write nothing', async () => {
   const from = await endOffset();
   const producer = kafkajs().producer();
   await producer.connect();
@@ -68,7 +68,7 @@ const RETRIED: readonly FaultOptions[] = [
   { delayMs: 50 },
 ];
 for (const options of RETRIED)
-  test(`an idempotent producer writes once in spite of ${JSON.stringify(options)}`, async () => {
+  test(`an idempotent producer writes exactly once despite ${JSON.stringify(options)}`, async () => {
     const from = await endOffset();
     const values = ['x'.repeat(900_000), 'small', 'y'.repeat(900_000)];
     await withProducer(async (producer) => {
@@ -83,7 +83,7 @@ for (const options of RETRIED)
     assert.deepEqual(await valuesFrom(from), ['known', ...values]);
   });
 
-test('a connection that is closed after the request leaves its records', async () => {
+test('a disconnect after the request keeps its records, and a disconnect before it does not', async () => {
   const from = await endOffset();
   const producer = kafkajs().producer({ retry: { retries: 0 } });
   await producer.connect();
@@ -95,7 +95,7 @@ test('a connection that is closed after the request leaves its records', async (
   assert.deepEqual(await valuesFrom(from), ['written']);
 });
 
-test('a consumer goes on after failed fetches and lookups', async () => {
+test('a consumer recovers from failed fetches and lookups', async () => {
   await broker.produce(TOPIC, 'for the consumer');
   const faults = [
     broker.failNext('Metadata', { error: 'LEADER_NOT_AVAILABLE' }),
@@ -118,7 +118,7 @@ test('a consumer goes on after failed fetches and lookups', async () => {
   );
 });
 
-test('groups of kafkajs form in spite of errors of the coordinator', async () => {
+test('a kafkajs group forms despite coordinator errors', async () => {
   await broker.produce(TOPIC, 'for the group');
   const faults = [
     broker.failNext('FindCoordinator', { error: 'COORDINATOR_NOT_AVAILABLE' }),
@@ -139,7 +139,7 @@ test('groups of kafkajs form in spite of errors of the coordinator', async () =>
   );
 });
 
-test('a fault strikes only the topic and the client that it names, and can be taken back', async () => {
+test('a fault affects only the specified topic and client, and can be cleared', async () => {
   const ofTopic = broker.failNext('Produce', { error: 'TOPIC_AUTHORIZATION_FAILED', topic: 'others' });
   const ofClient = broker.failNext('Metadata', { disconnect: 'before', clientId: 'somebody else' });
   await withProducer(async (producer) => {
@@ -154,7 +154,7 @@ test('a fault strikes only the topic and the client that it names, and can be ta
   assert.deepEqual([cleared.struck, kept.struck], [0, 1]);
 });
 
-test('a topic is created after the error of the first attempt', async () => {
+test('CreateTopics succeeds after an injected error on the first attempt', async () => {
   const fault = broker.failNext('CreateTopics', { error: 'NOT_CONTROLLER' });
   const admin = new Admin(ports, { bootstrap: [broker.bootstrapServers] });
   const [failed] = await admin.createTopics([{ name: 'new' }]);
@@ -164,7 +164,7 @@ test('a topic is created after the error of the first attempt', async () => {
   assert.deepEqual([created?.error, fault.struck], [null, 1]);
 });
 
-test('a broker closes in time while requests are late', async () => {
+test('close does not wait out an injected delay', async () => {
   await using other = await Broker.start({ topics: [TOPIC] });
   other.failNext('Produce', { delayMs: 60_000 });
   const producer = new Producer(ports, { bootstrap: [other.bootstrapServers] });
@@ -185,6 +185,6 @@ const REFUSED: readonly (readonly [string, object, RegExp])[] = [
   ['Produce', { error: 'INVALID_RECORD', times: 0 }, /1 or more/],
 ];
 for (const [api, options, message] of REFUSED)
-  test(`the fault ${api} ${JSON.stringify(options)} is refused`, () => {
+  test(`the fault ${api} ${JSON.stringify(options)} is rejected`, () => {
     assert.throws(() => broker.failNext(api, options), message);
   });

@@ -29,7 +29,7 @@ function runModule(code: string, directory: string): Promise<{ readonly stdout: 
 for (const io of IMPLEMENTATIONS) {
   const start = `await Broker.start({ settings: { 'odradek.io': '${io}' }, topics: ['orders'] })`;
 
-  test(`a forgotten broker lets the process end and removes its directory (${io})`, async (t) => {
+  test(`an unclosed broker lets the process exit and removes its directory (${io})`, async (t) => {
     const directory = temporaryDirectory('forgotten');
     t.after(directory.remove);
     const { stdout } = await runModule(
@@ -42,7 +42,7 @@ for (const io of IMPLEMENTATIONS) {
     assert.deepEqual(readdirSync(directory.path), []);
   });
 
-  test(`a broker serves while something else keeps the process alive (${io})`, async (t) => {
+  test(`a broker keeps serving while something else keeps the process alive (${io})`, async (t) => {
     const directory = temporaryDirectory('serves');
     t.after(directory.remove);
     const { stdout } = await runModule(
@@ -59,7 +59,7 @@ for (const io of IMPLEMENTATIONS) {
     assert.equal(stdout, 'connected\n');
   });
 
-  test(`process.exit removes the directory, too (${io})`, async (t) => {
+  test(`process.exit also removes the directory (${io})`, async (t) => {
     const directory = temporaryDirectory('exits');
     t.after(directory.remove);
     await runModule(`${start}; process.exit();`, directory.path);
@@ -67,7 +67,7 @@ for (const io of IMPLEMENTATIONS) {
   });
 }
 
-test('a program that only runs a broker on its port stays alive', async (t) => {
+test('a broker on an explicit port keeps the process alive', async (t) => {
   const directory = temporaryDirectory('server');
   t.after(directory.remove);
   const port = await freePort();
@@ -82,7 +82,7 @@ test('a program that only runs a broker on its port stays alive', async (t) => {
   assert.deepEqual(readdirSync(directory.path), []);
 });
 
-test('keepAlive, ref and unref decide whether the process stays alive', async (t) => {
+test('keepAlive, ref and unref control whether the process stays alive', async (t) => {
   const directory = temporaryDirectory('references');
   t.after(directory.remove);
   const { stdout } = await runModule(
@@ -101,7 +101,7 @@ test('keepAlive, ref and unref decide whether the process stays alive', async (t
 });
 
 for (const io of IMPLEMENTATIONS)
-  test(`close ends soon beside clients that wait, write and come back (${io})`, async (t) => {
+  test(`close finishes promptly despite clients that poll, write and reconnect (${io})`, async (t) => {
     const broker = await Broker.start({ topics: ['orders'], settings: { 'odradek.io': io } });
     const program = join(ROOT_DIRECTORY, 'test/embedded/busy-clients.ts');
     const clients = spawn(process.execPath, [program, broker.bootstrapServers], {

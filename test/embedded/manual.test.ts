@@ -7,10 +7,10 @@ import { test } from 'node:test';
 import { ROOT_DIRECTORY } from '../harness/environment.ts';
 import { run } from '../harness/run.ts';
 
-test('the blocks of docs/embedding.md run as one program', async () => {
+test('the code blocks in docs/embedding.md run as one program', async () => {
   const page = readFileSync(join(ROOT_DIRECTORY, 'docs/embedding.md'), 'utf8');
   const blocks = [...page.matchAll(/^```js\n(.*?)^```$/gms)].map(([, block]) => block);
-  assert.ok(blocks.length >= 5, 'the page has its examples');
+  assert.ok(blocks.length >= 5, 'the page contains at least five examples');
   const { stdout } = await run(process.execPath, ['--input-type=module', '-e', blocks.join('\n')], {
     timeoutMs: 60_000,
     cwd: ROOT_DIRECTORY,

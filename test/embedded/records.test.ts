@@ -18,7 +18,7 @@ before(async () => {
 });
 after(() => broker.close());
 
-test('topics exist when the broker has started, and others are not created', async () => {
+test('configured topics exist after startup, and no others are created', async () => {
   const kafka = new Kafka({ brokers: [broker.bootstrapServers], logLevel: logLevel.NOTHING });
   const admin = kafka.admin();
   await admin.connect();
@@ -37,7 +37,7 @@ test('topics exist when the broker has started, and others are not created', asy
   await assert.rejects(broker.records('unknown'), { code: 'UNKNOWN_TOPIC_OR_PARTITION' });
 });
 
-test('records come back as they were given', async () => {
+test('records are read back exactly as produced', async () => {
   const timestamp = Date.UTC(2026, 1, 3);
   const given: Producible[] = [
     { key: 'a', value: 'text', headers: { trace: '7', none: null }, timestamp, partition: 1 },
@@ -82,7 +82,7 @@ test('records come back as they were given', async () => {
   await assert.rejects(broker.records('orders', { partition: 3 }), /partitions 0 to 2/);
 });
 
-test('records of a megabyte and many at once are written and read, also in parallel', async () => {
+test('1 MB records and large batches can be written and read concurrently', async () => {
   const values = Array.from({ length: 12 }, (_, i) => Buffer.alloc(1_000_000, i));
   await broker.produce(
     'large',
@@ -104,7 +104,7 @@ test('records of a megabyte and many at once are written and read, also in paral
   await assert.rejects(broker.produce('large', Buffer.alloc(2_100_000)), { code: 'MESSAGE_TOO_LARGE' });
 });
 
-test('records of other clients are read, also compressed ones', async () => {
+test('compressed records from another client can be read', async () => {
   const kafka = new Kafka({ brokers: [broker.bootstrapServers], logLevel: logLevel.NOTHING });
   const producer = kafka.producer();
   await producer.connect();
@@ -122,7 +122,7 @@ test('records of other clients are read, also compressed ones', async () => {
   );
 });
 
-test('what is no record is refused', async () => {
+test('invalid records are rejected', async () => {
   const refused: unknown[] = [7, null, { value: { a: 1 } }, { value: 'x', timestamp: Number.NaN }, {}];
   for (const record of refused)
     await assert.rejects(broker.produce('orders', record as Producible), { code: 'RECORD_INVALID' });
@@ -130,7 +130,7 @@ test('what is no record is refused', async () => {
   await assert.rejects(beyond, { code: 'UNKNOWN_TOPIC_OR_PARTITION' });
 });
 
-test('a broker is reached at its listener, whatever it advertises', async () => {
+test('produce and records use the bound listener, not the advertised address', async () => {
   await using other = await Broker.start({
     settings: { 'advertised.listeners': 'PLAINTEXT://broker.invalid:9092' },
   });
@@ -152,7 +152,7 @@ const REFUSED: readonly (readonly [StartOptions, RegExp])[] = [
   [{ topics: ['no spaces'] }, /Topic no spaces: .*INVALID_TOPIC_EXCEPTION/],
 ];
 for (const [options, message] of REFUSED)
-  test(`a start with ${JSON.stringify(options)} says what is wrong`, async () => {
+  test(`starting with ${JSON.stringify(options)} fails with a descriptive error`, async () => {
     await assert.rejects(Broker.start(options), (error: BrokerError) => {
       assert.equal(error.code, 'CONFIG_INVALID');
       assert.match(error.message, message);
