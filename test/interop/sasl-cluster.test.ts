@@ -1,4 +1,4 @@
-// Three nodes whose listeners all have SASL: they log in to one another, form a cluster and serve clients.
+// Forms a three-node cluster with SASL on every listener, including inter-broker and controller connections.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,13 +23,13 @@ import { temporaryDirectory } from '../harness/temporary.ts';
 import { eventually } from '../harness/wait.ts';
 
 const TIMEOUT_MS = 40_000;
-/** A short line and one that is longer than any login may be. */
+/** A short record and one larger than the maximum request size before authentication. */
 const LINES = `one\n${'x'.repeat(900_000)}\n`;
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 const SCRAM = 'org.apache.kafka.common.security.scram.ScramLoginModule required';
 const CLUSTER_ID = 'ZTKbdLGDQw2YIxJ8EqLr2g';
 
-/** Asks one node for a delegation token, with this project's own client. */
+/** Requests a delegation token from one node with the built-in client. */
 async function createToken(bootstrap: string, mechanism: string, jaas: string) {
   const properties = new Map([
     ['sasl.mechanism', mechanism],
@@ -54,7 +54,7 @@ async function createToken(bootstrap: string, mechanism: string, jaas: string) {
   }
 }
 
-/** Formats three nodes, each with a first user of SCRAM. */
+/** Formats three nodes with an initial SCRAM user. */
 async function prepareNodes(t: TestContext): Promise<BrokerProcess[]> {
   const ports = await takePorts(6);
   const directory = temporaryDirectory('sasl-cluster');

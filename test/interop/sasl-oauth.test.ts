@@ -1,4 +1,4 @@
-// Real clients log in by OAUTHBEARER.
+// Authenticates real clients with OAUTHBEARER.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -26,18 +26,18 @@ import { temporaryDirectory } from '../harness/temporary.ts';
 import { eventually } from '../harness/wait.ts';
 
 const TIMEOUT_MS = 30_000;
-/** A short line and one that is longer than any login may be. */
+/** A short record and one larger than the maximum request size before authentication. */
 const LINES = `one\n${'x'.repeat(900_000)}\n`;
 const MODULE = 'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required';
 
-/** A broker with a listener for OAUTHBEARER. */
+/** A broker with an OAUTHBEARER listener. */
 interface Secured {
   readonly bootstrap: string;
   readonly directory: string;
   readonly process: BrokerProcess;
 }
 
-/** Starts a node whose parts log in to one another by OAUTHBEARER, too. */
+/** Starts a broker that also uses OAUTHBEARER for inter-broker connections. */
 async function startSecured(t: TestContext, settings: string): Promise<Secured> {
   const [port = 0, controllerPort = 0] = await takePorts(2);
   const directory = temporaryDirectory('sasl-oauth');
@@ -71,7 +71,7 @@ ${settings}
   return { bootstrap: broker.bootstrap, directory: directory.path, process: broker };
 }
 
-/** Runs kcat with settings of librdkafka. */
+/** Runs kcat with the given librdkafka properties. */
 function kcat(
   { bootstrap }: Secured,
   settings: Readonly<Record<string, string>>,
@@ -87,7 +87,7 @@ function kcat(
   });
 }
 
-/** What a user sees with kafkajs, which is given the token. */
+/** Lists topics with kafkajs, authenticating with `token`. */
 async function topicsOf({ bootstrap }: Secured, token: string): Promise<string[]> {
   const kafka = new Kafka({
     brokers: [bootstrap],
@@ -158,18 +158,18 @@ test('clients log in with tokens without a signature, where nothing else is set 
   });
 });
 
-/** An identity provider on this machine. */
+/** A local mock identity provider. */
 interface Provider {
   readonly url: string;
-  /** Signs a token as it would. */
+  /** Returns a token signed with the provider's key. */
   readonly sign: (subject: string, lifetimeSeconds?: number) => Promise<string>;
-  /** Clients that were given a token, in order. */
+  /** IDs of the clients that obtained a token, in request order. */
   readonly given: readonly string[];
 }
 
 const SECRETS: Readonly<Record<string, string>> = { node: 'node-secret', anna: 'anna-secret' };
 
-/** Has its keys at `/keys`, and gives tokens at `/token` to clients with their secret. */
+/** Serves the JWKS at `/keys` and issues tokens at `/token` to clients with valid credentials. */
 async function startProvider(t: TestContext): Promise<Provider> {
   const { privateKey, publicKey } = await generateKeyPair('ES256');
   const keys = JSON.stringify({ keys: [{ ...(await exportJWK(publicKey)), kid: 'one' }] });
@@ -206,7 +206,7 @@ async function startProvider(t: TestContext): Promise<Provider> {
 const HANDSHAKE = callOf(SaslHandshakeRequest, SaslHandshakeResponse);
 const AUTHENTICATE = callOf(SaslAuthenticateRequest, SaslAuthenticateResponse);
 
-/** One connection, on which a client can log in again and again. */
+/** A raw connection that supports re-authentication. */
 class Session {
   readonly #connection: RawConnection;
 
@@ -224,7 +224,7 @@ class Session {
     return call.decode(call.maxVersion, frame, 0, frame.length);
   }
 
-  /** Logs in as soon as the session may be renewed. */
+  /** Authenticates, retrying the handshake until the broker allows re-authentication. */
   async logIn(token: string): Promise<SaslAuthenticateResponse> {
     await eventually(
       'the node takes a login',
@@ -238,7 +238,7 @@ class Session {
 
 const HANDLERS = 'org.apache.kafka.common.security.oauthbearer.OAuthBearer';
 
-/** Properties of a client that gets its tokens there. */
+/** Properties for a client that obtains its tokens from the provider. */
 const clientOf = ({ url }: Provider, id: string, secret: string) => [
   `sasl.login.callback.handler.class=${HANDLERS}LoginCallbackHandler`,
   `sasl.oauthbearer.token.endpoint.url=${url}/token`,
@@ -335,7 +335,7 @@ ${prefix}.sasl.oauthbearer.expected.audience=kafka`,
   });
 });
 
-/** A controller that is a broker too, and a second broker, which log in to one another as `node`. */
+/** Prepares a combined node and a broker-only node that authenticate to each other as `node`. */
 async function prepareNodes(t: TestContext, { url }: Provider): Promise<BrokerProcess[]> {
   const [firstPort = 0, secondPort = 0, controllerPort = 0] = await takePorts(3);
   const directory = temporaryDirectory('sasl-oauth-cluster');

@@ -1,5 +1,5 @@
-// The same steps of a login with Apache Kafka and with Odradek: both answer the same, and end the same
-// connections. The project's own client logs in to both.
+// Sends the same SASL exchanges to Apache Kafka and Odradek and checks that both respond and close
+// connections identically. Also authenticates the built-in client to both.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -41,7 +41,7 @@ const USER = 'SCRAM-SHA-512=[name=ben,password=ben-secret]';
 const HANDSHAKE = callOf(SaslHandshakeRequest, SaslHandshakeResponse);
 const AUTHENTICATE = callOf(SaslAuthenticateRequest, SaslAuthenticateResponse);
 
-/** A request with its version. */
+/** An API, a request body and the version to send. */
 type Step = readonly [Call<object, object>, object, number];
 
 const step = <Q, A>(call: Call<Q, A>, request: Q, version = call.maxVersion): Step => [
@@ -56,7 +56,7 @@ const plain = step(HANDSHAKE, { mechanism: 'PLAIN' });
 const metadata = step(METADATA, { topics: [] }, 1);
 const anna = token('\0anna\0anna-secret');
 
-/** Requests of one connection each. */
+/** Request sequences, each sent on a new connection. */
 const CONVERSATIONS: Readonly<Record<string, readonly Step[]>> = {
   'log in, and use it': [versions, plain, anna, metadata],
   'log in without asking for versions': [plain, anna, metadata],
@@ -85,14 +85,14 @@ const oauth = step(HANDSHAKE, { mechanism: 'OAUTHBEARER' });
 const encoded = (fields: object) => Buffer.from(JSON.stringify(fields)).toString('base64url');
 const now = Math.floor(Date.now() / 1000);
 const claims = { sub: 'anna', scope: ['read'], iat: now - 5, exp: now + 3600 };
-/** A token without a signature, in the first message of a client. */
+/** Builds the initial client message with an unsigned token. */
 const bearer = (changes: object, end = '', header = 'n,,') =>
   token(
     `${header}\u0001auth=Bearer ${encoded({ alg: 'none' })}.${encoded({ ...claims, ...changes })}.${end}\u0001\u0001`,
   );
 const acknowledged = token('\u0001');
 
-/** Those of OAUTHBEARER. */
+/** Request sequences for OAUTHBEARER. */
 const OAUTH_CONVERSATIONS: Readonly<Record<string, readonly Step[]>> = {
   'a token': [oauth, bearer({}), metadata],
   'a token with extensions': [oauth, bearer({}, '\u0001tenant=a b'), metadata],
@@ -110,7 +110,7 @@ const OAUTH_CONVERSATIONS: Readonly<Record<string, readonly Step[]>> = {
   'an acknowledgement of nothing': [oauth, acknowledged],
 };
 
-/** What became of each request, as far as logins are concerned. */
+/** Returns the SASL fields of each response, followed by the final state of the connection. */
 async function outcomesOf(port: number, steps: readonly Step[]): Promise<unknown[]> {
   const connection = await RawConnection.open(port);
   const outcomes: unknown[] = [];
@@ -132,7 +132,7 @@ async function outcomesOf(port: number, steps: readonly Step[]): Promise<unknown
   return [...outcomes, isOver ? 'over' : 'open'];
 }
 
-/** Apache Kafka, or Odradek with the same configuration. @returns the port with SASL */
+/** Starts Apache Kafka, or Odradek with the same configuration, and returns the SASL port. */
 async function start(
   t: TestContext,
   tools: KafkaTools,
@@ -165,7 +165,7 @@ async function start(
   return saslPort;
 }
 
-/** The project's own client logs in by each mechanism. */
+/** Authenticates the built-in client with each mechanism. */
 async function useOwnClient(port: number): Promise<void> {
   const { ports, close } = realPorts();
   const logins = [
@@ -194,7 +194,7 @@ test('logins go the same way with Apache Kafka', async (t) => {
   }
 });
 
-/** First messages with tokens that a provider has signed, or not; its keys go into a file. */
+/** Builds exchanges with valid and invalid signed tokens, and writes the provider's JWKS to `keyFile`. */
 async function signedConversations(keyFile: string): Promise<Record<string, readonly Step[]>> {
   const [known, unknown] = [await generateKeyPair('RS256'), await generateKeyPair('RS256')];
   writeFileSync(keyFile, JSON.stringify({ keys: [{ ...(await exportJWK(known.publicKey)), kid: 'known' }] }));

@@ -1,4 +1,5 @@
-// Real clients log in by SASL: what they may do then, and how they learn that they may not.
+// Authenticates real clients with PLAIN, SCRAM and delegation tokens, and checks the errors for bad
+// credentials.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,19 +15,19 @@ import { run, type RunResult } from '../harness/run.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 
 const TIMEOUT_MS = 30_000;
-/** A short line and one that is longer than any login may be. */
+/** A short record and one larger than the maximum request size before authentication. */
 const LINES = `one\n${'x'.repeat(900_000)}\n`;
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 const SCRAM = 'org.apache.kafka.common.security.scram.ScramLoginModule required';
 
-/** A broker on which users of each mechanism can log in. */
+/** A broker with PLAIN and SCRAM enabled. */
 interface Secured {
   readonly bootstrap: string;
   readonly directory: string;
   readonly process: BrokerProcess;
 }
 
-/** Formats a node as a user of Apache Kafka does, with a first user of SCRAM, and starts it. */
+/** Formats a node with an initial SCRAM user and starts it. */
 async function startSecured(t: TestContext): Promise<Secured> {
   const [port = 0, controllerPort = 0] = await takePorts(2);
   const directory = temporaryDirectory('sasl');
@@ -64,7 +65,7 @@ delegation.token.secret.key=token-secret
   return { bootstrap: broker.bootstrap, directory: directory.path, process: broker };
 }
 
-/** Runs kcat as a user. */
+/** Runs kcat with the given SASL credentials. */
 function kcat(
   { bootstrap }: Secured,
   [mechanism, user, password]: readonly [string, string, string],
@@ -81,7 +82,7 @@ function kcat(
   return run(findTool('kcat') ?? 'kcat', all, { input, timeoutMs: TIMEOUT_MS, expectCodes: 'any' });
 }
 
-/** What a user sees with kafkajs. */
+/** Lists topics with kafkajs. */
 async function topicsOf({ bootstrap }: Secured, sasl: SASLOptions): Promise<string[]> {
   const kafka = new Kafka({
     brokers: [bootstrap],

@@ -1,4 +1,5 @@
-// `odradek start --secure`: what it prints is all that clients need, and nobody gets in without it.
+// Checks that the hints printed by `odradek start --secure` are enough for clients to connect, and that
+// clients without credentials are rejected.
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -17,11 +18,11 @@ import { temporaryDirectory } from '../harness/temporary.ts';
 import { eventually } from '../harness/wait.ts';
 
 const LIMIT = { timeoutMs: 30_000 };
-/** From one byte to what crosses every buffer. */
+/** Record values from one byte up to a size that exceeds every I/O buffer. */
 const LINES = [1, 100, 70_000, 900_000].map((size) => 'x'.repeat(size));
 const TEXT = `${LINES.join('\n')}\n`;
 
-/** A secured start in a directory of its own, where commands are run too. */
+/** An `odradek start --secure` process with a temporary directory, which also holds the CLI profiles. */
 class Secured {
   readonly directory: string;
   readonly process: BrokerProcess;
@@ -52,7 +53,7 @@ class Secured {
     await eventually('the hints', () => this.process.lines.some((line) => / Ctrl-C stops/.test(line)), LIMIT);
   }
 
-  /** What a person copies from the output. */
+  /** Returns the first capture group of `pattern` in the output, which is the text a user would copy. */
   pasted(pattern: RegExp): string {
     const found = this.process.lines
       .map((line) => pattern.exec(line)?.[1])
@@ -61,7 +62,7 @@ class Secured {
     return found;
   }
 
-  /** Runs `odradek WORDS`. */
+  /** Runs `odradek` with space-separated arguments and returns its stdout. */
   async odradek(words: string, options: Partial<RunOptions> = {}): Promise<string> {
     const env = { XDG_CONFIG_HOME: this.directory };
     const args = [ODRADEK_PROGRAM, ...words.split(' ')];

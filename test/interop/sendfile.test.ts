@@ -1,4 +1,4 @@
-// The bytes of a fetch go from the page cache to the socket by sendfile(2); strace sees them.
+// Uses strace to verify that fetched data goes from the page cache to the socket through sendfile(2).
 import assert from 'node:assert/strict';
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';

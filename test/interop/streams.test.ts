@@ -1,5 +1,5 @@
-// Kafka Streams with exactly_once_v2: the program of Apache Kafka's own system tests, which sums, counts and
-// finds extremes over a stream, and its verifier, which computes them anew from what was written.
+// Runs StreamsEosTest from Apache Kafka's system tests with exactly_once_v2. It computes sums, counts,
+// minimums and maximums over a stream, and its verifier recomputes them from the input.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,7 +13,7 @@ import { temporaryDirectory } from '../harness/temporary.ts';
 import { eventually, sleep } from '../harness/wait.ts';
 
 const PROGRAM = 'org.apache.kafka.streams.tests.StreamsEosTest';
-/** Those that it expects. */
+/** The topics that StreamsEosTest requires. */
 const TOPICS = ['data', 'echo', 'max', 'min', 'sum', 'repartition', 'cnt'];
 const JAVA_FLAGS = ['-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1'];
 

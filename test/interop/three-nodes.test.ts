@@ -1,5 +1,5 @@
-// The README's three-node cluster serves three clients through each of its brokers. Two of those are not the
-// active controller and have to forward admin requests.
+// Runs three client libraries against each broker of the README's three-node cluster. Two of the brokers are
+// not the active controller and must forward admin requests.
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { join } from 'node:path';
@@ -88,7 +88,7 @@ async function useLibrdkafka(python: string, kcat: string, { id, address }: Node
 async function useKafkajs(t: TestContext, { id, port, address }: Node): Promise<void> {
   const topic = `kafkajs-${id}`;
   const options = { brokers: [address], logLevel: logLevel.NOTHING };
-  // Whichever broker the metadata names as the controller, the requests go to this one.
+  // Send every request to this broker, regardless of which one the metadata names as controller.
   const admin = new Kafka({
     ...options,
     socketFactory: ({ onConnect }) => connect(port, '127.0.0.1', onConnect),

@@ -1,5 +1,5 @@
-// Apache Kafka's tool for reassignments throttles moves of Odradek as it does those of Apache Kafka: it
-// prints the same, and leaves the same settings.
+// Runs a throttled reassignment with ReassignPartitionsCommand on Odradek and Apache Kafka, and compares the
+// output and the resulting throttle configs.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -22,10 +22,10 @@ const TOOLS = {
 } as const;
 const MOVE = { version: 1, partitions: [{ topic: 'heavy', partition: 0, replicas: [2, 1] }] };
 
-/** A tool and its options; MOVE stands for the file. */
+/** A tool and its arguments. MOVE is replaced with the path of the plan file. */
 type Step = readonly [tool: keyof typeof TOOLS, options: string];
 
-/** At this rate it is under way for minutes. */
+/** At the initial throttle rate, the reassignment stays in progress for minutes. */
 const SLOW: readonly Step[] = [
   ['moves', '--execute --reassignment-json-file MOVE --throttle 1000'],
   ['moves', '--verify --reassignment-json-file MOVE'],
@@ -75,11 +75,10 @@ test('the tool for reassignments throttles both kinds of brokers alike', async (
 
 interface Side {
   readonly bootstrap: string;
-  /** Waits until the move has ended. */
   readonly settle: () => Promise<void>;
 }
 
-/** Two brokers, of which the second has a topic of 18 MB. */
+/** Starts two brokers and writes an 18 MB partition to broker 2. */
 async function startSide(t: TestContext, program: NodeProgram): Promise<Side> {
   const nodes = [
     { id: 1, roles: 'broker,controller', program },

@@ -1,4 +1,5 @@
-// Clients of all kinds write and read over TLS and show certificates; a cluster has no connection without.
+// Produces and consumes over TLS with client certificates, and checks that a TLS-only cluster rejects
+// plaintext.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,7 +24,7 @@ const LIMIT = { timeoutMs: 20_000 };
 const HOST = '127.0.0.1';
 const CONSOLE_CONSUMER = 'org.apache.kafka.tools.consumer.ConsoleConsumer';
 const PASSWORD = 'secret1';
-/** Short and long ones: the longest cross every buffer between a client and the log. */
+/** Record values of mixed sizes. The largest exceed every buffer between the client and the log. */
 const LINES = Array.from({ length: 100 }, (_, i) =>
   `line ${i} `.padEnd([20, 1000, 70_000, 900_000][i % 4] ?? 0, 'x'),
 );
@@ -34,14 +35,14 @@ function directoryOf(t: TestContext): (name: string) => string {
   return (name) => join(path, name);
 }
 
-/** A key with a certificate that it signs itself, made by Java. */
+/** Creates a keystore with a self-signed certificate using Java's keytool. */
 async function keytoolStore(keytool: string, path: string, type: string): Promise<void> {
   const entry = ['-alias', 'node', '-dname', 'CN=node', '-ext', `SAN=dns:localhost,ip:${HOST}`];
   const store = ['-keystore', path, '-storetype', type, '-storepass', PASSWORD, '-keypass', PASSWORD];
   await run(keytool, ['-genkeypair', '-keyalg', 'RSA', ...entry, ...store], LIMIT);
 }
 
-/** The certificate that a listener shows to a client with one. */
+/** Connects with a client certificate and returns the server's certificate as PEM. */
 async function shownTo(port: number, { key, certificate }: KeyPair): Promise<string> {
   const socket = tls.connect({ port, host: HOST, key, cert: certificate, rejectUnauthorized: false });
   await new Promise((secured, failed) => socket.on('secureConnect', secured).on('error', failed));
@@ -50,7 +51,7 @@ async function shownTo(port: number, { key, certificate }: KeyPair): Promise<str
   return `-----BEGIN CERTIFICATE-----\n${raw.toString('base64')}\n-----END CERTIFICATE-----\n`;
 }
 
-/** All lines as kafkajs reads them. */
+/** Consumes the topic `lines` with kafkajs. */
 async function readWithKafkajs(bootstrap: string, ssl: tls.ConnectionOptions): Promise<string[]> {
   const kafka = new Kafka({ brokers: [bootstrap], ssl, logLevel: logLevel.NOTHING });
   const consumer = kafka.consumer({ groupId: 'readers' });
@@ -61,13 +62,16 @@ async function readWithKafkajs(bootstrap: string, ssl: tls.ConnectionOptions): P
     await consumer.run({ eachMessage: async ({ message }) => void read.push(String(message.value)) });
     await eventually('kafkajs', () => read.length >= LINES.length, LIMIT);
   } finally {
-    // Left alone it would look for the broker for ever.
+    // Otherwise the consumer would try to reconnect forever.
     await consumer.disconnect();
   }
   return read;
 }
 
-/** Properties for Java with a trust store of its own, from the files `node.pem` and `anna.pem`. */
+/**
+ * Creates a PKCS12 truststore from `node.pem` and returns Java client properties with `anna.pem` as the
+ * keystore.
+ */
 async function javaProperties(keytool: string, at: (name: string) => string): Promise<string> {
   const entry = ['-importcert', '-noprompt', '-alias', 'node', '-file', at('node.pem')];
   const store = ['-keystore', at('trust.p12'), '-storetype', 'PKCS12', '-storepass', PASSWORD];

@@ -1,5 +1,5 @@
-// Every kind of request about a transaction in every state, sent to Apache Kafka and to Odradek: the answers
-// and what becomes of the transaction agree, except where the table of deviations says why not.
+// Sends every transaction request in every transaction state to Apache Kafka and Odradek, then compares the
+// responses and the resulting state, except for the listed deviations.
 import { test } from 'node:test';
 import { type AnswerTable, compareTable } from '../harness/answer-table.ts';
 import {
@@ -13,9 +13,8 @@ import {
 } from '../harness/transaction-table.ts';
 
 /**
- * A client that keeps its epoch has ended its transaction. Kafka takes a fenced producer, whose epoch is one
- * less, for the one that asks again, and tells it the present epoch: two producers then write in one
- * transaction.
+ * After a transaction ends without an epoch bump, Kafka mistakes an EndTxn from a fenced producer (previous
+ * epoch) for a retry and returns the current epoch. Two producers could then write to the same transaction.
  */
 const DOUBLE = 'a fenced producer stays fenced';
 
