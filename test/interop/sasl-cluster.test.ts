@@ -104,7 +104,7 @@ min.insync.replicas=3
   );
 }
 
-test('three nodes log in to one another, controllers by PLAIN and brokers by SCRAM', async (t) => {
+test('nodes authenticate to controllers with PLAIN and to brokers with SCRAM', async (t) => {
   const nodes = await prepareNodes(t);
   await Promise.all(nodes.map((node) => node.start()));
 
@@ -117,7 +117,7 @@ test('three nodes log in to one another, controllers by PLAIN and brokers by SCR
       { input, timeoutMs: TIMEOUT_MS, expectCodes: 'any' },
     );
   await eventually(
-    'all nodes are there',
+    'all three brokers are registered',
     async () => / 3 brokers:/.test((await kcat(['-L', '-m', '5'])).stdout),
     { timeoutMs: TIMEOUT_MS, intervalMs: 100 },
   );
@@ -132,7 +132,7 @@ test('three nodes log in to one another, controllers by PLAIN and brokers by SCR
     const login = `${SCRAM} username="${token.tokenId}" password="${token.hmac.toString('base64')}" tokenauth=true;`;
     const other = nodes[(i + 1) % nodes.length]?.bootstrap ?? '';
     const second = await eventually(
-      'the other node knows the token',
+      'the token has propagated to the other node',
       async () => await createToken(other, 'SCRAM-SHA-512', login).catch(() => null),
       { timeoutMs: TIMEOUT_MS, intervalMs: 100 },
     );

@@ -116,7 +116,7 @@ function clientProperties({ directory }: Secured, name: string, lines: readonly 
 
 const encoded = (fields: object) => Buffer.from(JSON.stringify(fields)).toString('base64url');
 
-test('clients log in with tokens without a signature, where nothing else is set up', async (t) => {
+test('clients authenticate with unsigned tokens when no JWKS endpoint is configured', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const secured = await startSecured(
@@ -127,11 +127,11 @@ test('clients log in with tokens without a signature, where nothing else is set 
     `sasl.jaas.config=${MODULE} unsecuredLoginStringClaim_sub="anna";`,
   ]);
 
-  await t.test('the log warns of it', () => {
+  await t.test('the broker logs a warning about unsigned tokens', () => {
     assert.match(secured.process.lines.join('\n'), /listener SASL_PLAINTEXT can log in as anybody/);
   });
 
-  await t.test('kcat writes and reads', async () => {
+  await t.test('kcat produces and consumes', async () => {
     const login = {
       'enable.sasl.oauthbearer.unsecure.jwt': 'true',
       'sasl.oauthbearer.config': 'principal=ben',
@@ -141,7 +141,7 @@ test('clients log in with tokens without a signature, where nothing else is set 
     assert.equal(read.stdout, LINES, read.stderr);
   });
 
-  await t.test("Kafka's own tool and odradek list the topics", async () => {
+  await t.test('TopicCommand and odradek topics list the topics', async () => {
     const args = ['--bootstrap-server', secured.bootstrap, '--command-config', anna, '--list'];
     const options = { timeoutMs: TIMEOUT_MS };
     const listed = await tools.run('org.apache.kafka.tools.TopicCommand', args, options);
@@ -150,7 +150,7 @@ test('clients log in with tokens without a signature, where nothing else is set 
     assert.match((await run(process.execPath, own, options)).stdout, /spools/);
   });
 
-  await t.test('kafkajs logs in as long as its token has not expired', async () => {
+  await t.test('kafkajs authenticates with a valid token but not with an expired one', async () => {
     const now = Date.now() / 1000;
     const tokenOf = (exp: number) => `${encoded({ alg: 'none' })}.${encoded({ sub: 'carla', exp })}.`;
     assert.deepEqual(await topicsOf(secured, tokenOf(now + 600)), ['spools']);
@@ -227,7 +227,7 @@ class Session {
   /** Authenticates, retrying the handshake until the broker allows re-authentication. */
   async logIn(token: string): Promise<SaslAuthenticateResponse> {
     await eventually(
-      'the node takes a login',
+      'the broker accepts the SASL handshake',
       async () => (await this.ask(HANDSHAKE, { mechanism: 'OAUTHBEARER' })).errorCode === ErrorCode.NONE,
       { timeoutMs: TIMEOUT_MS, intervalMs: 100 },
     );
@@ -247,7 +247,7 @@ const clientOf = ({ url }: Provider, id: string, secret: string) => [
   `sasl.jaas.config=${MODULE};`,
 ];
 
-test('clients and the node itself log in with tokens of an identity provider', async (t) => {
+test('clients and the broker authenticate with tokens from an identity provider', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const provider = await startProvider(t);
@@ -262,12 +262,12 @@ ${prefix}.sasl.oauthbearer.token.endpoint.url=${provider.url}/token
 ${prefix}.sasl.oauthbearer.expected.audience=kafka`,
   );
 
-  await t.test('kafkajs lists the topics with a token that it was given', async () => {
+  await t.test('kafkajs authenticates with a signed token but not with an altered one', async () => {
     assert.deepEqual(await topicsOf(secured, await provider.sign('carla')), []);
     await assert.rejects(topicsOf(secured, `${await provider.sign('carla')}x`));
   });
 
-  await t.test("Kafka's own tool gets a token with its id and secret", async () => {
+  await t.test('TopicCommand obtains a token with its client credentials', async () => {
     const create = (name: string, secret: string) => {
       const config = clientProperties(secured, name, clientOf(provider, 'anna', secret));
       const args = [
@@ -288,7 +288,7 @@ ${prefix}.sasl.oauthbearer.expected.audience=kafka`,
     assert.equal((await create('others', 'guess')).code, 1);
   });
 
-  await t.test('kcat writes and reads with tokens that librdkafka gets', async (t) => {
+  await t.test('kcat produces and consumes with tokens obtained by librdkafka', async (t) => {
     const login = {
       'sasl.oauthbearer.method': 'oidc',
       'sasl.oauthbearer.client.id': 'anna',
@@ -296,12 +296,13 @@ ${prefix}.sasl.oauthbearer.expected.audience=kafka`,
       'sasl.oauthbearer.token.endpoint.url': `${provider.url}/token`,
     };
     const written = await kcat(secured, login, ['-P', '-t', 'spools'], LINES);
-    if (written.stderr.includes('not supported in this build')) return t.skip('this librdkafka has no OIDC');
+    if (written.stderr.includes('not supported in this build'))
+      return t.skip('this librdkafka build does not support OIDC');
     const read = await kcat(secured, login, ['-C', '-t', 'spools', '-e', '-q']);
     return assert.equal(read.stdout, LINES, read.stderr);
   });
 
-  await t.test('odradek gets a token as well, and says why it gets none', async () => {
+  await t.test("odradek obtains a token, and reports the provider's error if that fails", async () => {
     const list = (name: string, secret: string) => {
       const config = clientProperties(secured, name, clientOf(provider, 'anna', secret));
       const args = [ODRADEK_PROGRAM, 'topics', 'list', '-b', secured.bootstrap, '--command-config', config];
@@ -315,22 +316,25 @@ ${prefix}.sasl.oauthbearer.expected.audience=kafka`,
     );
   });
 
-  await t.test('a session is renewed by the same user alone, and ends with its token', async () => {
-    const session = await Session.open(secured);
-    assert.equal((await session.logIn(await provider.sign('anna'))).errorCode, ErrorCode.NONE);
-    assert.equal((await session.logIn(await provider.sign('anna', 2))).errorCode, ErrorCode.NONE);
-    const other = await session.logIn(await provider.sign('ben'));
-    assert.match(other.errorMessage ?? '', /Cannot change principals .* from User\.anna: User\.ben/);
-    const short = await Session.open(secured);
-    await short.logIn(await provider.sign('anna', 2));
-    await eventually(
-      'the session has ended',
-      async () => (await short.ask(METADATA, { topics: [] }).catch(() => null)) === null,
-      { timeoutMs: TIMEOUT_MS, intervalMs: 100 },
-    );
-  });
+  await t.test(
+    're-authentication cannot change the principal, and a session ends when its token expires',
+    async () => {
+      const session = await Session.open(secured);
+      assert.equal((await session.logIn(await provider.sign('anna'))).errorCode, ErrorCode.NONE);
+      assert.equal((await session.logIn(await provider.sign('anna', 2))).errorCode, ErrorCode.NONE);
+      const other = await session.logIn(await provider.sign('ben'));
+      assert.match(other.errorMessage ?? '', /Cannot change principals .* from User\.anna: User\.ben/);
+      const short = await Session.open(secured);
+      await short.logIn(await provider.sign('anna', 2));
+      await eventually(
+        'the session has expired',
+        async () => (await short.ask(METADATA, { topics: [] }).catch(() => null)) === null,
+        { timeoutMs: TIMEOUT_MS, intervalMs: 100 },
+      );
+    },
+  );
 
-  await t.test('the log has neither secrets nor tokens', () => {
+  await t.test('the log contains no secrets or tokens', () => {
     assert.doesNotMatch(secured.process.lines.join('\n'), /secret|eyJ/);
   });
 });
@@ -389,7 +393,7 @@ offsets.topic.replication.factor=2
   );
 }
 
-test('nodes log in to one another with tokens of the provider', async (t) => {
+test('nodes authenticate to each other with tokens from the identity provider', async (t) => {
   const provider = await startProvider(t);
   const nodes = await prepareNodes(t, provider);
   await Promise.all(nodes.map((node) => node.start()));
@@ -405,7 +409,7 @@ test('nodes log in to one another with tokens of the provider', async (t) => {
   await Promise.all([admin.connect(), producer.connect()]);
   try {
     await eventually(
-      'both brokers are there',
+      'both brokers are registered',
       async () => (await admin.describeCluster()).brokers.length === 2,
       {
         timeoutMs: TIMEOUT_MS,

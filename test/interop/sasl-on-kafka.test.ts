@@ -58,27 +58,30 @@ const anna = token('\0anna\0anna-secret');
 
 /** Request sequences, each sent on a new connection. */
 const CONVERSATIONS: Readonly<Record<string, readonly Step[]>> = {
-  'log in, and use it': [versions, plain, anna, metadata],
-  'log in without asking for versions': [plain, anna, metadata],
+  'authentication followed by a request': [versions, plain, anna, metadata],
+  'authentication without ApiVersions': [plain, anna, metadata],
   'a mechanism that is not enabled': [versions, step(HANDSHAKE, { mechanism: 'GSSAPI' })],
   'a wrong password': [plain, token('\0anna\0x')],
   'an unknown user': [plain, token('\0x\0x')],
-  'another authorization id': [plain, token('ben\0anna\0anna-secret')],
+  'a different authorization ID': [plain, token('ben\0anna\0anna-secret')],
   'no password': [plain, token('\0anna\0')],
-  'one part': [plain, token('anna')],
-  'SCRAM with another binding': [step(HANDSHAKE, { mechanism: 'SCRAM-SHA-512' }), token('y,,n=ben,r=abc')],
-  'SCRAM with another authorization id': [
+  'a PLAIN message with only one field': [plain, token('anna')],
+  'SCRAM with an unsupported channel binding flag': [
+    step(HANDSHAKE, { mechanism: 'SCRAM-SHA-512' }),
+    token('y,,n=ben,r=abc'),
+  ],
+  'SCRAM with a different authorization ID': [
     step(HANDSHAKE, { mechanism: 'SCRAM-SHA-512' }),
     token('n,a=anna,n=ben,r=abc'),
   ],
-  'metadata first': [metadata],
-  'a token first': [anna],
-  'versions twice': [versions, versions],
-  'versions during the login': [plain, oldVersions],
-  'metadata during the login': [plain, metadata],
-  'a handshake during the login': [plain, plain],
-  'a handshake after the login': [plain, anna, plain, metadata],
-  'a token after the login': [plain, anna, anna, metadata],
+  'Metadata before the handshake': [metadata],
+  'SaslAuthenticate before the handshake': [anna],
+  'ApiVersions twice': [versions, versions],
+  'ApiVersions during authentication': [plain, oldVersions],
+  'Metadata during authentication': [plain, metadata],
+  'SaslHandshake during authentication': [plain, plain],
+  'SaslHandshake after authentication': [plain, anna, plain, metadata],
+  'SaslAuthenticate after authentication': [plain, anna, anna, metadata],
 };
 
 const oauth = step(HANDSHAKE, { mechanism: 'OAUTHBEARER' });
@@ -94,20 +97,20 @@ const acknowledged = token('\u0001');
 
 /** Request sequences for OAUTHBEARER. */
 const OAUTH_CONVERSATIONS: Readonly<Record<string, readonly Step[]>> = {
-  'a token': [oauth, bearer({}), metadata],
+  'a valid token': [oauth, bearer({}), metadata],
   'a token with extensions': [oauth, bearer({}, '\u0001tenant=a b'), metadata],
-  'a token and its own authorization id': [oauth, bearer({}, '', 'n,a=anna,')],
-  'a token and another authorization id': [oauth, bearer({}, '', 'n,a=ben,')],
-  'a token without a user': [oauth, bearer({ sub: '' }), acknowledged],
-  'a token that has expired': [oauth, bearer({ iat: now - 9, exp: now - 5 }), acknowledged],
-  'a token of the future': [oauth, bearer({ iat: now + 600 }), acknowledged],
-  'a token without an end': [oauth, bearer({ exp: null }), acknowledged],
-  'a token without the scope': [oauth, bearer({ scope: 'write' }), acknowledged],
+  'a token with a matching authorization ID': [oauth, bearer({}, '', 'n,a=anna,')],
+  'a token with a different authorization ID': [oauth, bearer({}, '', 'n,a=ben,')],
+  'a token without a subject': [oauth, bearer({ sub: '' }), acknowledged],
+  'an expired token': [oauth, bearer({ iat: now - 9, exp: now - 5 }), acknowledged],
+  'a token issued in the future': [oauth, bearer({ iat: now + 600 }), acknowledged],
+  'a token without an expiration time': [oauth, bearer({ exp: null }), acknowledged],
+  'a token without the required scope': [oauth, bearer({ scope: 'write' }), acknowledged],
   'a token with a signature': [oauth, bearer({}, 'c2ln'), acknowledged],
-  'something else than a token': [oauth, token('n,,\u0001auth=Bearer abc\u0001\u0001'), acknowledged],
-  'an extension that is not one': [oauth, bearer({}, '\u0001a1=b')],
-  'no message': [oauth, token('')],
-  'an acknowledgement of nothing': [oauth, acknowledged],
+  'a malformed token': [oauth, token('n,,\u0001auth=Bearer abc\u0001\u0001'), acknowledged],
+  'an invalid extension name': [oauth, bearer({}, '\u0001a1=b')],
+  'an empty message': [oauth, token('')],
+  'an error acknowledgment without a preceding error': [oauth, acknowledged],
 };
 
 /** Returns the SASL fields of each response, followed by the final state of the connection. */
@@ -183,7 +186,7 @@ async function useOwnClient(port: number): Promise<void> {
   await close();
 }
 
-test('logins go the same way with Apache Kafka', async (t) => {
+test('SASL exchanges have the same outcome as on Apache Kafka', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const [kafka, odradek] = await Promise.all([start(t, tools, true), start(t, tools, false)]);
@@ -210,27 +213,27 @@ async function signedConversations(keyFile: string): Promise<Record<string, read
     return [oauth, token(`n,,\u0001auth=Bearer ${text}\u0001\u0001`), acknowledged];
   };
   return {
-    'a signed token': await signed({}),
-    'one with several audiences': await signed({ aud: ['mail', 'kafka'] }),
-    'one for others': await signed({ aud: 'mail' }),
-    'one for nobody': await signed({ aud: undefined }),
-    'one of another issuer': await signed({ iss: 'other' }),
-    'one that has expired': await signed({ iat: now - 100, exp: now - 60 }),
-    'one that has expired a moment ago': await signed({ exp: now - 1 }),
-    'one that is not valid yet': await signed({ nbf: now + 60 }),
-    'one without an issue time': await signed({ iat: undefined }),
-    'one of the future': await signed({ iat: now + 600 }),
-    'one without a user': await signed({ sub: ' ' }),
-    'one with an empty scope': await signed({ scope: '' }),
-    'one with scopes': await signed({ scope: ['a', 'b'] }),
-    'one with a scope twice': await signed({ scope: ['a', 'a'] }),
-    'one of another key': await signed({}, unknown),
-    'one of an unknown key': await signed({}, unknown, 'unknown'),
-    'one that nobody has signed': [oauth, bearer(good), acknowledged],
+    'a valid signed token': await signed({}),
+    'multiple audiences': await signed({ aud: ['mail', 'kafka'] }),
+    'a different audience': await signed({ aud: 'mail' }),
+    'no audience': await signed({ aud: undefined }),
+    'a different issuer': await signed({ iss: 'other' }),
+    'an expired token': await signed({ iat: now - 100, exp: now - 60 }),
+    'a token that expired within the allowed clock skew': await signed({ exp: now - 1 }),
+    'a token that is not yet valid': await signed({ nbf: now + 60 }),
+    'no issue time': await signed({ iat: undefined }),
+    'an issue time in the future': await signed({ iat: now + 600 }),
+    'a blank subject': await signed({ sub: ' ' }),
+    'an empty scope': await signed({ scope: '' }),
+    'multiple scopes': await signed({ scope: ['a', 'b'] }),
+    'a duplicate scope': await signed({ scope: ['a', 'a'] }),
+    'a signature from a different key': await signed({}, unknown),
+    'an unknown key ID': await signed({}, unknown, 'unknown'),
+    'an unsigned token': [oauth, bearer(good), acknowledged],
   };
 }
 
-test('signed tokens are judged as by Apache Kafka', async (t) => {
+test('signed tokens are validated the same way as on Apache Kafka', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const directory = temporaryDirectory('signed-on-kafka');

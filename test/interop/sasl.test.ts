@@ -109,13 +109,13 @@ function clientProperties({ directory }: Secured, mechanism: string, jaas: strin
   return path;
 }
 
-test('clients log in by every mechanism', async (t) => {
+test('clients authenticate with PLAIN, SCRAM and delegation tokens', async (t) => {
   const secured = await startSecured(t);
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const config = clientProperties(secured, 'PLAIN', `${PLAIN} username="anna" password="anna-secret";`);
 
-  await t.test('kcat writes and reads as a user of PLAIN', async () => {
+  await t.test('kcat produces and consumes with PLAIN', async () => {
     const anna = ['PLAIN', 'anna', 'anna-secret'] as const;
     await kcat(secured, anna, ['-P', '-t', 'spools'], LINES);
     const read = await kcat(secured, anna, ['-C', '-t', 'spools', '-e', '-q']);
@@ -124,7 +124,7 @@ test('clients log in by every mechanism', async (t) => {
     assert.match(wrong.stderr, /Invalid username or password/);
   });
 
-  await t.test('kafkajs logs in as the user that format has written', async () => {
+  await t.test('kafkajs authenticates as the SCRAM user added by odradek format', async () => {
     const ben = { mechanism: 'scram-sha-256', username: 'ben' } as const;
     assert.deepEqual(await topicsOf(secured, { ...ben, password: 'ben-secret' }), ['spools']);
     const refused = [
@@ -133,10 +133,14 @@ test('clients log in by every mechanism', async (t) => {
     ] as const;
     for (const [mechanism, password, message] of refused)
       await assert.rejects(topicsOf(secured, { mechanism, username: 'ben', password }), message);
-    assert.doesNotMatch(secured.process.lines.join('\n'), /guess|secret/, 'the log has no passwords');
+    assert.doesNotMatch(
+      secured.process.lines.join('\n'),
+      /guess|secret/,
+      'the log must not contain passwords',
+    );
   });
 
-  await t.test("Kafka's tool adds a user, who logs in with kafkajs and with its own tools", async () => {
+  await t.test('a user added with ConfigCommand authenticates with kafkajs and TopicCommand', async () => {
     const users = (...args: string[]) =>
       tools.run(
         'kafka.admin.ConfigCommand',
@@ -169,7 +173,7 @@ test('clients log in by every mechanism', async (t) => {
     assert.equal(stdout.trim(), 'spools');
   });
 
-  await t.test('a token of its own tool logs a Java client in', async () => {
+  await t.test('a Java client authenticates with a token from DelegationTokenCommand', async () => {
     const tool = (mainClass: string, file: string, ...args: string[]) =>
       tools.run(mainClass, ['--bootstrap-server', secured.bootstrap, '--command-config', file, ...args], {
         timeoutMs: TIMEOUT_MS,

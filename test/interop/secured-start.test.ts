@@ -50,7 +50,11 @@ class Secured {
 
   async start(): Promise<void> {
     this.process.launch();
-    await eventually('the hints', () => this.process.lines.some((line) => / Ctrl-C stops/.test(line)), LIMIT);
+    await eventually(
+      'the startup hints are printed',
+      () => this.process.lines.some((line) => / Ctrl-C stops/.test(line)),
+      LIMIT,
+    );
   }
 
   /** Returns the first capture group of `pattern` in the output, which is the text a user would copy. */
@@ -75,7 +79,7 @@ class Secured {
   }
 }
 
-test('kcat, kafkajs, Java and the commands take what a secured cluster prints', async (t) => {
+test('kcat, kafkajs, Java and the CLI connect with the settings that a secure cluster prints', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   const kcat = toolOrSkip(t, 'kcat');
   if (tools === null || kcat === null) return;
@@ -107,12 +111,12 @@ test('kcat, kafkajs, Java and the commands take what a secured cluster prints', 
     ['-b', servers, '-X', 'security.protocol=ssl'],
   ]) {
     const { code, stderr } = await run(kcat, ['-L', '-m', '2', ...words], { ...LIMIT, expectCodes: 'any' });
-    assert.notEqual(code, 0, 'nobody gets in without a certificate');
+    assert.notEqual(code, 0, 'clients without a certificate must be rejected');
     assert.doesNotMatch(stderr, /lines/);
   }
 });
 
-test('a secured node has users with passwords and with certificates, who need access rights', async (t) => {
+test('SCRAM and certificate users of a secure node need ACLs to produce', async (t) => {
   const kcat = toolOrSkip(t, 'kcat');
   if (kcat === null) return;
   const node = await Secured.start(t, []);
@@ -153,7 +157,7 @@ test('a secured node has users with passwords and with certificates, who need ac
   assert.equal(read.stdout, TEXT + TEXT);
 });
 
-test('a second start uses the certificates that are there, and renews those that end soon', async (t) => {
+test('a restart reuses existing certificates and renews any that expire soon', async (t) => {
   const node = await Secured.start(t, []);
   const first = node.certificate;
   await node.process.stop();
@@ -173,7 +177,7 @@ const REFUSED: readonly (readonly [words: string, message: RegExp])[] = [
   ['--nodes 3 --set ssl.client.auth=none', /SSL:\/\/127\.0\.0\.1:9092 asks for none: set .*=required/],
 ];
 for (const [words, message] of REFUSED)
-  test(`--secure ${words} is refused in one line`, async () => {
+  test(`--secure ${words} is rejected with a one-line error`, async () => {
     const args = [ODRADEK_PROGRAM, 'start', '--secure', ...words.split(' ')];
     const { code, stderr } = await run(process.execPath, args, { ...LIMIT, expectCodes: 'any' });
     assert.equal(code, 2);

@@ -22,7 +22,7 @@ const CALLS = [
   'splice',
 ];
 
-test('a reader gets its bytes by sendfile, and none of them pass through the broker', async (t) => {
+test('fetched data is sent with sendfile and is not copied through user space', async (t) => {
   const strace = toolOrSkip(t, 'strace');
   if (strace === null) return;
   const target = await startTarget(t);
@@ -49,11 +49,14 @@ test('a reader gets its bytes by sendfile, and none of them pass through the bro
   const bytesOf = (...names: string[]) =>
     names.reduce((sum, name) => sum + (totals.get(name)?.bytes ?? 0), 0);
   const table = [...totals].map(([name, { calls, bytes }]) => `${name}: ${calls} calls, ${bytes} bytes`);
-  t.diagnostic(`the log has ${logBytes} bytes; ${table.join('; ')}`);
-  assert.ok(bytesOf('sendfile') >= logBytes * 0.99, `sendfile carried ${bytesOf('sendfile')} of ${logBytes}`);
-  assert.ok(bytesOf('sendfile') <= logBytes * 1.1, 'nothing is sent twice');
+  t.diagnostic(`log size is ${logBytes} bytes; ${table.join('; ')}`);
+  assert.ok(
+    bytesOf('sendfile') >= logBytes * 0.99,
+    `sendfile sent ${bytesOf('sendfile')} of ${logBytes} bytes`,
+  );
+  assert.ok(bytesOf('sendfile') <= logBytes * 1.1, 'data must not be sent twice');
   const copied = bytesOf('write', 'writev', 'sendto', 'sendmsg');
-  assert.ok(copied < logBytes * 0.01 + 65_536, `${copied} bytes were written, not sent from the file`);
+  assert.ok(copied < logBytes * 0.01 + 65_536, `${copied} bytes were written from user space`);
   const read = bytesOf('read', 'pread64', 'preadv', 'preadv2');
-  assert.ok(read < logBytes * 0.03 + 262_144, `${read} bytes were read into the broker`);
+  assert.ok(read < logBytes * 0.03 + 262_144, `${read} bytes were read into user space`);
 });

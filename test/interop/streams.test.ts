@@ -28,7 +28,7 @@ const SETTINGS = {
   'group.min.session.timeout.ms': '3000',
 };
 
-test('Kafka Streams counts every record once while nodes and its own instances are killed', async (t) => {
+test('Kafka Streams processes every record exactly once while brokers and Streams instances are killed', async (t) => {
   const tools = await KafkaTools.orSkip(t, 'streams.xml');
   if (tools === null) return;
   const nodes = [1, 2, 3].map((id) => ({ id, roles: 'broker,controller', program: ODRADEK_NODE }) as const);
@@ -59,7 +59,10 @@ test('Kafka Streams counts every record once while nodes and its own instances a
   const generator = start('run', 'generator');
   let instance = start('process-complex', 'first');
   const other = start('process-complex', 'second');
-  await eventually('it works', async () => (await echoed()) > 100, { timeoutMs: 90_000, intervalMs: 1000 });
+  await eventually('the application produces output', async () => (await echoed()) > 100, {
+    timeoutMs: 90_000,
+    intervalMs: 1000,
+  });
   for (const id of [1, 2, 3]) {
     await cluster.node(id).process.kill();
     await sleep(3000);
@@ -69,10 +72,14 @@ test('Kafka Streams counts every record once while nodes and its own instances a
       instance = start('process-complex', 'first');
     }
     const before = await echoed();
-    await eventually(`it goes on after node ${id} was killed`, async () => (await echoed()) > before + 100, {
-      timeoutMs: 60_000,
-      intervalMs: 500,
-    });
+    await eventually(
+      `processing resumes after node ${id} was killed`,
+      async () => (await echoed()) > before + 100,
+      {
+        timeoutMs: 60_000,
+        intervalMs: 500,
+      },
+    );
   }
   await generator.end('SIGTERM');
   await Promise.all([instance.end('SIGTERM'), other.end('SIGTERM')]);
@@ -82,5 +89,7 @@ test('Kafka Streams counts every record once while nodes and its own instances a
     { timeoutMs: 180_000 },
   );
   assert.match(stdout, /^ALL-RECORDS-DELIVERED$/m, `${stdout}\n${stderr}`.slice(-4000));
-  t.diagnostic(/Producer closed: (\d+ records produced)/.exec(generator.output)?.[1] ?? 'no number');
+  t.diagnostic(
+    /Producer closed: (\d+ records produced)/.exec(generator.output)?.[1] ?? 'record count not reported',
+  );
 });

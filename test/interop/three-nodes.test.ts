@@ -115,7 +115,7 @@ async function useKafkajs(t: TestContext, { id, port, address }: Node): Promise<
   await consumer.run({
     eachMessage: ({ message }) => Promise.resolve(void values.push(String(message.value))),
   });
-  await eventually(`${topic} is read`, () => values.length >= COMMITTED.length, DEADLINE);
+  await eventually(`all records of ${topic} are consumed`, () => values.length >= COMMITTED.length, DEADLINE);
   await consumer.disconnect();
   await producer.close();
   assert.deepEqual(values.sort(), COMMITTED);

@@ -41,7 +41,7 @@ const MOVED: readonly Step[] = [
   ['configs', '--describe --entity-type brokers --entity-name 2'],
 ];
 
-test('the tool for reassignments throttles both kinds of brokers alike', async (t) => {
+test('ReassignPartitionsCommand throttles reassignments the same way on Odradek and Apache Kafka', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const directory = temporaryDirectory('throttled-moves');
@@ -95,7 +95,7 @@ async function startSide(t: TestContext, program: NodeProgram): Promise<Side> {
     await close();
   });
   await eventually(
-    `${program.name}: both brokers run`,
+    `${program.name}: both brokers are registered`,
     async () => (await admin.describeCluster()).brokers.length === 2,
     WAIT,
   );
@@ -106,7 +106,7 @@ async function startSide(t: TestContext, program: NodeProgram): Promise<Side> {
   for (let i = 0; i < 20; i++) await producer.send({ topic: 'heavy', value });
   const settle = async (): Promise<void> => {
     await eventually(
-      `${program.name}: the move has ended`,
+      `${program.name}: the reassignment has completed`,
       async () => (await movesUnderWay(admin)).length === 0,
       WAIT,
     );

@@ -89,7 +89,7 @@ async function javaProperties(keytool: string, at: (name: string) => string): Pr
     .join('');
 }
 
-test('kcat, kafkajs, Java and the commands read what the others wrote, and Java renews the key store', async (t) => {
+test('kcat, kafkajs, Java and the CLI exchange records over TLS, and ConfigCommand rotates the keystore', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   const [kcat, keytool] = [toolOrSkip(t, 'kcat'), toolOrSkip(t, 'keytool')];
   if (tools === null || kcat === null || keytool === null) return;
@@ -147,10 +147,14 @@ test('kcat, kafkajs, Java and the commands read what the others wrote, and Java 
   ].join();
   const alter = ['--alter', '--entity-type', 'brokers', '--entity-name', '1', '--add-config', renewed];
   await tools.run('kafka.admin.ConfigCommand', [...forJava, ...alter], LIMIT);
-  await eventually('the second key store', async () => (await shownTo(secured, anna)) !== ca, LIMIT);
+  await eventually(
+    'the listener uses the new keystore',
+    async () => (await shownTo(secured, anna)) !== ca,
+    LIMIT,
+  );
 });
 
-test('three commands make a cluster that speaks TLS alone', async (t) => {
+test('the commands printed by odradek certificates start a TLS-only cluster', async (t) => {
   const at = directoryOf(t);
   const cwd = at('.');
   const made = await run(process.execPath, [ODRADEK_PROGRAM, 'certificates'], { ...LIMIT, cwd });
@@ -166,7 +170,7 @@ test('three commands make a cluster that speaks TLS alone', async (t) => {
   });
   cluster.launch();
   t.after(() => cluster.stop());
-  await eventually('the nodes', () => cluster.lines.some(isEvent('cluster.ready')), LIMIT);
+  await eventually('the cluster is ready', () => cluster.lines.some(isEvent('cluster.ready')), LIMIT);
 
   const cli = new Cli(`${HOST}:${port}`);
   const config = ['--command-config', look.split(' ').at(-1) ?? ''];
@@ -175,5 +179,5 @@ test('three commands make a cluster that speaks TLS alone', async (t) => {
   assert.equal((await cli.text(['consume', 'lines', ...config])).trimEnd(), LINES.join('\n'));
   const described = await cli.text(['topics', 'describe', 'lines', ...config]);
   assert.match(described, /\b1,2,3 +1,2,3\b|\b(\d,\d,\d) +\1\b/, 'all replicas are in sync');
-  assert.equal((await cli.failure(['topics', 'list'])).code, 1, 'nobody gets in without TLS');
+  assert.equal((await cli.failure(['topics', 'list'])).code, 1, 'plaintext clients must be rejected');
 });

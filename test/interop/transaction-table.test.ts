@@ -16,7 +16,7 @@ import {
  * After a transaction ends without an epoch bump, Kafka mistakes an EndTxn from a fenced producer (previous
  * epoch) for a retry and returns the current epoch. Two producers could then write to the same transaction.
  */
-const DOUBLE = 'a fenced producer stays fenced';
+const DOUBLE = 'Odradek keeps a fenced producer fenced';
 
 const TRANSACTIONS: AnswerTable = {
   settings: TRANSACTION_TABLE_SETTINGS,
@@ -36,5 +36,5 @@ const TRANSACTIONS: AnswerTable = {
   ),
 };
 
-test('a transaction does in every state with every request what it does on Apache Kafka', (t) =>
+test('the transaction coordinator handles every request in every state the same way as Apache Kafka', (t) =>
   compareTable(t, TRANSACTIONS));
