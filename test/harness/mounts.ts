@@ -6,8 +6,8 @@ import type { TestContext } from 'node:test';
 import { skipOrFail } from './environment.ts';
 
 /**
- * Makes a file system of its own in memory at `path`, to be filled. @returns what takes it down; null, with
- * the test marked as skipped (in CI it fails), where mounting is not allowed
+ * Mounts a size-limited tmpfs at `path` for disk-full tests and returns a function that unmounts it. If
+ * mounting is not permitted, skips the test (fails in CI) and returns null.
  */
 export function mountSmallDisk(t: TestContext, path: string, megabytes: number): (() => void) | null {
   mkdirSync(path, { recursive: true });
@@ -26,20 +26,17 @@ export function mountSmallDisk(t: TestContext, path: string, megabytes: number):
   return unmount;
 }
 
-/**
- * A file system that can be made to turn read-only under those who use it, as one does that finds an error on
- * its device.
- */
+/** A file system that can be remounted read-only while in use, as happens after a device error. */
 export interface FragileDisk {
   turnReadOnly(): void;
-  /** Makes it writable again; nobody may use it at that time. */
+  /** Runs fsck and remounts the file system writable. It must not be in use. */
   repair(): void;
   unmount(): void;
 }
 
 /**
- * Mounts an ext4 file system that lies in a file beside `path`. @returns null, with the test marked as
- * skipped (in CI it fails), where that is not allowed
+ * Mounts an ext4 file system backed by `<path>.img`. If mounting is not permitted, skips the test (fails in
+ * CI) and returns null.
  */
 export function mountFragileDisk(t: TestContext, path: string, megabytes: number): FragileDisk | null {
   const image = `${path}.img`;
@@ -66,7 +63,7 @@ export function mountFragileDisk(t: TestContext, path: string, megabytes: number
     },
     repair: () => {
       call('umount', path);
-      // 1: errors were corrected.
+      // Exit code 1 means that errors were corrected.
       const { status, stdout } = call('e2fsck', '-fy', image);
       if ((status ?? 8) > 1 || mount().status !== 0) throw new Error(`it cannot be repaired: ${stdout}`);
     },

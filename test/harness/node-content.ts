@@ -1,7 +1,4 @@
-/**
- * One of everything that a node of Apache Kafka keeps in its metadata: put there, and described, through its
- * own APIs.
- */
+/** Creates and describes every kind of KRaft metadata through the public APIs. */
 import assert from 'node:assert/strict';
 import { apiByKey } from '../../src/protocol/api-keys.ts';
 import {
@@ -56,15 +53,15 @@ import { TestClient } from '../broker/test-client.ts';
 import { realPorts } from './own-client.ts';
 import { eventually } from './wait.ts';
 
-/** Who may log in on the SASL listener. */
+/** The user of the SASL listener. */
 export const SASL_USER = { name: 'admin', password: 'spool-of-thread' };
 
 const [TOPIC, BROKER, GROUP, CLIENT_METRICS] = [2, 4, 32, 16] as const;
 
-/** The broker's own default. */
+/** Selects the broker's default replication factor. */
 const DEFAULT = -1;
 
-/** Runs `act` with a client on a port of the loopback interface, logged in if `login`. */
+/** Runs `action` with a client connected to a loopback port, optionally authenticated as `SASL_USER`. */
 export async function withClient<T>(
   port: number,
   act: (client: TestClient) => Promise<T>,
@@ -91,7 +88,7 @@ async function logIn(client: TestClient): Promise<void> {
   assert.equal(answer.errorCode, 0);
 }
 
-/** Asks in the newest version of the API. */
+/** Sends a request in the latest version of its API. */
 export async function latest<Q extends MessageSpec, R extends MessageSpec>(
   client: TestClient,
   request: Q,
@@ -102,7 +99,6 @@ export async function latest<Q extends MessageSpec, R extends MessageSpec>(
   return await client.call({ request, response }, version, body);
 }
 
-/** Makes topics. */
 export async function createTopics(
   client: TestClient,
   names: readonly string[],
@@ -126,7 +122,6 @@ export async function createTopics(
   );
 }
 
-/** Deletes a topic. */
 export async function deleteTopic(client: TestClient, name: string): Promise<void> {
   const answer = await latest(client, DeleteTopicsRequest, DeleteTopicsResponse, {
     topics: [{ name }],
@@ -135,7 +130,7 @@ export async function deleteTopic(client: TestClient, name: string): Promise<voi
   assert.equal(answer.responses[0]?.errorCode, 0);
 }
 
-/** Sets a config of a resource; null removes it. */
+/** Sets a config of a resource, or deletes it if `value` is null. */
 export async function setConfig(
   client: TestClient,
   resource: readonly [type: number, name: string],
@@ -156,8 +151,8 @@ export async function setConfig(
 }
 
 /**
- * Puts configs of every kind of resource, quotas, credentials and access control entries (one removed again)
- * into Apache Kafka.
+ * Creates configs for every resource type, quotas, SCRAM credentials and ACLs, and deletes some of them
+ * again.
  */
 export async function fillWithEverything(client: TestClient): Promise<void> {
   await createTopics(client, ['spool', 'doomed'], { 'retention.ms': '123456789' });
@@ -237,7 +232,7 @@ async function alterAcls(client: TestClient): Promise<void> {
   assert.equal(removed.filterResults[0]?.matchingAcls.length, 1);
 }
 
-/** Makes two delegation tokens and has one expire; the client must be logged in. */
+/** Creates two delegation tokens and expires one. The client must be authenticated. */
 export async function createTokens(client: TestClient): Promise<void> {
   const create = () =>
     latest(client, CreateDelegationTokenRequest, CreateDelegationTokenResponse, {
@@ -253,11 +248,11 @@ export async function createTokens(client: TestClient): Promise<void> {
       hmac,
       expiryTimePeriodMs: -1,
     });
-  // Kafka answers before its controller itself has heard of the token.
+  // Kafka responds before its controller has applied the token, so retry.
   await eventually('the token expires', async () => (await expire()).errorCode === 0, { timeoutMs: 10_000 });
 }
 
-/** What every broker can tell: topics with ids and partitions, and the configs that were set. */
+/** Describes the topics, with their IDs and partitions, and all dynamic configs. */
 export async function describeTopics(client: TestClient): Promise<unknown> {
   const { topics } = await latest(client, MetadataRequest, MetadataResponse, {
     topics: null,
@@ -303,13 +298,10 @@ export async function describeTopics(client: TestClient): Promise<unknown> {
   };
 }
 
-/**
- * Sources of configs that were set for the resource itself: topic, broker, default broker, client metrics,
- * group.
- */
+/** Dynamic config sources: topic, broker, default broker, client metrics and group. */
 const DYNAMIC_SOURCES: readonly number[] = [1, 2, 3, 7, 8];
 
-/** What only a node with security can tell: quotas, credentials, access control entries, tokens. */
+/** Describes quotas, SCRAM credentials, ACLs and delegation tokens. Requires a node with security enabled. */
 export async function describeSecurity(client: TestClient): Promise<unknown> {
   const quotas = await latest(client, DescribeClientQuotasRequest, DescribeClientQuotasResponse, {
     components: [],

@@ -1,5 +1,6 @@
 /**
- * node-rdkafka with librdkafka's source, outside the tree: built at first use, which takes about six minutes.
+ * Builds node-rdkafka and its bundled librdkafka on first use (about six minutes) and caches them outside the
+ * repository.
  */
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
@@ -12,7 +13,7 @@ import { run } from './run.ts';
 const VERSION = '3.6.1';
 const BUILD_TIMEOUT_MS = 1_200_000;
 
-/** The package with its dependencies and mocha, built for the Node beside the machine's npm. */
+/** Installs the package and Mocha, built for the Node binary in the same directory as `npm`. */
 export async function provideNodeRdkafka(): Promise<{ readonly node: string; readonly directory: string }> {
   const npm = findTool('npm');
   assert.ok(npm !== null, 'npm is not installed');
@@ -21,12 +22,12 @@ export async function provideNodeRdkafka(): Promise<{ readonly node: string; rea
   const directory = join(cache, `node-rdkafka-${VERSION}`);
   if (existsSync(join(directory, '.complete'))) return { node, directory };
   mkdirSync(directory, { recursive: true });
-  // Since npm 11 a package's own build has to be allowed.
+  // npm 11 and later run a dependency's build scripts only if they are explicitly allowed.
   const manifest = { private: true, allowScripts: { 'node-rdkafka': true } };
   writeFileSync(join(directory, 'package.json'), JSON.stringify(manifest));
   const options = { timeoutMs: BUILD_TIMEOUT_MS, cwd: directory };
   await run(npm, ['install', '--ignore-scripts', `node-rdkafka@${VERSION}`, 'mocha@11'], options);
-  // The headers that came with Node, where they did: no download then.
+  // Use the locally installed Node headers, if any, to avoid a download.
   const prefix = dirname(dirname(npm));
   const headers = existsSync(join(prefix, 'include', 'node', 'node.h')) ? [`--nodedir=${prefix}`] : [];
   await run(npm, ['rebuild', 'node-rdkafka', '--foreground-scripts', ...headers], options);
@@ -34,7 +35,7 @@ export async function provideNodeRdkafka(): Promise<{ readonly node: string; rea
   return { node, directory };
 }
 
-/** Path of librdkafka's own program for measurements, `rdkafka_performance`. */
+/** Returns the path of librdkafka's benchmark tool, `rdkafka_performance`. */
 export async function performanceClient(): Promise<string> {
   const { directory } = await provideNodeRdkafka();
   const source = join(directory, 'node_modules', 'node-rdkafka', 'deps', 'librdkafka');

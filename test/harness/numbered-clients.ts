@@ -1,6 +1,6 @@
 /**
- * Each way to bring the numbered records into partition 0 of a topic, and each way to get them out and
- * compare.
+ * Produces the numbered records to partition 0 of a topic, or consumes and verifies them, with each supported
+ * client.
  */
 import { Producer as PlatformaticProducer } from '@platformatic/kafka';
 import { rmSync } from 'node:fs';
@@ -17,31 +17,29 @@ import { run } from './run.ts';
 import { TARGET_NODES } from './target.ts';
 import { PATIENCE } from './wait.ts';
 
-/** The numbered records, and where they go. */
 export interface NumberedTopic {
   /** `host:port`. */
   readonly bootstrap: string;
   readonly topic: string;
   readonly count: number;
-  /** The file with all of them, one a line. */
+  /** File with all the records, one per line. */
   readonly file: string;
-  /** For files that readers write. */
+  /** Directory for consumer output. */
   readonly workDirectory: string;
 }
 
-/** Records given at once to clients that take arrays. */
+/** Records per call for clients that take arrays. */
 const RECORDS_A_CALL = 500;
 
-/** Bytes that the project's client keeps in flight. */
+/** The built-in producer is given more records only while its buffer has more free space than this. */
 const MIN_ROOM_BYTES = 8_192;
 
-/** kcat reads the file line by line. */
 export async function produceWithKcat(
   kcat: string,
   topic: NumberedTopic,
   extra: readonly string[] = [],
 ): Promise<void> {
-  // The leader of a new topic may refuse what comes before it knows the topic, and take what comes next.
+  // The leader of a new topic may reject an early batch and accept the next, which would reorder the records.
   const order =
     TARGET_NODES > 1
       ? ['-X', 'enable.idempotence=true', '-X', 'max.in.flight.requests.per.connection=1']
@@ -51,7 +49,6 @@ export async function produceWithKcat(
   await run(kcat, args, { timeoutMs: STEP_TIMEOUT_MS });
 }
 
-/** Apache Kafka's console producer reads the file on its standard input. */
 export async function produceWithConsoleProducer(
   tools: KafkaTools,
   topic: NumberedTopic,
@@ -64,7 +61,6 @@ export async function produceWithConsoleProducer(
   );
 }
 
-/** kafkajs sends arrays, one after the other. */
 export async function produceWithKafkajs(topic: NumberedTopic, idempotent: boolean): Promise<void> {
   const kafka = new Kafka({ brokers: [topic.bootstrap], clientId: 'kafkajs', logLevel: logLevel.NOTHING });
   const producer = kafka.producer({
@@ -83,7 +79,6 @@ export async function produceWithKafkajs(topic: NumberedTopic, idempotent: boole
   }
 }
 
-/** @platformatic/kafka sends arrays, one after the other. */
 export async function produceWithPlatformatic(topic: NumberedTopic): Promise<void> {
   const producer = new PlatformaticProducer({
     clientId: 'platformatic',
@@ -100,7 +95,7 @@ export async function produceWithPlatformatic(topic: NumberedTopic): Promise<voi
   }
 }
 
-/** The project's client keeps its buffer full, and checks the offset of every acknowledgement. */
+/** Keeps the built-in producer's buffer full and checks the offset of every acknowledgement. */
 export async function produceWithOwnClient(
   topic: NumberedTopic,
   options: Partial<ProducerOptions> = {},
@@ -133,9 +128,8 @@ export async function produceWithOwnClient(
 }
 
 /**
- * The project's idempotent client writes while the broker is killed and started again, `crashes` times with
- * records in flight and batches of up to `batchBytes`. It resolves once every record is acknowledged at its
- * own number as offset, and rejects otherwise.
+ * Produces with the built-in idempotent producer while the broker is killed and restarted `crashes` times
+ * with records in flight. Rejects unless every record is acknowledged at the offset that equals its number.
  */
 export async function produceThroughCrashes(
   topic: NumberedTopic,
@@ -177,7 +171,7 @@ function* chunksOf(count: number): Generator<Buffer[]> {
   }
 }
 
-/** kcat prints the whole partition. @returns null when it is the numbered file, else what differs. */
+/** Returns null if the partition matches the numbered file, otherwise the first difference. */
 export async function readWithKcat(kcat: string, topic: NumberedTopic): Promise<string | null> {
   const out = join(topic.workDirectory, `${topic.topic}.kcat`);
   const args = ['-b', topic.bootstrap, '-C', '-t', topic.topic, '-p', '0', '-o', 'beginning', '-e', '-q'];
@@ -185,17 +179,14 @@ export async function readWithKcat(kcat: string, topic: NumberedTopic): Promise<
   return comparedAndRemoved(topic.file, out);
 }
 
-/** A million records are a gigabyte: what was equal does not stay. */
+/** Deletes the output if it matches, because a million records take a gigabyte. */
 function comparedAndRemoved(expectedFile: string, actualFile: string): string | null {
   const difference = differenceOfFiles(expectedFile, actualFile);
   if (difference === null) rmSync(actualFile);
   return difference;
 }
 
-/**
- * Apache Kafka's console consumer prints the partition. @returns null when it is the numbered file, else what
- * differs.
- */
+/** Returns null if the partition matches the numbered file, otherwise the first difference. */
 export async function readWithConsoleConsumer(
   tools: KafkaTools,
   topic: NumberedTopic,
@@ -222,10 +213,7 @@ export async function readWithConsoleConsumer(
   return comparedAndRemoved(topic.file, out);
 }
 
-/**
- * The project's client reads the partition to its end. @returns null when it holds the numbered records, else
- * what differs.
- */
+/** Returns null if the partition contains exactly the numbered records, otherwise the first difference. */
 export async function readWithOwnClient(topic: NumberedTopic): Promise<string | null> {
   const { ports, close } = realPorts();
   const consumer = new Consumer(ports, { bootstrap: [topic.bootstrap] });

@@ -1,19 +1,15 @@
 import { closeSync, openSync, readSync, writeSync } from 'node:fs';
 
-/** Size of one numbered record, in bytes. */
 export const NUMBERED_RECORD_BYTES = 1_024;
 
 const DIGITS = 12;
 
-/**
- * Printable bytes that the fillers are cut from; without newlines, because a line is a record for the console
- * tools.
- */
+/** Source of the filler text. It has no newlines, because the console tools treat each line as a record. */
 const FILLER = makeFiller(8_192);
 
 /**
- * Value of record `number`: twelve digits, a space, and a filler that differs from its neighbours', so that a
- * record in the wrong place or with another's end is noticed. Owned by the caller.
+ * Returns a new buffer with the value of record `number`: twelve digits, a space and filler text. The filler
+ * differs between adjacent records, so that misplaced or spliced records are detected.
  */
 export function numberedValue(number: number): Buffer {
   const out = Buffer.allocUnsafe(NUMBERED_RECORD_BYTES);
@@ -21,7 +17,6 @@ export function numberedValue(number: number): Buffer {
   return out;
 }
 
-/** True if `value` is the value of record `number`. */
 export function isNumberedValue(value: Buffer | null, number: number): boolean {
   if (value === null || value.length !== NUMBERED_RECORD_BYTES) return false;
   writeNumberedValue(scratch, 0, number);
@@ -30,7 +25,7 @@ export function isNumberedValue(value: Buffer | null, number: number): boolean {
 
 const scratch = Buffer.alloc(NUMBERED_RECORD_BYTES);
 
-/** Writes a file of the records `0 … count - 1`, one a line. */
+/** Writes the records `[0, count)` to a file, one per line. */
 export function writeNumberedFile(path: string, count: number): void {
   const lineBytes = NUMBERED_RECORD_BYTES + 1;
   const linesPerChunk = 1_000;
@@ -51,9 +46,8 @@ export function writeNumberedFile(path: string, count: number): void {
 }
 
 /**
- * Compares two files of lines.
- * @returns null when they are equal byte for byte, else a sentence with the number of the first record that
- * differs.
+ * Returns null if two files of numbered records are identical, otherwise a message that names the first
+ * differing record.
  */
 export function differenceOfFiles(expectedPath: string, actualPath: string): string | null {
   const expected = openSync(expectedPath, 'r');

@@ -5,23 +5,22 @@ import { BrokerProcess } from './broker-process.ts';
 import { ROOT_DIRECTORY } from './environment.ts';
 import { freePort } from './temporary.ts';
 
-/** What users start: the bundled output. `ODRADEK_PROGRAM` names another, such as `src/cli/main.ts`. */
+/** The bundle that users run. `ODRADEK_PROGRAM` overrides it, for example with `src/cli/main.ts`. */
 export const ODRADEK_PROGRAM: string =
   process.env['ODRADEK_PROGRAM'] ?? join(ROOT_DIRECTORY, 'dist', 'odradek.mjs');
 
-/** An Odradek as a child process, on a port of its own. */
+/** An Odradek broker in a child process. */
 export interface OdradekBroker {
   readonly process: BrokerProcess;
-  /** Its `--data-dir`. */
+  /** The value of `--data-dir`. */
   readonly dataDirectory: string;
 }
 
 /**
- * Prepares a broker on a free port; `process.start()` starts it, again and again on the same port and
- * directory.
- * @param dataDirectory its `--data-dir`; made by the broker.
- * @param settings given as `--set name=value`.
- * @param listenerPort the port that `listeners` of the settings has, where they have some.
+ * Configures a broker on a free port without starting it. Restarts reuse the port and the directory.
+ * @param dataDirectory passed as `--data-dir`; the broker creates it.
+ * @param settings passed as `--set name=value`.
+ * @param listenerPort the port to probe, if `settings` defines `listeners`.
  */
 export async function prepareOdradek(
   dataDirectory: string,

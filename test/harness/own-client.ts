@@ -6,8 +6,9 @@ import { FastCompute } from '../../sim/virtual/compute.ts';
 import { PortableNetwork } from '../../src/io/node/portable/network.ts';
 
 /**
- * Real ports for the project's client in a test, and how to let go of them. Portable ones, because a test has
- * no addon of its own; frames are overwritten after use, so that a view that was kept shows.
+ * Returns real I/O ports for the built-in client and a function that releases them. The network is the
+ * portable implementation, because tests do not load the addon. It poisons frames after use to expose
+ * retained views.
  */
 export function realPorts(): { readonly ports: ClientPorts; readonly close: () => Promise<void> } {
   const clock = new NodeClock();

@@ -5,23 +5,20 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 
-/**
- * Below what systems give to outgoing connections, and apart from what `odradek start --nodes` chooses by
- * itself.
- */
+/** Below the ephemeral port range, and disjoint from the ports that `odradek start --nodes` picks. */
 const FIRST_PORT = 10_000;
 const END_PORT = 20_000;
 const MAX_ATTEMPTS = 1_000;
 
-/** A file for each port that a test has, named after the port, with the id of the process that has it. */
+/** Holds one lock file per reserved port, named after the port and containing the owner's PID. */
 const TAKEN = join(tmpdir(), `odradek-ports-${process.getuid?.() ?? 0}`);
 
 const own = new Set<number>();
 process.once('exit', () => own.forEach(giveBack));
 
 /**
- * TCP ports of the loopback interface, one after the other, at which nobody listens. No other test gets them
- * before this process ends, so that a node can start on them late, stop, and start again.
+ * Reserves `count` consecutive free loopback ports until this process exits, so that a node can bind them
+ * later and keep them across restarts.
  */
 export async function takePorts(count: number): Promise<readonly number[]> {
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
@@ -35,7 +32,7 @@ export async function takePorts(count: number): Promise<readonly number[]> {
   throw new Error(`no ${count} ports in a row are free on 127.0.0.1`);
 }
 
-/** False if this process or another living one has it. */
+/** Returns false if a running process, including this one, has already reserved the port. */
 function take(port: number): boolean {
   if (own.has(port)) return false;
   const path = join(TAKEN, String(port));
@@ -47,7 +44,7 @@ function take(port: number): boolean {
     }
     writeFileSync(path, String(process.pid), { flag: 'wx' });
   } catch {
-    // Another process was quicker.
+    // Another process won the race.
     return false;
   }
   own.add(port);
@@ -59,7 +56,7 @@ function giveBack(port: number): void {
   rmSync(join(TAKEN, String(port)), { force: true });
 }
 
-/** True also for 0, which an empty file gives: its owner is about to write to it. */
+/** Also true for PID 0, which is read from a lock file that its owner has created but not yet written. */
 function isAlive(pid: number): boolean {
   try {
     process.kill(pid, 0);

@@ -3,15 +3,15 @@ import { BatchField, computeBatchCrc } from '../../src/records/batch.ts';
 import { type BatchInput, buildBatch } from '../../src/records/builder.ts';
 import { compressedCases } from './compressed-cases.ts';
 
-/** One way to fill the `records` field of a Produce request. */
+/** A named value for the `records` field of a Produce request. */
 export interface ProduceCase {
   readonly name: string;
   readonly bytes: Buffer;
 }
 
 /**
- * Batches from good to broken, meant to be produced in this order into a topic with `max.message.bytes`
- * 10000: what a broker answers to one may depend on those before it.
+ * Returns valid and invalid batches for a topic with `max.message.bytes=10000`. They must be produced in
+ * order, because a response may depend on earlier batches.
  */
 export function produceCases(compute: Compute, nowMs: number): ProduceCase[] {
   const maker = new CaseMaker(compute, nowMs);
@@ -34,25 +34,25 @@ class CaseMaker {
     this.nowMs = nowMs;
   }
 
-  /** Three records of two bytes, all of the same time. */
+  /** Returns a valid batch, by default of three two-byte records with the same timestamp. */
   good(input: Partial<BatchInput> = {}, timestampMs = this.nowMs): Buffer {
     const three = [0, 1, 2].map((i) => ({ key: null, value: Buffer.from(`v${i}`), timestampMs }));
     return buildBatch({ records: three, ...input }, this.#compute);
   }
 
-  /** A batch with one record of `valueBytes`. */
+  /** Returns a batch with one record whose value has `valueBytes` bytes. */
   sized(valueBytes: number): Buffer {
     return this.good({ records: [{ key: null, value: Buffer.alloc(valueBytes), timestampMs: this.nowMs }] });
   }
 
-  /** A changed batch whose checksum does not fit any more. */
+  /** Returns a modified batch without updating its CRC. */
   raw(change: (batch: Buffer) => void): Buffer {
     const batch = this.good();
     change(batch);
     return batch;
   }
 
-  /** A changed batch with a checksum that fits. */
+  /** Returns a modified batch with a recomputed CRC. */
   sealed(change: (batch: Buffer) => void): Buffer {
     const batch = this.raw(change);
     batch.writeUInt32BE(computeBatchCrc(this.#compute, batch, 0, batch.length), BatchField.crc);
@@ -139,8 +139,8 @@ function headers(maker: CaseMaker): ProduceCase[] {
 }
 
 /**
- * The first record begins at byte 61: length, attributes, timestamp delta, offset delta, key length, value
- * length, value, header count.
+ * The first record starts at byte 61. Its fields are length, attributes, timestamp delta, offset delta, key
+ * length, value length, value and header count.
  */
 function records(maker: CaseMaker): ProduceCase[] {
   const record = (name: string, at: number, value: number) => ({

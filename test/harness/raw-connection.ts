@@ -2,8 +2,8 @@ import { type Socket, connect } from 'node:net';
 import { ApiKey } from '../../src/protocol/api-keys.ts';
 
 /**
- * A bare TCP connection that speaks whatever bytes a test gives it and splits what comes back into frames:
- * for broken and hostile input, and to see that a broker answers at all.
+ * A plain TCP connection that sends arbitrary bytes and splits the input into frames. Used for malformed
+ * requests and readiness probes.
  */
 export class RawConnection {
   readonly #socket: Socket;
@@ -20,7 +20,7 @@ export class RawConnection {
       this.#received = Buffer.concat([this.#received, chunk]);
       wake();
     });
-    // A reset is one way for the other side to end the connection; `closed` tells.
+    // A reset is a normal way for the peer to close the connection; `closed` reports it.
     socket.on('error', () => undefined);
     socket.on('close', () => {
       this.#ended = true;
@@ -28,7 +28,7 @@ export class RawConnection {
     });
   }
 
-  /** Connects. @throws Error of the system when nobody listens. */
+  /** @throws Error from the OS if the connection fails. */
   static open(port: number, host = '127.0.0.1'): Promise<RawConnection> {
     return new Promise((resolve, reject) => {
       const socket = connect({ port, host, noDelay: true });
@@ -40,24 +40,24 @@ export class RawConnection {
     });
   }
 
-  /** True once either side has ended the connection. */
+  /** Whether either side has closed the connection. */
   get closed(): boolean {
     return this.#ended;
   }
 
-  /** Sends bytes as they are. */
+  /** Sends the bytes without framing. */
   write(bytes: Buffer): void {
     this.#socket.write(bytes);
   }
 
-  /** Sends a frame: size prefix and content. */
+  /** Sends `content` with a size prefix. */
   writeFrame(content: Buffer): void {
     this.write(frame(content));
   }
 
   /**
-   * The next whole frame without its size prefix. @throws Error when the connection ends or `timeoutMs` pass
-   * before.
+   * Returns the next frame without its size prefix.
+   * @throws Error on timeout or if the connection closes first.
    */
   async readFrame(timeoutMs: number): Promise<Buffer> {
     const deadlineMs = performance.now() + timeoutMs;
@@ -73,19 +73,18 @@ export class RawConnection {
     }
   }
 
-  /** Resolves true when the connection ends within `timeoutMs`, else false. */
+  /** Returns whether the connection closes within `timeoutMs`. */
   async waitClosed(timeoutMs: number): Promise<boolean> {
     const deadlineMs = performance.now() + timeoutMs;
     while (!this.#ended) if (!(await this.#change(deadlineMs))) return false;
     return true;
   }
 
-  /** Ends the connection at once. */
   close(): void {
     this.#socket.destroy();
   }
 
-  /** Resolves true at the next event of the socket, false at the deadline. */
+  /** Resolves with true on the next socket event, or with false at the deadline. */
   #change(deadlineMs: number): Promise<boolean> {
     return new Promise((resolve) => {
       const timer = setTimeout(() => resolve(false), Math.max(0, deadlineMs - performance.now()));
@@ -97,7 +96,7 @@ export class RawConnection {
   }
 }
 
-/** A frame: int32 size, then the content. */
+/** Prepends the int32 size prefix. */
 export function frame(content: Buffer): Buffer {
   const out = Buffer.alloc(4 + content.length);
   out.writeInt32BE(content.length, 0);
@@ -105,7 +104,7 @@ export function frame(content: Buffer): Buffer {
   return out;
 }
 
-/** A request header v1 (api key, version, correlation id, client id) and a body. */
+/** Prepends a v1 request header to `body`. */
 export function request(apiKey: number, apiVersion: number, correlationId: number, body: Buffer): Buffer {
   const clientId = Buffer.from('raw');
   const header = Buffer.alloc(10 + clientId.length);
@@ -117,15 +116,15 @@ export function request(apiKey: number, apiVersion: number, correlationId: numbe
   return Buffer.concat([header, body]);
 }
 
-/** ApiVersions v0, the smallest request there is. */
+/** Returns an ApiVersions v0 request, the smallest valid request. */
 export function apiVersionsRequest(correlationId: number): Buffer {
   return request(ApiKey.API_VERSIONS, 0, correlationId, Buffer.alloc(0));
 }
 
-/** For a broker that listens and is busy. */
+/** Generous enough for a busy broker. */
 const ANSWER_TIMEOUT_MS = 20_000;
 
-/** True when the broker at the port answers an ApiVersions request without an error. */
+/** Whether the broker responds successfully to an ApiVersions request. */
 export async function answers(
   port: number,
   timeoutMs = ANSWER_TIMEOUT_MS,

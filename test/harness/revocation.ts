@@ -1,4 +1,4 @@
-/** Lists of revoked certificates, for tests. */
+/** Builds certificate revocation lists for tests. */
 import { sign, X509Certificate } from 'node:crypto';
 import forge from 'node-forge';
 import type { KeyPair } from '../../src/io/node/tls/authority.ts';
@@ -11,7 +11,7 @@ const sequence = (parts: forge.asn1.Asn1[]) => create(Class.UNIVERSAL, Type.SEQU
 const value = (type: forge.asn1.Type, bytes: string) => create(Class.UNIVERSAL, type, false, bytes);
 const time = (atMs: number) => value(Type.UTCTIME, forge.asn1.dateToUtcTime(new Date(atMs)));
 
-/** The list of an authority in PEM, with these certificates in it (RFC 5280 §5). */
+/** Returns a PEM-encoded CRL, signed by `ca`, that lists the revoked certificates (RFC 5280 §5). */
 export function revocationList(authority: KeyPair, revoked: readonly KeyPair[], days = 1): string {
   const nowMs = Date.now();
   const algorithm = sequence([

@@ -1,9 +1,9 @@
 import process from 'node:process';
 
-/** With `ODRADEK_ROUNDS=full` all random runs are made, as by `.ci/run`; a plain `npm test` makes a third. */
+/** `ODRADEK_ROUNDS=full`, as set by `.ci/run`, runs all randomized rounds. Plain `npm test` runs a third. */
 export const IS_FULL: boolean = process.env['ODRADEK_ROUNDS'] === 'full';
 
-/** Of the `full` number of random runs of a test, how many are to be made now; at least one. */
+/** Scales a test's full number of randomized rounds for this run, rounding up. */
 export function rounds(full: number): number {
   return IS_FULL ? full : Math.ceil(full / 3);
 }

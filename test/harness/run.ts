@@ -3,42 +3,40 @@ import { closeSync, openSync } from 'node:fs';
 import process from 'node:process';
 import { DeadlineError, PATIENCE } from './wait.ts';
 
-/** Most bytes of one stream that are kept in memory; more ends the tool with an error. */
+/** A process that writes more than this to one captured stream is killed. */
 const MAX_CAPTURED_BYTES = 64 * 1024 * 1024;
 
-/** How a tool is run. */
 export interface RunOptions {
-  /** Deadline in ms, multiplied by `PATIENCE`, after which the tool is killed and the run fails. */
+  /** Scaled by `TIMEOUT_FACTOR`. On timeout the process is killed and the run fails. */
   readonly timeoutMs: number;
-  /** Given on standard input. Without it and `stdinFile` the input is empty. */
+  /** Standard input. Empty if neither this nor `stdinFile` is set. */
   readonly input?: string | Buffer;
-  /** File given as standard input. */
+  /** File to use as standard input. */
   readonly stdinFile?: string;
-  /** File that takes standard output instead of `stdout` of the result. */
+  /** Redirects standard output to this file instead of capturing it. */
   readonly stdoutFile?: string;
   readonly cwd?: string;
-  /** Added to this process's environment; undefined takes a variable out. */
+  /** Merged into this process's environment. An undefined value unsets the variable. */
   readonly env?: Readonly<Record<string, string | undefined>>;
-  /** Exit codes that count as success; `[0]` by default, `'any'` for all. */
+  /** Exit codes that indicate success. Defaults to `[0]`. */
   readonly expectCodes?: readonly number[] | 'any';
 }
 
-/** What a finished tool left behind. */
 export interface RunResult {
-  /** Exit code; null when a signal ended it. */
+  /** Null if the process was killed by a signal. */
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
-  /** Standard output; empty when it went to a file. */
+  /** Empty if redirected to `stdoutFile`. */
   readonly stdout: string;
   readonly stderr: string;
   readonly elapsedMs: number;
 }
 
 /**
- * Runs a foreign tool to its end, with a deadline and its output captured.
- * @throws DeadlineError when it runs past the deadline
- * @throws Error when it cannot be started, prints too much, or exits with a code not expected; the message
- * holds the command and the end of its output.
+ * Runs a command to completion and captures its output.
+ * @throws DeadlineError on timeout.
+ * @throws Error if the command cannot be started, prints too much or exits with an unexpected code. The
+ * message includes the command and the tail of its output.
  */
 export async function run(command: string, args: readonly string[], options: RunOptions): Promise<RunResult> {
   const started = performance.now();
@@ -59,7 +57,7 @@ export async function run(command: string, args: readonly string[], options: Run
   const stdout = capture(child, 'stdout');
   const stderr = capture(child, 'stderr');
   if (child.stdin !== null) {
-    // A tool that exits early closes its input: its exit code tells the story, not our EPIPE.
+    // Ignore EPIPE if the process exits early; its exit code is more informative.
     child.stdin.on('error', () => undefined);
     child.stdin.end(options.input ?? '');
   }
@@ -68,7 +66,7 @@ export async function run(command: string, args: readonly string[], options: Run
   const timer = setTimeout(() => {
     late = true;
     child.kill('SIGKILL');
-    // Its own children may live on, and would keep these open.
+    // Surviving grandchildren would keep the pipes open.
     child.stdout?.destroy();
     child.stderr?.destroy();
   }, timeoutMs);
@@ -92,10 +90,7 @@ export async function run(command: string, args: readonly string[], options: Run
   }
 }
 
-/**
- * Resolves with the exit of a child, once its streams are closed too. @throws Error when it could not be
- * started.
- */
+/** Resolves when the child has exited and its streams are closed. Rejects if it could not be started. */
 function ended(child: ChildProcess): Promise<{ code: number | null; signal: NodeJS.Signals | null }> {
   return new Promise((resolve, reject) => {
     child.once('error', reject);

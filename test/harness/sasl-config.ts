@@ -1,7 +1,7 @@
 import { BrokerConfig } from '../../src/config/broker-config.ts';
 import { settingsFrom } from '../../src/config/settings.ts';
 
-/** A node with a listener `SASL_PLAINTEXT`, and further settings. */
+/** Returns the config of a node with a `SASL_PLAINTEXT` listener, overridden by `settings`. */
 export function saslConfig(settings: Readonly<Record<string, string>>): BrokerConfig {
   const all = {
     'process.roles': 'broker,controller',

@@ -1,14 +1,14 @@
-/** Every schema of the protocol room, and values for them, for the tests that go over all. */
+/** Enumerates all protocol schemas and generates values for them, for tests that cover every schema. */
 import { readdirSync, readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import type { FieldSpec, MessageSpec, PrimitiveName, StructSpec } from '../../src/protocol/schema.ts';
 import { hasVersion, parseVersions } from '../../src/protocol/versions.ts';
 import { codePoint } from './code-points.ts';
 
-/** A message or struct as an object of which only the schema's value is known. */
+/** A message or struct whose schema is known only at run time. */
 export type AnyMessage = Record<string, unknown>;
 
-/** The exports of `src/protocol/messages` and `src/protocol/records`, by name. */
+/** Returns the exports of `src/protocol/messages` and `src/protocol/records` by name. */
 export async function allSchemas(): Promise<Map<string, MessageSpec>> {
   const schemas = new Map<string, MessageSpec>();
   for (const folder of ['messages', 'records']) {
@@ -21,7 +21,7 @@ export async function allSchemas(): Promise<Map<string, MessageSpec>> {
   return schemas;
 }
 
-/** Each schema with each of its versions. */
+/** Returns every pair of a schema and one of its versions. */
 export function allVersions(schemas: Iterable<MessageSpec>): { schema: MessageSpec; version: number }[] {
   return [...schemas].flatMap((schema) => {
     const { low, high } = parseVersions(schema.versions);
@@ -29,7 +29,7 @@ export function allVersions(schemas: Iterable<MessageSpec>): { schema: MessageSp
   });
 }
 
-/** The rows of a file of JSON lines in `testdata/protocol`. */
+/** Parses a JSON Lines file in `testdata/protocol`. */
 export function readVectors<T>(file: string): T[] {
   const text = readFileSync(new URL(`../../testdata/protocol/${file}`, import.meta.url), 'utf8');
   return text
@@ -48,8 +48,8 @@ export interface MessageVector {
 }
 
 /**
- * The value a vector's JSON stands for: bytes and records are base64 there, and int64 of the full range
- * numbers.
+ * Converts a test vector's JSON to a message. The JSON has base64 for bytes and records, and plain numbers
+ * for wide int64 fields.
  */
 export function valueOfJson(fields: Readonly<Record<string, FieldSpec>>, json: AnyMessage): AnyMessage {
   const value: AnyMessage = {};
@@ -75,7 +75,10 @@ function elementOfJson(type: PrimitiveName | StructSpec, json: unknown): unknown
   return type === 'wideInt64' ? BigInt(json as number) : json;
 }
 
-/** Where `actual` lacks something that `expected` has, or null; what `actual` has besides does not matter. */
+/**
+ * Describes the first mismatch between `actual` and `expected`, or returns null. Extra fields in `actual` are
+ * ignored.
+ */
 export function firstDifference(actual: unknown, expected: unknown, path = ''): string | null {
   if (expected === null || typeof expected !== 'object') {
     return Object.is(actual, expected) ? null : `${path}: ${String(actual)} is not ${String(expected)}`;
@@ -94,8 +97,7 @@ export function firstDifference(actual: unknown, expected: unknown, path = ''): 
 }
 
 /**
- * Values of a message at one version: every field that is on the wire then, and unknown tagged fields where
- * they may be.
+ * Generates messages with every field of the given version, plus unknown tagged fields in flexible versions.
  */
 export function messageArbitrary(schema: MessageSpec, version: number): fc.Arbitrary<AnyMessage> {
   const flexible = hasVersion(schema.flexible, version);

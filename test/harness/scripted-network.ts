@@ -2,22 +2,22 @@ import assert from 'node:assert/strict';
 import type { Clock } from '../../src/io/clock.ts';
 import type { CloseReason, ConnectionId, Network, NetworkHandler, SendPart } from '../../src/io/network.ts';
 
-/** A request frame as a scripted broker sees it, without its size. */
+/** A request frame without its size prefix. */
 export interface ScriptedRequest {
   readonly connection: ConnectionId;
   readonly frame: Buffer;
 }
 
 /**
- * What a scripted broker does with a request: answers with a frame (without its size), says nothing, or hangs
- * up.
+ * A scripted broker's reaction to a request: a response frame (without the size prefix), no response, or a
+ * disconnect.
  */
 export type Reaction = Buffer | 'silence' | 'hang-up';
 
-/** Who answers on a port. */
+/** Handles the requests sent to one port. */
 export type ScriptedHost = (request: ScriptedRequest) => Reaction;
 
-/** One way, in ms. */
+/** One-way latency. */
 const LATENCY_MS = 1;
 
 interface End {
@@ -31,22 +31,22 @@ interface End {
 }
 
 /**
- * The client's half of a network whose other half is a function in the test. Frames are handed over as the
- * port demands: only as many as there are credits, in buffers that are overwritten afterwards.
+ * A client-side `Network` whose peers are functions in the test. It follows the interface's contract
+ * strictly: frames are delivered only against credits, and their buffers are overwritten afterwards.
  */
 export class ScriptedNetwork implements Network {
   readonly #clock: Clock;
   readonly #hosts = new Map<number, ScriptedHost>();
   readonly #ends = new Map<ConnectionId, End>();
   #nextId = 1;
-  /** Connections opened so far. */
+  /** Total number of connections opened. */
   connectionCount = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Puts a broker on a port, or takes it away (null): its connections end then. */
+  /** Registers a broker on a port. Null removes the broker and closes its connections. */
   setHost(port: number, host: ScriptedHost | null): void {
     if (host !== null) {
       this.#hosts.set(port, host);
@@ -161,7 +161,7 @@ export class ScriptedNetwork implements Network {
       },
     });
     end.delivering = false;
-    // Whoever kept a view without retaining it sees this.
+    // Poison the buffers to expose views that were kept without `retain`.
     for (const [i, start] of starts.entries()) if (start > 0) copies[i]?.fill(0xdd);
     this.#deliver(connection);
   }

@@ -1,18 +1,11 @@
-/**
- * How large the values of a series of records are, and what share of them: most are small, a few fill a batch
- * of their own.
- */
+/** A distribution of record value sizes. */
 export interface SizeMix {
-  /**
-   * Upper bounds in bytes, ascending, each with the share of records that it holds for; the shares add up to
-   * 1.
-   */
+  /** Size classes in ascending order of `maxBytes`. The shares sum to 1. */
   readonly classes: readonly { readonly maxBytes: number; readonly share: number }[];
 }
 
 /**
- * Records as logs and events have them, now and then one of a few kilobytes, and one in ten thousand of up to
- * 900 KB.
+ * Typical log and event records: mostly small, occasionally a few kilobytes, and 1 in 10,000 up to 900 KB.
  */
 export const MOSTLY_SMALL: SizeMix = {
   classes: [
@@ -34,13 +27,13 @@ export const MIXED: SizeMix = {
 
 const DIGITS = 12;
 const HEAD_BYTES = DIGITS + 1;
-/** A prime, so that a part that is out of place is not what belongs there. */
+/** A prime length, so that data displaced by a block size does not match the pattern. */
 const PATTERN_BYTES = 8_191;
 const PATTERN = makePattern();
 
 /**
- * Value of record `number`: twelve digits, a space, and text without newlines; size and text follow from the
- * number. Owned by the caller.
+ * Returns a new buffer with the value of record `number`: twelve digits, a space and text without newlines.
+ * The size and the text are derived from the number.
  */
 export function sizedValue(number: number, mix: SizeMix): Buffer {
   const out = Buffer.allocUnsafe(sizeOf(number, mix));
@@ -51,7 +44,7 @@ export function sizedValue(number: number, mix: SizeMix): Buffer {
   return out;
 }
 
-/** The number of a record, null if `value` is not just what `sizedValue` gives for it. */
+/** Returns the record's number, or null if `value` differs from the output of `sizedValue`. */
 export function numberOfSized(value: Buffer | null, mix: SizeMix): number | null {
   if (value === null || value.length < HEAD_BYTES) return null;
   const number = Number(value.toString('latin1', 0, DIGITS));
@@ -69,7 +62,7 @@ function sizeOf(number: number, { classes }: SizeMix): number {
   return least;
 }
 
-/** Spreads numbers that follow each other over 32 bits (the finalizer of MurmurHash3). */
+/** Hashes consecutive numbers uniformly over 32 bits (the MurmurHash3 finalizer). */
 function spread(number: number): number {
   let hash = (number + 1) | 0;
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);

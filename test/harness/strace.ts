@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { eventually } from './wait.ts';
 
 /**
- * Starts `strace` on a running process, all its threads, and waits until it is attached. @param args what it
- * does there
+ * Attaches `strace` to all threads of a running process and waits until it is attached.
+ * @param args additional strace arguments.
  */
 export async function attachStrace(
   strace: string,
@@ -36,17 +36,17 @@ export async function attachStrace(
   return child;
 }
 
-/** What one system call did while it was watched. */
+/** Totals for one system call over a trace. */
 export interface CallTotals {
-  /** Calls that gave a result of 0 or more. */
+  /** Number of successful calls. */
   calls: number;
-  /** Sum of those results; for reading and sending calls the bytes. */
+  /** Sum of the return values, which is the byte count for read and send calls. */
   bytes: number;
-  /** Calls that failed (`EAGAIN` among them). */
+  /** Number of failed calls, including `EAGAIN`. */
   failed: number;
 }
 
-/** Watches the system calls of a running process, all its threads, through `strace`. */
+/** Traces the system calls of all threads of a running process with `strace`. */
 export class SystemCallTrace {
   readonly #child: ChildProcess;
   readonly #file: string;
@@ -57,9 +57,8 @@ export class SystemCallTrace {
   }
 
   /**
-   * Attaches to a process.
-   * @param names system calls to watch.
-   * @param file where the trace goes; replaced.
+   * @param names the system calls to trace.
+   * @param file receives the trace and is overwritten.
    */
   static async attach(
     strace: string,
@@ -72,7 +71,7 @@ export class SystemCallTrace {
     return new SystemCallTrace(child, file);
   }
 
-  /** Detaches and adds up what was seen, by name of the call. */
+  /** Detaches and returns the totals by system call name. */
   async finish(): Promise<Map<string, CallTotals>> {
     if (this.#child.exitCode === null) {
       const ended = new Promise((resolve) => this.#child.once('exit', resolve));
@@ -84,9 +83,9 @@ export class SystemCallTrace {
 }
 
 /**
- * Adds up a trace written with `strace -f -o`. Each line is `pid name(arguments) = result`; a call during
- * which another thread came in between is in two: `name(… <unfinished ...>` and `<... name resumed> …) =
- * result`, of which the second counts.
+ * Sums a trace written by `strace -f -o`, in which each line is `pid name(arguments) = result`. A call
+ * interrupted by another thread is split into `name(… <unfinished ...>` and `<... name resumed> …) = result`;
+ * only the second line is counted.
  */
 export function totalsOf(trace: string): Map<string, CallTotals> {
   const totals = new Map<string, CallTotals>();

@@ -5,31 +5,30 @@ import type { OffsetFetchResponse } from '../../src/protocol/messages/offset-fet
 import { RawConnection } from './raw-connection.ts';
 import { eventually, sleep } from './wait.ts';
 
-/** How long what a request has begun may be on its way to the log. */
+/** Time allowed for the effects of a request to reach the log. */
 const SETTLE_MS = 200;
-/** A request without an answer by then is parked, unless the coordinator is busy. */
+/** A request without a response after this long is considered parked, unless the coordinator is busy. */
 const PARKED_AFTER_MS = 2_500;
-/** For an answer that is on its way when that of a later request has come. */
+/** Grace period for a response that is still in flight when the barrier completes. */
 const LATE_MS = 300;
 const ANSWER_TIMEOUT_MS = 60_000;
-/** Member ids that brokers make: what they are made for, and a uuid. */
+/** Matches a broker-generated member ID: a client or instance ID followed by a UUID. */
 const MADE_ID = /"([\w ]*)-[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"/g;
 
-/** A request's or an answer's, whichever it is. */
+/** The body of any request or response. */
 export type Fields = Readonly<Record<string, unknown>>;
-/** Any API. */
 export type AnyCall = Call<object, object>;
 
 type Asked = readonly [call: AnyCall, version: number, body: Fields];
-/** Who sends what. */
+/** The request under test and the name of its sender. */
 export type ProbeRequest = readonly [sender: string, ...Asked];
 
-/** A member of a group, or somebody who would be one, on a connection of its own. */
+/** A current or prospective group member with a dedicated connection. */
 export class TableMember {
   readonly name: string;
   readonly instanceId: string | null;
   readonly #connection: RawConnection;
-  /** Empty before it has one. */
+  /** Empty until the broker assigns one. */
   memberId = '';
 
   constructor(name: string, instanceId: string | null, connection: RawConnection) {
@@ -38,15 +37,18 @@ export class TableMember {
     this.#connection = connection;
   }
 
-  /** The answer. @throws Error when none comes */
+  /**
+   * Sends a request and returns the response.
+   * @throws Error on timeout.
+   */
   async ask(call: AnyCall, version: number, body: Fields): Promise<Fields> {
     this.#send(call, version, body);
     return await this.#answer(call, version, ANSWER_TIMEOUT_MS);
   }
 
   /**
-   * The answer, or null where the request is parked. @param pass resolves when the coordinator has worked off
-   * what came before
+   * Sends a request and returns the response, or null if the coordinator parks the request.
+   * @param barrier resolves when the coordinator has processed all earlier requests.
    */
   async askOrPark([call, version, body]: Asked, pass: () => Promise<void>): Promise<Fields | null> {
     this.#send(call, version, body);
@@ -70,13 +72,12 @@ export class TableMember {
     return call.decode(version, frame, 0, frame.length) as Fields;
   }
 
-  /** Ends the connection. */
   close(): void {
     this.#connection.close();
   }
 }
 
-/** A group of its own for one case of a table, and whom the case names. */
+/** The group of one table case, and its members by name. */
 export abstract class TableGroup<M extends TableMember> {
   readonly groupId: string;
   readonly members = new Map<string, M>();
@@ -88,7 +89,7 @@ export abstract class TableGroup<M extends TableMember> {
     this.groupId = groupId;
   }
 
-  /** The member of that name, on a connection that is opened when it is first named. */
+  /** Returns the named member, connecting it on first use. */
   async member(name: string, instanceId: string | null = null): Promise<M> {
     const known = this.members.get(name);
     if (known !== undefined) return known;
@@ -100,8 +101,8 @@ export abstract class TableGroup<M extends TableMember> {
   protected abstract newMember(name: string, instanceId: string | null, connection: RawConnection): M;
 
   /**
-   * Sends the one request that the case is about. @returns its answer, once what it has begun is done; null
-   * where it is parked
+   * Sends the request under test and waits for its effects. Returns the response, or null if the request is
+   * parked.
    */
   async probe([sender, ...asked]: ProbeRequest): Promise<Fields | null> {
     const answer = await (await this.member(sender)).askOrPark(asked, () => this.#pass());
@@ -111,8 +112,8 @@ export abstract class TableGroup<M extends TableMember> {
   }
 
   /**
-   * Commits an offset under another name. All groups here are in one partition, whose coordinator works off
-   * one request after the other: when this one is in the log, so is what those before have written.
+   * Commits an offset for a separate group. All groups share one coordinator partition, which processes
+   * requests in order, so all earlier writes are in the log when this commit completes.
    */
   async #pass(): Promise<void> {
     this.#passer ??= new TableMember('passer', null, await RawConnection.open(this.#port));
@@ -122,17 +123,14 @@ export abstract class TableGroup<M extends TableMember> {
     await this.#passer.ask(OFFSET_COMMIT, 9, body);
   }
 
-  /** Ends all connections. */
+  /** Closes all connections. */
   close(): void {
     for (const member of this.members.values()) member.close();
     this.#passer?.close();
   }
 }
 
-/**
- * What came of a request, so that the answers of two brokers can be compared: member ids by the names of
- * their members.
- */
+/** Formats a response for comparison between brokers, replacing member IDs with member names. */
 export function tellAnswer(answer: Fields | null, groupId: string, members: readonly TableMember[]): string {
   if (answer === null) return '"parked"';
   let text = JSON.stringify(answer, (key, value: unknown) => plain(key, value));
@@ -142,7 +140,7 @@ export function tellAnswer(answer: Fields | null, groupId: string, members: read
   return text.replaceAll(groupId, 'g').replaceAll(MADE_ID, '"new id for $1"');
 }
 
-/** Bytes as text, errors by name, members in an order that does not depend on their ids. */
+/** A JSON replacer that prints bytes as text and errors by name, and sorts the members. */
 function plain(key: string, value: unknown): unknown {
   if (key === 'errorCode') return errorName(value as number);
   if (key === 'errorMessage') return undefined;
@@ -160,7 +158,7 @@ function plain(key: string, value: unknown): unknown {
   return value;
 }
 
-/** Resolves once a broker coordinates groups. */
+/** Resolves when the broker's group coordinator is ready. */
 export async function groupsAreCoordinated(port: number): Promise<void> {
   const member = new TableMember('first', null, await RawConnection.open(port));
   const isCoordinated = async (): Promise<boolean> => {
