@@ -15,7 +15,7 @@ export function mountSmallDisk(t: TestContext, path: string, megabytes: number):
     encoding: 'utf8',
   });
   if (status !== 0) {
-    skipOrFail(t, `no file system can be mounted here: ${stderr}`);
+    skipOrFail(t, `cannot mount a file system: ${stderr}`);
     return null;
   }
   const unmount = (): void => {
@@ -47,7 +47,7 @@ export function mountFragileDisk(t: TestContext, path: string, megabytes: number
   const mount = () => call('mount', '-o', 'loop,errors=remount-ro', image, path);
   const made = [call('mkfs.ext4', '-q', image), mount()].find(({ status }) => status !== 0);
   if (made !== undefined) {
-    skipOrFail(t, `no file system can be mounted here: ${made.stderr}`);
+    skipOrFail(t, `cannot mount a file system: ${made.stderr}`);
     return null;
   }
   const unmount = (): void => {
@@ -65,7 +65,8 @@ export function mountFragileDisk(t: TestContext, path: string, megabytes: number
       call('umount', path);
       // Exit code 1 means that errors were corrected.
       const { status, stdout } = call('e2fsck', '-fy', image);
-      if ((status ?? 8) > 1 || mount().status !== 0) throw new Error(`it cannot be repaired: ${stdout}`);
+      if ((status ?? 8) > 1 || mount().status !== 0)
+        throw new Error(`cannot repair the file system: ${stdout}`);
     },
   };
 }

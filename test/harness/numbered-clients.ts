@@ -113,7 +113,7 @@ export async function produceWithOwnClient(
           producer.produce({ topic: topic.topic, partition: 0, value }, (error, offset) => {
             if (error !== null) reject(error);
             else if (options.acks !== 0 && offset !== number)
-              reject(new Error(`record ${number} was given offset ${offset}`));
+              reject(new Error(`record ${number} was assigned offset ${offset}`));
             else if (++acknowledged === topic.count) resolve();
             else give();
           });
@@ -146,7 +146,7 @@ export async function produceThroughCrashes(
       const address = producer.send({ topic: topic.topic, partition: 0, value: numberedValue(i) });
       sent.push(
         address.then(({ offset }) => {
-          if (offset !== i) throw new Error(`record ${i} was given offset ${offset}`);
+          if (offset !== i) throw new Error(`record ${i} was assigned offset ${offset}`);
         }),
       );
       if (i > 0 && i % every === 0 && i / every <= crashes) {
@@ -221,17 +221,17 @@ export async function readWithOwnClient(topic: NumberedTopic): Promise<string | 
   const deadlineMs = performance.now() + STEP_TIMEOUT_MS * PATIENCE;
   try {
     for (let next = 0; next < topic.count; ) {
-      if (performance.now() > deadlineMs) return `only ${next} records came in ${STEP_TIMEOUT_MS} ms`;
+      if (performance.now() > deadlineMs) return `received only ${next} records in ${STEP_TIMEOUT_MS} ms`;
       for (const { records } of await consumer.fetch(5_000)) {
         for (const { offset, value } of records) {
-          if (offset !== next) return `offset ${offset} came where ${next} was due`;
-          if (!isNumberedValue(value, next)) return `record ${next} has another value`;
+          if (offset !== next) return `expected offset ${next}, got ${offset}`;
+          if (!isNumberedValue(value, next)) return `record ${next} has the wrong value`;
           next++;
         }
       }
     }
     const end = consumer.highWatermark(topic.topic, 0);
-    return end === topic.count ? null : `${end} records are there, not ${topic.count}`;
+    return end === topic.count ? null : `expected ${topic.count} records, found ${end}`;
   } finally {
     consumer.close();
     await close();

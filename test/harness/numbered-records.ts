@@ -67,7 +67,10 @@ export function differenceOfFiles(expectedPath: string, actualPath: string): str
         return differenceAt(position + i, b.subarray(i, Math.min(common, i + 40)));
       }
       if (aBytes !== bBytes) {
-        return `${actualPath} is ${aBytes > bBytes ? 'shorter' : 'longer'} than expected: it ends or goes on in record ${recordAt(position + common)}`;
+        return (
+          `${actualPath} is ${aBytes > bBytes ? 'shorter' : 'longer'} than expected, starting at record ` +
+          `${recordAt(position + common)}`
+        );
       }
       if (aBytes < chunkBytes) return null;
       position += aBytes;

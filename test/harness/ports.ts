@@ -29,7 +29,7 @@ export async function takePorts(count: number): Promise<readonly number[]> {
     if (taken.length === count && free.every(Boolean)) return ports;
     taken.forEach(giveBack);
   }
-  throw new Error(`no ${count} ports in a row are free on 127.0.0.1`);
+  throw new Error(`cannot find ${count} consecutive free ports on 127.0.0.1`);
 }
 
 /** Returns false if a running process, including this one, has already reserved the port. */

@@ -129,10 +129,10 @@ function headers(maker: CaseMaker): ProduceCase[] {
     attributes(0x7f80, 'all unused bits'),
     attributes(5, 'codec 5'),
     attributes(7, 'codec 7'),
-    attributes(1, 'gzip, of what is none'),
-    attributes(2, 'snappy, of what is none'),
-    attributes(3, 'lz4, of what is none'),
-    attributes(4, 'zstd, of what is none'),
+    attributes(1, 'gzip, with uncompressed records'),
+    attributes(2, 'snappy, with uncompressed records'),
+    attributes(3, 'lz4, with uncompressed records'),
+    attributes(4, 'zstd, with uncompressed records'),
     { name: 'the largest batch that is allowed', bytes: maker.sized(9_929) },
     { name: 'a batch one byte too large', bytes: maker.sized(9_930) },
   ];
@@ -155,7 +155,7 @@ function records(maker: CaseMaker): ProduceCase[] {
     record('key length -2', 4, 3),
     record('value length past the end', 5, 126),
     record('negative header count', 8, 1),
-    record('one header that is not there', 8, 2),
+    record('header count 1 without a header', 8, 2),
   ];
 }
 
@@ -176,8 +176,8 @@ function timestamps(maker: CaseMaker): ProduceCase[] {
     at('a day ago', maker.nowMs - 1_440 * minuteMs),
     at('in 50 minutes', maker.nowMs + 50 * minuteMs),
     at('in 70 minutes', maker.nowMs + 70 * minuteMs),
-    header('a largest one that is not there', BatchField.maxTimestamp, 5n),
-    header('a largest one of -1', BatchField.maxTimestamp, -1n),
+    header('max timestamp matches no record', BatchField.maxTimestamp, 5n),
+    header('max timestamp of -1', BatchField.maxTimestamp, -1n),
     header('past 2^53', BatchField.baseTimestamp, 2n ** 60n),
   ];
 }

@@ -68,7 +68,8 @@ export class RawConnection {
         this.#received = this.#received.subarray(4 + size);
         return content;
       }
-      if (this.#ended) throw new Error(`the connection ended with ${this.#received.length} bytes of a frame`);
+      if (this.#ended)
+        throw new Error(`the connection ended after ${this.#received.length} bytes of a frame`);
       if (!(await this.#change(deadlineMs))) throw new Error(`no frame within ${timeoutMs} ms`);
     }
   }

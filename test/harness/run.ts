@@ -82,7 +82,7 @@ export async function run(command: string, args: readonly string[], options: Run
     const expected = options.expectCodes ?? [0];
     if (late) throw new DeadlineError(describe(command, args, `was killed after ${timeoutMs} ms`, result));
     if (expected !== 'any' && (code === null || !expected.includes(code))) {
-      throw new Error(describe(command, args, `ended with ${signal ?? `code ${code}`}`, result));
+      throw new Error(describe(command, args, `exited with ${signal ?? `code ${code}`}`, result));
     }
     return result;
   } finally {

@@ -81,14 +81,17 @@ function elementOfJson(type: PrimitiveName | StructSpec, json: unknown): unknown
  */
 export function firstDifference(actual: unknown, expected: unknown, path = ''): string | null {
   if (expected === null || typeof expected !== 'object') {
-    return Object.is(actual, expected) ? null : `${path}: ${String(actual)} is not ${String(expected)}`;
+    return Object.is(actual, expected)
+      ? null
+      : `${path}: expected ${String(expected)}, got ${String(actual)}`;
   }
   if (Buffer.isBuffer(expected)) {
-    return Buffer.isBuffer(actual) && actual.equals(expected) ? null : `${path}: other bytes`;
+    return Buffer.isBuffer(actual) && actual.equals(expected) ? null : `${path}: bytes differ`;
   }
-  if (actual === null || typeof actual !== 'object') return `${path}: ${String(actual)} is no object`;
+  if (actual === null || typeof actual !== 'object')
+    return `${path}: expected an object, got ${String(actual)}`;
   if (Array.isArray(expected) && (actual as unknown[]).length !== expected.length)
-    return `${path}: other length`;
+    return `${path}: lengths differ`;
   for (const [key, value] of Object.entries(expected)) {
     const difference = firstDifference((actual as AnyMessage)[key], value, `${path}.${key}`);
     if (difference !== null) return difference;

@@ -57,7 +57,7 @@ export class ScriptedNetwork implements Network {
   }
 
   listen(): never {
-    throw new Error('nobody listens here');
+    throw new Error('ScriptedNetwork does not support listen');
   }
 
   connect(options: Parameters<Network['connect']>[0]): ConnectionId {
@@ -89,9 +89,9 @@ export class ScriptedNetwork implements Network {
   send(connection: ConnectionId, parts: readonly SendPart[]): number {
     const end = this.#ends.get(connection);
     if (end === undefined) return 0;
-    assert.ok(end.opened, 'nothing is sent before the connection is open');
+    assert.ok(end.opened, 'send was called before the connection opened');
     const bytes = Buffer.concat(parts.map((part) => Buffer.from(part as Buffer)));
-    assert.equal(bytes.readInt32BE(0), bytes.length - 4, 'the size prefix is right');
+    assert.equal(bytes.readInt32BE(0), bytes.length - 4, 'invalid size prefix');
     this.#after(() => this.#arrive(connection, bytes.subarray(4)));
     return 0;
   }
@@ -110,7 +110,7 @@ export class ScriptedNetwork implements Network {
   }
 
   addressOf(): never {
-    throw new Error('not in this test');
+    throw new Error('ScriptedNetwork does not support addressOf');
   }
 
   idleMs(): number {

@@ -26,7 +26,7 @@ export async function attachStrace(
     () => {
       // An injected error can end the process before the next poll.
       if (!existsSync(threads)) return true;
-      if (child.exitCode !== null) throw new Error(`strace ended: ${output}`);
+      if (child.exitCode !== null) throw new Error(`strace exited: ${output}`);
       return readdirSync(threads).every((thread) =>
         /^TracerPid:\s*[1-9]/m.test(readFileSync(join(threads, thread, 'status'), 'latin1')),
       );

@@ -168,6 +168,6 @@ export async function groupsAreCoordinated(port: number): Promise<void> {
     const [group] = (answer?.['groups'] ?? []) as OffsetFetchResponse['groups'];
     return group?.errorCode === ErrorCode.NONE;
   };
-  await eventually('groups are coordinated', isCoordinated, { timeoutMs: 60_000 });
+  await eventually('the group coordinator is ready', isCoordinated, { timeoutMs: 60_000 });
   member.close();
 }
