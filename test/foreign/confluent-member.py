@@ -1,4 +1,4 @@
-"""A member of a group by confluent-kafka: prints each value as a line until SIGTERM, then commits and leaves.
+"""A confluent-kafka group member that prints each value on its own line. On SIGTERM it commits and leaves.
 
     python confluent-member.py BOOTSTRAP GROUP TOPIC PROTOCOL
 """

@@ -1,4 +1,4 @@
-// A Mocha reporter that writes the first result to the file named by `output` and ends the process at once,
+// A Mocha reporter that writes the first result to the file named by `output` and kills the process
 // before any `afterEach` hook runs.
 const { writeFileSync } = require('node:fs');
 

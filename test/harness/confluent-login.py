@@ -1,8 +1,8 @@
-"""Writes the lines of standard input to a topic by confluent-kafka, and prints them as they are read back.
+"""Produces the lines of standard input to a topic with confluent-kafka, then consumes and prints them.
 
-    python confluent-login.py TOPIC PROPERTIES
+    python confluent-auth.py TOPIC PROPERTIES
 
-PROPERTIES are those of librdkafka, as JSON. Without a topic it only lists those that there are.
+PROPERTIES is a JSON object of librdkafka properties. With an empty TOPIC, only requests the topic list.
 """
 
 import json
@@ -15,7 +15,7 @@ topic, properties = sys.argv[1], json.loads(sys.argv[2])
 errors = []
 
 
-def failed(error):
+def record_error(error):
     errors.append(str(error))
 
 
@@ -24,7 +24,7 @@ def check(error, _message=None):
         raise KafkaException(error)
 
 
-producer = Producer({**properties, "error_cb": failed})
+producer = Producer({**properties, "error_cb": record_error})
 if topic == "":
     try:
         producer.list_topics(timeout=1)
@@ -38,7 +38,7 @@ for line in lines:
     producer.produce(topic, line, partition=0, on_delivery=check)
 if producer.flush(TIMEOUT_S) > 0:
     sys.exit("\n".join(errors))
-consumer = Consumer({**properties, "group.id": topic, "error_cb": failed})
+consumer = Consumer({**properties, "group.id": topic, "error_cb": record_error})
 consumer.assign([TopicPartition(topic, 0, 0)])
 for _ in lines:
     message = consumer.poll(TIMEOUT_S)

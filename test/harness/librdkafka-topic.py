@@ -1,4 +1,4 @@
-"""What kcat cannot do with librdkafka, through the library's C API.
+"""Calls librdkafka's C API for the operations that kcat does not offer.
 
 Usage: librdkafka-topic.py write|delete BOOTSTRAP BROKER_ID TOPIC
 
@@ -26,9 +26,9 @@ def call(name, *args, returns=c_void_p):
     return c_void_p(result) if returns is c_void_p else result
 
 
-def check(what, code):
+def check(operation, code):
     if code != 0:
-        sys.exit(f"{what}: {call('err2str', code, returns=c_char_p).decode()}")
+        sys.exit(f"{operation}: {call('err2str', code, returns=c_char_p).decode()}")
 
 
 def admin(api, entry):

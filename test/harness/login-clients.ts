@@ -328,7 +328,7 @@ export async function franzGoClient(builds: boolean): Promise<LoginClient | stri
       user: login.user,
       password: login.kind === 'OAUTHBEARER' ? bearerToken(login) : login.password,
       token: String(login.kind === 'delegation token'),
-      authority: login.authority ?? '',
+      'ca-file': login.authority ?? '',
       identity: login.identity ?? '',
     };
     return Object.entries(options).map(([name, value]) => `-${name}=${value}`);

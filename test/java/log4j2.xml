@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Java tools log to standard error, warnings and worse; the level comes from the system property odradek.level. -->
+<!-- Java tools log to standard error at WARN and above. The system property odradek.level overrides the level. -->
 <Configuration status="error">
   <Properties>
     <Property name="level">${sys:odradek.level:-warn}</Property>

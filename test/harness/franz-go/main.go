@@ -20,26 +20,26 @@ import (
 )
 
 const (
-	patience    = 60 * time.Second
+	timeout     = 60 * time.Second
 	maxLineSize = 1 << 20
 )
 
 func main() {
-	if err := exchange(); err != nil {
+	if err := roundTrip(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-func exchange() error {
+func roundTrip() error {
 	server := flag.String("server", "", "host:port")
 	topic := flag.String("topic", "", "a topic that does not exist yet")
-	mechanism := flag.String("mechanism", "", "of SASL; none without")
-	user := flag.String("user", "", "name of the user, or id of the token")
-	password := flag.String("password", "", "password, or HMAC of the token, or a token of OAUTHBEARER")
-	isToken := flag.Bool("token", false, "log in with a delegation token")
-	authority := flag.String("authority", "", "file with the authority to trust; without it there is no TLS")
-	identity := flag.String("identity", "", "file with key and certificate of the client")
+	mechanism := flag.String("mechanism", "", "SASL mechanism; empty disables SASL")
+	user := flag.String("user", "", "user name or delegation token ID")
+	password := flag.String("password", "", "password, delegation token HMAC or OAUTHBEARER token")
+	isToken := flag.Bool("token", false, "authenticate with a delegation token")
+	caFile := flag.String("ca-file", "", "CA certificate file; empty disables TLS")
+	identity := flag.String("identity", "", "PEM file with the client key and certificate")
 	flag.Parse()
 
 	options := []kgo.Opt{
@@ -49,14 +49,14 @@ func exchange() error {
 		kgo.DefaultProduceTopic(*topic),
 	}
 	if *mechanism != "" {
-		login, err := loginBy(*mechanism, *user, *password, *isToken)
+		auth, err := saslMechanism(*mechanism, *user, *password, *isToken)
 		if err != nil {
 			return err
 		}
-		options = append(options, kgo.SASL(login))
+		options = append(options, kgo.SASL(auth))
 	}
-	if *authority != "" {
-		config, err := tlsWith(*authority, *identity)
+	if *caFile != "" {
+		config, err := tlsConfig(*caFile, *identity)
 		if err != nil {
 			return err
 		}
@@ -67,7 +67,7 @@ func exchange() error {
 		return err
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	if err := client.Ping(ctx); err != nil {
 		return err
@@ -103,7 +103,7 @@ func copyLines(ctx context.Context, client *kgo.Client) error {
 	return output.Flush()
 }
 
-func loginBy(mechanism, user, password string, isToken bool) (sasl.Mechanism, error) {
+func saslMechanism(mechanism, user, password string, isToken bool) (sasl.Mechanism, error) {
 	credentials := scram.Auth{User: user, Pass: password, IsToken: isToken}
 	switch mechanism {
 	case "PLAIN":
@@ -118,14 +118,14 @@ func loginBy(mechanism, user, password string, isToken bool) (sasl.Mechanism, er
 	return nil, fmt.Errorf("unknown mechanism %s", mechanism)
 }
 
-func tlsWith(authority, identity string) (*tls.Config, error) {
-	pem, err := os.ReadFile(authority)
+func tlsConfig(caFile, identity string) (*tls.Config, error) {
+	pem, err := os.ReadFile(caFile)
 	if err != nil {
 		return nil, err
 	}
 	trusted := x509.NewCertPool()
 	if !trusted.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("%s has no certificate", authority)
+		return nil, fmt.Errorf("%s contains no certificate", caFile)
 	}
 	config := &tls.Config{RootCAs: trusted}
 	if identity != "" {
