@@ -8,19 +8,19 @@ import type { GroupLedger } from './ledger.ts';
 import { OffsetsClient, type OffsetsCaller } from './offsets-client.ts';
 
 const FIRST_FIND_OF_MANY = 4;
-/** Commits of one member that may be on their way at a time. */
+/** Maximum number of in-flight commits per member. */
 const MOST_COMMITS = 2;
 
-/** Where a member of any protocol may stand: `stable` has what it is to have, `gone` is over. */
+/** Member states for both protocols. A `stable` member owns its assignment, and `gone` is terminal. */
 export type MemberState = 'finding' | 'joining' | 'syncing' | 'reconciling' | 'stable' | 'gone';
 
 /**
- * One life of a member, by whatever protocol: its connection, its pauses, the way to its coordinator, what it
- * owns and commits.
+ * Base class for one incarnation of a group member under either protocol. Handles the connection, pauses,
+ * coordinator discovery, partition ownership and offset commits.
  */
 export abstract class Member {
   readonly plan: MemberPlan;
-  /** Name of this life. */
+  /** Unique name of this incarnation. */
   readonly actor: string;
   state: MemberState = 'finding';
   memberId = '';
@@ -31,9 +31,9 @@ export abstract class Member {
   protected readonly topics: GroupTopics;
   protected readonly peer: Peer;
   protected readonly offsets: OffsetsClient;
-  /** Answers of earlier rounds change nothing. */
+  /** Incremented on every rejoin or leave, so that responses to earlier requests are ignored. */
   protected round = 0;
-  /** A request that moves it on is under way. */
+  /** Whether a request that advances the state machine is in flight. */
   protected asking = false;
   #committing = 0;
   #paused = false;
@@ -48,22 +48,19 @@ export abstract class Member {
     this.peer = new Peer(this.actor, ports, () => undefined);
   }
 
-  /** Begins. */
   abstract start(): void;
 
-  /** Leaves the group in good order, then ends. */
+  /** Leaves the group cleanly, then stops. */
   abstract leave(): void;
 
-  /** Version of OffsetCommit that it speaks at most. */
   protected abstract get maxCommitVersion(): number;
 
-  /** True while it has a generation or epoch to commit in. */
+  /** Whether the member has a generation or epoch to commit with. */
   protected abstract get mayCommit(): boolean;
 
-  /** A commit of that round was answered, with null by nobody. */
+  /** Called when a commit sent in `round` completes. `errorCode` is null if there was no response. */
   protected abstract committed(round: number, errorCode: ErrorCode | null): void;
 
-  /** Name of the host it runs on. */
   get host(): string {
     return this.peer.ports.host;
   }
@@ -72,26 +69,22 @@ export abstract class Member {
     return this.#paused;
   }
 
-  /** Loses the connection. */
   dropConnection(): void {
     this.peer.drop();
   }
 
-  /** Dies without a word. */
+  /** Stops without leaving the group. */
   die(): void {
     this.giveUp(null);
     this.state = 'gone';
     this.peer.stop();
   }
 
-  /**
-   * Nothing moves in it, as in a long collection of garbage; what comes meanwhile is looked at afterwards.
-   */
+  /** Simulates a long GC pause. Responses that arrive in the meantime are handled after `resume`. */
   pause(): void {
     this.#paused = true;
   }
 
-  /** Goes on. */
   resume(): void {
     this.#paused = false;
     const held = this.#held;
@@ -99,7 +92,7 @@ export abstract class Member {
     for (const work of held) work();
   }
 
-  /** Does the work of an answer, after a pause if there is one. */
+  /** Runs a response handler now, or on resume if the member is paused. */
   protected deliver(work: () => void): void {
     if (this.#paused) this.#held.push(work);
     else work();
@@ -110,7 +103,6 @@ export abstract class Member {
     return { group, actor: this.actor, memberId: this.memberId, instanceId, generation: this.generation };
   }
 
-  /** Looks for the coordinator, to join with it. */
   protected find(): void {
     const { group } = this.plan;
     this.asking = this.peer.send(
@@ -126,7 +118,7 @@ export abstract class Member {
     );
   }
 
-  /** Owns those partitions no more; null: none at all. */
+  /** Revokes the given partitions, or all of them if null. */
   protected giveUp(partitions: readonly GroupPartition[] | null): void {
     if (partitions?.length === 0 || this.owned.size === 0) return;
     const left = new Set(partitions === null ? [] : this.owned);
@@ -141,7 +133,7 @@ export abstract class Member {
     if (!this.#paused) this.commit();
   }
 
-  /** Commits some of what it owns. */
+  /** Commits offsets for a random subset of the owned partitions. */
   protected commit(): void {
     const { random } = this.peer.ports;
     const partitions = [...this.owned].filter(() => random.chance(0.6));
@@ -160,7 +152,7 @@ export abstract class Member {
     if (sent) this.#committing++;
   }
 
-  /** Asks where to go on, as a consumer does with what it was assigned. */
+  /** Fetches committed offsets, as a consumer does after receiving an assignment. */
   protected fetch(): void {
     const { versions, requireStable } = this.plan;
     const what = { partitions: [...this.owned], maxVersion: versions.fetch, requireStable };

@@ -13,7 +13,7 @@ const FIRST_FETCH_OF_MANY_GROUPS = 8;
 const FIRST_FETCH_WITH_STABLE = 7;
 const FIRST_FETCH_WITH_TOPIC_IDS = 10;
 
-/** Who commits or asks. */
+/** The identity under which offsets are committed or fetched. */
 export interface OffsetsCaller {
   readonly group: string;
   readonly actor: string;
@@ -22,7 +22,7 @@ export interface OffsetsCaller {
   readonly generation: number;
 }
 
-/** Commits and reads offsets over one peer's connection, and tells the checkers. */
+/** Commits and fetches offsets over a peer's connection, and reports the results to the checkers. */
 export class OffsetsClient {
   readonly #ledger: GroupLedger;
   readonly #topics: GroupTopics;
@@ -33,8 +33,8 @@ export class OffsetsClient {
   }
 
   /**
-   * Commits offsets that nobody has committed before. `deliver` is handed the answer's work. `done` gets the
-   * first error other than `NONE`, null for a lost connection.
+   * Commits unique offsets and returns whether the request was sent. The response handler runs through
+   * `deliver`. `done` receives the first error other than `NONE`, or null if the connection was lost.
    */
   commit(
     peer: Peer,
@@ -95,7 +95,7 @@ export class OffsetsClient {
     let first: ErrorCode = ErrorCode.NONE;
     for (const { name, topicId, partitions } of response.topics) {
       for (const { partitionIndex, errorCode } of partitions) {
-        // A topic that went and came again meanwhile has another id; what was asked of the old one stays
+        // A topic that was recreated in the meantime has a new ID, so the outcome for the old topic stays
         // unknown.
         const topic = name === '' ? this.#topics.nameOf(topicId) : name;
         const partition = `${topic}-${partitionIndex}`;
@@ -106,7 +106,10 @@ export class OffsetsClient {
     return { outcomes, errorCode: first };
   }
 
-  /** Asks for the offsets of partitions; `found` gets them, or null when there was no answer or an error. */
+  /**
+   * Fetches committed offsets and returns whether the request was sent. `done` receives the offsets, or null
+   * after an error or a lost connection.
+   */
   fetch(
     peer: Peer,
     caller: OffsetsCaller,

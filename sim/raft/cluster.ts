@@ -35,43 +35,42 @@ import { Network } from './network.ts';
 import { NodeClock } from './node-clock.ts';
 import { type Received, type SimNode, SimProcess, type SimWorld } from './node.ts';
 
-/** Bytes of a snapshot in one answer. */
+/** Maximum snapshot bytes in one FetchSnapshot response. */
 const PIECE_BYTES = 16;
 
-/** What a cluster is made of. */
 export interface ClusterPlan {
-  /** Nodes 1..voters are the first voters. */
+  /** Nodes 1..voters are the initial voters. */
   readonly voters: number;
-  /** Controllers that are no voters at first; they follow the voters' ids. */
+  /** Controllers that are not initially voters. Their IDs follow those of the voters. */
   readonly spares: number;
-  /** Brokers, which can never be voters; they come last. */
+  /** Brokers, which can never become voters. They have the highest IDs. */
   readonly observers: number;
-  /** 0: the voters are configured. 1: they are in the log. */
+  /** 0 for a static voter set from the config, 1 for a voter set stored in the log. */
   readonly kraftVersion: 0 | 1;
-  /** The controllers add themselves to the voters. */
+  /** Whether controllers add themselves to the voter set. */
   readonly autoJoin: boolean;
   /**
-   * `controller.quorum.retry.backoff.ms`: the longer, the fewer events go into asking around while nobody
-   * leads.
+   * `controller.quorum.retry.backoff.ms`. A longer backoff spends fewer events on leader discovery while
+   * there is no leader.
    */
   readonly retryBackoffMs: number;
   /** See `DiskSpeed`. */
   readonly freezeMs: number;
 }
 
-/** A fault that waits for the next node to be in a role, or to install a snapshot. */
+/** A fault that fires when a node is next seen in the given role or installing a snapshot. */
 interface Trap {
   readonly state: RoleName | 'installing';
   readonly strike: (member: SimProcess) => void;
 }
 
-/** A request under way to a node, and who waits for its answer. */
+/** An in-flight request and the callback for its response. */
 interface Waiting {
   readonly body: object;
   readonly answered: (effect: AnswerToSend, server: SimProcess) => void;
 }
 
-/** Several machines with disks, clocks and a network, in virtual time. */
+/** A set of simulated machines with disks, clocks and a network, running in virtual time. */
 export class Cluster implements Facts, SimWorld {
   readonly plan: ClusterPlan;
   readonly random: Random;
@@ -81,7 +80,7 @@ export class Cluster implements Facts, SimWorld {
   readonly committed: Committed;
   nowMs = 0;
   trap: Trap | null = null;
-  /** Events so far. */
+  /** Number of events processed so far. */
   events = 0;
   readonly #invariants: readonly Invariant[];
   readonly #trace: Trace;
@@ -125,12 +124,12 @@ export class Cluster implements Facts, SimWorld {
     return Array.from({ length: this.plan.voters }, (_, i) => i + 1);
   }
 
-  /** Every process that runs, paused or not. */
+  /** All running processes, including paused ones. */
   get processes(): readonly SimProcess[] {
     return [...this.nodes.values()].flatMap(({ member }) => member ?? []);
   }
 
-  /** The process that leads the latest epoch anybody leads; null when nobody does. */
+  /** The leader with the highest epoch, or null if there is no leader. */
   get leader(): SimProcess | null {
     let latest: SimProcess | null = null;
     for (const member of this.processes) {
@@ -139,7 +138,7 @@ export class Cluster implements Facts, SimWorld {
     return latest;
   }
 
-  /** Voters of the nodes' configs, which name no directories; none with kraft.version 1. */
+  /** The static voter set, which has no directory IDs. Empty with kraft.version 1. */
   get configuredVoters(): VoterSet {
     if (this.plan.kraftVersion === 1) return new VoterSet([]);
     return new VoterSet(this.firstVoterIds.map((id) => ({ ...voterOf(id), voterDirectoryId: ZERO_UUID })));
@@ -149,9 +148,9 @@ export class Cluster implements Facts, SimWorld {
     return id <= this.plan.voters + this.plan.spares;
   }
 
-  // Time.
+  // Scheduling
 
-  /** The next thing happens. False when nothing ever will. */
+  /** Runs the next event. Returns false if the queue is empty. */
   step(): boolean {
     const due = this.#queue.pop();
     if (due === null) return false;
@@ -160,7 +159,7 @@ export class Cluster implements Facts, SimWorld {
     return true;
   }
 
-  /** Something that is no node's happens later. */
+  /** Schedules an event that does not belong to any node. */
   schedule(delayMs: number, run: () => void): void {
     this.#queue.push(this.nowMs + delayMs, run);
   }
@@ -190,7 +189,7 @@ export class Cluster implements Facts, SimWorld {
     this.#wake(member);
   }
 
-  /** Sees to it that the machine is ticked in time. */
+  /** Schedules a tick for the state machine's next deadline. */
   #wake(member: SimProcess): void {
     if (member.node.member !== member) return;
     const { nextDeadlineMs } = member.machine;
@@ -211,7 +210,7 @@ export class Cluster implements Facts, SimWorld {
     this.#wake(member);
   }
 
-  // Lives of nodes.
+  // Node lifecycle
 
   /** Starts a node that is down. */
   start(id: number): void {
@@ -229,7 +228,7 @@ export class Cluster implements Facts, SimWorld {
     this.#wake(member);
   }
 
-  /** The process dies; with `power`, what its disk had not made durable is in danger too. */
+  /** Kills the process. If `losesPower` is set, unsynced writes may be lost as well. */
   crash(id: number, power: boolean): void {
     const node = this.nodes.get(id);
     if (node?.member === null || node === undefined) return;
@@ -241,7 +240,7 @@ export class Cluster implements Facts, SimWorld {
     this.note(id, power ? 'loses power' : 'crashes');
   }
 
-  /** A node that is down comes back with an empty disk. */
+  /** Replaces the disk of a stopped node with an empty one. */
   loseDisk(id: number): void {
     const node = this.nodes.get(id);
     if (node === undefined || node.member !== null) return;
@@ -265,12 +264,12 @@ export class Cluster implements Facts, SimWorld {
     if (node.member !== null) this.#wake(node.member);
   }
 
-  /** The node listens elsewhere from its next start on. */
+  /** Changes the node's listener port, effective from its next startup. */
   moveListener(id: number): void {
     this.#ports.set(id, (this.#ports.get(id) ?? 9093) + 1);
   }
 
-  /** Does something with a process as an event of its own, now. */
+  /** Runs `event` on a process immediately, as a separate simulation event. */
   act(member: SimProcess, event: () => void): void {
     this.#happens(member, event);
   }
@@ -279,9 +278,9 @@ export class Cluster implements Facts, SimWorld {
     throw new Violation('no node loses what is committed', message);
   }
 
-  // Messages.
+  // Messaging
 
-  /** Somebody outside asks a node. */
+  /** Sends a request to a node from an external client. */
   ask(member: SimProcess, apiKey: ServedApiKey, body: object, answered: (body: object) => void): void {
     this.act(member, () => this.#request(member, apiKey, body, (effect) => answered(effect.body)));
   }
@@ -294,7 +293,7 @@ export class Cluster implements Facts, SimWorld {
     const vote = castVote(apiKey, body);
     if (vote !== null && !vote.preVote) this.tell((one) => one.voted?.(from.node, vote));
     const delays = this.network.delays(from.id, to);
-    // Whoever loses a request hears of it, or does not.
+    // A lost request sometimes fails with a network error; otherwise the sender has to time out.
     if (delays.length === 0 && this.random.chance(0.3)) this.#fail(from, correlationId);
     for (const delayMs of delays) {
       this.schedule(delayMs, () => {
@@ -398,7 +397,7 @@ export class Cluster implements Facts, SimWorld {
     );
   }
 
-  // Odds and ends.
+  // Helpers
 
   tell(call: (invariant: Invariant) => void): void {
     for (const invariant of this.#invariants) call(invariant);
@@ -412,7 +411,7 @@ export class Cluster implements Facts, SimWorld {
     return ++this.#value;
   }
 
-  /** A voter's entry as the node would have it now. */
+  /** Returns the node's voter entry with its current directory ID and endpoints. */
   voterNow(id: number): Voter {
     const disk = this.nodes.get(id)?.disk;
     return {
@@ -444,7 +443,7 @@ export class Cluster implements Facts, SimWorld {
       canBecomeVoter: this.canBecomeVoter(id),
       autoJoin: plan.autoJoin && this.canBecomeVoter(id),
       endpoints: this.#endpointsOf(id),
-      // Whoever may lead is among them: nobody else tells observers of a leader they have not heard of.
+      // Include every potential leader, because observers have no other way to discover a new one.
       bootstrapServers: [...this.nodes.keys()]
         .filter((one) => this.canBecomeVoter(one))
         .flatMap((one) => endpointsOf(one)),

@@ -3,22 +3,25 @@ import { VoterSet } from '../../src/raft/voter-set.ts';
 import { type Batch, EMPTY_IMAGE, replayed } from './batch.ts';
 import { LogCopy } from './log-copy.ts';
 
-/** What holds at the end of a committed batch. */
+/** The state at the end offset of a committed batch. */
 export interface CommittedState {
-  /** Of the batch. */
+  /** Epoch of the batch. */
   readonly epoch: number;
-  /** Of the leader that committed it. */
+  /** Epoch of the leader that committed the batch. */
   readonly committedIn: number;
   readonly image: number;
   readonly facts: QuorumFacts;
 }
 
-/** All that any node has ever taken for committed: the one log that all of them must have. */
+/**
+ * Every batch that any node has ever considered committed. This is the reference log that all nodes must
+ * match.
+ */
 export class Committed {
   readonly log = new LogCopy();
   readonly #states = new Map<number, CommittedState>();
 
-  /** @param first what the nodes are formatted with */
+  /** @param initial the quorum state that the nodes are formatted with */
   constructor(first: QuorumFacts) {
     this.#states.set(0, { epoch: 0, committedIn: 0, image: EMPTY_IMAGE, facts: first });
   }
@@ -27,12 +30,11 @@ export class Committed {
     return this.log.endOffset;
   }
 
-  /** What holds at an offset; null where no committed batch ends. */
+  /** Returns the state at `offset`, or null if no committed batch ends there. */
   at(offset: number): CommittedState | null {
     return this.#states.get(offset) ?? null;
   }
 
-  /** @param committedIn epoch of the leader that committed it */
   add(batch: Batch, committedIn: number): void {
     const before = this.#states.get(this.endOffset) as CommittedState;
     let { facts } = before;

@@ -6,23 +6,23 @@ import type { QuorumRecord, RaftStart } from '../../src/raft/raft-api.ts';
 import type { Batch, Snapshot } from './batch.ts';
 import { LogCopy } from './log-copy.ts';
 
-/** A change of the log that is on its way to the platter. */
+/** A log change that is not necessarily durable yet. */
 export type LogChange =
   | { readonly kind: 'append'; readonly batch: Batch }
   | { readonly kind: 'truncate'; readonly endOffset: number }
   | { readonly kind: 'drop'; readonly startOffset: number };
 
 /**
- * One directory: what was written to it, and what of that survives a loss of power. `quorum-state` and
- * snapshots are there as soon as they are written.
+ * One log directory, tracking both what was written and what would survive a power failure. `quorum-state`
+ * and snapshots are durable as soon as they are written.
  */
 export class Disk {
   readonly directoryId: Uuid;
-  /** As programs see it. */
+  /** The log as processes see it, including unsynced changes. */
   written = new LogCopy();
-  /** As it is after the power was gone. */
+  /** The log as of the last sync. */
   durable = new LogCopy();
-  /** Ascending. */
+  /** In ascending order. */
   snapshots: Snapshot[] = [];
   election: ElectionState | null = null;
   #unsynced: LogChange[] = [];
@@ -36,7 +36,8 @@ export class Disk {
   }
 
   /**
-   * Changes what programs see. False for an append that does not continue the log: one before it has failed.
+   * Applies a change without syncing it. Returns false for an append that is not contiguous because an
+   * earlier one failed.
    */
   apply(change: LogChange): boolean {
     if (!applyTo(this.written, change)) return false;
@@ -52,7 +53,6 @@ export class Disk {
     this.#unsynced = [];
   }
 
-  /** A whole snapshot is there. */
   addSnapshot(snapshot: Snapshot): void {
     this.snapshots = this.snapshots
       .filter(({ id }) => compareSnapshots(id, snapshot.id) !== 0)
@@ -60,7 +60,7 @@ export class Disk {
       .sort((a, b) => compareSnapshots(a.id, b.id));
   }
 
-  /** A snapshot takes the place of the log; durably. */
+  /** Durably replaces the log with a snapshot. */
   install(snapshot: Snapshot): void {
     this.#unsynced = [];
     this.addSnapshot(snapshot);
@@ -69,7 +69,7 @@ export class Disk {
     this.durable.replaceBy(snapshot.id.endOffset);
   }
 
-  /** The power goes: of what was not synced, a part of its beginning is left. */
+  /** Simulates a power failure, which keeps only a random prefix of the unsynced changes. */
   losePower(random: Random): void {
     this.#unsynced.length = random.below(this.#unsynced.length + 1);
     this.written = this.durable.copy();
@@ -77,8 +77,8 @@ export class Disk {
   }
 
   /**
-   * A process starts: it makes durable what it finds, and takes no log that ends before a snapshot. @returns
-   * what the machine is told
+   * Recovers the directory at startup: syncs its contents and discards a log that ends before the latest
+   * snapshot. Returns the initial state for the Raft machine.
    */
   open(): RaftStart {
     const latest = this.latestSnapshot;
@@ -91,7 +91,7 @@ export class Disk {
     return startOf(this);
   }
 
-  /** True if the batch, or a snapshot that was made of it, survives a loss of power. */
+  /** Whether the batch, or a snapshot that includes it, would survive a power failure. */
   keeps(batch: Batch): boolean {
     if (this.durable.batchAt(batch.baseOffset) === batch) return true;
     const latest = this.latestSnapshot;

@@ -1,11 +1,11 @@
-/** Something that happens at a virtual time. */
+/** An event scheduled at a virtual time. */
 export interface Due {
   readonly atMs: number;
   readonly order: number;
   readonly run: () => void;
 }
 
-/** What is still to happen, by time; at one time in the order in which it was put in. A binary heap. */
+/** A binary heap of scheduled events, ordered by time and then by insertion order. */
 export class EventQueue {
   readonly #heap: Due[] = [];
   #order = 0;
@@ -29,7 +29,7 @@ export class EventQueue {
     heap[i] = due;
   }
 
-  /** Takes what happens first; null when nothing will. */
+  /** Removes and returns the earliest event, or null if the queue is empty. */
   pop(): Due | null {
     const heap = this.#heap;
     const first = heap[0];

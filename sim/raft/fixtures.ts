@@ -43,7 +43,7 @@ export const TIMEOUTS: RaftTimeouts = {
   retryBackoffMs: 20,
 };
 
-/** Newest version of each API, request and response. */
+/** The request spec, response spec and latest version of each API. */
 const APIS: Readonly<Record<ServedApiKey, readonly [MessageSpec, MessageSpec, number]>> = {
   [ApiKey.FETCH]: [FetchRequest, FetchResponse, 18],
   [ApiKey.VOTE]: [VoteRequest, VoteResponse, 2],
@@ -56,7 +56,7 @@ const APIS: Readonly<Record<ServedApiKey, readonly [MessageSpec, MessageSpec, nu
   [ApiKey.UPDATE_RAFT_VOTER]: [UpdateRaftVoterRequest, UpdateRaftVoterResponse, 0],
 };
 
-/** Encodes a body and decodes it again, as the wire does. */
+/** Encodes and decodes a message body, as sending it over the network would. */
 export function overTheWire<K extends ServedApiKey, Kind extends 'request' | 'response'>(
   apiKey: K,
   kind: Kind,
@@ -71,7 +71,7 @@ export function versionOf(apiKey: ServedApiKey): number {
   return APIS[apiKey][2];
 }
 
-/** The directory id of a node's n-th disk. */
+/** Returns the directory ID of a node's nth disk. */
 export function directoryOf(nodeId: number, disk = 0): Uuid {
   const bytes = Buffer.alloc(16, nodeId);
   bytes[0] = disk + 1;

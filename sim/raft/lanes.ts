@@ -4,19 +4,19 @@ import type { Batch, Snapshot } from './batch.ts';
 import type { RaftMachine } from '../../src/raft/raft-machine.ts';
 import type { Disk } from './disk.ts';
 
-/** A slow disk answers in the end. */
+/** Upper bound on a flush, so that even a slow disk eventually completes it. */
 const MAX_FLUSH_MS = 8_000;
 
-/** How fast a disk is, and how well it works. */
+/** The latency and failure rate of a disk. */
 export class DiskSpeed {
-  /** Times so slow. */
+  /** Latency multiplier. */
   slowness = 1;
-  /** As slow again, for the log alone: `quorum-state` is written as before. */
+  /** Additional flush latency multiplier for the log. It does not affect `quorum-state`. */
   logSlowness = 1;
   failChance = 0;
   /**
-   * Least time in which a fetched snapshot is frozen. It comes of how large snapshots are, and nothing mends
-   * it.
+   * Minimum time to freeze a fetched snapshot. This models snapshot size rather than a fault, so `reset`
+   * keeps it.
    */
   readonly freezeMs: number;
 
@@ -41,7 +41,7 @@ export class DiskSpeed {
 
 type Later = (delayMs: number, run: () => void) => void;
 
-/** Whose disk work it is. */
+/** The process on whose behalf a lane does disk work. */
 export interface LaneOwner {
   readonly node: { readonly speed: DiskSpeed };
   readonly disk: Disk;
@@ -59,7 +59,7 @@ type LogWork =
   | { readonly kind: 'freeze'; readonly done: (isUsable: boolean) => void }
   | { readonly kind: 'publish'; readonly offset: number };
 
-/** The work on the log and its snapshots: one piece after the other, each taking its time. */
+/** Runs log and snapshot operations sequentially, each with a simulated latency. */
 export class LogLane {
   readonly #owner: LaneOwner;
   readonly #random: Random;
@@ -82,7 +82,7 @@ export class LogLane {
     if (!this.#isWorking) this.#begin();
   }
 
-  /** Whether what was being written is there is left to chance. */
+  /** Simulates a crash. The operation in progress may or may not take effect. */
   die(): void {
     const [work] = this.#queue;
     if (work === undefined || this.#random.chance(0.5)) return;
@@ -108,7 +108,7 @@ export class LogLane {
   }
 
   #end(): void {
-    // What takes no time, or is done in one go with what is before it, goes along.
+    // Also complete the following operations that take no time or are batched with this one.
     do {
       const work = this.#queue.shift();
       if (work === undefined) break;
@@ -147,8 +147,8 @@ export class LogLane {
 }
 
 /**
- * The writes of `quorum-state`: one at a time, each whole and durable; those that wait may give way to the
- * last of them.
+ * Writes `quorum-state` atomically and durably, one write at a time. Queued writes may be coalesced into the
+ * latest one.
  */
 export class ElectionLane {
   readonly #owner: LaneOwner;

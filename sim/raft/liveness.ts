@@ -8,22 +8,22 @@ import type { SimProcess } from './node.ts';
 import { hasDisk, isAlive } from './voters-in-use.ts';
 
 /**
- * Virtual time in which a healed cluster must have done each of the things it owes: thrice what the slowest
- * of 1,500 seeds took, election after election included.
+ * Virtual time allowed for each liveness step on a healed cluster. It is three times the worst case over
+ * 1,500 seeds, including repeated elections.
  */
 const PATIENCE_MS = 30_000;
 const MAX_EVENTS = 100_000;
-/** Invariant of a run that does not come to rest. */
+/** The invariant violated by a run that does not converge. */
 export const LIVENESS = 'a healed cluster elects, commits and catches up';
 
-/** Ends all trouble for everybody but `down`, which are left dead. */
+/** Lifts all faults and restarts every node except those in `down`, which are left stopped. */
 export function heal(cluster: Cluster, down: ReadonlySet<number> = new Set()): void {
   cluster.network.heal();
   cluster.trap = null;
   cluster.network.weather = FAIR;
   for (const node of cluster.nodes.values()) {
     const { member } = node;
-    // What shuts down, or has stopped, is started anew.
+    // Restart processes that have failed or are shutting down.
     if (member !== null && (member.machine.failure !== null || member.isShuttingDown)) {
       cluster.crash(node.id, false);
     }
@@ -35,7 +35,9 @@ export function heal(cluster: Cluster, down: ReadonlySet<number> = new Set()): v
   }
 }
 
-/** Voters that may stay dead: the others are a majority without them. Empty where nobody can be spared. */
+/**
+ * Picks nodes that can stay down while the remaining voters still form a majority. The result may be empty.
+ */
 export function drawMinority(cluster: Cluster): ReadonlySet<number> {
   const dead = new Set<number>();
   for (const id of cluster.nodes.keys()) {
@@ -45,10 +47,10 @@ export function drawMinority(cluster: Cluster): ReadonlySet<number> {
 }
 
 /**
- * With all that lives healed: a leader, a new entry committed and known to all, and nothing of the voters
- * stuck.
- * @returns false when it need not: a majority of the voters has lost its disks, one of them on the way to be
- * one
+ * Requires a healed cluster to elect a leader, commit a new entry on every running node, and complete a voter
+ * change.
+ * @returns false if progress is not required because a majority of the voters, including any being added,
+ * have lost their disks
  */
 export function mustComeToRest(cluster: Cluster): boolean {
   if (!isAlive(cluster)) return false;
@@ -56,7 +58,7 @@ export function mustComeToRest(cluster: Cluster): boolean {
     comeToRest(cluster);
     return true;
   } catch (error) {
-    // A change of the voters that was under way may have made those that are dead the ones that are needed.
+    // A voter change that was in flight may have made the stopped nodes necessary for a majority.
     const dead = [...cluster.nodes.values()].filter(({ member }) => member === null).map(({ id }) => id);
     if (!isAlive(cluster, new Set(dead))) return false;
     throw error;
@@ -95,7 +97,9 @@ function commitEverywhere(cluster: Cluster): void {
   });
 }
 
-/** An operator has the voters be as they should: those with a lost disk go, and one more changes. */
+/**
+ * Acts as an operator: removes a voter that is down or has lost its disk, or else adds a spare controller.
+ */
 function changeVoters(cluster: Cluster): void {
   const target = chooseChange(cluster);
   if (target === null) return;
@@ -125,7 +129,7 @@ interface Change {
   readonly what: string;
   readonly apiKey: typeof ApiKey.ADD_RAFT_VOTER | typeof ApiKey.REMOVE_RAFT_VOTER;
   readonly body: object;
-  /** Answer of a leader where it is done already. */
+  /** The error that the leader returns if the change has already been applied. */
   readonly done: ErrorCode;
 }
 
@@ -160,7 +164,7 @@ function chooseChange(cluster: Cluster): Change | null {
   return { what: `adding ${spare.id}`, apiKey: ApiKey.ADD_RAFT_VOTER, body, done: ErrorCode.DUPLICATE_VOTER };
 }
 
-/** The leader, if its epoch has begun to commit. */
+/** Returns the leader if it is in the highest epoch and has a high watermark, or else null. */
 function settledLeader(cluster: Cluster): SimProcess | null {
   const { leader } = cluster;
   if (

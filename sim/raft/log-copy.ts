@@ -1,6 +1,9 @@
 import type { Batch } from './batch.ts';
 
-/** A log as a list of batches: what a machine has asked for, what a disk holds, or what survives on it. */
+/**
+ * An in-memory log of batches. It represents a Raft machine's view of its log, a disk's contents, or their
+ * durable part.
+ */
 export class LogCopy {
   startOffset = 0;
   batches: Batch[] = [];
@@ -9,7 +12,7 @@ export class LogCopy {
     return this.batches.at(-1)?.endOffset ?? this.startOffset;
   }
 
-  /** Index of the first batch that ends past `offset`. */
+  /** Returns the index of the first batch that ends after `offset`. */
   indexAfter(offset: number): number {
     let low = 0;
     let high = this.batches.length;
@@ -21,7 +24,7 @@ export class LogCopy {
     return low;
   }
 
-  /** The batch that holds the record at `offset`; null when it is not in this log. */
+  /** Returns the batch containing `offset`, or null if it is not in this log. */
   batchAt(offset: number): Batch | null {
     const batch = this.batches[this.indexAfter(offset)];
     return batch !== undefined && batch.baseOffset <= offset ? batch : null;
@@ -31,14 +34,14 @@ export class LogCopy {
     while (this.batches.length > 0 && this.endOffset > endOffset) this.batches.pop();
   }
 
-  /** Drops what lies before an offset. */
+  /** Drops the batches before `startOffset`. */
   startAt(startOffset: number): void {
     if (startOffset <= this.startOffset) return;
     this.batches.splice(0, this.indexAfter(startOffset));
     this.startOffset = startOffset;
   }
 
-  /** Holds nothing any more, and goes on at an offset. */
+  /** Empties the log and restarts it at `startOffset`. */
   replaceBy(startOffset: number): void {
     this.batches = [];
     this.startOffset = startOffset;

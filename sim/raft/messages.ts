@@ -7,7 +7,7 @@ interface Loose {
   readonly responses?: readonly { readonly partitions: readonly Readonly<Record<string, unknown>>[] }[];
 }
 
-/** The epoch of its sender that a message tells; null when it tells none. */
+/** Returns the sender's epoch as stated in a message, or null if the message has none. */
 export function toldEpoch(apiKey: RaftApiKey, body: object): number | null {
   const partition = partitionOf(body);
   if (partition === null) return null;
@@ -18,7 +18,7 @@ export function toldEpoch(apiKey: RaftApiKey, body: object): number | null {
   return numberOf(partition['leaderEpoch'] ?? partition['currentLeaderEpoch']);
 }
 
-/** The vote a request is about; null for other requests. */
+/** Returns the vote that a Vote request asks for, or null for any other request. */
 export function castVote(apiKey: RaftApiKey, body: object): CastVote | null {
   const partition = partitionOf(body);
   if (apiKey !== ApiKey.VOTE || partition === null || !('replicaEpoch' in partition)) return null;
@@ -29,7 +29,7 @@ export function castVote(apiKey: RaftApiKey, body: object): CastVote | null {
   };
 }
 
-/** True for an answer to Fetch in which nothing is wrong. */
+/** Whether `body` is a successful Fetch response. */
 export function isFetched(body: object): boolean {
   const partition = 'responses' in body ? partitionOf(body) : null;
   return partition?.['errorCode'] === 0;

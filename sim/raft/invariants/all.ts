@@ -13,7 +13,7 @@ import { OwnEpochCommits } from './own-epoch-commits.ts';
 import { PreVoteSparesTheLeader } from './pre-vote-spares-the-leader.ts';
 import { SnapshotIsReplay } from './snapshot-is-replay.ts';
 
-/** The invariants of a run, in the order in which they look at an event. */
+/** Returns the invariants of a run, in the order in which they are checked for each event. */
 export function allInvariants(facts: Facts): readonly Invariant[] {
   return [
     new OwnEpochCommits(),

@@ -4,10 +4,7 @@ import { type Batch, describeBatch } from '../batch.ts';
 import type { SimNode } from '../node.ts';
 import { type Facts, type Invariant, RaftViolation } from './invariant.ts';
 
-/**
- * What a leader commits is durable at a majority of its voters, and ends with an entry of its own epoch
- * (Raft, section 5.4.2).
- */
+/** An entry that a leader commits is durable on a majority of its voters (Raft, section 5.4.2). */
 export class HeldByMajority implements Invariant {
   readonly invariant = 'what is committed is held, synced, by a majority';
   readonly #facts: Facts;

@@ -1,7 +1,7 @@
 import type { SimNode } from '../node.ts';
 import { type Facts, type Invariant, RaftViolation } from './invariant.ts';
 
-/** What the controllers and brokers show at one offset is the same on all nodes. */
+/** All controllers and brokers publish the same image at a given offset. */
 export class ImagesAreEqual implements Invariant {
   readonly invariant = 'images at one offset are equal on all nodes';
   readonly #facts: Facts;

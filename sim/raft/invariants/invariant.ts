@@ -4,24 +4,27 @@ import type { Committed } from '../committed.ts';
 import type { Disk } from '../disk.ts';
 import type { Hooks, SimNode } from '../node.ts';
 
-/** What invariants may look at besides the node an event is about. */
+/** Cluster-wide state that invariants can inspect in addition to the node that an event concerns. */
 export interface Facts {
   readonly committed: Committed;
-  /** All nodes by their ids, running or not. */
+  /** All nodes by ID, including stopped ones. */
   readonly nodes: ReadonlyMap<number, SimNode>;
-  /** Every directory there has ever been, lost ones too: as they were when they were lost. */
+  /** Every directory that has ever existed. A lost directory keeps the state it had when it was lost. */
   readonly disks: ReadonlyMap<Uuid, Disk>;
 }
 
 /**
- * One invariant, held after every event. One file each; a hook is called when what it is named for happens.
+ * An invariant that must hold after every event. Each is defined in a separate file and implements the hooks
+ * it needs.
  */
 export interface Invariant extends Hooks {
-  /** As a sentence; what a failing run prints and what a planted error names. */
+  /** The invariant as a sentence. Failing runs print it, and mutants refer to it. */
   readonly invariant: string;
 }
 
-/** Ends the run: the invariant is broken. `node` and `others` are those whose last events tell how. */
+/**
+ * Thrown to end a run when an invariant is violated. The report shows the most recent events of `nodeIds`.
+ */
 export class RaftViolation extends Violation {
   readonly nodeIds: readonly number[];
 

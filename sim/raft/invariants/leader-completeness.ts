@@ -18,7 +18,7 @@ export class LeaderCompleteness implements Invariant {
     const { log } = committed;
     for (const batch of log.batches.slice(log.indexAfter(view.startOffset))) {
       const own = view.batchAt(batch.baseOffset);
-      // What a later epoch has committed, the voters that elected this leader need not have known.
+      // The voters that elected this leader need not have seen entries committed in a later epoch.
       if (own === batch || (committed.at(batch.endOffset)?.committedIn ?? 0) >= epoch) continue;
       throw new RaftViolation(
         this,

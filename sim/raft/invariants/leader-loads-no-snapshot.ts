@@ -2,7 +2,7 @@ import type { Snapshot } from '../batch.ts';
 import type { SimNode } from '../node.ts';
 import { type Invariant, RaftViolation } from './invariant.ts';
 
-/** Only who follows replaces its log. */
+/** Only a follower may replace its log with a snapshot. */
 export class LeaderLoadsNoSnapshot implements Invariant {
   readonly invariant = 'a leader never loads a snapshot';
 

@@ -3,8 +3,8 @@ import type { SimNode, SimProcess } from '../node.ts';
 import { type Facts, type Invariant, RaftViolation } from './invariant.ts';
 
 /**
- * Log matching and state machine safety: what one node takes for committed, all do. Comes first: it is what
- * learns what is committed.
+ * Log matching and state machine safety: all nodes agree on every committed batch. This invariant builds the
+ * reference log, so it must run before those that read it.
  */
 export class LogsMatch implements Invariant {
   readonly invariant = 'logs match up to the smaller high watermark';

@@ -3,8 +3,8 @@ import type { SimNode, SimProcess } from '../node.ts';
 import { type Invariant, RaftViolation } from './invariant.ts';
 
 /**
- * Epoch and high watermark of a process only rise; an epoch that was told outlives restarts and losses of
- * power.
+ * The epoch and high watermark of a process never decrease, and an epoch sent to another node survives
+ * restarts and power failures.
  */
 export class NeverBack implements Invariant {
   readonly invariant = 'epoch and high watermark never go back';
@@ -23,7 +23,9 @@ export class NeverBack implements Invariant {
     if (epoch > (this.#told.get(directoryId) ?? 0)) this.#told.set(directoryId, epoch);
   }
 
-  /** The high watermark of a follower may have been above the records that it could write. */
+  /**
+   * After a failed write, a follower's high watermark may drop to the end of the records it actually wrote.
+   */
   writeFailed({ member }: SimNode, endOffset: number): void {
     const last = member && this.#last.get(member);
     if (last && member.machine.role !== 'leader')

@@ -2,10 +2,10 @@ import { type Batch, describeBatch } from '../batch.ts';
 import type { SimNode } from '../node.ts';
 import { type Invariant, RaftViolation } from './invariant.ts';
 
-/** Log matching (Raft, section 5.3): what leaves a leader at one offset in one epoch is always the same. */
+/** Log matching (Raft, section 5.3): a leader always sends the same entry for a given epoch and offset. */
 export class OneEntryPerPlace implements Invariant {
   readonly invariant = 'an epoch has one entry at an offset';
-  /** By epoch, then base offset. */
+  /** Keyed by epoch, then by base offset. */
   readonly #fetched = new Map<number, Map<number, Batch>>();
 
   fetched(node: SimNode, batch: Batch): void {

@@ -8,8 +8,8 @@ export class OneLeaderPerEpoch implements Invariant {
 
   leads(node: SimNode, epoch: number): void {
     const other = this.#leaders.get(epoch);
-    // A candidate that dies before it is on disk that it won may win again: nobody has heard of the first
-    // time. `OneEntryPerPlace` holds that.
+    // A candidate that crashes before persisting its victory may win the same epoch again, because no other
+    // node saw the first win. `OneEntryPerOffset` checks that this is safe.
     if (other !== undefined && other !== node.id)
       throw new RaftViolation(this, `${other} and ${node.id} lead epoch ${epoch}`, [other, node.id]);
     this.#leaders.set(epoch, node.id);

@@ -2,7 +2,7 @@ import type { Uuid } from '../../../src/base/uuid.ts';
 import type { CastVote, SimNode } from '../node.ts';
 import { type Invariant, RaftViolation } from './invariant.ts';
 
-/** A vote that was told is the only one of its directory in that epoch, and is on disk. */
+/** A directory votes for at most one candidate per epoch, and a vote is on disk before it is sent. */
 export class OneVotePerEpoch implements Invariant {
   readonly invariant = 'a vote is cast once per epoch and survives a restart';
   readonly #last = new Map<Uuid, CastVote>();

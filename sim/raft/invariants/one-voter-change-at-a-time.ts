@@ -4,8 +4,8 @@ import type { SimNode } from '../node.ts';
 import { type Facts, type Invariant, RaftViolation } from './invariant.ts';
 
 /**
- * A set of voters differs from the one before it by one voter at most, and only when that is committed
- * (KIP-853).
+ * Each voter set differs from the previous one by at most one voter, and is appended only after the previous
+ * one is committed (KIP-853).
  */
 export class OneVoterChangeAtATime implements Invariant {
   readonly invariant = 'the voters change one at a time';
@@ -24,7 +24,8 @@ export class OneVoterChangeAtATime implements Invariant {
     if (voters === null || sameMembers(voters, next)) return;
     const change = `${voters.toString()} to ${next.toString()}`;
     if (!voters.overlaps(next)) throw new RaftViolation(this, `${node.id} goes from ${change}`, [node.id]);
-    // What a leader has committed in this very event it has not told yet.
+    // Read the high watermark from the machine, because a commit in this same event has not been reported
+    // yet.
     const highWatermark = member.machine.highWatermark;
     if (baseOffset < highWatermark) return;
     throw new RaftViolation(

@@ -3,8 +3,8 @@ import type { SimNode } from '../node.ts';
 import { type Invariant, RaftViolation } from './invariant.ts';
 
 /**
- * A leader counts replicas only for entries of its own epoch: those of earlier ones are committed with them
- * (Raft, section 5.4.2).
+ * A leader commits by counting replicas only for entries from its current epoch. Earlier entries are
+ * committed indirectly (Raft, section 5.4.2).
  */
 export class OwnEpochCommits implements Invariant {
   readonly invariant = 'a leader commits earlier epochs only with an entry of its own';

@@ -2,7 +2,7 @@ import type { CastVote, SimNode } from '../node.ts';
 import { type Facts, type Invariant, RaftViolation } from './invariant.ts';
 
 /**
- * Who leads, or follows a leader it has heard of within the fetch timeout, grants nobody a pre-vote
+ * Neither a leader nor a follower that has heard from its leader within the fetch timeout grants a pre-vote
  * (KIP-996).
  */
 export class PreVoteSparesTheLeader implements Invariant {

@@ -3,8 +3,8 @@ import type { SimNode } from '../node.ts';
 import { type Facts, type Invariant, RaftViolation } from './invariant.ts';
 
 /**
- * A snapshot ends where a committed batch does, with that epoch, the image of all before it, and the quorum
- * as it was.
+ * A snapshot ends at a committed batch boundary, and its epoch, image and quorum state match a replay of the
+ * log up to that offset.
  */
 export class SnapshotIsReplay implements Invariant {
   readonly invariant = 'a snapshot ends at a committed offset and equals the replay';
