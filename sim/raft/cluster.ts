@@ -259,7 +259,7 @@ export class Cluster implements Facts, SimWorld {
     const node = this.nodes.get(id);
     if (node === undefined || !node.isPaused) return;
     node.isPaused = false;
-    this.note(id, 'goes on');
+    this.note(id, 'resumes');
     for (const event of node.deferred.splice(0)) event();
     if (node.member !== null) this.#wake(node.member);
   }
@@ -275,7 +275,7 @@ export class Cluster implements Facts, SimWorld {
   }
 
   fatal(message: string): void {
-    throw new Violation('no node loses what is committed', message);
+    throw new Violation('no node loses committed records', message);
   }
 
   // Messaging

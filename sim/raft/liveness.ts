@@ -68,7 +68,7 @@ export function mustComeToRest(cluster: Cluster): boolean {
 function comeToRest(cluster: Cluster): void {
   mustHappen(
     cluster,
-    'no leader is elected',
+    'no leader was elected',
     () => cluster.leader !== null && settledLeader(cluster) !== null,
   );
   commitEverywhere(cluster);
@@ -81,7 +81,7 @@ function comeToRest(cluster: Cluster): void {
 function commitEverywhere(cluster: Cluster): void {
   let wanted = Infinity;
   let writer: SimProcess | null = null;
-  mustHappen(cluster, 'nothing new is committed, or not everybody catches up', () => {
+  mustHappen(cluster, 'no new entry was committed, or some nodes did not catch up', () => {
     const leader = settledLeader(cluster);
     if (leader === null) return false;
     if (wanted === Infinity || writer !== leader) {
@@ -105,7 +105,7 @@ function changeVoters(cluster: Cluster): void {
   if (target === null) return;
   let isUnderWay = false;
   let isDone = false;
-  mustHappen(cluster, `a change of the voters stays stuck: ${target.what}`, () => {
+  mustHappen(cluster, `voter change is stuck: ${target.what}`, () => {
     if (isDone) return true;
     const leader = settledLeader(cluster);
     if (leader === null || isUnderWay) return false;
@@ -144,7 +144,7 @@ function chooseChange(cluster: Cluster): Change | null {
     const { id: voterId, directoryId: voterDirectoryId } = keyOf(gone);
     const body = { clusterId: null, voterId, voterDirectoryId };
     return {
-      what: `removing ${voterId}`,
+      what: `removing voter ${voterId}`,
       apiKey: ApiKey.REMOVE_RAFT_VOTER,
       body,
       done: ErrorCode.VOTER_NOT_FOUND,
@@ -161,7 +161,12 @@ function chooseChange(cluster: Cluster): Change | null {
     timeoutMs: 1000,
     ackWhenCommitted: true,
   };
-  return { what: `adding ${spare.id}`, apiKey: ApiKey.ADD_RAFT_VOTER, body, done: ErrorCode.DUPLICATE_VOTER };
+  return {
+    what: `adding voter ${spare.id}`,
+    apiKey: ApiKey.ADD_RAFT_VOTER,
+    body,
+    done: ErrorCode.DUPLICATE_VOTER,
+  };
 }
 
 /** Returns the leader if it is in the highest epoch and has a high watermark, or else null. */

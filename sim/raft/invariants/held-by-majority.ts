@@ -6,7 +6,7 @@ import { type Facts, type Invariant, RaftViolation } from './invariant.ts';
 
 /** An entry that a leader commits is durable on a majority of its voters (Raft, section 5.4.2). */
 export class HeldByMajority implements Invariant {
-  readonly invariant = 'what is committed is held, synced, by a majority';
+  readonly invariant = 'committed records are durable on a majority';
   readonly #facts: Facts;
 
   constructor(facts: Facts) {
@@ -21,7 +21,9 @@ export class HeldByMajority implements Invariant {
     const { voters } = member.machine;
     const holders = voters?.voters.filter((voter) => this.#holds(voter, last)) ?? [];
     if (holders.length >= (voters?.majority ?? 0)) return;
-    const detail = `${node.id} commits ${describeBatch(last)}, which only ${holders.map(({ voterId }) => voterId).join(', ')} of ${voters?.toString()} hold durably`;
+    const detail =
+      `node ${node.id} committed ${describeBatch(last)}, which is durable only on ` +
+      `${holders.map(({ voterId }) => voterId).join(', ')} of ${voters?.toString()}`;
     throw new RaftViolation(this, detail, [node.id, ...(voters?.ids ?? [])]);
   }
 

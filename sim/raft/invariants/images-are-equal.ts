@@ -3,7 +3,7 @@ import { type Facts, type Invariant, RaftViolation } from './invariant.ts';
 
 /** All controllers and brokers publish the same image at a given offset. */
 export class ImagesAreEqual implements Invariant {
-  readonly invariant = 'images at one offset are equal on all nodes';
+  readonly invariant = 'all nodes have the same image at the same offset';
   readonly #facts: Facts;
 
   constructor(facts: Facts) {
@@ -15,7 +15,7 @@ export class ImagesAreEqual implements Invariant {
     if (state?.image === image) return;
     throw new RaftViolation(
       this,
-      `node ${node.id} shows ${image} at ${offset}; it should be ${state?.image}`,
+      `node ${node.id} published image ${image} at offset ${offset}; expected ${state?.image}`,
       [node.id],
     );
   }

@@ -4,7 +4,7 @@ import { type Facts, type Invariant, RaftViolation } from './invariant.ts';
 
 /** Leader completeness (Raft, section 5.4). */
 export class LeaderCompleteness implements Invariant {
-  readonly invariant = "what is committed is in every later leader's log";
+  readonly invariant = "committed records are in every later leader's log";
   readonly #facts: Facts;
 
   constructor(facts: Facts) {
@@ -22,7 +22,8 @@ export class LeaderCompleteness implements Invariant {
       if (own === batch || (committed.at(batch.endOffset)?.committedIn ?? 0) >= epoch) continue;
       throw new RaftViolation(
         this,
-        `node ${node.id} leads epoch ${epoch} with ${describeBatch(own)} where ${describeBatch(batch)} is committed`,
+        `node ${node.id} became leader of epoch ${epoch} with ${describeBatch(own)} in place of ` +
+          `committed batch ${describeBatch(batch)}`,
         [node.id],
       );
     }

@@ -11,8 +11,10 @@ export class LeaderLoadsNoSnapshot implements Invariant {
     if (member === null) return;
     const { role } = member.machine;
     if (role === 'follower' && !member.isLeading) return;
-    throw new RaftViolation(this, `${node.id} is ${role} and loads snapshot ${id.endOffset}-${id.epoch}`, [
-      node.id,
-    ]);
+    throw new RaftViolation(
+      this,
+      `node ${node.id} loaded snapshot ${id.endOffset}-${id.epoch} in role ${role}`,
+      [node.id],
+    );
   }
 }

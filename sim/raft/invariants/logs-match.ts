@@ -28,7 +28,7 @@ export class LogsMatch implements Invariant {
   fetched(node: SimNode, batch: Batch): void {
     const endOffset = node.member?.view.endOffset ?? 0;
     if (batch.baseOffset === endOffset) return;
-    const detail = `node ${node.id} appends ${describeBatch(batch)} to a log that ends at ${endOffset}`;
+    const detail = `node ${node.id} appended ${describeBatch(batch)} to a log that ends at ${endOffset}`;
     throw new RaftViolation(this, detail, [node.id]);
   }
 
@@ -41,9 +41,11 @@ export class LogsMatch implements Invariant {
     const { member } = node;
     const checked = (member && this.#checked.get(member)) ?? 0;
     if (endOffset >= checked) return;
-    throw new RaftViolation(this, `node ${node.id} cuts at ${endOffset} what is committed up to ${checked}`, [
-      node.id,
-    ]);
+    throw new RaftViolation(
+      this,
+      `node ${node.id} truncated to ${endOffset}, below its committed offset ${checked}`,
+      [node.id],
+    );
   }
 
   #check(node: SimNode, member: SimProcess, offset: number): void {
@@ -56,7 +58,9 @@ export class LogsMatch implements Invariant {
       if (batch.baseOffset === committed.endOffset) committed.add(batch, member.machine.epoch);
       const known = committed.log.batchAt(batch.baseOffset);
       if (known === batch) continue;
-      const detail = `node ${node.id} takes ${describeBatch(batch)} for committed; committed is ${describeBatch(known)}`;
+      const detail =
+        `node ${node.id} considers ${describeBatch(batch)} committed, but the committed batch is ` +
+        `${describeBatch(known)}`;
       throw new RaftViolation(this, detail, [node.id]);
     }
     this.#checked.set(member, Math.max(offset, from));

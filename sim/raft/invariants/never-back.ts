@@ -7,7 +7,7 @@ import { type Invariant, RaftViolation } from './invariant.ts';
  * restarts and power failures.
  */
 export class NeverBack implements Invariant {
-  readonly invariant = 'epoch and high watermark never go back';
+  readonly invariant = 'epoch and high watermark never decrease';
   readonly #last = new WeakMap<SimProcess, { epoch: number; highWatermark: number }>();
   readonly #told = new Map<Uuid, number>();
 
@@ -15,7 +15,9 @@ export class NeverBack implements Invariant {
     const told = this.#told.get(node.disk.directoryId) ?? 0;
     const epoch = node.member?.machine.epoch ?? 0;
     if (epoch < told)
-      throw new RaftViolation(this, `node ${node.id} told epoch ${told} and starts in ${epoch}`, [node.id]);
+      throw new RaftViolation(this, `node ${node.id} sent epoch ${told} but restarted in epoch ${epoch}`, [
+        node.id,
+      ]);
   }
 
   told(node: SimNode, epoch: number): void {
@@ -42,11 +44,13 @@ export class NeverBack implements Invariant {
       return;
     }
     if (epoch < last.epoch)
-      throw new RaftViolation(this, `epoch of ${node.id} from ${last.epoch} to ${epoch}`, [node.id]);
+      throw new RaftViolation(this, `epoch of node ${node.id} decreased from ${last.epoch} to ${epoch}`, [
+        node.id,
+      ]);
     if (highWatermark < last.highWatermark) {
       throw new RaftViolation(
         this,
-        `high watermark of ${node.id} from ${last.highWatermark} to ${highWatermark}`,
+        `high watermark of node ${node.id} decreased from ${last.highWatermark} to ${highWatermark}`,
         [node.id],
       );
     }

@@ -4,7 +4,7 @@ import { type Invariant, RaftViolation } from './invariant.ts';
 
 /** Log matching (Raft, section 5.3): a leader always sends the same entry for a given epoch and offset. */
 export class OneEntryPerPlace implements Invariant {
-  readonly invariant = 'an epoch has one entry at an offset';
+  readonly invariant = 'an epoch has at most one entry per offset';
   /** Keyed by epoch, then by base offset. */
   readonly #fetched = new Map<number, Map<number, Batch>>();
 
@@ -17,7 +17,9 @@ export class OneEntryPerPlace implements Invariant {
     const known = ofEpoch.get(batch.baseOffset);
     if (known === undefined) ofEpoch.set(batch.baseOffset, batch);
     else if (known !== batch) {
-      const detail = `node ${node.id} is sent ${describeBatch(batch)}; another was sent ${describeBatch(known)}`;
+      const detail =
+        `node ${node.id} received ${describeBatch(batch)}, but an earlier fetch returned ` +
+        `${describeBatch(known)}`;
       throw new RaftViolation(this, detail, [node.id]);
     }
   }

@@ -3,7 +3,7 @@ import { type Invariant, RaftViolation } from './invariant.ts';
 
 /** Election safety. */
 export class OneLeaderPerEpoch implements Invariant {
-  readonly invariant = 'an epoch has one leader';
+  readonly invariant = 'an epoch has at most one leader';
   readonly #leaders = new Map<number, number>();
 
   leads(node: SimNode, epoch: number): void {
@@ -11,15 +11,20 @@ export class OneLeaderPerEpoch implements Invariant {
     // A candidate that crashes before persisting its victory may win the same epoch again, because no other
     // node saw the first win. `OneEntryPerOffset` checks that this is safe.
     if (other !== undefined && other !== node.id)
-      throw new RaftViolation(this, `${other} and ${node.id} lead epoch ${epoch}`, [other, node.id]);
+      throw new RaftViolation(this, `nodes ${other} and ${node.id} both became leader of epoch ${epoch}`, [
+        other,
+        node.id,
+      ]);
     this.#leaders.set(epoch, node.id);
   }
 
   after(node: SimNode): void {
     const machine = node.member?.machine;
     if (machine?.role !== 'leader' || this.#leaders.get(machine.epoch) === node.id) return;
-    throw new RaftViolation(this, `${node.id} leads epoch ${machine.epoch} without having taken it up`, [
-      node.id,
-    ]);
+    throw new RaftViolation(
+      this,
+      `node ${node.id} has the leader role in epoch ${machine.epoch} but never announced its leadership`,
+      [node.id],
+    );
   }
 }

@@ -12,7 +12,9 @@ export class OneVotePerEpoch implements Invariant {
     const { directoryId } = node.disk;
     const last = this.#last.get(directoryId);
     if (last !== undefined && last.epoch === vote.epoch && last.candidateId !== vote.candidateId) {
-      const detail = `${node.id} votes for ${vote.candidateId} in epoch ${vote.epoch}, having voted for ${last.candidateId}`;
+      const detail =
+        `node ${node.id} voted for ${vote.candidateId} in epoch ${vote.epoch} after voting for ` +
+        `${last.candidateId}`;
       throw new RaftViolation(this, detail, [node.id, vote.candidateId, last.candidateId]);
     }
     if (last === undefined || vote.epoch > last.epoch) this.#last.set(directoryId, vote);
@@ -27,7 +29,9 @@ export class OneVotePerEpoch implements Invariant {
       (election.epoch > last.epoch ||
         (election.epoch === last.epoch && election.votedId === last.candidateId));
     if (isKept) return;
-    const detail = `${node.id} voted for ${last.candidateId} in epoch ${last.epoch}; on its disk is ${election?.votedId} in ${election?.epoch}`;
+    const detail =
+      `node ${node.id} voted for ${last.candidateId} in epoch ${last.epoch}, but its disk records a vote ` +
+      `for ${election?.votedId} in epoch ${election?.epoch}`;
     throw new RaftViolation(this, detail, [node.id, last.candidateId]);
   }
 }

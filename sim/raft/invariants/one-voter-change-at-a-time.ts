@@ -8,7 +8,7 @@ import { type Facts, type Invariant, RaftViolation } from './invariant.ts';
  * one is committed (KIP-853).
  */
 export class OneVoterChangeAtATime implements Invariant {
-  readonly invariant = 'the voters change one at a time';
+  readonly invariant = 'the voter set changes by one voter at a time';
   readonly #facts: Facts;
 
   constructor(facts: Facts) {
@@ -23,14 +23,16 @@ export class OneVoterChangeAtATime implements Invariant {
     const { voters, baseOffset } = this.#before(member.view.batches, batch);
     if (voters === null || sameMembers(voters, next)) return;
     const change = `${voters.toString()} to ${next.toString()}`;
-    if (!voters.overlaps(next)) throw new RaftViolation(this, `${node.id} goes from ${change}`, [node.id]);
+    if (!voters.overlaps(next))
+      throw new RaftViolation(this, `node ${node.id} changed the voter set from ${change}`, [node.id]);
     // Read the high watermark from the machine, because a commit in this same event has not been reported
     // yet.
     const highWatermark = member.machine.highWatermark;
     if (baseOffset < highWatermark) return;
     throw new RaftViolation(
       this,
-      `${node.id} goes from ${change} with the former at ${baseOffset}, uncommitted`,
+      `node ${node.id} changed the voter set from ${change} before the previous set at offset ` +
+        `${baseOffset} was committed`,
       [node.id],
     );
   }

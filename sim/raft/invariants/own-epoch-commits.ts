@@ -7,7 +7,7 @@ import { type Invariant, RaftViolation } from './invariant.ts';
  * committed indirectly (Raft, section 5.4.2).
  */
 export class OwnEpochCommits implements Invariant {
-  readonly invariant = 'a leader commits earlier epochs only with an entry of its own';
+  readonly invariant = 'a leader commits earlier epochs only through an entry of its current epoch';
 
   committed(node: SimNode, offset: number): void {
     const { member } = node;
@@ -17,7 +17,7 @@ export class OwnEpochCommits implements Invariant {
     if (last === null || last.epoch === epoch) return;
     throw new RaftViolation(
       this,
-      `${node.id} leads epoch ${epoch} and commits by count ${describeBatch(last)}`,
+      `node ${node.id}, leader of epoch ${epoch}, committed ${describeBatch(last)} by counting replicas`,
       [node.id],
     );
   }

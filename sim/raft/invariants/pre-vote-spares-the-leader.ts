@@ -6,7 +6,7 @@ import { type Facts, type Invariant, RaftViolation } from './invariant.ts';
  * (KIP-996).
  */
 export class PreVoteSparesTheLeader implements Invariant {
-  readonly invariant = 'no pre-vote is granted while the leader lives';
+  readonly invariant = 'no pre-vote is granted while the leader is alive';
   readonly #facts: Facts;
 
   constructor(facts: Facts) {
@@ -26,7 +26,7 @@ export class PreVoteSparesTheLeader implements Invariant {
     if (role !== 'leader' && !(role === 'follower' && isNear)) return;
     throw new RaftViolation(
       this,
-      `${node.id}, ${role} in epoch ${epoch}, grants ${vote.candidateId} a pre-vote`,
+      `node ${node.id} granted a pre-vote to ${vote.candidateId} as ${role} in epoch ${epoch}`,
       [node.id, vote.candidateId],
     );
   }

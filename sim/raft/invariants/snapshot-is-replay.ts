@@ -7,7 +7,7 @@ import { type Facts, type Invariant, RaftViolation } from './invariant.ts';
  * log up to that offset.
  */
 export class SnapshotIsReplay implements Invariant {
-  readonly invariant = 'a snapshot ends at a committed offset and equals the replay';
+  readonly invariant = 'a snapshot ends at a committed offset and matches a replay of the log';
   readonly #facts: Facts;
 
   constructor(facts: Facts) {
@@ -28,12 +28,12 @@ export class SnapshotIsReplay implements Invariant {
     const fail = (what: string): never => {
       throw new RaftViolation(this, `${name} ${what}`, [node.id]);
     };
-    if (state === null) return fail('ends where no committed batch does');
-    if (state.epoch !== id.epoch) fail(`is of another epoch than what is committed: ${state.epoch}`);
-    if (state.image !== image) fail('is another state than the replay');
+    if (state === null) return fail('does not end at a committed batch boundary');
+    if (state.epoch !== id.epoch) fail(`does not match the committed epoch ${state.epoch}`);
+    if (state.image !== image) fail('does not match a replay of the log');
     if (state.facts.kraftVersion !== facts.kraftVersion) fail(`has kraft.version ${facts.kraftVersion}`);
     const expected = state.facts.voters;
     const isSame = expected === null ? facts.voters === null : facts.voters?.equals(expected) === true;
-    if (!isSame) fail(`has the voters ${facts.voters?.toString()}; they are ${expected?.toString()}`);
+    if (!isSame) fail(`has voters ${facts.voters?.toString()}; expected ${expected?.toString()}`);
   }
 }
