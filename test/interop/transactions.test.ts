@@ -1,5 +1,5 @@
-// Producers with transactions: of Apache Kafka, which work by the second protocol (KIP-890), and of other
-// clients, which work by the first.
+// Runs transactional producers: Apache Kafka's, which uses transaction protocol v2 (KIP-890), and third-party
+// clients, which use v1.
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test, type TestContext } from 'node:test';
@@ -74,11 +74,11 @@ test('a producer of Apache Kafka commits every transaction, by the protocol with
     ],
     { timeoutMs: 120_000 },
   );
-  // The answer to a commit comes before the markers are in all partitions.
+  // The EndTxn response is sent before the markers are written to all partitions.
   await untilHolds(async () => assert.equal((await committed(cli, 'orders')).length, 20_000));
 });
 
-/** What a client must do with any broker that is killed between two transactions. */
+/** For each broker in `killed`, aborts one transaction, commits another and then kills the broker. */
 async function commitsAndAborts(
   t: TestContext,
   client: TransactionalClient,
@@ -106,7 +106,7 @@ async function commitsAndAborts(
     await kept.transaction.commit();
     await cluster.node(id).process.kill();
     const other = new Cli(cluster.node((id % 3) + 1).process.bootstrap);
-    // The markers may be written by the coordinator that comes after the killed one.
+    // If the coordinator was killed, its successor writes the markers.
     await eventually(
       `everything committed is read without node ${id}`,
       async () => (await committed(other, 'orders')).length >= expected.length,
@@ -117,7 +117,7 @@ async function commitsAndAborts(
   }
 }
 
-/** A later producer of the same name fences the client, whose transaction is aborted. */
+/** Checks that a new producer with the same transactional ID fences the client and aborts its transaction. */
 async function isFenced(t: TestContext, client: TransactionalClient): Promise<void> {
   const cluster = await threeNodes(t);
   const cli = new Cli(cluster.bootstrap);
