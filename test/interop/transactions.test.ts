@@ -48,7 +48,7 @@ function digestOf(lines: readonly string[]): string {
     .digest('hex');
 }
 
-test('a producer of Apache Kafka commits every transaction, by the protocol with a new epoch for each', async (t) => {
+test("Apache Kafka's producer commits every transaction with transaction protocol v2", async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const cluster = await threeNodes(t);
@@ -108,7 +108,7 @@ async function commitsAndAborts(
     const other = new Cli(cluster.node((id % 3) + 1).process.bootstrap);
     // If the coordinator was killed, its successor writes the markers.
     await eventually(
-      `everything committed is read without node ${id}`,
+      `all committed records are readable while node ${id} is down`,
       async () => (await committed(other, 'orders')).length >= expected.length,
       PATIENCE,
     );
@@ -123,15 +123,15 @@ async function isFenced(t: TestContext, client: TransactionalClient): Promise<vo
   const cli = new Cli(cluster.bootstrap);
   await cli.text(['topics', 'create', 'orders', '--partitions', '1']);
   const zombie = await client(cluster.bootstrap, 'shop');
-  const left = await zombie.begin('orders', [{ partition: 0, value: 'of the zombie' }]);
+  const left = await zombie.begin('orders', [{ partition: 0, value: 'from the zombie' }]);
   const isThere = async (): Promise<boolean> => (await cli.text(['transactions', 'list'])).includes('shop');
-  await eventually('the zombie has begun', isThere, PATIENCE);
+  await eventually("the zombie's transaction has started", isThere, PATIENCE);
   const heir = await kafkajs(cluster.bootstrap, 'shop');
-  const begun = await heir.begin('orders', [{ partition: 0, value: 'of the heir' }]);
+  const begun = await heir.begin('orders', [{ partition: 0, value: 'from the successor' }]);
   await assert.rejects(left.commit());
   await begun.commit();
   await Promise.all([zombie.close(), heir.close()]);
-  await untilHolds(async () => assert.deepEqual(await committed(cli, 'orders'), ['of the heir']));
+  await untilHolds(async () => assert.deepEqual(await committed(cli, 'orders'), ['from the successor']));
 }
 
 const CLIENTS: readonly {
@@ -152,18 +152,18 @@ const CLIENTS: readonly {
 ];
 
 for (const { name, client, killed } of CLIENTS) {
-  test(`what ${name} aborts is never read, and what it commits outlives each node`, async (t) => {
+  test(`${name}: aborted records are never read and committed records survive a broker crash`, async (t) => {
     const found = client(t);
     if (found !== null) await commitsAndAborts(t, found, killed);
   });
 
-  test(`a second producer with the transactional id of ${name} fences it, and its transaction is aborted`, async (t) => {
+  test(`${name}: a new producer with the same transactional ID fences the old one and aborts its transaction`, async (t) => {
     const found = client(t);
     if (found !== null) await isFenced(t, found);
   });
 }
 
-test('offsets count with the records of their transaction, and are dropped with them', async (t) => {
+test('transactional offsets are committed or aborted together with their transaction', async (t) => {
   const cluster = await threeNodes(t);
   const cli = new Cli(cluster.bootstrap);
   await cli.text(['topics', 'create', 'orders', '--partitions', '2']);
@@ -188,9 +188,9 @@ test('offsets count with the records of their transaction, and are dropped with 
   };
   const kept = await producer.transaction();
   await send(kept, '1');
-  assert.deepEqual(await offsets(), ['-1', '-1'], 'not before the commit');
+  assert.deepEqual(await offsets(), ['-1', '-1'], 'the offset must not be visible before the commit');
   await kept.commit();
-  await eventually('the offset counts', async () => (await offsets())[0] === '1', { timeoutMs: 20_000 });
+  await eventually('the offset is visible', async () => (await offsets())[0] === '1', { timeoutMs: 20_000 });
   const dropped = await producer.transaction();
   await send(dropped, '2');
   await dropped.abort();
@@ -202,7 +202,7 @@ test('offsets count with the records of their transaction, and are dropped with 
     await cluster.node(id).process.kill();
     const other = new Cli(cluster.node((id % 3) + 1).process.bootstrap);
     await eventually(
-      `the offset is there without node ${id}`,
+      `the offset is available while node ${id} is down`,
       async () => / orders +0 +1 /.test(await other.text(['groups', 'describe', 'billing'])),
       { timeoutMs: 30_000, intervalMs: 200 },
     );

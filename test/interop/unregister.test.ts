@@ -3,7 +3,7 @@ import { unregisteringThroughControllers } from '../cli/unregister-through-contr
 import { kafkaProgram } from '../harness/cluster/node-program.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
 
-test('cluster unregister finds stranded partitions in the metadata log of an Apache Kafka controller', async (t) => {
+test('odradek cluster unregister finds stranded partitions in the metadata log of an Apache Kafka controller', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools !== null) await unregisteringThroughControllers(t, kafkaProgram(tools));
 });
