@@ -1,4 +1,4 @@
-// The progress line as a terminal gets it: a small program that reports progress runs on one of `script`.
+// Tests the progress line on a real terminal by running a small program under `script`.
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,7 +10,10 @@ import { temporaryDirectory } from '../harness/temporary.ts';
 
 const SOURCE = new URL('../../src/', import.meta.url).href;
 
-/** Reports progress for at least 1500 ms, and until it must have been shown; then its result. */
+/**
+ * Source of a program that reports progress for at least 1500 ms, long enough for the line to appear, and
+ * then prints its result.
+ */
 const program = (options: string) => `
 import { progress } from '${SOURCE}cli/progress.ts';
 import { exit, lineSink } from '${SOURCE}io/node/process.ts';
@@ -41,7 +44,7 @@ test('progress is one line of the terminal that is rewritten, and gone at the en
   ] as const) {
     const { stdout: shown, elapsedMs } = await onTerminal(options, redirection);
     const lines = shown.split('\r\x1b[K');
-    // Five times a second at most.
+    // At most five updates per second.
     assert.ok(lines.length <= 3 + elapsedMs / 200, `written ${lines.length} times in ${elapsedMs} ms`);
     assert.equal(lines[0], '');
     assert.ok(lines.length > 2);

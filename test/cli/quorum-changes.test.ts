@@ -1,5 +1,5 @@
-// odradek cluster changes the controllers of a running cluster; test/interop does the same with Apache
-// Kafka's.
+// Tests quorum reconfiguration with `odradek cluster`. test/interop runs the same scenario against Apache
+// Kafka controllers.
 import { test } from 'node:test';
 import { ODRADEK_NODE } from '../harness/cluster/node-program.ts';
 import { changeQuorum } from './quorum-changes.ts';

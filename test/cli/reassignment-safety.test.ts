@@ -1,4 +1,4 @@
-// topics reassign and cluster unregister do exactly what they report.
+// Tests that `topics reassign` and `cluster unregister` do exactly what they report.
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { Broker, type Cluster } from '../../src/index.ts';
@@ -7,7 +7,7 @@ import { untilHolds } from '../harness/wait.ts';
 
 const LEADER_RATE = 'leader.replication.throttled.rate';
 
-/** A cluster with 5 MB in the topic `orders`, whose only replica is on broker 3. */
+/** Starts a cluster with 5 MB in the topic `orders`, whose only replica is on broker 3. */
 async function start(t: TestContext): Promise<{ cluster: Cluster; cli: Cli }> {
   const cluster = await Broker.startCluster({ settings: { 'min.insync.replicas': 1 } });
   t.after(() => cluster.close());
@@ -42,7 +42,8 @@ test('a dry run cancels nothing, an earlier move is awaited, and throttles of an
   );
   assert.match(await cli.text(['topics', 'reassign', '--status']), /^orders +0 +2 +2 +3$/m);
 
-  // Nothing is left to plan, but broker 3 is not empty until the throttled move is complete.
+  // The plan is empty, but the command must wait because broker 3 is not drained until the throttled
+  // reassignment completes.
   await cli.text(['topics', 'reassign', '--all', '--away-from', '3', '--throttle', '2000000']);
   assert.deepEqual(await cli.json(['topics', 'reassign', '--status']), []);
   await untilHolds(async () => assert.equal(await throttleOf(cli, 'broker', '3'), 'leader 70000000'));

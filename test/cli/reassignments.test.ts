@@ -1,4 +1,3 @@
-// odradek topics reassign moves partitions from broker to broker.
 import { test } from 'node:test';
 import { ODRADEK_NODE } from '../harness/cluster/node-program.ts';
 import { reassignByCommand } from './reassignments.ts';

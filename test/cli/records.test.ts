@@ -1,5 +1,5 @@
-// odradek produce and odradek consume, as processes of their own, against an Odradek of their own;
-// test/interop runs the same cases against Apache Kafka.
+// Runs the `odradek produce` and `odradek consume` cases against Odradek. test/interop runs the same cases
+// against Apache Kafka.
 import { test } from 'node:test';
 import { Cli } from '../harness/cli.ts';
 import { startTarget } from '../harness/target.ts';

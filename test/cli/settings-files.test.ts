@@ -1,4 +1,4 @@
-// Configuration files as users save them, read by the program that users start.
+// Tests how the `odradek` executable reads real-world config files and environment variables.
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,13 +9,13 @@ import { ODRADEK_PROGRAM } from '../harness/odradek-broker.ts';
 import { run, type RunResult } from '../harness/run.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 
-/** One node as the quickstart of Apache Kafka has it, with a remark in another alphabet. */
+/** A single-node config like the one in Apache Kafka's quickstart, with non-ASCII text. */
 const QUICKSTART = readFileSync(
   join(import.meta.dirname, '../../testdata/config/quickstart.properties'),
   'utf8',
 );
 
-/** Variables of a container with one node, as compose files have them. */
+/** Environment of a single-node container, as found in Docker Compose files. */
 const CONTAINER: Readonly<Record<string, string>> = {
   KAFKA_NODE_ID: '1',
   KAFKA_PROCESS_ROLES: 'broker,controller',
@@ -30,7 +30,10 @@ const CONTAINER: Readonly<Record<string, string>> = {
   CLUSTER_ID: '4L6g3nShT-eMCtK--X86sw',
 };
 
-/** Has the program read settings and end; its working directory is a new one. */
+/**
+ * Runs the program in a fresh working directory, by default with --check so that it only validates the
+ * config.
+ */
 async function check(
   t: TestContext,
   file: Buffer | string | null,
@@ -47,7 +50,7 @@ async function check(
     env: { ...options.env },
     expectCodes: 'any',
   });
-  // All of these nodes are for private networks, and none is formatted yet.
+  // Drop the expected warnings. These configs have open listeners and unformatted directories.
   const stderr = result.stderr.replaceAll(
     /^odradek: \S+ (lets everyone in|is not formatted: run) .*\n/gm,
     '',
@@ -179,7 +182,7 @@ test('commands apply config.providers and the JAAS file in KAFKA_OPTS to client 
     '--command-config',
     'client.properties',
   ];
-  // The command stops at the JAAS file, which only the resolved protocol needs, before it connects.
+  // Only the resolved protocol needs the JAAS file, so failing on it shows that the provider was applied.
   const { stderr } = await run(process.execPath, [ODRADEK_PROGRAM, ...args], {
     timeoutMs: 60_000,
     cwd: directory.path,

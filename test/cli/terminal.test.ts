@@ -1,4 +1,5 @@
-// What cannot be undone asks on a terminal: the command runs on one of `script`, and the answer is typed.
+// Destructive commands prompt for confirmation on a terminal. The test gets a terminal from `script` and
+// types the reply.
 import assert from 'node:assert/strict';
 import process from 'node:process';
 import { test, type TestContext } from 'node:test';

@@ -1,5 +1,4 @@
-// odradek topics, as a process of its own, against an Odradek of its own; test/interop runs the same cases
-// against Apache Kafka.
+// Runs the `odradek topics` cases against Odradek. test/interop runs the same cases against Apache Kafka.
 import assert from 'node:assert/strict';
 import process from 'node:process';
 import { test } from 'node:test';

@@ -1,4 +1,4 @@
-// odradek transactions, as processes of their own, against a broker whose producers do what clients do not.
+// Tests `odradek transactions` against a broker with a misbehaving producer.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
@@ -7,7 +7,10 @@ import { NEWER_PROTOCOL, TransactionalProducer } from '../broker/transactional-p
 import { realWorld } from '../broker/worlds.ts';
 import { Cli } from '../harness/cli.ts';
 
-/** A version in which leaders only verify partitions, which can be switched off. */
+/**
+ * A Produce version for which the leader only verifies the partition instead of adding it to the transaction.
+ * Verification can be disabled.
+ */
 const UNVERIFIED_PRODUCE = 11;
 
 test('odradek transactions lists and describes, finds what hangs and ends it', async (t) => {
@@ -23,7 +26,7 @@ test('odradek transactions lists and describes, finds what hangs and ends it', a
 
   const shop = await TransactionalProducer.open(bench, 'shop-1', 600_000);
   assert.equal(await shop.write('orders', 'a', NEWER_PROTOCOL.produce), ErrorCode.NONE);
-  // Written without a transaction that the coordinator knows of, as clients with faults have done.
+  // Write without adding the partition to a transaction on the coordinator, as a buggy client would.
   const lost = await TransactionalProducer.open(bench, 'lost-1');
   assert.equal(await lost.write('bills', 'b', UNVERIFIED_PRODUCE), ErrorCode.NONE);
 

@@ -1,4 +1,4 @@
-// cluster unregister --bootstrap-controller checks partitions against the metadata log.
+// Tests that `cluster unregister --bootstrap-controller` checks partitions against the metadata log.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { STANDARD_AUTHORIZER } from '../../src/config/authorizers.ts';

@@ -1,4 +1,4 @@
-// What commands and groups do while brokers are not there: not yet, or not any more.
+// Tests commands and consumer groups while some brokers have not started yet or are down.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Cli } from '../harness/cli.ts';
@@ -6,7 +6,7 @@ import { MemberProcess } from '../harness/member-process.ts';
 import { eventually } from '../harness/wait.ts';
 import { cliOf, partitionsOf, prepareOwn, REPLICATED, SOON } from './own-cluster.ts';
 
-/** Of every command, by default. */
+/** The default --timeout of the commands. */
 const TIMEOUT_MS = 30_000;
 
 test('the topic of groups is not created before there are brokers for all its replicas', async (t) => {

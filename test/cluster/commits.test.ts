@@ -1,4 +1,4 @@
-// Offsets are committed and read all the time while their coordinators die, stop and come back.
+// Continuously commits and fetches offsets while group coordinators are killed, stopped and restarted.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
@@ -10,19 +10,18 @@ import { eventually, sleep } from '../harness/wait.ts';
 import { allInSync, cliOf, prepareOwn, REPLICATED, SOON } from './own-cluster.ts';
 
 const GROUPS = 12;
-/** Between two tries. */
 const PAUSE_MS = 20;
-/** Versions that name topics. */
+/** An OffsetCommit and OffsetFetch version that identifies topics by name. */
 const BY_NAME = 9;
 const KEY_TYPE_GROUP = 0;
-/** What clients of every kind take as a reason to look for the coordinator again, or to wait for it. */
+/** Errors that every client handles by rediscovering the coordinator or retrying. */
 const PASSING: readonly string[] = [
   'COORDINATOR_LOAD_IN_PROGRESS',
   'COORDINATOR_NOT_AVAILABLE',
   'NOT_COORDINATOR',
 ];
 
-/** Connections to the nodes of a cluster, made anew when they have ended. */
+/** One connection per node, reopened on demand. */
 class Connections {
   readonly #cluster: NodeCluster;
   readonly #ports = realPorts();
@@ -32,7 +31,7 @@ class Connections {
     this.#cluster = cluster;
   }
 
-  /** @throws Error when the node is not there */
+  /** @throws Error if the node is unreachable */
   async to(id: number): Promise<TestClient> {
     let client = this.#clients.get(id);
     if (client === undefined || client.closed !== null) {
@@ -50,11 +49,11 @@ class Connections {
   }
 }
 
-/** The only member of a group: it commits 1, 2, 3 and so on, and reads each of them back. */
+/** Commits offsets 1, 2, 3 and so on for one group, and fetches each offset back. */
 class Committer {
   readonly #groupId: string;
   readonly #connections: Connections;
-  /** Names of the errors that it was answered. */
+  /** Names of the error codes received so far. */
   readonly #errors: Set<string>;
   committed = 0;
 
@@ -74,7 +73,7 @@ class Committer {
     }
   }
 
-  /** Asks the coordinator until it answers; each time any of the nodes has to say which one that is. */
+  /** Retries `send` until it succeeds, looking up the coordinator through a random node on each attempt. */
   async #untilDone<T>(act: (client: TestClient) => Promise<T | null>): Promise<T> {
     const ask = async (): Promise<T | null> => {
       const finder = await this.#connections.to(1 + Math.floor(Math.random() * 3));

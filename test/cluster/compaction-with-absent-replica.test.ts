@@ -20,7 +20,7 @@ test('every replica keeps a tombstone until all assigned replicas have it', asyn
       await cluster.pass(300);
     }
   };
-  /** Which of the record at offset 0 and its tombstone at offset 1 a replica has. */
+  /** Returns which of offsets 0 (the record) and 1 (its tombstone) the replica still has. */
   const offsetsOn = (id: number): number[] =>
     readAll(cluster.broker(id).partition('t', 0)?.log ?? assert.fail())
       .map(({ offset }) => offset)

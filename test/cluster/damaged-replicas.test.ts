@@ -1,4 +1,5 @@
-// A replica with damaged bytes is noticed, repaired by the others and used again; nothing is lost.
+// Tests that a corrupt replica is detected, repaired from the other replicas and returned to service without
+// data loss.
 import assert from 'node:assert/strict';
 import { statSync, truncateSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';
@@ -21,7 +22,7 @@ expectErrors(
 );
 
 const TOPIC = 'orders';
-/** From one small record a batch to nearly a megabyte. */
+/** Each batch holds one record, from one byte to almost a megabyte. */
 const VALUE_BYTES = [1, 100, 4_000, 66_000, 300_000, 990_000];
 
 async function startThree(t: TestContext): Promise<NodeCluster> {
@@ -38,7 +39,7 @@ async function startThree(t: TestContext): Promise<NodeCluster> {
   return cluster;
 }
 
-/** Writes one line after the other until it is ended. */
+/** Produces lines one at a time in the background until it is stopped. */
 class Load {
   readonly written: string[] = [];
   readonly #cluster: NodeCluster;
@@ -75,7 +76,7 @@ async function metricOver(cluster: NodeCluster, name: string): Promise<number> {
   return sum;
 }
 
-/** Has a node lead the partition, as soon as all replicas are in sync. */
+/** Makes the node the partition's leader, retrying until it is in sync and can be elected. */
 async function lead(cluster: NodeCluster, id: number): Promise<void> {
   const { ports, close } = realPorts();
   const admin = new Admin(ports, { bootstrap: [cluster.node(id).process.bootstrap] });
@@ -105,7 +106,7 @@ test('damage at other places of every replica is repaired under load, and each r
     await eventually(
       'nobody leads with a damaged record',
       async () => {
-        // A leader learns of its damage by a reader that begins again.
+        // A leader detects corruption only when the batch is read, so consume from the beginning.
         const { code } = await cliOf(cluster, id).call(['consume', TOPIC]);
         return code === 0 && (await metricOver(cluster, 'damaged_replicas')) === 0;
       },

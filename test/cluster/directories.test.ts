@@ -1,5 +1,5 @@
-// Brokers of two log directories each: the controller knows what lies where, and a directory that fails takes
-// along nothing but what lies in it.
+// Tests brokers with two log directories each (JBOD). The controller tracks the directory of every replica,
+// and a directory failure affects only the replicas in that directory.
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import process from 'node:process';
@@ -106,8 +106,8 @@ test('the controller learns what lies where once the version of the metadata has
 });
 
 /**
- * New replicas go where Apache Kafka puts them: those that a broker leads first, each into the directory with
- * the fewest.
+ * Checks that new replicas are placed as in Apache Kafka: leader replicas first, each in the directory with
+ * the fewest replicas.
  */
 async function placeReplicas(cluster: DirectoryCluster): Promise<void> {
   const replicas = [
@@ -141,7 +141,10 @@ async function placeReplicas(cluster: DirectoryCluster): Promise<void> {
   ]);
 }
 
-/** What was in a directory that is used no more is copied into the other one. */
+/**
+ * Removes a directory from a broker's config and checks that its replicas are recreated in the remaining
+ * directory.
+ */
 async function takeOut(cluster: DirectoryCluster): Promise<void> {
   await cluster.nodes.node(3).process.kill();
   cluster.useDirectories(3, ['b']);
@@ -167,7 +170,7 @@ async function takeOut(cluster: DirectoryCluster): Promise<void> {
   }
 }
 
-/** One directory may go, the last one may not. */
+/** Checks that a broker survives losing one directory and exits when it loses the last. */
 async function loseBoth(cluster: DirectoryCluster): Promise<void> {
   for (const name of ['a', 'b'] as const) {
     assert.equal(cluster.nodes.node(1).process.running, true);

@@ -1,4 +1,4 @@
-// Stored configs in a running cluster, in virtual time.
+// Tests dynamic configs in a running cluster, in virtual time.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { alterConfigs } from '../../src/client/configs.ts';
@@ -27,7 +27,10 @@ test('num.replica.fetchers moves running partitions to another number of fetcher
   };
   await cluster.wait(write());
   await cluster.pass(2000);
-  /** Changes the setting under load, then counts the fetchers: each waits 500 ms per fetch when idle. */
+  /**
+   * Changes the config under load, then infers the number of fetchers from the rate of idle fetches, each of
+   * which waits 500 ms.
+   */
   const fetchersWith = async (fetchers: number): Promise<number> => {
     const changes = [{ name: 'num.replica.fetchers', operation: 0, value: String(fetchers) }];
     const altered = alterConfigs(cluster.admin, [{ type: ConfigResourceType.BROKER, name: '2' }], changes);

@@ -1,5 +1,5 @@
-// Controllers die while topics are created. `npm run bench -- cluster --turns=30` does the same more often,
-// beside Apache Kafka.
+// Kills active controllers while topics are being created. `npm run bench -- cluster --turns=30` runs more
+// rounds and compares the result with Apache Kafka.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { killControllers } from '../harness/cluster/controller-kills.ts';

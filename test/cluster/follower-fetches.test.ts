@@ -1,4 +1,4 @@
-// Fetches of consumers from followers (KIP-392), as the protocol has them.
+// Protocol-level tests of consumers fetching from followers (KIP-392).
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
@@ -13,7 +13,7 @@ import { eventually } from '../harness/wait.ts';
 import { allInSync, cliOf, partitionsOf, SOON, startInRacks } from './own-cluster.ts';
 
 const TOPIC = 'orders';
-/** Longer than any test waits: what does not come at once does not come. */
+/** Longer than the tests wait, so a response that is not immediate fails the test. */
 const LONG_MS = 20_000;
 const RACKS = ['', 'a', 'b', 'c'];
 
@@ -27,7 +27,7 @@ interface Wanted {
   readonly committed?: boolean;
 }
 
-/** A topic of one partition on three nodes, and a connection to each. */
+/** Three nodes in different racks with a single-partition topic and a connection to each node. */
 class Nearby {
   readonly cluster: NodeCluster;
   readonly producer: Producer;
@@ -95,7 +95,9 @@ class Nearby {
     await this.producer[end]();
   }
 
-  /** Waits until all nodes know that every transaction is decided. @returns where readers stop */
+  /**
+   * Waits until the high watermark and last stable offset are equal on all nodes, and returns that offset.
+   */
   async settled(): Promise<number> {
     return await eventually(
       'all nodes have the same high watermark',
@@ -151,7 +153,7 @@ async function sendsAway(nearby: Nearby): Promise<void> {
       assert.equal(own.abortedTransactions?.length ?? 0, committed ? 1 : 0);
     }
   }
-  // Whoever names the leader's rack, none, or one that has no replica reads from the leader.
+  // The leader serves the fetch itself if the rack is its own, is empty, or has no replica.
   for (const rack of [RACKS[leader] ?? '', '', 'z'])
     assert.ok(((await nearby.fetch(leader, 0, { rack })).records?.length ?? 0) > 0, `rack ${rack}`);
 }
@@ -169,7 +171,7 @@ async function refuses(nearby: Nearby): Promise<void> {
   assert.equal(await errorOf(leader, end, { version: 10 }), 'NONE');
   assert.equal(await errorOf(follower, end + 1), 'OFFSET_NOT_AVAILABLE');
   assert.equal(await errorOf(leader, end + 1), 'OFFSET_OUT_OF_RANGE');
-  // Nobody else has it either, so the leader answers.
+  // No follower has this offset either, so the leader returns the error instead of redirecting.
   assert.equal(await errorOf(leader, end + 1, { rack: RACKS[follower] ?? '' }), 'OFFSET_OUT_OF_RANGE');
   assert.equal(await errorOf(follower, end, { leaderEpoch: 99 }), 'UNKNOWN_LEADER_EPOCH');
   assert.equal(await nearby.latestOffset(follower), 'NOT_LEADER_OR_FOLLOWER');
@@ -195,7 +197,8 @@ async function answersSoon(nearby: Nearby): Promise<void> {
 }
 
 test('consumers read from followers', async (t) => {
-  // Followers that are not told of the high watermark would learn of it when their fetch ends.
+  // With a long fetch wait, followers see a new high watermark in time only if the leader propagates it
+  // immediately.
   const nearby = await Nearby.start(t, { 'replica.fetch.wait.max.ms': String(LONG_MS) });
   await t.test('a leader sends them to the one in their rack, which has what the leader has', () =>
     sendsAway(nearby),

@@ -1,4 +1,5 @@
-// Nodes that odradek format prepared form one cluster, whichever way it was told the voters.
+// Tests that nodes formatted with `odradek format` form a single cluster, however the initial voters are
+// specified.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,11 +20,13 @@ interface Node {
   readonly controllerPort: number;
   readonly process: BrokerProcess;
   readonly cli: Cli;
-  /** Formats its directory. */
   readonly format: (...options: string[]) => Promise<void>;
 }
 
-/** Nodes that find one another by bootstrap servers; a start would format them if it were allowed to. */
+/**
+ * Prepares nodes that discover each other through controller.quorum.bootstrap.servers. Automatic formatting
+ * is enabled to check that it does not interfere.
+ */
 async function prepare(t: TestContext, roles: readonly string[]): Promise<Node[]> {
   const directory = temporaryDirectory('format-cluster');
   const ports = [];

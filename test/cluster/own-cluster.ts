@@ -5,19 +5,19 @@ import { NodeCluster, type Voters } from '../harness/cluster/node-cluster.ts';
 import { type NodeProgram, ODRADEK_NODE } from '../harness/cluster/node-program.ts';
 import { eventually } from '../harness/wait.ts';
 
-/** A killed broker may come back when its session is over. */
+/** A killed broker can register again only after its session expires, so keep sessions short. */
 const SHORT_SESSIONS = { 'broker.heartbeat.interval.ms': '500', 'broker.session.timeout.ms': '3000' };
 
-/** Settings with which any one of three nodes may be lost. */
+/** Settings that tolerate the loss of any one of three nodes. */
 export const REPLICATED: Readonly<Record<string, string>> = {
   'offsets.topic.replication.factor': '3',
   'min.insync.replicas': '2',
   'default.replication.factor': '3',
 };
-/** For what takes a session, and a copy. */
+/** Long enough for a broker session to expire and a replica to catch up. */
 export const SOON = { timeoutMs: 20_000, intervalMs: 100 };
 
-/** Nodes 1, 2 and so on of Odradek, not formatted yet; they are ended with the test. */
+/** Prepares unformatted Odradek nodes with IDs starting at 1. They are stopped when the test ends. */
 export async function prepareOwn(
   t: TestContext,
   roles: readonly Roles[],
@@ -28,12 +28,12 @@ export async function prepareOwn(
   return await NodeCluster.prepare(t, { voters, settings: { ...SHORT_SESSIONS, ...settings }, nodes });
 }
 
-/** Commands towards the broker of one node. */
+/** Returns a CLI that bootstraps from the given node. */
 export function cliOf(cluster: NodeCluster, id: number): Cli {
   return new Cli(cluster.node(id).process.bootstrap);
 }
 
-/** A partition as `odradek topics describe` has it. */
+/** A partition in the JSON output of `odradek topics describe`. */
 export interface DescribedPartition {
   readonly partition: number;
   readonly leader: number | null;
@@ -41,7 +41,7 @@ export interface DescribedPartition {
   readonly isr: readonly number[];
 }
 
-/** The partitions of a topic, as one node tells. */
+/** Describes a topic's partitions through the given node. */
 export async function partitionsOf(
   cluster: NodeCluster,
   from: number,
@@ -53,7 +53,7 @@ export async function partitionsOf(
   return found?.partitions ?? [];
 }
 
-/** Waits until so many replicas of every partition are in sync. */
+/** Waits until every partition of the topic has `count` in-sync replicas. */
 export async function allInSync(cluster: NodeCluster, from: number, topic: string, count = 3): Promise<void> {
   await eventually(
     `${count} replicas of ${topic} are in sync`,
@@ -62,7 +62,9 @@ export async function allInSync(cluster: NodeCluster, from: number, topic: strin
   );
 }
 
-/** Kills each of three nodes in turn; the next one when the last is in sync again with the topic. */
+/**
+ * Kills and restarts each of three nodes in turn, waiting for it to rejoin the topic's ISR before moving on.
+ */
 export async function killEach(cluster: NodeCluster, topic: string): Promise<void> {
   for (const id of [1, 2, 3]) {
     const other = (id % 3) + 1;
@@ -73,7 +75,7 @@ export async function killEach(cluster: NodeCluster, topic: string): Promise<voi
   }
 }
 
-/** Metrics of a node whose names match, without what all begin with. */
+/** Returns the node's metrics that match `names`, without the `odradek_` prefix. */
 export async function metricsOf(
   cluster: NodeCluster,
   id: number,
@@ -86,7 +88,7 @@ export async function metricsOf(
   return Object.fromEntries(lines.map((line) => line.replace('odradek_', '').split(' ')));
 }
 
-/** Three nodes in racks a, b and c, of which consumers read the one in theirs. */
+/** Starts three nodes in racks a, b and c with fetching from followers enabled. */
 export async function startInRacks(
   t: TestContext,
   settings: Readonly<Record<string, string>> = {},

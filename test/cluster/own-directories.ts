@@ -3,7 +3,10 @@ import { DirectoryCluster } from '../harness/cluster/directory-cluster.ts';
 import { ODRADEK_NODE } from '../harness/cluster/node-program.ts';
 import { REPLICATED } from './own-cluster.ts';
 
-/** Starts three nodes of Odradek with two log directories each, of which any one may be lost. */
+/**
+ * Starts three Odradek nodes with two log directories each. The cluster tolerates the loss of any one
+ * directory.
+ */
 export async function startWithDirectories(t: TestContext): Promise<DirectoryCluster> {
   const cluster = await DirectoryCluster.prepare(t, {
     voters: 'configured',
