@@ -26,7 +26,7 @@ lineSink('stderr')('Done.');
 exit(0);
 `;
 
-test('progress is one line of the terminal that is rewritten, and gone at the end', async (t) => {
+test('progress rewrites a single terminal line and clears it at the end', async (t) => {
   const script = toolOrSkip(t, 'script');
   if (script === null) return;
   const directory = temporaryDirectory('progress');
@@ -57,8 +57,12 @@ test('progress is one line of the terminal that is rewritten, and gone at the en
   assert.equal(readFileSync(file, 'utf8'), '');
   const shownBy = async (options: string, redirection: string) =>
     (await onTerminal(options, redirection)).stdout;
-  assert.equal(await shownBy('{ printing: true }', ''), 'Done.\r\n', 'beside records on the terminal');
-  assert.equal(await shownBy('{}', '| cat'), 'Done.\r\n', 'beside a program that reads the output');
-  assert.equal(await shownBy('{}', `2> ${file}`), '', 'into a file');
+  assert.equal(
+    await shownBy('{ printing: true }', ''),
+    'Done.\r\n',
+    'no progress while records are printed to the terminal',
+  );
+  assert.equal(await shownBy('{}', '| cat'), 'Done.\r\n', 'no progress when stdout is piped');
+  assert.equal(await shownBy('{}', `2> ${file}`), '', 'no progress when stderr is redirected to a file');
   assert.equal(readFileSync(file, 'utf8'), 'Done.\n');
 });

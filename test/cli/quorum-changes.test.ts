@@ -4,6 +4,6 @@ import { test } from 'node:test';
 import { ODRADEK_NODE } from '../harness/cluster/node-program.ts';
 import { changeQuorum } from './quorum-changes.ts';
 
-test('odradek cluster changes the controllers of Odradek', async (t) => {
+test('odradek cluster adds and removes Odradek controllers', async (t) => {
   await changeQuorum(t, ODRADEK_NODE);
 });

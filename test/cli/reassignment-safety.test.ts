@@ -25,7 +25,7 @@ async function throttleOf(cli: Cli, kind: string, name: string): Promise<string>
     .join();
 }
 
-test('a dry run cancels nothing, an earlier move is awaited, and throttles of an operator survive', async (t) => {
+test('reassign cancels nothing in a dry run, waits for an earlier reassignment, and preserves manual throttles', async (t) => {
   const { cli } = await start(t);
   await cli.text(['configs', 'alter', 'broker', '3', '-c', `${LEADER_RATE}=70000000`]);
   await untilHolds(async () => assert.equal(await throttleOf(cli, 'broker', '3'), 'leader 70000000'));
@@ -38,7 +38,7 @@ test('a dry run cancels nothing, an earlier move is awaited, and throttles of an
   await cli.text(['topics', 'reassign', 'orders', '--brokers', '2', '--throttle', '1', '--no-wait']);
   assert.equal(
     await cli.text(['topics', 'reassign', '--cancel', '--dry-run']),
-    'Would cancel the move of orders:0.\n',
+    'Would cancel the reassignment of orders:0.\n',
   );
   assert.match(await cli.text(['topics', 'reassign', '--status']), /^orders +0 +2 +2 +3$/m);
 
@@ -52,12 +52,12 @@ test('a dry run cancels nothing, an earlier move is awaited, and throttles of an
 
   const remove = ['topics', 'reassign', '--remove-throttle'];
   assert.match((await cli.failure([...remove, '--brokers', '2'])).stderr, /applies to the whole cluster/);
-  assert.equal(await cli.text([...remove, '--dry-run']), 'Would remove the throttle of broker 3.\n');
-  assert.equal(await cli.text(remove), 'Removed the throttle of broker 3.\n');
+  assert.equal(await cli.text([...remove, '--dry-run']), 'Would remove the throttle from broker 3.\n');
+  assert.equal(await cli.text(remove), 'Removed the throttle from broker 3.\n');
   await untilHolds(async () => assert.equal(await throttleOf(cli, 'broker', '3'), ''));
 });
 
-test('the broker with the only replica of a partition is unregistered only with --force', async (t) => {
+test('unregistering the broker with the only replica of a partition requires --force', async (t) => {
   const { cluster, cli } = await start(t);
   await cluster.nodes[2]?.stop();
   await untilHolds(async () => {
@@ -68,7 +68,7 @@ test('the broker with the only replica of a partition is unregistered only with 
   assert.equal(await cli.text(['cluster', 'unregister', '3', '--force']), 'Unregistered broker 3.\n');
 });
 
-test('a command fails if the move that it waits for is cancelled', async (t) => {
+test('reassign fails if the reassignment it is waiting for is canceled', async (t) => {
   const { cli } = await start(t);
   const move = ['topics', 'reassign', 'orders', '--brokers', '2', '--throttle', '1', '--timeout', '5s'];
   const waiting = cli.failure(move);

@@ -58,33 +58,33 @@ async function check(
   return { ...result, stderr, directory: directory.path };
 }
 
-test('a file reads the same however an editor saved it', async (t) => {
+test('a config file parses the same regardless of encoding, line endings and separators', async (t) => {
   const expected = await check(t, QUICKSTART);
   assert.deepEqual([expected.code, expected.stderr], [0, '']);
   assert.match(expected.stdout, /^log\.dirs = \/srv\/données \(server\.properties, line \d+\)$/m);
   assert.match(expected.stdout, /^listeners = PLAINTEXT:\/\/:9092,CONTROLLER:\/\/:9093 /m);
   const windows = QUICKSTART.replaceAll('\n', '\r\n');
   for (const [how, content] of Object.entries({
-    'with carriage returns': windows,
-    'with a byte-order mark': `\uFEFF${windows}`,
+    'with CRLF line endings': windows,
+    'with a byte order mark': `\uFEFF${windows}`,
     'in UTF-16': Buffer.from(`\uFEFF${windows}`, 'utf16le'),
     'in Latin-1': Buffer.from(QUICKSTART, 'latin1'),
-    'without a last line break': QUICKSTART.trimEnd(),
+    'without a trailing newline': QUICKSTART.trimEnd(),
     'with colons': QUICKSTART.replaceAll(/^([\w.]+)=/gm, '$1 : '),
-    'with blanks': QUICKSTART.replaceAll(/^([\w.]+)=/gm, '  $1\t'),
+    'with whitespace separators': QUICKSTART.replaceAll(/^([\w.]+)=/gm, '  $1\t'),
   })) {
     const { code, stdout, stderr } = await check(t, content);
     assert.deepEqual([code, stdout, stderr], [0, expected.stdout, ''], how);
   }
 });
 
-test('variables of a container describe a node without a file', async (t) => {
+test('container environment variables configure a node without a file', async (t) => {
   const { code, stdout, stderr } = await check(t, null, { env: CONTAINER });
   assert.deepEqual([code, stderr], [0, '']);
   assert.match(stdout, /^controller\.quorum\.voters = 1@broker:29093 \(KAFKA_CONTROLLER_QUORUM_VOTERS\)$/m);
 });
 
-test("variables of Bitnami's image do the same", async (t) => {
+test("Bitnami's KAFKA_CFG_ variables are equivalent to KAFKA_ variables", async (t) => {
   const env = Object.fromEntries(
     Object.entries(CONTAINER).map(([name, value]) => [name.replace(/^KAFKA_/, 'KAFKA_CFG_'), value]),
   );
@@ -96,7 +96,7 @@ test("variables of Bitnami's image do the same", async (t) => {
   assert.equal(stdout.replaceAll('(KAFKA_CFG_', '(KAFKA_'), plain.stdout);
 });
 
-test('a node of several does not format its own directories', async (t) => {
+test('a member of a multi-node cluster does not format its directories automatically', async (t) => {
   const several = QUICKSTART.replace(
     'bootstrap.servers=localhost:9093',
     'bootstrap.servers=kafka-1:9093,kafka-2:9093,kafka-3:9093',
@@ -107,7 +107,7 @@ test('a node of several does not format its own directories', async (t) => {
   assert.equal(existsSync(join(directory, 'data')), false);
 });
 
-test('secrets that a provider reads are never printed', async (t) => {
+test('values resolved by a config provider are never printed', async (t) => {
   const providers = [
     'config.providers=env,dir',
     'config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider',
@@ -154,7 +154,7 @@ test('--check reports everything that would prevent startup', async (t) => {
     assert.match(stderr, problem);
 });
 
-test('a cluster member that is configured by variables starts without single-node defaults', async (t) => {
+test('a cluster member configured through the environment does not get single-node defaults', async (t) => {
   const single = /^transaction\.state\.log\.replication\.factor = 1 /m;
   const alone = await check(t, null, { env: CONTAINER });
   assert.match(alone.stdout, single);

@@ -8,7 +8,7 @@ import { toolOrSkip } from '../harness/environment.ts';
 import { run } from '../harness/run.ts';
 import { startTarget } from '../harness/target.ts';
 
-test('a topic is deleted on a terminal when the answer is yes, and kept when it is anything else', async (t) => {
+test('deleting a topic on a terminal proceeds only if the user confirms', async (t) => {
   const script = toolOrSkip(t, 'script');
   if (script === null) return;
   const cli = await cliOf(t);

@@ -17,7 +17,7 @@ test('odradek topics', async (t) => {
     await t.test(title, (step) => runCase(cli, step));
 });
 
-test('a broker that is not there is told at once, with what to do', async () => {
+test('an unreachable broker is reported immediately, with a hint', async () => {
   const port = await freePort();
   const { code, stderr } = await new Cli(`127.0.0.1:${port}`).failure(['topics', 'list']);
   assert.equal(code, 1);
@@ -27,14 +27,14 @@ test('a broker that is not there is told at once, with what to do', async () => 
   );
 });
 
-test('of several bootstrap servers one that answers is enough', async (t) => {
+test('one reachable bootstrap server is enough', async (t) => {
   const target = await startTarget(t);
   const gone = await freePort();
   const cli = new Cli(`127.0.0.1:${gone},${target.process.bootstrap}`);
   assert.deepEqual(await cli.json(['topics', 'list']), []);
 });
 
-test('wrong command lines exit with 2 and say what would be right', async () => {
+test('usage errors exit with status 2 and explain the correct usage', async () => {
   const call = async (...words: string[]) => {
     const args = [ODRADEK_PROGRAM, ...words];
     const { code, stderr } = await run(process.execPath, args, { timeoutMs: 60_000, expectCodes: 'any' });
@@ -42,22 +42,22 @@ test('wrong command lines exit with 2 and say what would be right', async () => 
   };
   assert.deepEqual(await call('topics', 'lst'), [
     2,
-    "odradek: unknown command 'lst' (Did you mean list?); odradek topics --help tells more",
+    'odradek: unknown command \'lst\' (Did you mean list?); run "odradek topics --help" for usage',
   ]);
   assert.deepEqual(await call('topics', 'create'), [
     2,
-    "odradek: missing required argument 'name'; odradek topics create --help tells more",
+    'odradek: missing required argument \'name\'; run "odradek topics create --help" for usage',
   ]);
   assert.deepEqual(await call('topics', 'list', '--timeout', '5'), [
     2,
-    'odradek: --timeout 5 is not a duration: write 500ms, 30s, 2m, 1h or 7d',
+    'odradek: invalid --timeout "5": expected a duration such as 500ms, 30s, 2m, 1h or 7d',
   ]);
   assert.deepEqual(await call('topics', 'create', 'x', '-p', '0'), [
     2,
-    'odradek: --partitions 0 is not a whole number from 1 to 2147483647',
+    'odradek: invalid --partitions "0": expected an integer from 1 to 2147483647',
   ]);
   assert.deepEqual(await call('topics', 'list', '-b', 'a:b:c'), [
     2,
-    'odradek: --bootstrap-server a:b:c is not an address: write host:port',
+    'odradek: invalid address "a:b:c" in --bootstrap-server: expected host:port',
   ]);
 });

@@ -13,7 +13,7 @@ import { Cli } from '../harness/cli.ts';
  */
 const UNVERIFIED_PRODUCE = 11;
 
-test('odradek transactions lists and describes, finds what hangs and ends it', async (t) => {
+test('odradek transactions lists and describes transactions, and finds and aborts hanging ones', async (t) => {
   const world = realWorld('portable');
   t.after(() => world.end());
   const bench = await Bench.open(world, {
@@ -21,7 +21,7 @@ test('odradek transactions lists and describes, finds what hangs and ends it', a
     'odradek.admin.port': '0',
   });
   const cli = new Cli(`127.0.0.1:${bench.broker.addresses[0]?.port}`);
-  assert.equal((await cli.call(['transactions', 'list'])).stderr, 'There are no transactions.\n');
+  assert.equal((await cli.call(['transactions', 'list'])).stderr, 'No transactions found.\n');
   for (const topic of ['orders', 'bills']) await bench.createTopic(topic, 2);
 
   const shop = await TransactionalProducer.open(bench, 'shop-1', 600_000);
@@ -58,12 +58,12 @@ test('odradek transactions lists and describes, finds what hangs and ends it', a
   assert.match(text, new RegExp(`producer +${shop.producerId}, epoch ${shop.producerEpoch}\n`));
   assert.match(text, /time-out +10m\n +open since +\d{4}-\S+Z \(\d+\w+\)\n +1 partition +orders:0\n$/);
 
-  assert.equal((await cli.call(['transactions', 'find-hanging'])).stderr, 'No transaction hangs.\n');
+  assert.equal((await cli.call(['transactions', 'find-hanging'])).stderr, 'No hanging transactions found.\n');
   const hanging = (await cli.json(['transactions', 'find-hanging', '--older-than', '0ms'])) as object[];
   assert.partialDeepStrictEqual(hanging, [
     { topic: 'bills', partition: 0, producerId: lost.producerId, transactionStart: 0 },
   ]);
-  assert.equal(hanging.length, 1, 'the coordinator ends the other one');
+  assert.equal(hanging.length, 1, 'the other transaction is known to its coordinator');
   const nowhere = await cli.call(['transactions', 'abort', 'bills:0', '7', '--yes']);
   assert.match(nowhere.stderr, /no open transaction begins at offset 7 of bills:0: open ones begin at 0/);
   assert.match(

@@ -7,10 +7,10 @@ import { NodeCluster } from '../harness/cluster/node-cluster.ts';
 import { ODRADEK_NODE } from '../harness/cluster/node-program.ts';
 import { unregisteringThroughControllers } from './unregister-through-controllers.ts';
 
-test('controllers unregister the broker with the only replica of a partition only with --force', (t) =>
+test("unregistering the last replica's broker through a controller requires --force", (t) =>
   unregisteringThroughControllers(t, ODRADEK_NODE));
 
-test('a principal that may not read the metadata log needs --force', async (t) => {
+test('a principal that cannot read the metadata log must use --force', async (t) => {
   const cluster = await NodeCluster.start(t, {
     voters: 'standalone',
     nodes: [

@@ -9,7 +9,7 @@ import { cliOf, partitionsOf, prepareOwn, REPLICATED, SOON } from './own-cluster
 /** The default --timeout of the commands. */
 const TIMEOUT_MS = 30_000;
 
-test('the topic of groups is not created before there are brokers for all its replicas', async (t) => {
+test('the offsets topic is not created until there are enough brokers for its replication factor', async (t) => {
   const cluster = await prepareOwn(t, ['broker,controller', 'broker', 'broker'], REPLICATED);
   await cluster.format();
   await cluster.start([1]);
@@ -31,7 +31,7 @@ test('the topic of groups is not created before there are brokers for all its re
   await cluster.start([2]);
   assert.deepEqual(await cli.json(['topics', 'list', '--internal']).then(namesOf), ['early']);
   await cluster.start([3]);
-  await eventually('the member has read', () => member.numbers().includes(7), SOON);
+  await eventually('the member has consumed the record', () => member.numbers().includes(7), SOON);
   const partitions = await partitionsOf(cluster, 1, '__consumer_offsets');
   assert.ok(partitions.length > 0);
   for (const { replicas } of partitions)
@@ -41,7 +41,7 @@ test('the topic of groups is not created before there are brokers for all its re
     );
 });
 
-test('commands tell of a partition without a leader, and do what they can with the others', async (t) => {
+test('commands report a leaderless partition and still process the other partitions', async (t) => {
   const cluster = await prepareOwn(t, ['broker,controller', 'broker', 'broker'], REPLICATED);
   await cluster.format();
   await cluster.start();
@@ -50,7 +50,7 @@ test('commands tell of a partition without a leader, and do what they can with t
   await cli.text(['topics', 'create', 'spread', '--partitions', '3', ...once]);
   const partitions = await partitionsOf(cluster, 1, 'spread');
   const lost = partitions.find(({ leader }) => leader === 3)?.partition;
-  assert.ok(lost !== undefined, 'each broker leads one');
+  assert.ok(lost !== undefined, 'each broker leads one partition');
   const lines = Array.from({ length: 300 }, (_, i) => `${i}:${i}`);
   await cli.text(['produce', 'spread', '--key-separator', ':'], { input: `${lines.join('\n')}\n` });
   const readAll = ['consume', 'spread', '--group', 'g', '--format', '%p %s\\n'];
@@ -68,7 +68,7 @@ test('commands tell of a partition without a leader, and do what they can with t
 
   const read = await cli.call(['consume', 'spread', '--format', '%p %s\\n']);
   assert.equal(read.code, 1);
-  assert.match(read.stderr, new RegExp(`spread-${lost} is not read: LEADER_NOT_AVAILABLE`));
+  assert.match(read.stderr, new RegExp(`skipping partition spread-${lost}: LEADER_NOT_AVAILABLE`));
   const others = before.filter((line) => !line.startsWith(`${lost} `));
   assert.deepEqual(read.stdout.trimEnd().split('\n').sort(), others.sort());
 
@@ -84,7 +84,7 @@ test('commands tell of a partition without a leader, and do what they can with t
     assert.ok(elapsedMs < TIMEOUT_MS, `a command took ${elapsedMs} ms`);
 });
 
-test('a bootstrap server that hangs is passed over', async (t) => {
+test('an unresponsive bootstrap server is skipped', async (t) => {
   const cluster = await prepareOwn(t, ['broker,controller', 'broker', 'broker'], REPLICATED);
   await cluster.format();
   await cluster.start();

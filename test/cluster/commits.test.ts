@@ -69,7 +69,7 @@ class Committer {
       await this.#untilDone(async (client) => await this.#commit(client, next));
       this.committed = next;
       const read = await this.#untilDone(async (client) => await this.#read(client));
-      assert.equal(read, next, `${this.#groupId} has what it has committed`);
+      assert.equal(read, next, `${this.#groupId} reads back its committed offset`);
     }
   }
 
@@ -108,7 +108,7 @@ class Committer {
   }
 }
 
-test('no committed offset is lost while coordinators move, and all errors pass', async (t) => {
+test('coordinator failover loses no committed offsets and causes only retriable errors', async (t) => {
   const cluster = await prepareOwn(
     t,
     ['broker,controller', 'broker,controller', 'broker,controller'],

@@ -82,7 +82,7 @@ async function lead(cluster: NodeCluster, id: number): Promise<void> {
   const admin = new Admin(ports, { bootstrap: [cluster.node(id).process.bootstrap] });
   const replicas = [id, ...[1, 2, 3].filter((other) => other !== id)];
   await eventually(
-    `node ${id} leads`,
+    `node ${id} is the leader`,
     async () => {
       await movePartitions(admin, [{ topic: TOPIC, partition: 0, replicas }]);
       await electLeaders(admin, 'preferred', [{ topic: TOPIC, partition: 0 }]);
@@ -94,7 +94,7 @@ async function lead(cluster: NodeCluster, id: number): Promise<void> {
   await close();
 }
 
-test('damage at other places of every replica is repaired under load, and each record is read once', async (t) => {
+test('corruption at different offsets of every replica is repaired under load, and each record is read once', async (t) => {
   const cluster = await startThree(t);
   const load = new Load(cluster);
   await eventually('two rounds are written', () => load.written.length >= 12, SOON);
@@ -104,7 +104,7 @@ test('damage at other places of every replica is repaired under load, and each r
   for (const id of [1, 2, 3]) {
     await lead(cluster, id);
     await eventually(
-      'nobody leads with a damaged record',
+      'no replica is still corrupt',
       async () => {
         // A leader detects corruption only when the batch is read, so consume from the beginning.
         const { code } = await cliOf(cluster, id).call(['consume', TOPIC]);
@@ -116,12 +116,12 @@ test('damage at other places of every replica is repaired under load, and each r
   assert.equal(await metricOver(cluster, 'damaged_replicas_total'), 3);
   const written = await load.end();
   await allInSync(cluster, 1, TOPIC);
-  await eventually('all replicas are equal', () => areEqual(cluster, TOPIC), SOON);
+  await eventually('all replicas are identical', () => areEqual(cluster, TOPIC), SOON);
   const read = await cliOf(cluster, 1).text(['consume', TOPIC]);
   assert.deepEqual(read.trimEnd().split('\n'), written);
 });
 
-test('a replica whose end is gone after a clean stop is not in sync before it has it again', async (t) => {
+test('a replica whose log was truncated after a clean shutdown stays out of the ISR until it has caught up', async (t) => {
   const cluster = await startThree(t);
   const lines = Array.from({ length: 50 }, (_, i) => `${i} ${'x'.repeat(i * 100)}`);
   for (const some of [lines.slice(0, 25), lines.slice(25)])
@@ -132,9 +132,9 @@ test('a replica whose end is gone after a clean stop is not in sync before it ha
   truncateSync(last, statSync(last).size - 10);
   await cluster.start([3]);
   await allInSync(cluster, 1, TOPIC);
-  await eventually('all replicas are equal', () => areEqual(cluster, TOPIC), SOON);
+  await eventually('all replicas are identical', () => areEqual(cluster, TOPIC), SOON);
   await eventually(
-    'it is used again',
+    'the replica is repaired',
     async () => (await metricOver(cluster, 'damaged_replicas')) === 0,
     SOON,
   );

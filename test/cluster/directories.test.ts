@@ -33,7 +33,7 @@ interface LogDir {
   readonly replicas: readonly unknown[];
 }
 
-test('a directory that fails moves the leaders of its partitions and no others, and is filled again once it is replaced', async (t) => {
+test('a failed directory moves leadership only for its own partitions, and is repopulated after replacement', async (t) => {
   const cluster = await startWithDirectories(t);
   await placeReplicas(cluster);
   await cluster.cli(1).text(['topics', 'create', 'orders', '--partitions', String(PARTITIONS)]);
@@ -52,7 +52,7 @@ test('a directory that fails moves the leaders of its partitions and no others, 
   rmSync(cluster.pathOf(2, 'a'), { recursive: true });
   const hit = new Set(lost.map(({ partition }) => partition));
   const after = await eventually(
-    'the replicas that are lost are in sync no more',
+    'the lost replicas have left the ISR',
     async () => {
       const partitions = await cluster.partitions('orders');
       return partitions.every(({ partition, isr }) => isr.includes(2) !== hit.has(partition))
@@ -63,7 +63,7 @@ test('a directory that fails moves the leaders of its partitions and no others, 
   );
   for (const { partition, leader } of after)
     if (hit.has(partition)) assert.ok(leader >= 0 && leader !== 2, `${partition} is led by ${leader}`);
-    else assert.equal(leader, before[partition]?.leader, `${partition} has its leader still`);
+    else assert.equal(leader, before[partition]?.leader, `${partition} keeps its leader`);
   await load.more(10);
   assert.equal(cluster.nodes.node(2).process.running, true);
 
@@ -81,7 +81,7 @@ test('a directory that fails moves the leaders of its partitions and no others, 
   await loseBoth(cluster);
 });
 
-test('the controller learns what lies where once the version of the metadata has a place for it', async (t) => {
+test('the controller learns directory assignments once metadata.version supports them', async (t) => {
   const cluster = await DirectoryCluster.prepare(t, {
     voters: 'configured',
     nodes: ([1, 2, 3] as const).map((id) => ({
@@ -127,7 +127,7 @@ async function placeReplicas(cluster: DirectoryCluster): Promise<void> {
     assert.equal(topics[0]?.errorCode, ErrorCode.NONE);
   });
   const places = await eventually(
-    'the logs are made',
+    'the logs are created',
     () => {
       const found = replicas.map((ids, i) => ids.map((id) => `${id}${cluster.placeOf(id, `placed-${i}`)}`));
       return found.flat().some((place) => place.endsWith('null')) ? null : found;
@@ -151,7 +151,7 @@ async function takeOut(cluster: DirectoryCluster): Promise<void> {
   await cluster.nodes.start([3]);
   await cluster.allInSync('orders');
   await eventually(
-    'the controller knows that all is in one directory',
+    'all replicas are assigned to the remaining directory',
     () => cluster.assigned(3, 'orders').every((name) => name === 'b'),
     SOON,
   );
@@ -177,7 +177,7 @@ async function loseBoth(cluster: DirectoryCluster): Promise<void> {
     rmSync(cluster.pathOf(1, name), { recursive: true });
     if (name === 'a')
       await eventually(
-        'the first one is offline',
+        'the first directory is offline',
         async () => (await cluster.cli(1).text(['log-dirs', '--summary'])).includes('OFFLINE'),
         SOON,
       );

@@ -7,7 +7,7 @@ import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 
 const PARTITIONS = [0, 1, 2, 3];
 
-test('num.replica.fetchers moves running partitions to another number of fetchers', async () => {
+test('changing num.replica.fetchers redistributes partitions over the new number of fetchers', async () => {
   const cluster = await VirtualBrokers.start();
   await cluster.createTopic(
     't',
@@ -46,7 +46,7 @@ test('num.replica.fetchers moves running partitions to another number of fetcher
   assert.equal(follower.counters.failedReplicaFetches, 0);
 });
 
-test('internal topics that keep single-node durability in a cluster are reported', async () => {
+test('warns about internal topics that keep single-node durability in a cluster', async () => {
   const cluster = await VirtualBrokers.start({ 'transaction.state.log.min.isr': '2' });
   await cluster.createTopic('__consumer_offsets', [[1]]);
   await cluster.createTopic('__transaction_state', [[1, 2, 3]], { 'min.insync.replicas': '1' });

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { killControllers } from '../harness/cluster/controller-kills.ts';
 import { prepareOwn } from './own-cluster.ts';
 
-test('no acknowledged topic is lost when active controllers die', async (t) => {
+test('no acknowledged topic is lost when the active controller is killed', async (t) => {
   const cluster = await prepareOwn(t, ['controller', 'controller', 'controller', 'broker']);
   await cluster.format();
   await cluster.start();

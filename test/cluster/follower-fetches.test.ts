@@ -196,17 +196,18 @@ async function answersSoon(nearby: Nearby): Promise<void> {
   }
 }
 
-test('consumers read from followers', async (t) => {
+test('consumers fetch from followers', async (t) => {
   // With a long fetch wait, followers see a new high watermark in time only if the leader propagates it
   // immediately.
   const nearby = await Nearby.start(t, { 'replica.fetch.wait.max.ms': String(LONG_MS) });
-  await t.test('a leader sends them to the one in their rack, which has what the leader has', () =>
-    sendsAway(nearby),
+  await t.test(
+    'the leader redirects a consumer to the follower in its rack, which returns the same data',
+    () => sendsAway(nearby),
   );
-  await t.test('who waits at a follower gets records as soon as they are committed', () =>
+  await t.test('a delayed fetch on a follower completes as soon as records are committed', () =>
     answersSoon(nearby),
   );
-  await t.test('a follower refuses what it cannot know, and clients that do not know of it', () =>
+  await t.test('a follower rejects unknown offsets and epochs, old Fetch versions and ListOffsets', () =>
     refuses(nearby),
   );
 });

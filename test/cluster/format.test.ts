@@ -69,7 +69,7 @@ async function prepare(t: TestContext, roles: readonly string[]): Promise<Node[]
   return nodes;
 }
 
-test('controllers that were formatted as first voters elect one leader, and a broker follows it', async (t) => {
+test('controllers formatted as initial voters elect one leader, and a broker follows it', async (t) => {
   const nodes = await prepare(t, ['broker,controller', 'broker,controller', 'broker,controller', 'broker']);
   const ids = ['JEXY6aqzQY-32P5TStzaFg', 'MvDxzVmcRsaTz33bUuRU6A', '07R5amHmR32VDA6jHkGbTA'];
   const voters = ids.map((id, i) => `${i + 1}@127.0.0.1:${nodes[i]?.controllerPort}:${id}`).join(',');
@@ -85,7 +85,7 @@ test('controllers that were formatted as first voters elect one leader, and a br
     await untilHolds(async () => assert.match(await cli.text(['topics', 'list']), /orders/));
 });
 
-test('a controller that was formatted to join later does not begin a cluster of its own', async (t) => {
+test('a controller formatted with --no-initial-controllers does not bootstrap a separate cluster', async (t) => {
   const [first, second] = (await prepare(t, ['broker,controller', 'broker,controller'])) as [Node, Node];
   await first.format('--standalone');
   await second.format('--no-initial-controllers');
