@@ -1,4 +1,4 @@
-// The declarations of the package compile for its users, whatever they compile to.
+// Checks that the package's type declarations compile in a user's project for old and new targets.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';

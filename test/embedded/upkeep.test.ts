@@ -1,4 +1,4 @@
-// Retention and compaction at the moment a test asks for them.
+// Retention and compaction triggered on demand.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Broker } from '../../src/index.ts';

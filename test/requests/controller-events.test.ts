@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { CLUSTER_EVENTS } from '../../src/controller/cluster-events.ts';
 import { BROKER_NODE, CONTROLLER_NODE, VirtualCluster } from './virtual-cluster.ts';
 
-/** Removes the controller's events from the log and returns them, one string each. */
+/** Clears the captured log and returns its controller events, formatted as strings. */
 function takeEvents(cluster: VirtualCluster): string[] {
   return cluster.lines
     .splice(0)

@@ -1,5 +1,5 @@
-// Every version of every API that a broker advertises, once through the active controller's node and once
-// through another broker. Both must succeed, with the same response and the same effect.
+// Sends every advertised version of every API, once through the active controller's node and once through
+// another broker. Both must succeed with the same response and the same effect.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ZERO_UUID } from '../../src/base/uuid.ts';
@@ -20,11 +20,11 @@ import {
 } from './schema-values.ts';
 import { BROKER_NODE, CONTROLLER_NODE } from './virtual-cluster.ts';
 
-/** Time for what follows a response: markers, replica moves. */
+/** Time allowed for background work after a response, such as markers and replica moves. */
 const SETTLE_MS = 100;
 const READ_ONLY =
   /^(Describe|List|Sasl)|(Describe|Fetch|Versions)$|^(Metadata|Heartbeat|FindCoordinator|OffsetForLeaderEpoch)$/;
-/** Requests that cannot succeed here. The errors of the voter changes come from the Raft leader. */
+/** Requests that cannot succeed in this setup. The voter change errors come from the Raft leader. */
 const EXPECTED_ERRORS: Readonly<Record<string, string>> = {
   'JoinGroup v4': 'MEMBER_ID_REQUIRED',
   SaslHandshake: 'ILLEGAL_SASL_STATE',
@@ -32,7 +32,7 @@ const EXPECTED_ERRORS: Readonly<Record<string, string>> = {
   AddRaftVoter: 'DUPLICATE_VOTER',
   RemoveRaftVoter: 'VOTER_NOT_FOUND',
 };
-/** Fields whose values depend on time or chance. */
+/** Fields whose values are time-dependent or random. */
 const VOLATILE =
   /timestamp|TimeMs$|^(memberId|leader|tokenId|hmac|host|controllerId|logDir|finalizedFeaturesEpoch)$/i;
 
@@ -91,12 +91,12 @@ async function run(scene: Scene, api: ApiDescription, version: number, values: V
   const changed = await scene.changesSince(before);
   const effects = [...new Set(Array.from(changed, (fact) => fact.split(' ')[0] ?? ''))].sort();
   if (error === undefined) assert.equal(effects.length > 0, isChange, `${title} changed [${effects.join()}]`);
-  // The quorum is the same in both clusters; partitions and coordinators are on the node that is asked.
+  // Both clusters have the same quorum, but partitions and coordinators are on the node under test.
   const self = api.name === 'DescribeQuorum' ? CONTROLLER_NODE : nodeId;
   return { response: comparable(api.response.fields(), version, response, self), effects };
 }
 
-/** A response without what legitimately differs between two clusters, with arrays in a fixed order. */
+/** Normalizes a response by masking values that may differ between clusters and sorting arrays. */
 function comparable(fields: Fields, version: number, message: UntypedMessage, nodeId: number): unknown {
   const single = (field: FieldSpec, value: unknown): unknown => {
     const nested = nestedFields(field);
@@ -105,7 +105,7 @@ function comparable(fields: Fields, version: number, message: UntypedMessage, no
     if (field.options.entityType === 'brokerId' && Number(value) >= 0)
       return value === nodeId ? 'self' : 'other';
     if (primitiveOf(field) === 'uuid') return value !== ZERO_UUID;
-    // Without the counter of `Scene.newName`, which a failed case leaves different in the two scenes.
+    // Strip the `ClusterFixture.newName` counter, which diverges between the fixtures after a failed case.
     return typeof value === 'string' ? value.replace(/-\d+$/, '') : value;
   };
   const entries = fieldsIn(fields, version).map(([name, field]) => {

@@ -1,6 +1,7 @@
 /**
- * For each API, the resources that a successful request needs and the values that refer to them. An API
- * without an entry gets a topic and the defaults of its schema; the sweep fails if that is not enough.
+ * An example for each API creates the resources that a successful request needs and returns the field values
+ * that refer to them. An API without an entry gets a topic and its schema defaults, and the sweep fails if
+ * that is not enough.
  */
 import { ZERO_UUID } from '../../src/base/uuid.ts';
 import { ADVERTISED_FEATURES } from '../../src/metadata/supported-features.ts';
@@ -169,13 +170,13 @@ const EXAMPLES = {
   ...NODE_REQUESTS,
 };
 
-/** Creates what a request of the API needs, and returns the values for its fields. */
+/** Creates the resources that a request of the API needs and returns its field values. */
 export async function exampleValues(scene: Scene, apiName: string): Promise<Values> {
   const example: Example = EXAMPLES[apiName] ?? (() => scene.topic());
   return { ...scene.defaults, ...(await example(scene)) };
 }
 
-/** The fields of an Envelope that forwards an encoded request of the super user. */
+/** Returns the fields of an Envelope that forwards an encoded request as the super user. */
 export function envelope(parts: readonly unknown[]): Values & { readonly requestData: Buffer } {
   return {
     requestData: Buffer.concat(parts as Buffer[]).subarray(SIZE_PREFIX_BYTES),

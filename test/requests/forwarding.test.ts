@@ -108,7 +108,7 @@ test('a forwarded request that fails in its handler does not close the connectio
   const request = envelope(
     encodeRequest(DeleteTopics, 5, 1, 'test', { topicNames: [name], timeoutMs: 5_000 }),
   );
-  // Invalid UTF-8 decodes to three times its size, which the response cannot hold.
+  // Invalid UTF-8 triples in size when decoded, so the name no longer fits in the response.
   const start = request.requestData.indexOf(name);
   request.requestData.fill(0xff, start, start + name.length);
   const response = await cluster.call(broker, 'Envelope', 0, request);

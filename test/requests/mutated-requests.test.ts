@@ -1,6 +1,6 @@
-// Schema-valid requests with duplicate, contradictory and extreme entries that name existing resources, to
-// every API of the broker and controller listeners. An exception outside a handler fails the test by itself;
-// one inside a handler is logged as an error.
+// Sends schema-valid requests with duplicate, contradictory and extreme entries that name existing resources
+// to every API of the broker and controller listeners. An exception outside a handler fails the test
+// directly; an exception inside a handler is detected through the error log.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Random } from '../../src/base/random.ts';
@@ -13,11 +13,11 @@ import { toJson } from './schema-values.ts';
 import { CONTROLLER_NODE, type ListenerName, NODES, type User } from './virtual-cluster.ts';
 
 const REQUESTS_PER_API = 25;
-/** A request that takes longer is abandoned together with its connection. */
+/** A request that takes longer is abandoned, and its connection is closed. */
 const RESPONSE_WAIT_MS = 50;
 const SETTLE_MS = 200;
 const TIMERS_MS = 15_000;
-/** Changes to these can leave a cluster unusable for the next API, as its administrator asked. */
+/** State changes that can legitimately make the cluster unusable for the next API. */
 const CLUSTER_STATE =
   /^(Register|Feature|ClientQuota|AccessControl|ConfigRecord \{"resourceType":4)|^Partition __|^ConfigRecord.*"__/;
 
@@ -31,7 +31,7 @@ for (let round = 0; round < rounds(3); round++) {
   test(`a principal without ACLs changes nothing (seed ${seed})`, async () => {
     const random = new Random(seed);
     const scene = await Scene.open(seed, random.pick(NODES));
-    // Resources that stay for all APIs.
+    // Create resources that exist throughout the sweep.
     await scene.stableMember();
     await scene.transaction();
     for (const target of await targetsOf(scene)) {
@@ -76,7 +76,7 @@ function connect({ cluster, nodeId }: Scene, user: User, listener: ListenerName)
   return cluster.connect(listener === 'ADMIN' ? CONTROLLER_NODE : nodeId, user, listener);
 }
 
-/** Sends mutations of one API's example, and returns the facts that they added or removed. */
+/** Sends mutations of one API's example and returns the state entries that they added or removed. */
 async function sendMutations(scene: Scene, target: Target, user: User, random: Random): Promise<string[]> {
   const { cluster } = scene;
   const { api, versions, listener } = target;
@@ -112,7 +112,7 @@ async function sendMutations(scene: Scene, target: Target, user: User, random: R
   return changes;
 }
 
-/** The timers that the requests set must run, and what they wrote must load again. */
+/** Lets pending timers fire, then checks that both nodes can restart from the data that was written. */
 async function restartAndStop({ cluster }: Scene): Promise<void> {
   await cluster.pass(TIMERS_MS);
   await cluster.stop();

@@ -38,7 +38,7 @@ const INTEGER_BITS: Readonly<Partial<Record<PrimitiveName, number>>> = { int8: 8
 /** Offsets of fields in the header of a record batch. */
 const BATCH_HEADER_FIELDS: readonly number[] = [0, 8, 21, 43, 51, 57];
 
-/** Identifiers of what exists in the cluster. */
+/** Names and IDs of resources that exist in the cluster. */
 export interface Existing {
   readonly names: readonly string[];
   readonly topicIds: readonly string[];
@@ -51,7 +51,7 @@ export class Mutator {
   readonly #values: Values;
   readonly #existing: Existing;
 
-  /** @param values those of the valid request, see `fill` */
+  /** @param values the field values of the valid request; see `fill` */
   constructor(random: Random, version: number, values: Values, existing: Existing) {
     this.#random = random;
     this.#version = version;
@@ -59,14 +59,14 @@ export class Mutator {
     this.#existing = existing;
   }
 
-  /** The valid request with a few changes. */
+  /** Returns the valid request with a few mutations applied. */
   request(fields: Fields): UntypedMessage {
     let request = fill(fields, this.#version, this.#values);
     for (let i = this.#random.pick([1, 1, 1, 2, 3, 8]); i > 0; i--) request = this.#struct(fields, request);
     return request;
   }
 
-  /** A copy with one field changed; arrays and structs are preferred, since they hold the entries. */
+  /** Returns a copy with one field mutated. Prefers arrays and structs, because they hold the entries. */
   #struct(fields: Fields, struct: UntypedMessage): UntypedMessage {
     const all = fieldsIn(fields, this.#version);
     if (all.length === 0) return struct;
@@ -138,7 +138,7 @@ export class Mutator {
     }
   }
 
-  /** A batch, possibly of a producer, possibly with random bytes in a header field. */
+  /** Returns a batch that may have a producer ID and may have random bytes in a header field. */
   #records(): Buffer {
     const random = this.#random;
     const producer = { producerId: 1, producerEpoch: 0, baseSequence: 0, transactional: random.chance(0.7) };

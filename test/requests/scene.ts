@@ -43,12 +43,12 @@ export class Scene {
     return scene;
   }
 
-  /** The node that leads nothing. */
+  /** The node that leads no partitions. */
   get otherNodeId(): number {
     return NODES.find((id) => id !== this.nodeId) ?? -1;
   }
 
-  /** What most fields of these names hold in a valid request. */
+  /** Default field values for a valid request. */
   get defaults(): Values {
     const timeouts = {
       sessionTimeoutMs: LONG_MS,
@@ -59,7 +59,7 @@ export class Scene {
     return { ...timeouts, ...partitions, timeoutMs: 5_000, clusterId: CLUSTER_ID, brokerIds: this.nodeId };
   }
 
-  /** The APIs that a connection's listener advertises. */
+  /** Returns the APIs that the connection's listener advertises. */
   async servedApis(client: TestClient): Promise<ServedApi[]> {
     const software = { clientSoftwareName: 'test', clientSoftwareVersion: '1' };
     const { apiKeys } = await this.cluster.call(client, 'ApiVersions', 3, software);
@@ -72,7 +72,7 @@ export class Scene {
     });
   }
 
-  /** Sends a request as the super user, by default in its latest version. It must succeed. */
+  /** Sends a request as the super user, in the latest version by default, and asserts that it succeeds. */
   async send(name: string, values: Values, version?: number, client = this.admin): Promise<UntypedMessage> {
     const { request } = apiNamed(name);
     const sentVersion = version ?? spokenVersions(request).maxVersion;
@@ -82,12 +82,12 @@ export class Scene {
     return response;
   }
 
-  /** A name that is unique in this scene. */
+  /** Returns a name that is unique within this fixture. */
   newName(kind: string): string {
     return `${kind}-${++this.#count}`;
   }
 
-  /** A name for a topic that `deleteTopics` removes if it exists. */
+  /** Returns a unique topic name and registers it for `deleteTopics`. */
   newTopicName(): string {
     const name = this.newName('topic');
     this.#topics.push(name);
@@ -112,7 +112,7 @@ export class Scene {
       await this.send('DeleteTopics', { topics: topicNames.map((name) => ({ name })) });
   }
 
-  /** Creates a topic, and a group without members that has committed an offset in it. */
+  /** Creates a topic and an empty group that has committed an offset for it. */
   async committedOffset(): Promise<Values> {
     const values = { ...(await this.topic()), '#groupId': this.newName('group') };
     await this.send('OffsetCommit', { ...values, committedOffset: 1 });
@@ -153,7 +153,7 @@ export class Scene {
     return values;
   }
 
-  /** Everything that a request could change, as a set of facts that each begin with their kind. */
+  /** Snapshots all state that a request could change, as strings that each start with the kind of state. */
   async state(): Promise<Set<string>> {
     const { cluster } = this;
     // Brokers report the directories of new replicas in the background.
@@ -175,7 +175,7 @@ export class Scene {
     return facts;
   }
 
-  /** The facts that were removed or added since an earlier `state`. */
+  /** Returns the entries that were added or removed since an earlier `state` snapshot. */
   async changesSince(before: ReadonlySet<string>): Promise<string[]> {
     const after = await this.state();
     return [...before, ...after].filter((fact) => before.has(fact) !== after.has(fact));

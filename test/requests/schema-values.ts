@@ -4,7 +4,6 @@ import { ZERO_UUID } from '../../src/base/uuid.ts';
 import type { FieldSpec, PrimitiveName, UntypedMessage } from '../../src/protocol/schema.ts';
 import { hasVersion } from '../../src/protocol/versions.ts';
 
-/** The fields of a message or struct. */
 export type Fields = Readonly<Record<string, FieldSpec>>;
 
 /**
@@ -21,27 +20,26 @@ const ZERO_VALUES: Readonly<Partial<Record<PrimitiveName, unknown>>> = {
   records: null,
 };
 
-/** The fields that exist in a version. */
+/** Returns the fields that exist in the given version. */
 export function fieldsIn(fields: Fields, version: number): [string, FieldSpec][] {
   return Object.entries(fields).filter(([, { versions }]) => hasVersion(versions, version));
 }
 
-/** The fields of a struct or of an array's elements; null for primitives. */
+/** Returns the fields of a struct or of an array's elements, or null for primitives. */
 export function nestedFields({ element }: FieldSpec): Fields | null {
   return element === null || typeof element === 'string' ? null : element.fields;
 }
 
-/** The type of a primitive field, or of the elements of an array of primitives. */
+/** Returns the type of a primitive field, or the element type of a primitive array. */
 export function primitiveOf({ type, element }: FieldSpec): PrimitiveName {
   return (element ?? type) as PrimitiveName;
 }
 
-/** True if the field may be null in a version. */
 export function isNullable({ options }: FieldSpec, version: number): boolean {
   return options.nullable !== undefined && hasVersion(options.nullable, version);
 }
 
-/** A message with these values, one entry in each array of structs, and defaults elsewhere. */
+/** Builds a message from `values`, with one entry in each array of structs and defaults elsewhere. */
 export function fill(fields: Fields, version: number, values: Values): UntypedMessage {
   const entries = fieldsIn(fields, version).map(([name, field]) => {
     const given = name in values ? values[name] : values[`#${field.options.entityType}`];
@@ -58,7 +56,7 @@ export function fill(fields: Fields, version: number, values: Values): UntypedMe
   return Object.fromEntries(entries);
 }
 
-/** The values of all fields whose name matches, at any depth. */
+/** Returns the values of all fields whose name matches, at any depth. */
 export function valuesIn(message: unknown, name: RegExp): unknown[] {
   if (typeof message !== 'object' || message === null || Buffer.isBuffer(message)) return [];
   return Object.entries(message).flatMap(([key, value]) =>
@@ -66,13 +64,13 @@ export function valuesIn(message: unknown, name: RegExp): unknown[] {
   );
 }
 
-/** The distinct errors in a response, at any depth. */
+/** Returns the distinct error names in a response, at any depth. */
 export function errorsIn(response: UntypedMessage): string[] {
   const codes = valuesIn(response, /errorCode$/i) as number[];
   return [...new Set(codes.filter((code) => code !== 0).map(errorName))];
 }
 
-/** JSON that can also hold the `bigint` values of messages. */
+/** Like `JSON.stringify`, but supports `bigint` values. */
 export function toJson(value: unknown): string {
   return JSON.stringify(value, (_key, part) => (typeof part === 'bigint' ? String(part) : part));
 }

@@ -1,6 +1,6 @@
 /**
- * Two secured nodes on virtual ports: node 1 is a broker and the active controller, node 2 is a broker that
- * has to forward to it.
+ * A secured two-node cluster in virtual time. Node 1 is a broker and the active controller; node 2 is a
+ * broker that forwards to it.
  */
 import assert from 'node:assert/strict';
 import { VirtualClock } from '../../sim/virtual/clock.ts';
@@ -22,23 +22,20 @@ import type { UntypedMessage } from '../../src/protocol/schema.ts';
 import { TestClient } from '../broker/test-client.ts';
 import { reportOutputLine } from '../harness/error-guard.ts';
 
-/** The node that is also the active controller. */
+/** The combined broker and controller node. */
 export const CONTROLLER_NODE = 1;
-/** The node that is only a broker. */
+/** The broker-only node. */
 export const BROKER_NODE = 2;
-/** Both nodes. */
 export const NODES: readonly number[] = [CONTROLLER_NODE, BROKER_NODE];
-/** Id of the cluster. */
 export const CLUSTER_ID = 'q1Sh-9_ISia_zwGINzRvyQ';
 /** The log directories of each node. */
 export const LOG_DIRECTORIES: readonly string[] = ['/data', '/more'];
 
-/** `admin` is a super user, `nobody` has no ACLs. */
+/** `admin` is a super user; `nobody` has no ACLs. */
 export type User = 'admin' | 'nobody';
 
-/** CLIENT and ADMIN require SASL; ADMIN and CONTROLLER are listeners of the controller. */
+/** CLIENT and ADMIN require SASL. ADMIN and CONTROLLER are controller listeners. */
 const PORTS = { CLIENT: 9092, CONTROLLER: 9093, INTERNAL: 9094, ADMIN: 9095 } as const;
-/** A listener of the nodes. */
 export type ListenerName = keyof typeof PORTS;
 
 const VOTER = {
@@ -51,7 +48,6 @@ const PASSWORD = 'secret';
 const JAAS = `org.apache.kafka.common.security.plain.PlainLoginModule required user_admin="${PASSWORD}" user_nobody="${PASSWORD}";`;
 const WAIT_LIMIT_MS = 120_000;
 
-/** A log line of a node. */
 export interface LogLine {
   readonly node: number;
   readonly level: string;
@@ -59,14 +55,14 @@ export interface LogLine {
   readonly [field: string]: string | number;
 }
 
-/** The API with this name, such as `CreateTopics`. */
+/** Looks up an API by name, such as `CreateTopics`. */
 export function apiNamed(name: string): ApiDescription {
   const api = API_KEYS.find((candidate) => candidate.name === name);
   assert.ok(api !== undefined, `unknown API ${name}`);
   return api;
 }
 
-/** See the head of this file. */
+/** Runs both nodes on a shared virtual clock and network. */
 export class VirtualCluster {
   readonly clock = new VirtualClock();
   readonly lines: LogLine[] = [];
@@ -135,7 +131,7 @@ export class VirtualCluster {
     if (node !== undefined) await this.wait(node.stop());
   }
 
-  /** Cuts a node off from the network without warning. */
+  /** Abruptly isolates a node from the network. */
   silence(nodeId: number): void {
     this.#internet.freeze(`n${nodeId}`);
   }
@@ -151,12 +147,12 @@ export class VirtualCluster {
     return node.broker;
   }
 
-  /** The log directory of a node that holds a partition, such as `orders-0`. */
+  /** Returns the log directory that holds a partition, such as `orders-0`, on a node. */
   directoryOf(nodeId: number, partition: string): string | undefined {
     return LOG_DIRECTORIES.find((path) => this.#disks.get(nodeId)?.exists(`${path}/${partition}`));
   }
 
-  /** The metadata that a node has applied. */
+  /** Returns the metadata image that a node has applied. */
   image(nodeId: number = CONTROLLER_NODE): MetadataImage {
     return this.#images.get(nodeId) ?? MetadataImage.EMPTY;
   }
@@ -166,7 +162,7 @@ export class VirtualCluster {
     return this.lines.filter(({ level }) => level === 'error');
   }
 
-  /** Opens a connection, and authenticates if a user is given. */
+  /** Opens a connection and authenticates it if a user is given. */
   async connect(nodeId: number, user: User | null, listener: ListenerName = 'CLIENT'): Promise<TestClient> {
     const network = this.#internet.find('client');
     assert.ok(network);
@@ -189,7 +185,6 @@ export class VirtualCluster {
     return this.clock.drive(promise, WAIT_LIMIT_MS);
   }
 
-  /** Advances time. */
   async pass(durationMs: number): Promise<void> {
     const endMs = this.clock.monotonicMs() + durationMs;
     await this.clock.driveUntilTrue(() => false, durationMs);

@@ -1,4 +1,4 @@
-// Access rights and quotas name addresses: a client has the same one whichever way it comes.
+// ACLs and quotas match on client addresses, so a client must have the same address on every transport.
 import assert from 'node:assert/strict';
 import net from 'node:net';
 import { test } from 'node:test';

@@ -1,8 +1,11 @@
-// What published faults of brokers teach, each as a test of its own. Those of single parts stand beside them:
-// compressed data in test/conformance/compute-hostile.ts and src/records/large-batches.test.ts, nonces and
-// authorization ids in src/security/sasl/, certificates and handshakes in src/io/node/tls/handshakes.test.ts,
-// requests without a right in src/broker/api/access.test.ts, memory before the login in
-// src/server/login-limits.test.ts.
+// Regression tests derived from published broker vulnerabilities.
+//
+// Tests for individual components live with those components:
+// - compressed data: test/conformance/compute-hostile.ts and src/records/large-batches.test.ts
+// - nonces and authorization IDs: src/security/sasl/
+// - certificates and handshakes: src/io/node/tls/handshakes.test.ts
+// - unauthorized requests: src/broker/api/access.test.ts
+// - memory use before authentication: src/server/login-limits.test.ts
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
@@ -117,7 +120,7 @@ test('who is a super user is told by each character of the name', () => {
     return authorizer.permits({ clientId: '', connection }, AclOperation.ALTER, ResourceType.CLUSTER, 'x');
   };
   assert.ok(mayAlter('User:root'));
-  // With a Cyrillic o, full width, combined with an accent, behind an invisible character.
+  // Lookalikes: a Cyrillic o, a full-width letter, a combining accent, a zero-width space, and so on.
   const alike = ['r\u043eot', '\uff52oot', 'root\u0301', '\u200broot', 'Root', 'root ', 'CN=root', '*'];
   for (const name of alike) assert.ok(!mayAlter(`User:${name}`), JSON.stringify(name));
 });
@@ -159,7 +162,7 @@ test('a producer id beyond all that are given is refused, and ends no broker', a
   const init = { transactionalId: 'tx', transactionTimeoutMs: 60_000, producerId: -1, producerEpoch: -1 };
   await bench.world.wait(bench.client.call(FindCoordinator, 4, { keyType: 1, coordinatorKeys: ['tx'] }));
   await bench.world.wait(bench.client.call(InitProducerId, 4, init));
-  // The broker has to connect to the coordinator first.
+  // After a restart, the broker must first connect to the coordinator.
   await bench.restart();
   const records = batchOf(['one'], { producerId: 1, producerEpoch: 0, baseSequence: 0, transactional: true });
   records.writeBigInt64BE(2n ** 60n, 43);
