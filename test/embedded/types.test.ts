@@ -37,7 +37,7 @@ export async function use(): Promise<string | undefined> {
 }
 `;
 
-test('a program with all features compiles, also to targets without disposables', async (t) => {
+test('a program that uses every feature compiles, even for targets without disposables', async (t) => {
   const directory = temporaryDirectory('embedding-types');
   t.after(directory.remove);
   const compile = async (project: string, ...more: readonly string[]) => {

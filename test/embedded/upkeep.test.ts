@@ -5,7 +5,7 @@ import { Broker } from '../../src/index.ts';
 
 const HOUR_MS = 3_600_000;
 
-test('retention deletes what is too old, or will be', async () => {
+test('advanceRetention deletes records that are expired at the given time', async () => {
   await using broker = await Broker.start({
     topics: {
       hours: { partitions: 1, configs: { 'retention.ms': 2 * HOUR_MS } },
@@ -28,7 +28,7 @@ test('retention deletes what is too old, or will be', async () => {
   await assert.rejects(broker.advanceRetention(-1), { code: 'TIME_INVALID' });
 });
 
-test('compaction leaves the last value of each key, also of records that were just written', async () => {
+test('compact keeps the last value of each key, including just-written records', async () => {
   await using broker = await Broker.start({
     topics: {
       states: { partitions: 2, configs: { 'cleanup.policy': 'compact' } },

@@ -47,7 +47,7 @@ test('the controller logs each change to brokers, topics and partitions with its
   await cluster.stop();
 });
 
-test('fencing logs a warning, and one summary line for many partitions', async () => {
+test('fencing logs a warning and summarizes many partitions in one line', async () => {
   const cluster = await VirtualCluster.start();
   const admin = await cluster.connect(CONTROLLER_NODE, 'admin');
   const topics = [topicOn('many', ...Array.from({ length: 11 }, () => [2])), topicOn('replicated', [1, 2])];

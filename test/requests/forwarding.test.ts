@@ -30,7 +30,7 @@ function topicNames(cluster: VirtualCluster): string[] {
   return [...cluster.image().topics.all()].map(({ name }) => name).sort();
 }
 
-test('DeleteTopics authorizes every entry, also duplicate and malformed ones', async () => {
+test('DeleteTopics authorizes every entry, including duplicate and malformed ones', async () => {
   const cluster = await VirtualCluster.start();
   await createTopics(cluster, ['orders', 'own-1', 'own-2']);
   const acl = { resourceType: ResourceType.TOPIC, resourceName: 'own-', resourcePatternType: 4 };
@@ -100,7 +100,7 @@ test('a token that the metadata log cannot store is rejected', async () => {
   await cluster.stop();
 });
 
-test('a forwarded request that fails in its handler does not close the connection of the broker', async () => {
+test("a handler failure in a forwarded request does not close the forwarding broker's connection", async () => {
   expectErrors('request.forwarded_failed');
   const cluster = await VirtualCluster.start();
   const broker = await cluster.connect(CONTROLLER_NODE, null, 'CONTROLLER');
@@ -129,7 +129,7 @@ test('a controller without any SASL listener responds to SaslHandshake with ILLE
   await cluster.stop();
 });
 
-test('a forwarded request counts once on each node that receives it', async () => {
+test('a forwarded request is counted once on each node that receives it', async () => {
   const cluster = await VirtualCluster.start();
   const { key } = apiNamed('CreateTopics');
   const requests = (): number[] => NODES.map((id) => cluster.broker(id).counters.api(key).requests);

@@ -46,7 +46,7 @@ for (let round = 0; round < rounds(3); round++) {
     assert.deepEqual(scene.cluster.errors, []);
   });
 
-  test(`no request of a super user breaks a node (seed ${seed})`, async () => {
+  test(`no request from a super user breaks a node (seed ${seed})`, async () => {
     const random = new Random(seed);
     let scene = await Scene.open(seed, random.pick(NODES));
     for (const target of await targetsOf(scene)) {

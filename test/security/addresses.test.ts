@@ -11,7 +11,7 @@ import { eventually } from '../harness/wait.ts';
 
 for (const prefer of ['addon', 'portable'] as const)
   for (const isEncrypted of [false, true])
-    test(`an IPv4 client of a listener for both kinds has its IPv4 address (${prefer}, ${isEncrypted ? 'TLS' : 'plain'})`, async (t) => {
+    test(`an IPv4 client of a dual-stack listener is reported with its IPv4 address (${prefer}, ${isEncrypted ? 'TLS' : 'plain'})`, async (t) => {
       const { network } = createPorts({ prefer });
       t.after(() => new Promise<void>((done) => network.shutdown(done)));
       const handler = new Recorder(network);
@@ -27,7 +27,7 @@ for (const prefer of ['addon', 'portable'] as const)
         ? tls.connect({ port, host: '127.0.0.1', rejectUnauthorized: false })
         : net.connect(port, '127.0.0.1');
       t.after(() => socket.destroy());
-      await eventually('the connection', () => handler.opened.size === 1, { timeoutMs: 10_000 });
+      await eventually('the connection is accepted', () => handler.opened.size === 1, { timeoutMs: 10_000 });
       const [peer] = handler.opened.values();
       return assert.equal(peer?.host, '127.0.0.1');
     });

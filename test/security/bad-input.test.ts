@@ -52,7 +52,7 @@ const BROKER = 4;
 const TOPIC = 2;
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 
-test('no setting of a client has the broker read a file, ask a URL or load code', async () => {
+test('a dynamic config cannot make the broker read a file, fetch a URL or load code', async () => {
   const bench = await Bench.open(virtualWorld(), {
     'ssl.keystore.location': '/etc/odradek/node.pem',
     'ssl.truststore.location': '/etc/odradek/ca.pem',
@@ -87,7 +87,7 @@ test('no setting of a client has the broker read a file, ask a URL or load code'
   await bench.world.end();
 });
 
-test('passwords and proofs are compared in a time that tells nothing of them', () => {
+test('passwords and SCRAM proofs are compared in constant time', () => {
   const compared: (readonly [Buffer, Buffer])[] = [];
   const secrets: Secrets = {
     ...nodeSecrets,
@@ -99,7 +99,7 @@ test('passwords and proofs are compared in a time that tells nothing of them', (
   const plain = new PlainServer(secrets, new Map([['anna', 'geheim']]));
   for (const token of ['\0anna\0g', '\0anna\0geheim', '\0nobody\0geheim', `\0anna\0${'x'.repeat(1000)}`])
     plain.step(Buffer.from(token), () => undefined);
-  assert.equal(compared.length, 4, 'unknown users too');
+  assert.equal(compared.length, 4, 'unknown users are also compared');
   const [mechanism] = SCRAM_MECHANISMS;
   assert.ok(mechanism !== undefined);
   const scram = new ScramServer(secrets, mechanism, (_mechanism, _user, _isToken, done) => done(null));
@@ -108,11 +108,11 @@ test('passwords and proofs are compared in a time that tells nothing of them', (
   assert.equal(compared.length, 5);
   assert.ok(
     compared.every(([a, b]) => a.length === b.length),
-    'what has another length would be refused sooner',
+    'inputs of different lengths would be rejected faster',
   );
 });
 
-test('who is a super user is told by each character of the name', () => {
+test('super user names must match exactly', () => {
   const config = { superUsers: new Set(['User:root']), allowsWithoutAcl: false };
   const authorizer = new StandardAuthorizer(config, { image: MetadataImage.EMPTY });
   const mayAlter = (principal: string) => {
@@ -125,7 +125,7 @@ test('who is a super user is told by each character of the name', () => {
   for (const name of alike) assert.ok(!mayAlter(`User:${name}`), JSON.stringify(name));
 });
 
-test('a client that logged in with a token gets no other, also not by way of another node', async () => {
+test('a token-authenticated client cannot create a token through a forwarded request', async () => {
   const world = virtualWorld();
   const broker = await world.start({
     listeners: 'PLAINTEXT://broker:9092,CONTROLLER://broker:9093',
@@ -156,7 +156,7 @@ test('a client that logged in with a token gets no other, also not by way of ano
   await world.end();
 });
 
-test('a producer id beyond all that are given is refused, and ends no broker', async () => {
+test('an out-of-range producer ID is rejected without crashing the broker', async () => {
   const bench = await Bench.open(virtualWorld());
   await bench.createTopic('spools');
   const init = { transactionalId: 'tx', transactionTimeoutMs: 60_000, producerId: -1, producerEpoch: -1 };
@@ -175,7 +175,7 @@ test('a producer id beyond all that are given is refused, and ends no broker', a
   await bench.world.end();
 });
 
-test('what no coordinator can take up is written by administrators alone, and ends no broker', async () => {
+test('only administrators can write an unloadable coordinator record, and it does not crash the broker', async () => {
   expectErrors('replica.corrupt', 'coordinator.load_failed', 'replica.unrepairable');
   const world = virtualWorld();
   const settings = {
@@ -236,6 +236,6 @@ test('what no coordinator can take up is written by administrators alone, and en
   await world.pass(1_000);
   assert.ok(world.lines.some(isEvent('coordinator.load_failed')));
   const { topics } = await world.wait(again.call(Metadata, 12, { topics: null }));
-  assert.equal(topics.length, 1, 'the broker serves');
+  assert.equal(topics.length, 1, 'the broker still serves requests');
   await world.end();
 });
