@@ -22,10 +22,10 @@ expectErrors(
   { event: 'broker.log_dir_offline', matching: /t-0: ENOENT/ },
 );
 
-/** Far below replica.lag.time.max.ms and the broker session timeout: neither may be what ends an outage. */
+/** Well below replica.lag.time.max.ms and the broker session timeout, so failover cannot rely on either. */
 const FAILOVER_MS = 2000;
 
-/** Topic `t` on `replicas`, with one committed record. */
+/** Starts a cluster with topic `t` on `replicas` and one committed record. */
 async function withTopic(replicas: number[], minInsyncReplicas: number, features = {}) {
   const cluster = await VirtualBrokers.start({}, features);
   await cluster.createTopic('t', [replicas], { 'min.insync.replicas': String(minInsyncReplicas) });
@@ -242,7 +242,7 @@ test('a replica that stepped aside and is deleted while its broker is down is no
   assert.ok(isLost(1));
   await cluster.stopNode(2);
   assert.deepEqual(cluster.partition('t').elr, [1, 2]);
-  // As when the full disk is dropped from log.dirs: what remains was shut down cleanly.
+  // Simulate dropping the full disk from log.dirs. The remaining directory was shut down cleanly.
   cluster.disk(1).removeTree(`${LOG_DIR}/t-0`);
   for (const name of ['recovery-point', 'replication'])
     cluster.disk(1).remove(`${LOG_DIR}/${name}-offset-checkpoint`);
@@ -254,7 +254,10 @@ test('a replica that stepped aside and is deleted while its broker is down is no
   assert.equal((await cluster.wait(send())).offset, 2);
 });
 
-/** Makes the brokers take the controller for Apache Kafka's: no marker, and features in another order. */
+/**
+ * Re-registers the controller so that it looks like Apache Kafka's, without the product marker and with the
+ * features in a different order.
+ */
 async function registerAsKafka(cluster: VirtualBrokers): Promise<void> {
   const [controller] = cluster.image.cluster.controllers.values();
   const { id, incarnationId, endpoints, features } = controller ?? assert.fail('no controller');

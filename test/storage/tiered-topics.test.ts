@@ -26,8 +26,8 @@ const ENABLE_TIERING = metadataRecord('ConfigRecord', {
 });
 
 /**
- * Commits records that only Apache Kafka's controller writes: they are appended to the metadata log of the
- * stopped controller, as if Kafka had run on its directory.
+ * Commits records that only Apache Kafka's controller would write. They are appended to the stopped
+ * controller's metadata log, as if Kafka had run on that directory.
  */
 async function commitAsKafka(cluster: VirtualBrokers, records: readonly MetadataRecord[]): Promise<void> {
   await cluster.stopNode(CONTROLLER_ID);
@@ -69,7 +69,7 @@ for (const wasClean of [true, false])
     for (let i = 0; i < 3; i++) await cluster.wait(producer.send({ topic: 't', value: 'value' }));
     await cluster.stopNode(1);
     await commitAsKafka(cluster, [ENABLE_TIERING]);
-    // The first segment is only in remote storage now.
+    // Simulate a first segment that exists only in remote storage.
     for (const name of Object.keys(filesOf(disk)))
       if (name.startsWith('0'.repeat(20))) disk.remove(`${PARTITION_DIR}/${name}`);
     if (!wasClean) disk.remove(`${LOG_DIR}/.kafka_cleanshutdown`);

@@ -95,7 +95,7 @@ test('an unreadable segment that cannot be repaired does not stall the other par
   );
 });
 
-/** A cluster with one `__consumer_offsets` partition. */
+/** Starts a cluster with one `__consumer_offsets` partition. */
 async function withGroupCoordinator(replicas: number) {
   const cluster = await VirtualBrokers.start({
     'offsets.topic.num.partitions': '1',
@@ -117,7 +117,7 @@ async function withGroupCoordinator(replicas: number) {
     );
     return (await cluster.wait(request)).groups[0]?.errorCode;
   };
-  /** Appends a record behind the coordinator's back; it is read at the next load. */
+  /** Appends a record directly to the log, bypassing the coordinator, which reads it at its next load. */
   const append = async (key: Buffer): Promise<void> => {
     const producer = cluster.producer({ clientId: '__admin_client', idempotent: false });
     await cluster.wait(producer.send({ topic: '__consumer_offsets', partition: 0, key, value: null }));
@@ -133,7 +133,7 @@ test('a coordinator whose load fails with a read error loads when its log can be
   const id = leader();
   await cluster.stopNode(id);
   const segment = `${LOG_DIR}/__consumer_offsets-0/${FIRST_SEGMENT}`;
-  // Loading the log reads through the file; only the coordinator reads through a lease.
+  // Log loading reads the file directly and only the coordinator takes a lease, so inject the fault there.
   const disk = cluster.disk(id);
   const open = disk.open.bind(disk);
   disk.open = (path, mode) => {
