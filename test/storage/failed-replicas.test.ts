@@ -75,7 +75,7 @@ test('a replica whose log went offline is not an eligible leader after a gracefu
   assert.equal((await cluster.wait(send())).offset, 2);
 });
 
-test('a sole replica whose log went offline leads again after a restart', async () => {
+test('a sole replica whose log went offline becomes leader again after a restart', async () => {
   const { cluster, send } = await withTopic([1], 1);
   const lift = cluster.disk(1).faults.add({ operation: ['append', 'cut'], pathPrefix: `${LOG_DIR}/t-0` });
   const sending = send();
@@ -100,7 +100,7 @@ for (const code of ['ENOSPC', 'EIO'])
     ['leader', 1],
     ['follower', 3],
   ] as const)
-    test(`a ${role} whose writes fail with ${code} leaves the ISR and returns by itself`, async () => {
+    test(`a ${role} whose writes fail with ${code} leaves the ISR and rejoins automatically`, async () => {
       const { cluster, send, isr, isLost, healed } = await withTopic([1, 2, 3], 2);
       const lift = failWrites(cluster, id, code);
       assert.equal((await cluster.wait(send(), FAILOVER_MS)).offset, 1);
@@ -114,11 +114,11 @@ for (const code of ['ENOSPC', 'EIO'])
       assert.equal(cluster.broker(id).partition('t', 0)?.log?.logEndOffset, 3);
     });
 
-test('a follower that cannot write does not rejoin the ISR while the high watermark stands still', async () => {
+test('a follower that cannot write does not rejoin the ISR while the high watermark is stalled', async () => {
   const { cluster, send, isr, healed } = await withTopic([1, 2], 2);
   const lift = failWrites(cluster, 2);
   const sending = send();
-  await cluster.until('the follower has left', () => isr().length === 1, FAILOVER_MS);
+  await cluster.until('the follower has left the ISR', () => isr().length === 1, FAILOVER_MS);
   const { partitionEpoch } = cluster.partition('t');
   await cluster.pass(10_000);
   assert.equal(cluster.partition('t').partitionEpoch, partitionEpoch);
@@ -127,7 +127,7 @@ test('a follower that cannot write does not rejoin the ISR while the high waterm
   assert.equal((await cluster.wait(sending)).offset, 1);
 });
 
-test('when every disk is full one replica keeps leading, and the first with space takes over', async () => {
+test('when every disk is full, one replica stays leader until the first replica with space takes over', async () => {
   const { cluster, send, isr } = await withTopic([1, 2, 3], 1);
   const lifts = new Map([1, 2, 3].map((id) => [id, failWrites(cluster, id)]));
   const sending = send();
@@ -141,7 +141,7 @@ test('when every disk is full one replica keeps leading, and the first with spac
   assert.deepEqual(isr(), [other]);
 });
 
-test('a replica that is in sync stays unelectable until its disk has free space', async () => {
+test('an in-sync replica is not eligible for leadership until its disk has free space', async () => {
   const { cluster, send, isr, isLost, healed } = await withTopic([1, 2, 3], 2);
   const disk = cluster.disk(1);
   disk.faults.add({ operation: 'append', pathPrefix: `${LOG_DIR}/t-0`, code: 'ENOSPC', times: 1 });
@@ -189,7 +189,7 @@ test('a follower that cannot write still deletes the records that its leader has
   assert.equal(cluster.broker(2).partition('t', 0)?.log?.logStartOffset, 1);
 });
 
-test('a leader that cannot load its log for lack of file descriptors steps aside', async () => {
+test('a leader that runs out of file descriptors while loading its log gives up leadership', async () => {
   const { cluster, isLost, healed } = await withTopic([1, 2], 2);
   await cluster.stopNode(2);
   await cluster.stopNode(1);
@@ -205,7 +205,7 @@ test('a leader that cannot load its log for lack of file descriptors steps aside
 });
 
 for (const topic of ['__transaction_state', '__consumer_offsets'])
-  test(`a transaction commits although the disk of the leader of ${topic} is full`, async () => {
+  test(`a transaction commits even though the leader of ${topic} has a full disk`, async () => {
     const cluster = await VirtualBrokers.start({
       'offsets.topic.num.partitions': '1',
       'offsets.topic.replication.factor': '3',
@@ -234,7 +234,7 @@ for (const topic of ['__transaction_state', '__consumer_offsets'])
     assert.notEqual(cluster.partition(topic).leader, leader);
   });
 
-test('a replica that stepped aside and is deleted while its broker is down is not an eligible leader', async () => {
+test('a replica that gave up leadership and is deleted while its broker is down is not an eligible leader', async () => {
   const { cluster, send, isLost, healed } = await withTopic([1, 2], 2);
   cluster.disk(1).faults.add({ operation: 'append', pathPrefix: `${LOG_DIR}/t-0`, code: 'ENOSPC', times: 1 });
   await cluster.wait(send());
@@ -274,7 +274,7 @@ async function registerAsKafka(cluster: VirtualBrokers): Promise<void> {
   await cluster.pass(1000);
 }
 
-test("under Apache Kafka's controller a lost replica waits for the eligible leaders that are registered", async () => {
+test('with an Apache Kafka controller, a lost replica waits for registered eligible leaders', async () => {
   const { cluster, send, isLost } = await withTopic([1, 2], 1);
   await registerAsKafka(cluster);
   failWrites(cluster, 1);
@@ -286,7 +286,7 @@ test("under Apache Kafka's controller a lost replica waits for the eligible lead
   await cluster.until('an unclean election is possible', () => !isLost(1), 5000);
 });
 
-test("under Apache Kafka's controller only a leader steps aside, so that the ISR cannot become empty", async () => {
+test('with an Apache Kafka controller, only a leader reports its replica as lost, so the ISR cannot become empty', async () => {
   const { cluster, send, isr, isLost } = await withTopic([1, 2, 3], 2);
   await registerAsKafka(cluster);
   failWrites(cluster, 3);

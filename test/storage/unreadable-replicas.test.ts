@@ -11,7 +11,7 @@ expectErrors('log.read_failed', /read error EIO/, 'replica.unrepairable', 'coord
 
 const FIRST_SEGMENT = `${'0'.repeat(20)}.log`;
 
-test('a follower that catches up on many partitions does not make the leader read them', async () => {
+test('a follower that catches up on many partitions causes no extra reads on the leader', async () => {
   const cluster = await VirtualBrokers.start({ 'replica.fetch.response.max.bytes': '2000' });
   const partitions = Array.from({ length: 20 }, (_, index) => index);
   await cluster.createTopic(
@@ -38,15 +38,15 @@ test('a follower that catches up on many partitions does not make the leader rea
     };
   }
   await cluster.startNode(2);
-  await cluster.until('in sync', () =>
+  await cluster.until('all partitions are in sync', () =>
     partitions.every((index) => cluster.partition('t', index).isr.length === 2),
   );
   const sizeBytes = logs.reduce((sum, log) => sum + log.sizeBytes, 0);
-  assert.equal(readBytes, sizeBytes, 'each byte is read once, to be sent');
+  assert.equal(readBytes, sizeBytes, 'each byte is read only once, when it is sent');
   assert.equal(cluster.broker(1).counters.damagedReplicas, 0);
 });
 
-test('a leader with an unreadable segment steps aside and is repaired from another replica', async () => {
+test('a leader with an unreadable segment gives up leadership and is repaired from another replica', async () => {
   const cluster = await VirtualBrokers.start();
   await cluster.createTopic('t', [[1, 2, 3]]);
   await cluster.stopNode(3);
@@ -58,7 +58,7 @@ test('a leader with an unreadable segment steps aside and is repaired from anoth
   await cluster.until('the segment is replaced', () => log.damage.repairs === 1, 10_000);
   lift();
   assert.equal(cluster.partition('t').leader, 2);
-  await cluster.until('all are back', () => {
+  await cluster.until('all replicas are back in sync', () => {
     const { isr, directories } = cluster.partition('t');
     return isr.length === 3 && !directories.includes(LOST_DIRECTORY);
   });
@@ -90,7 +90,7 @@ test('an unreadable segment that cannot be repaired does not stall the other par
   assert.equal(cluster.broker(1).counters.damagedReplicas, 1);
   lift();
   await cluster.until(
-    'the other is in sync',
+    'the other partition is in sync',
     () => cluster.broker(2).partition('t', 0)?.log?.logEndOffset === 1,
   );
 });
@@ -126,7 +126,7 @@ async function withGroupCoordinator(replicas: number) {
   return { cluster, leader, fetchOffsets, append };
 }
 
-test('a coordinator whose load fails with a read error loads when its log can be read again', async () => {
+test('a coordinator load that hits a read error succeeds once the log is readable again', async () => {
   const { cluster, leader, fetchOffsets, append } = await withGroupCoordinator(1);
   const tombstoneOfGroupX = Buffer.from([0, 2, 0, 1, 0x78]);
   await append(tombstoneOfGroupX);
