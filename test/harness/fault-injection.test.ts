@@ -7,7 +7,7 @@ import { toolOrSkip } from './environment.ts';
 import { FaultInjection } from './fault-injection.ts';
 
 const FAULT = { calls: 'getpriority', what: 'error=EIO' };
-/** Makes the call continuously, and exits at the first error. */
+/** Calls getpriority in a loop and exits on the first error. */
 const PROGRAM = `
   fs.writeSync(1, 'ready');
   try {

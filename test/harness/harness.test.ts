@@ -127,7 +127,7 @@ test('ports are free, in a row, and given to one test only', async () => {
   assert.equal(taken.size, 300);
 });
 
-/** A stand-in for a broker: answers ApiVersions as soon as it listens, says goodbye on SIGTERM. */
+/** A fake broker that responds to ApiVersions and prints "goodbye" on SIGTERM. */
 const FAKE_BROKER = `
   const server = require('node:net').createServer((socket) => {
     socket.on('error', () => 0);

@@ -10,30 +10,27 @@ import { KafkaTools } from './kafka-tools.ts';
 import { prepareOdradek } from './odradek-broker.ts';
 import { temporaryDirectory } from './temporary.ts';
 
-/** The broker under test; of a cluster its first node, through which clients find the others. */
+/** The broker under test. In a cluster, this is the first node, which clients bootstrap from. */
 export interface Target {
   readonly process: BrokerProcess;
   readonly dataDirectory: string;
-  /** For files of the test; removed with the broker's data. */
+  /** Scratch directory for the test, removed with the broker's data. */
   readonly workDirectory: string;
 }
 
 /**
- * True when the tests run against Apache Kafka (`ODRADEK_TARGET=kafka`), to see whether a test or the broker
- * is wrong.
+ * `ODRADEK_TARGET=kafka` runs the tests against Apache Kafka, which shows whether a test or the broker is at
+ * fault.
  */
 export const TARGET_IS_KAFKA = process.env['ODRADEK_TARGET'] === 'kafka';
 
-/**
- * Nodes of the cluster that the tests run against (`ODRADEK_CLUSTER=3`), with topics that are on all of them;
- * 1 for a single broker.
- */
+/** Size of the target cluster (`ODRADEK_CLUSTER`, default 1). Topics are replicated to every node. */
 export const TARGET_NODES: number = clusterSize();
 
 /**
- * Prepares and starts the broker that interop tests talk to, on a free port, with data of its own; it is
- * stopped and its data removed after the test.
- * @param settings by their names in `server.properties`.
+ * Starts the target of an interop test on a free port with an empty data directory. Both are cleaned up after
+ * the test.
+ * @param settings `server.properties` overrides.
  */
 export async function startTarget(
   t: TestContext,
@@ -73,7 +70,7 @@ async function startCluster(t: TestContext, settings: Readonly<Record<string, st
   return { process: broker, dataDirectory, workDirectory };
 }
 
-/** Every topic is on all nodes, and one of them may be away. */
+/** Replicates every topic to all nodes and tolerates the loss of one node. */
 function replicated(nodes: number): Record<string, string> {
   const [factor, least] = [String(nodes), String(nodes - 1)];
   return {

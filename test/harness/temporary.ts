@@ -5,13 +5,13 @@ import process from 'node:process';
 import { killBrokersIn } from './broker-process.ts';
 import { takePorts } from './ports.ts';
 
-/** Makes a directory of its own under the system's temporary one; `ODRADEK_KEEP=1` leaves it for a look. */
+/** Creates a unique temporary directory. With `ODRADEK_KEEP=1`, `remove` keeps it for inspection. */
 export function temporaryDirectory(name: string): { readonly path: string; readonly remove: () => void } {
   const path = mkdtempSync(join(tmpdir(), `odradek-${name}-`));
   return {
     path,
     remove: () => {
-      // Hooks run in the order of registration, so a broker in this directory may not have been stopped yet.
+      // Hooks run in registration order, so a broker may still be using this directory.
       killBrokersIn(path);
       if (process.env['ODRADEK_KEEP'] === '1') console.log(`kept ${path}`);
       else rmSync(path, { recursive: true, force: true, maxRetries: 3 });
@@ -19,7 +19,7 @@ export function temporaryDirectory(name: string): { readonly path: string; reado
   };
 }
 
-/** A TCP port of the loopback interface that is free, and stays so for this process (see `takePorts`). */
+/** Reserves a free loopback port for this process (see `reservePorts`). */
 export async function freePort(): Promise<number> {
   const [port = 0] = await takePorts(1);
   return port;

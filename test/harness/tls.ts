@@ -1,4 +1,4 @@
-/** TLS for tests: an authority that is made once, and settings with its certificates. */
+/** TLS for tests: a CA that is generated once per process, and settings that use its certificates. */
 import type { Network } from '../../src/io/network.ts';
 import { type KeyPair, makeAuthority, makeCertificate } from '../../src/io/node/tls/authority.ts';
 import type {
@@ -12,20 +12,19 @@ import type {
 
 const HOSTS = ['localhost', '127.0.0.1'];
 
-/** Signs the certificates of a test. */
 export const authority: KeyPair = makeAuthority('authority of tests', 2);
 
-/** A certificate that the authority has signed. */
+/** Returns a key pair with a certificate signed by the test CA. */
 export function certificateFor(name: string, hosts: readonly string[] = HOSTS, days = 1): KeyPair {
   return makeCertificate({ name, hosts, days }, authority);
 }
 
-/** Settings with which one side shows a certificate. */
+/** Returns a PEM keystore that contains the key pair. */
 export function keyStoreOf({ key, certificate }: KeyPair): TlsKeyStore {
   return { type: 'PEM', path: null, password: null, certificates: certificate, key, keyPassword: null };
 }
 
-/** Settings with which one side trusts the authority. */
+/** A truststore that contains the test CA. */
 export const trustStore: TlsStore = {
   type: 'PEM',
   path: null,
@@ -35,13 +34,13 @@ export const trustStore: TlsStore = {
 
 const COMMON = { trustStore, protocols: ['TLSv1.2', 'TLSv1.3'], cipherSuites: [] };
 
-/** One line that a side has reported. */
+/** A message reported by the TLS layer. */
 export interface Reported {
   readonly message: string;
   readonly details: Record<string, unknown>;
 }
 
-/** A listener's side; what it reports is added to `reported`. */
+/** Returns the server side of a TLS connection. Its reports are appended to `reports`. */
 export function tlsServer(
   changes: Partial<TlsServerSettings> = {},
   reported: Reported[] = [],
@@ -58,13 +57,13 @@ export function tlsServer(
   return { side: 'server', settings: () => settings, report };
 }
 
-/** The side of outgoing connections. */
+/** Returns the client side of a TLS connection. */
 export function tlsClient(changes: Partial<TlsClientSettings> = {}): TlsClient {
   const settings = { ...COMMON, keyStore: null, checksHostName: true, ...changes };
   return { side: 'client', settings: () => settings, report: () => undefined };
 }
 
-/** A network that listens and connects over TLS, whoever uses it. */
+/** Patches `network` so that all its listeners and outgoing connections use TLS by default. */
 export function overTls(network: Network, server: TlsServer, client: TlsClient): Network {
   const listen = network.listen.bind(network);
   const connect = network.connect.bind(network);

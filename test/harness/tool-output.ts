@@ -1,4 +1,4 @@
-/** What Apache Kafka's tools print, so that the answers of two clusters can be compared. */
+/** Captures and normalizes the output of Apache Kafka's tools so that two clusters can be compared. */
 import assert from 'node:assert/strict';
 import type { KafkaTools } from './kafka-tools.ts';
 import { untilHolds } from './wait.ts';
@@ -11,7 +11,7 @@ interface Rule {
   readonly because: string;
 }
 
-/** What is taken out of both outputs before they are compared. */
+/** Replacements applied to both outputs before the comparison. */
 const FILTER: readonly Rule[] = [
   {
     pattern: /[\da-f]{8}-[\da-f]{4}-[\da-f]{4}-[\da-f]{4}-[\da-f]{12}/g,
@@ -58,14 +58,14 @@ const FILTER: readonly Rule[] = [
   { pattern: /(Valid states are: ).*/g, by: '$1STATES', because: 'the tool prints a set in no order' },
 ];
 
-/** The tool, with the archive that lets it start in a third of the time. */
+/** A tool and its class data archive, which cuts its startup time to a third. */
 export interface ToolCommand {
   readonly tools: KafkaTools;
   readonly mainClass: string;
   readonly archive: string;
 }
 
-/** What a step prints, filtered, with its exit code. */
+/** Runs the tool with the arguments in `step` and returns its normalized output and exit code. */
 export async function printed(
   { tools, mainClass, archive }: ToolCommand,
   bootstrap: string,
@@ -82,12 +82,12 @@ export async function printed(
   return `${text}\nexit code ${code}`;
 }
 
-/** Of a step that changes nothing. */
+/** Matches a step that changes nothing. */
 export const ONLY_LOOKS = /--(list|describe|verify|dry-run)\b/;
 
 /**
- * What a step prints against two clusters. One that only looks is taken again while the outputs differ: the
- * nodes of a cluster hear of a change one after the other.
+ * Runs a step against two clusters and returns both outputs. A read-only step is retried while the outputs
+ * differ, because changes propagate to the nodes asynchronously.
  */
 export async function printedByBoth(
   command: ToolCommand,
@@ -105,7 +105,7 @@ export async function printedByBoth(
   return outputs;
 }
 
-/** Lines of one that the other does not have. */
+/** Formats the lines that appear in only one of the outputs. */
 export function differenceOf(step: string, ofKafka: string, ofOdradek: string): string {
   const [kafka, odradek] = [ofKafka.split('\n'), ofOdradek.split('\n')];
   const only = (lines: readonly string[], others: readonly string[], mark: string) =>

@@ -41,11 +41,11 @@ const PRODUCE = callOf(ProduceRequest, ProduceResponse);
 const OFFSET_COMMIT = callOf(TxnOffsetCommitRequest, TxnOffsetCommitResponse);
 const DESCRIBE = callOf(DescribeTransactionsRequest, DescribeTransactionsResponse);
 
-/** Topics that a broker under this table has: transactions begin in the first. */
+/** Partition counts of the required topics. Transactions start in the first. */
 export const TRANSACTION_TABLE_TOPICS = { begun: 1, other: 1 } as const;
-/** Has no leader: no marker gets into it, and a transaction with it goes on ending. */
+/** A leaderless topic cannot receive markers, so a transaction that includes it stays in a Prepare state. */
 export const TRANSACTION_TABLE_LEADERLESS = ['headless'] as const;
-/** Settings that it has. */
+/** Broker settings that the table requires. */
 export const TRANSACTION_TABLE_SETTINGS = {
   'transaction.state.log.num.partitions': '1',
   'offsets.topic.num.partitions': '1',
@@ -53,15 +53,18 @@ export const TRANSACTION_TABLE_SETTINGS = {
 } as const;
 
 const TIMEOUT_MS = 400_000;
-/** An id that no broker here has given. */
+/** A producer ID that the brokers never assign during a test. */
 const FOREIGN_ID = 4_000_000;
-/** Last versions in which clients add partitions themselves, and all transactions share an epoch. */
+/**
+ * The last API versions of transaction protocol V1, in which clients add partitions explicitly and the epoch
+ * is not bumped per transaction.
+ */
 const FIRST_PROTOCOL = { produce: 11, addOffsets: 3, endTxn: 4, offsetCommit: 4 } as const;
 
 /**
- * Where the transactional id stands when the request comes: what has been done, in order. With `headless` its
- * transaction is decided, and its markers are on their way. `end` is by the protocol with one epoch, `end
- * anew` by that with an epoch for each transaction.
+ * The steps that precede the request under test. After `add leaderless`, the outcome can be decided but its
+ * markers stay pending. Plain `commit` and `abort` use transaction protocol V1; with `v5` they use EndTxn v5,
+ * which bumps the epoch (KIP-890).
  */
 export const TRANSACTION_TABLE_STATES = [
   'nothing',
@@ -81,14 +84,14 @@ export const TRANSACTION_TABLE_STATES = [
   'init, add headless, abort anew',
 ] as const;
 
-/** A producer whose transactional id is of one case alone. */
+/** A producer with a transactional ID that is unique to one case. */
 class TableProducer {
   readonly transactionalId: string;
   readonly #member: TableMember;
   producerId = FOREIGN_ID;
   producerEpoch = 0;
   readonly #written = new Set<string>();
-  /** True if its transaction never ends for good. */
+  /** Whether the transaction includes the leaderless topic and therefore never completes. */
   #isEnding = false;
 
   constructor(transactionalId: string, connection: RawConnection) {
@@ -96,7 +99,7 @@ class TableProducer {
     this.#member = new TableMember('producer', null, connection);
   }
 
-  /** Who it is, with other epochs or ids as a case wants them. */
+  /** Returns the producer's transactional ID, producer ID and epoch, overridden by `fields`. */
   identity(fields: Fields = {}): Fields {
     const { transactionalId, producerId, producerEpoch } = this;
     return { transactionalId, producerId, producerEpoch, ...fields };
@@ -147,7 +150,7 @@ class TableProducer {
     }
   }
 
-  /** Asks until there is no error, and takes over the producer in the answer. */
+  /** Retries a request until it succeeds, then adopts the producer ID and epoch from the response. */
   async #until(call: AnyCall, version: number, body: () => Fields): Promise<void> {
     const isDone = async (): Promise<boolean> => {
       const answer = await this.ask(call, version, body());
@@ -161,12 +164,12 @@ class TableProducer {
     await eventually(`${this.transactionalId}: ${call.name}`, isDone, { timeoutMs: 20_000, intervalMs: 20 });
   }
 
-  /** True for an answer that does not only tell of the broker's moment. */
+  /** Whether the response is final, as opposed to a transient error that should be retried. */
   isFinal(answer: Fields): boolean {
     return this.#isEnding || !errorCodesOf(answer).some((code) => FOR_THE_MOMENT.has(code));
   }
 
-  /** What the coordinator knows, once all markers are written that can be. */
+  /** Describes the transaction after all deliverable markers have been written. */
   async describe(): Promise<string> {
     let text = '';
     const isSettled = async (): Promise<boolean> => {
@@ -240,7 +243,7 @@ const newer = ({ producerEpoch }: TableProducer): Fields => ({ producerEpoch: pr
 const foreign = (): Fields => ({ producerId: FOREIGN_ID + 1 });
 const itself = ({ producerId, producerEpoch }: TableProducer): Fields => ({ producerId, producerEpoch });
 
-/** Every kind of request about a transaction. */
+/** The requests that are sent in each transaction state. */
 export const TRANSACTION_TABLE_PROBES: Readonly<Record<string, Probe>> = {
   'init: a new producer': init(),
   'init: as it is': init(itself),
@@ -295,8 +298,9 @@ export const TRANSACTION_TABLE_PROBES: Readonly<Record<string, Probe>> = {
 };
 
 /**
- * Errors that tell of the broker's moment and not of the transaction: with one replica, a leader gives the
- * first when it could not have a transaction verified, which happens to Kafka under load.
+ * Errors that reflect the broker's condition rather than the transaction's state. With one replica,
+ * NOT_ENOUGH_REPLICAS means that the leader could not verify the transaction, which happens to Kafka under
+ * load.
  */
 const FOR_THE_MOMENT: ReadonlySet<number> = new Set([
   ErrorCode.NOT_ENOUGH_REPLICAS,
@@ -308,7 +312,10 @@ function errorCodesOf(answer: Fields): readonly number[] {
   return [...JSON.stringify(answer).matchAll(/rrorCode":(-?\d+)/g)].map(([, code]) => Number(code));
 }
 
-/** Brings a transactional id into a state, sends one request, and tells the answer and what came of it. */
+/**
+ * Drives a new transactional ID to `state`, sends one request, and describes the response and the resulting
+ * transaction.
+ */
 export async function transactionTableEntry(port: number, state: string, name: string): Promise<string> {
   const producer = new TableProducer(`${state} | ${name}`, await RawConnection.open(port));
   try {
@@ -331,7 +338,7 @@ export async function transactionTableEntry(port: number, state: string, name: s
   }
 }
 
-/** Left out: what depends on other cases, and on versions that have more fields. */
+/** Fields that depend on other cases or on the API version. */
 const UNTOLD = new Set(['errorMessage', 'baseOffset', 'logStartOffset', 'logAppendTimeMs', 'throttleTimeMs']);
 
 function plain(key: string, value: unknown, producerId: number): unknown {
@@ -344,7 +351,7 @@ function plain(key: string, value: unknown, producerId: number): unknown {
   return value === producerId ? 'same' : 'new';
 }
 
-/** Resolves once a broker coordinates transactions and groups. */
+/** Resolves when the transaction and group coordinators are ready. */
 export async function transactionsAreCoordinated(port: number): Promise<void> {
   const producer = new TableProducer('first', await RawConnection.open(port));
   const isFound = async (): Promise<boolean> => {

@@ -1,4 +1,4 @@
-/** Foreign producers that write in transactions, behind one face. */
+/** A common interface for the transactional producers of third-party clients. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { Producer as PlatformaticProducer } from '@platformatic/kafka';
@@ -6,17 +6,16 @@ import process from 'node:process';
 import { Kafka, logLevel, type Transaction } from 'kafkajs';
 import { sleep, untilHolds } from './wait.ts';
 
-/** Records of one transaction, in their partitions. */
+/** The record values of one transaction, with their partitions. */
 export type PlacedValues = readonly { readonly partition: number; readonly value: string }[];
 
-/** An open transaction. */
 export interface OpenTransaction {
-  /** @throws Error where it is not committed */
+  /** @throws Error if the commit fails. */
   commit(): Promise<void>;
   abort(): Promise<void>;
 }
 
-/** Makes one transaction after the other. */
+/** Runs one transaction at a time. */
 export interface TransactionalProducer {
   begin(topic: string, values: PlacedValues): Promise<OpenTransaction>;
   close(): Promise<void>;
@@ -24,18 +23,18 @@ export interface TransactionalProducer {
 
 const INPUT_BUFFER_BYTES = 1_100_000;
 
-/** For kafkajs, which gives up after seconds by default. */
+/** Retry options for kafkajs, whose defaults give up within seconds. */
 export const PATIENT_RETRY = { initialRetryTime: 100, maxRetryTime: 1_000, retries: 100 } as const;
 
-/** How the producers of each client are made. */
+/** Creates a transactional producer. */
 export type TransactionalClient = (
   bootstrap: string,
   transactionalId: string,
 ) => Promise<TransactionalProducer>;
 
 /**
- * Sends offsets with a transaction of kafkajs, which does not ask again by itself when the coordinator of the
- * group begins or moves.
+ * Sends offsets in a kafkajs transaction, with retries. kafkajs does not retry while the group coordinator is
+ * loading or moving.
  */
 export async function sendOffsets(
   transaction: Transaction,
@@ -44,7 +43,7 @@ export async function sendOffsets(
   await untilHolds(() => transaction.sendOffsets(offsets));
 }
 
-/** kafkajs works by the first protocol: it adds partitions itself, and keeps its epoch. */
+/** kafkajs uses transaction protocol V1: it adds partitions explicitly and keeps its epoch. */
 export const kafkajs: TransactionalClient = async (bootstrap, transactionalId) => {
   const kafka = new Kafka({
     brokers: bootstrap.split(','),
@@ -57,7 +56,8 @@ export const kafkajs: TransactionalClient = async (bootstrap, transactionalId) =
   return {
     async begin(topic, values) {
       const transaction = await producer.transaction();
-      // Of what goes to several partitions at once it forgets the part that a former leader has refused.
+      // Send to one partition at a time. In a multi-partition send, kafkajs drops records that a former
+      // leader rejected.
       for (const place of new Set(values.map(({ partition }) => partition)))
         await transaction.send({ topic, messages: values.filter(({ partition }) => partition === place) });
       return transaction;
@@ -66,7 +66,7 @@ export const kafkajs: TransactionalClient = async (bootstrap, transactionalId) =
   };
 };
 
-/** @platformatic/kafka does as well. */
+/** `@platformatic/kafka` also uses transaction protocol V1. */
 export const platformatic: TransactionalClient = async (bootstrap, transactionalId) => {
   const producer = new PlatformaticProducer({
     clientId: 'platformatic',
@@ -92,8 +92,8 @@ export const platformatic: TransactionalClient = async (bootstrap, transactional
 };
 
 /**
- * librdkafka, by kcat: a process for each transaction, which commits at the end of its input and aborts when
- * it is interrupted. It picks the partitions itself.
+ * librdkafka through kcat, with one process per transaction. kcat commits at the end of its input and aborts
+ * on SIGINT. It ignores the requested partitions.
  */
 export function kcat(program: string): TransactionalClient {
   return async (bootstrap, transactionalId) =>
@@ -114,7 +114,7 @@ export function kcat(program: string): TransactionalClient {
             if (code !== 0) throw new Error(`kcat ended with code ${code}: ${errors}`);
           },
           async abort() {
-            // It reads so much before it sends anything.
+            // kcat sends nothing until its input buffer is full.
             child.stdin.write(`${'-'.repeat(99)}\n`.repeat(INPUT_BUFFER_BYTES / 100 + 1000));
             await sleep(1_000);
             child.kill('SIGINT');

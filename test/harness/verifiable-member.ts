@@ -7,10 +7,9 @@ import type { KafkaTools } from './kafka-tools.ts';
 const VERIFIABLE_CONSUMER = 'org.apache.kafka.tools.VerifiableConsumer';
 const TIMEOUT_MS = 60_000;
 
-/** Protocols of groups that it speaks. */
 export type GroupProtocol = 'classic' | 'consumer';
 
-/** What VerifiableConsumer prints. */
+/** A JSON event printed by VerifiableConsumer. */
 export interface VerifiableEvent {
   readonly name: string;
   readonly partitions?: readonly { readonly topic: string; readonly partition: number }[];
@@ -19,7 +18,7 @@ export interface VerifiableEvent {
   readonly success?: boolean;
 }
 
-/** A member of group `g` that reads topic `t` from its beginning. */
+/** Returns the arguments for a member of group `g` that consumes topic `t` from the beginning. */
 function memberArguments(bootstrap: string, protocol: GroupProtocol): string[] {
   return [
     '--bootstrap-server',
@@ -39,7 +38,7 @@ function eventOf(line: string): VerifiableEvent | null {
   return line.startsWith('{') ? (JSON.parse(line) as VerifiableEvent) : null;
 }
 
-/** Has a VerifiableConsumer read until it has `maxMessages`, and leave. */
+/** Runs a VerifiableConsumer until it has consumed `maxMessages` records, and returns its events. */
 export async function consumeVerifiably(
   tools: KafkaTools,
   bootstrap: string,
@@ -57,19 +56,19 @@ export async function consumeVerifiably(
     .filter((event) => event !== null);
 }
 
-/** A VerifiableConsumer that runs until it is told to stop, and the partitions that it says to have. */
+/** A long-running VerifiableConsumer whose assignment and commits are tracked from its output. */
 export class VerifiableMember {
-  /** Partitions that it has been assigned and has not given up, as `topic-0`. */
+  /** Currently assigned partitions, formatted as `topic-0`. */
   readonly owned = new Set<string>();
-  /** Sum of the offsets that it committed last. */
+  /** The highest sum of offsets in a single commit. */
   committed = 0;
   readonly #child: ChildProcess;
 
-  /** Starts it; it ends with the test at the latest. */
+  /** Starts the consumer. It is killed after the test. */
   constructor(t: TestContext, tools: KafkaTools, bootstrap: string, protocol: GroupProtocol) {
     const args = tools.javaArguments(VERIFIABLE_CONSUMER, [
       ...memberArguments(bootstrap, protocol),
-      // Only the classic protocol has the client choose.
+      // Only the classic protocol has client-side assignors.
       ...(protocol === 'classic'
         ? ['--assignment-strategy', 'org.apache.kafka.clients.consumer.CooperativeStickyAssignor']
         : []),
@@ -100,7 +99,7 @@ export class VerifiableMember {
     this.committed = Math.max(this.committed, sum);
   }
 
-  /** Leaves the group. */
+  /** Leaves the group and waits for the process to exit. */
   async stop(): Promise<void> {
     const ended = new Promise((resolve) => this.#child.once('exit', resolve));
     this.#child.kill('SIGTERM');

@@ -1,34 +1,32 @@
 import { AssertionError } from 'node:assert';
 
 /**
- * Deadlines are written for a machine at rest. A test fails only after so many times as long, because a busy
- * or slow machine is no error. What must be quick is measured by the test itself.
+ * Timeouts in tests assume an idle machine and are multiplied by this factor, so that a slow or busy machine
+ * does not cause failures. Tests with latency requirements measure the time themselves.
  */
 export const PATIENCE = 4;
 
-/** What a test waited for has not come in time. */
+/** Thrown when a wait times out. */
 export class DeadlineError extends Error {
   readonly code = 'ERR_DEADLINE';
 }
 
-/** Resolves after `delayMs`. */
 export function sleep(delayMs: number): Promise<void> {
   return new Promise((resolve) => {
     setTimeout(resolve, delayMs);
   });
 }
 
-/** How long to wait, and how often to look. */
 export interface WaitOptions {
-  /** Multiplied by `PATIENCE`. */
+  /** Scaled by `TIMEOUT_FACTOR`. */
   readonly timeoutMs: number;
   readonly intervalMs?: number;
 }
 
 /**
- * Asks `probe` every `intervalMs` until it gives something other than null, undefined or false, and returns
- * that. An error of `probe` is retried, but a failed assertion is a wrong result and is thrown immediately.
- * @throws DeadlineError naming `what` when the time has passed; the cause is what `probe` threw last.
+ * Polls `probe` until it returns a value other than null, undefined or false, and returns that value. Errors
+ * are retried, except that a failed assertion indicates a wrong result and is rethrown immediately.
+ * @throws DeadlineError on timeout, with the last error from `probe` as its cause.
  */
 export async function eventually<T>(
   what: string,
@@ -54,8 +52,8 @@ export async function eventually<T>(
 }
 
 /**
- * Repeats assertions until they hold, for state that other nodes or threads learn of a moment later.
- * @returns what `check` gives @throws what it threw last, when the time has passed
+ * Retries `check` until it stops throwing and returns its result. Use it for assertions about state that
+ * propagates asynchronously. On timeout, rethrows the last error.
  */
 export async function untilHolds<T>(
   check: () => T | Promise<T>,

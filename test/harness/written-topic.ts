@@ -1,5 +1,5 @@
 /**
- * Topics with everything that a log may hold besides plain records, written by kafkajs and read back by
+ * Uses kafkajs to write topics with transactions, compression, tombstones and headers, and verifies them with
  * several clients.
  */
 import assert from 'node:assert/strict';
@@ -16,24 +16,23 @@ import { run } from './run.ts';
 import { PATIENT_RETRY } from './transactional-clients.ts';
 import { PATIENCE } from './wait.ts';
 
-/** A record as it was written, and whether its transaction was committed. */
+/** A produced record and whether its transaction was committed. */
 export interface WrittenRecord {
   readonly key: string | null;
-  /** Null in a tombstone. */
+  /** Null for a tombstone. */
   readonly value: string | null;
   readonly header: string;
   readonly timestampMs: number;
   readonly committed: boolean;
 }
 
-/** Which records a reader gets. */
 export type Isolation = 'read_committed' | 'read_uncommitted';
 
 const TIMEOUT_MS = 60_000;
 const FIRST_TIMESTAMP_MS = 1_750_000_000_000;
 const RECORDS_A_BATCH = 25;
 
-/** The codecs by their names in configurations. */
+/** Compression codecs by their config names. */
 export const CODECS: readonly (readonly [name: string, id: CompressionCodec])[] = [
   ['none', 0],
   ['gzip', 1],
@@ -42,7 +41,6 @@ export const CODECS: readonly (readonly [name: string, id: CompressionCodec])[] 
   ['zstd', 4],
 ];
 
-/** Where to write, and in what codec. */
 export interface WriteTarget {
   readonly bootstrap: string;
   readonly topic: string;
@@ -50,8 +48,8 @@ export interface WriteTarget {
 }
 
 /**
- * Writes about `rounds` × 75 KB into partition 0 of a topic: in each round two transactions that overlap, one
- * of which is aborted, and a batch outside of any. Resolves to the records in the order of the log.
+ * Writes about `rounds` × 75 KB to partition 0. Each round has two overlapping transactions, one of which is
+ * aborted, and a non-transactional batch. Returns the records in log order.
  */
 export async function writeTopic(target: WriteTarget, rounds: number): Promise<WrittenRecord[]> {
   const { topic } = target;
@@ -71,8 +69,7 @@ export async function writeTopic(target: WriteTarget, rounds: number): Promise<W
 }
 
 /**
- * Writes `batches` × 25 KB outside of any transaction, by an idempotent producer. Resolves to the records in
- * the order of the log.
+ * Writes `batches` × 25 KB with an idempotent, non-transactional producer. Returns the records in log order.
  */
 export async function writePlain(target: WriteTarget, batches: number): Promise<WrittenRecord[]> {
   return withProducers(target, [null], async ([plain], write) => {
@@ -81,8 +78,8 @@ export async function writePlain(target: WriteTarget, batches: number): Promise<
 }
 
 /**
- * Leaves a transaction open between batches that belong to none; the one behind it is not committed for a
- * reader, who stops before. Calls `meanwhile` while it is open.
+ * Leaves a transaction open between two non-transactional batches and calls `whileOpen`. The second batch is
+ * marked as uncommitted because it is beyond the last stable offset.
  */
 export async function writeOpen(
   target: WriteTarget,
@@ -100,8 +97,8 @@ export async function writeOpen(
 type Write = (sender: Pick<Producer, 'send'>, committed: boolean) => Promise<void>;
 
 /**
- * Connects one producer for each transactional id, null for one without, has `act` write with them, and
- * resolves to what was written.
+ * Connects one producer per transactional ID (null for a non-transactional producer), runs `action`, and
+ * returns the records written.
  */
 async function withProducers(
   { bootstrap, topic, codec }: WriteTarget,
@@ -164,14 +161,12 @@ function makeRecords(topic: string, from: number, committed: boolean): WrittenRe
   });
 }
 
-/** The records that a reader of this isolation gets. */
+/** Returns the records that are visible at the given isolation level. */
 export function visible(written: readonly WrittenRecord[], isolation: Isolation): WrittenRecord[] {
   return isolation === 'read_committed' ? written.filter(({ committed }) => committed) : [...written];
 }
 
-/**
- * Reads partition 0 to its end with the project's client and compares keys, values, headers and timestamps.
- */
+/** Reads partition 0 with the built-in client and compares keys, values, headers and timestamps. */
 export async function expectByOwnClient(
   bootstrap: string,
   topic: string,
@@ -204,7 +199,7 @@ export async function expectByOwnClient(
   }
 }
 
-/** Reads with kcat to the end of the partition and compares keys and values. */
+/** Reads partition 0 with kcat and compares keys, values and timestamps. */
 export async function expectByKcat(
   kcat: string,
   bootstrap: string,
