@@ -16,7 +16,7 @@ const PROGRAM = `
     process.reallyExit(7);
   }`;
 
-test('a fault counts as injected if it ends the process at once, but not if the process was gone', async (t) => {
+test('attach succeeds if the fault kills the process immediately, and fails if the process has already exited', async (t) => {
   const strace = toolOrSkip(t, 'strace');
   if (strace === null) return;
   const child = spawn(process.execPath, ['-e', PROGRAM], { stdio: ['ignore', 'pipe', 'inherit'] });

@@ -21,7 +21,7 @@ import { freePort, temporaryDirectory } from './temporary.ts';
 
 const NODE = process.execPath;
 
-test('a numbered file holds the numbered values, one a line', (t) => {
+test('a numbered file contains one numbered value per line', (t) => {
   const directory = temporaryDirectory('harness');
   t.after(directory.remove);
   const path = join(directory.path, 'numbered');
@@ -36,7 +36,7 @@ test('a numbered file holds the numbered values, one a line', (t) => {
   assert.ok(!isNumberedValue(numberedValue(7), 8));
 });
 
-test('two files that differ in one byte, in length or in order are told apart by record number', (t) => {
+test('comparing files reports the first record that differs in content, length or order', (t) => {
   const directory = temporaryDirectory('harness');
   t.after(directory.remove);
   const expected = join(directory.path, 'expected');
@@ -57,7 +57,7 @@ test('two files that differ in one byte, in length or in order are told apart by
   assert.match(differenceOfFiles(expected, actual) ?? '', /record 1500/);
 });
 
-test('a tool that fails, hangs or is missing is an error that shows its output', async () => {
+test('run captures output and throws if the command fails, hangs or is missing', async () => {
   const ok = await run(NODE, ['-e', 'process.stdin.pipe(process.stdout)'], {
     timeoutMs: 30_000,
     input: 'thread',
@@ -75,7 +75,7 @@ test('a tool that fails, hangs or is missing is an error that shows its output',
   assert.equal(findTool('no-such-tool-anywhere'), null);
 });
 
-test('bytes seen by strace are added up by call, failed and interrupted ones apart', () => {
+test('strace output is summed per system call, including failed and interrupted calls', () => {
   const totals = totalsOf(
     [
       '101 sendfile(20, 21, [0], 1000) = 600',
@@ -91,7 +91,7 @@ test('bytes seen by strace are added up by call, failed and interrupted ones apa
   assert.deepEqual(totals.get('writev'), { calls: 1, bytes: 64, failed: 0 });
 });
 
-test('a raw connection splits what it receives into frames and notices the end', async (t) => {
+test('a raw connection splits its input into frames and detects a close', async (t) => {
   const server = createServer((socket) => {
     socket.once('data', () => {
       const both = Buffer.concat([frame(Buffer.from('first')), frame(Buffer.from('second'))]);
@@ -114,7 +114,7 @@ test('a raw connection splits what it receives into frames and notices the end',
   assert.ok(await connection.waitClosed(20_000));
 });
 
-test('ports are free, in a row, and given to one test only', async () => {
+test('reserved ports are consecutive and never handed out twice', async () => {
   const taken = new Set<number>();
   for (let i = 0; i < 100; i++) {
     const ports = await takePorts(3);
@@ -142,7 +142,7 @@ const FAKE_BROKER = `
   process.on('SIGTERM', () => { console.log('goodbye'); process.exit(0); });
 `;
 
-test('a broker process is started, stopped, killed and started again on its port', async (t) => {
+test('a broker process can be started, stopped, restarted and killed on the same port', async (t) => {
   const port = await freePort();
   const broker = new BrokerProcess({
     name: 'fake',
@@ -163,7 +163,7 @@ test('a broker process is started, stopped, killed and started again on its port
   assert.equal(await answers(port), false);
 });
 
-test('a broker that ends at start is an error with what it said', async () => {
+test('a broker that exits during startup causes an error that includes its output', async () => {
   const broker = new BrokerProcess({
     name: 'fake',
     command: NODE,

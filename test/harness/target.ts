@@ -88,12 +88,12 @@ function clusterSize(): number {
   const text = process.env['ODRADEK_CLUSTER'] ?? '1';
   const size = Number(text);
   if (!Number.isSafeInteger(size) || size < 1 || size > 9)
-    throw new Error(`ODRADEK_CLUSTER=${text} is not a number of nodes: 1 to 9`);
+    throw new Error(`invalid ODRADEK_CLUSTER=${text}: expected a node count from 1 to 9`);
   return size;
 }
 
 async function toolsOfTarget(t: TestContext): Promise<KafkaTools> {
   const tools = await KafkaTools.orSkip(t);
-  if (tools === null) throw new Error('ODRADEK_TARGET=kafka needs Apache Kafka');
+  if (tools === null) throw new Error('ODRADEK_TARGET=kafka requires Java and the Apache Kafka jars');
   return tools;
 }

@@ -16,46 +16,50 @@ const FILTER: readonly Rule[] = [
   {
     pattern: /[\da-f]{8}-[\da-f]{4}-[\da-f]{4}-[\da-f]{4}-[\da-f]{12}/g,
     by: 'UUID',
-    because: 'a broker or a client draws the ids of members at random',
+    because: 'member IDs are random',
   },
   {
     pattern: /(?<= )[\w-]{22}(?= )/g,
     by: 'ID',
-    because: "a member of a consumer group draws its id at random, in Kafka's own notation",
+    because: 'consumer protocol member IDs are random base64 UUIDs',
   },
   {
     pattern: /127\.0\.0\.1:\d{5}/g,
     by: 'HOST:PORT',
-    because: 'each broker listens on a free port of its own',
+    because: 'each broker listens on a different port',
   },
   {
     pattern: /\/[\w/-]*\/odradek-cluster-\w+/g,
     by: 'HOME',
-    because: 'each cluster has a directory of its own',
+    because: 'each cluster has a different directory',
   },
-  { pattern: /(?<=\tTopicId: )[\w-]{22}/g, by: 'ID', because: 'topics get their ids at random' },
+  { pattern: /(?<=\tTopicId: )[\w-]{22}/g, by: 'ID', because: 'topic IDs are random' },
   {
     pattern: /(?<=HOST:PORT +)\(\d+\)/g,
     by: '(ID)',
-    because: 'the partitions of the groups are placed at random, and so are the coordinators',
+    because: 'coordinators are placed at random',
   },
   {
     pattern: /(?<=\t(Isr|Elr): )[\d,]+/g,
     by: (ids) => ids.split(',').sort().join(','),
-    because: 'these are sets',
+    because: 'these lists are unordered sets',
   },
-  { pattern: /^\d\d:\d\d:\d\d\.\d{3} /gm, by: '', because: 'warnings tell the time of the day' },
+  { pattern: /^\d\d:\d\d:\d\d\.\d{3} /gm, by: '', because: 'warnings include a timestamp' },
   {
     pattern: /^\tat .*\n|^\t\.\.\. \d+ more\n/gm,
     by: '',
-    because: 'where in the tool an error came up is no word of the broker, and threads differ',
+    because: 'stack traces depend on the thread of the tool, not on the broker',
   },
   {
     pattern: /^Option +Description +\n-[^]*?(?=\n\n|$(?![^]))/gm,
     by: 'USAGE',
-    because: 'the help is of the tool, not of the broker',
+    because: 'the usage text does not depend on the broker',
   },
-  { pattern: /(Valid states are: ).*/g, by: '$1STATES', because: 'the tool prints a set in no order' },
+  {
+    pattern: /(Valid states are: ).*/g,
+    by: '$1STATES',
+    because: 'the tool prints the states in arbitrary order',
+  },
 ];
 
 /** A tool and its class data archive, which cuts its startup time to a third. */

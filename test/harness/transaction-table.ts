@@ -186,7 +186,10 @@ class TableProducer {
           : errorName(errorCode);
       return true;
     };
-    await eventually(`${this.transactionalId} is settled`, isSettled, { timeoutMs: 20_000, intervalMs: 20 });
+    await eventually(`the markers of ${this.transactionalId} are written`, isSettled, {
+      timeoutMs: 20_000,
+      intervalMs: 20,
+    });
     return text;
   }
 
@@ -246,38 +249,38 @@ const itself = ({ producerId, producerEpoch }: TableProducer): Fields => ({ prod
 /** The requests that are sent in each transaction state. */
 export const TRANSACTION_TABLE_PROBES: Readonly<Record<string, Probe>> = {
   'init: a new producer': init(),
-  'init: as it is': init(itself),
+  'init: the current epoch': init(itself),
   'init: an older epoch': init((producer) => ({ ...itself(producer), ...older(producer) })),
-  'init: an epoch to come': init((producer) => ({ ...itself(producer), ...newer(producer) })),
-  'init: another producer id': init((producer) => ({ ...itself(producer), ...foreign() })),
-  'init: no time': init(() => ({ transactionTimeoutMs: 0 })),
-  'init: too much time': init(() => ({ transactionTimeoutMs: 900_001 })),
-  'init: an empty id': init(() => ({ transactionalId: '' })),
+  'init: a future epoch': init((producer) => ({ ...itself(producer), ...newer(producer) })),
+  'init: an unknown producer ID': init((producer) => ({ ...itself(producer), ...foreign() })),
+  'init: a zero timeout': init(() => ({ transactionTimeoutMs: 0 })),
+  'init: a timeout above the maximum': init(() => ({ transactionTimeoutMs: 900_001 })),
+  'init: an empty transactional ID': init(() => ({ transactionalId: '' })),
   'add: a partition': add('other'),
-  'add: one that is in it': add('begun'),
-  'add: a topic that is not there': add('nowhere'),
+  'add: an already added partition': add('begun'),
+  'add: an unknown topic': add('nowhere'),
   'add: an older epoch': add('other', older),
-  'add: an epoch to come': add('other', newer),
-  'add: another producer id': add('other', foreign),
+  'add: a future epoch': add('other', newer),
+  'add: an unknown producer ID': add('other', foreign),
   'add: by a broker': addAsBroker(false),
   'verify: by a broker': addAsBroker(true),
   'write: version 11': write(FIRST_PROTOCOL.produce),
   'write: version 12': write(12),
   'write: version 12, an older epoch': write(12, older),
-  'write: version 12, an epoch to come': write(12, newer),
-  'write: version 12, another transactional id': write(12, () => ({ transactionalId: 'nobody' })),
+  'write: version 12, a future epoch': write(12, newer),
+  'write: version 12, an unknown transactional ID': write(12, () => ({ transactionalId: 'nobody' })),
   'commit: version 4': end(true, FIRST_PROTOCOL.endTxn),
   'commit: version 4, an older epoch': end(true, FIRST_PROTOCOL.endTxn, older),
-  'commit: version 4, another producer id': end(true, FIRST_PROTOCOL.endTxn, foreign),
+  'commit: version 4, an unknown producer ID': end(true, FIRST_PROTOCOL.endTxn, foreign),
   'abort: version 4': end(false, FIRST_PROTOCOL.endTxn),
-  'abort: version 4, an epoch to come': end(false, FIRST_PROTOCOL.endTxn, newer),
+  'abort: version 4, a future epoch': end(false, FIRST_PROTOCOL.endTxn, newer),
   'commit: version 5': end(true, 5),
   'commit: version 5, an older epoch': end(true, 5, older),
-  'commit: version 5, an epoch to come': end(true, 5, newer),
-  'commit: version 5, another producer id': end(true, 5, foreign),
+  'commit: version 5, a future epoch': end(true, 5, newer),
+  'commit: version 5, an unknown producer ID': end(true, 5, foreign),
   'abort: version 5': end(false, 5),
   'abort: version 5, an older epoch': end(false, 5, older),
-  'abort: version 5, an epoch to come': end(false, 5, newer),
+  'abort: version 5, a future epoch': end(false, 5, newer),
   'add a group': (producer) => [
     ADD_OFFSETS,
     FIRST_PROTOCOL.addOffsets,
@@ -291,7 +294,7 @@ export const TRANSACTION_TABLE_PROBES: Readonly<Record<string, Probe>> = {
   'commit offsets: version 4': commitOffsets(FIRST_PROTOCOL.offsetCommit),
   'commit offsets: version 5': commitOffsets(5),
   'commit offsets: version 5, an older epoch': commitOffsets(5, older),
-  'commit offsets: version 5, as a member that nobody has': commitOffsets(5, () => ({
+  'commit offsets: version 5, an unknown member': commitOffsets(5, () => ({
     memberId: 'nobody',
     generationId: 1,
   })),
@@ -326,7 +329,7 @@ export async function transactionTableEntry(port: number, state: string, name: s
       answer = await producer.ask(call, version, body);
       return producer.isFinal(answer);
     };
-    await eventually(`${producer.transactionalId} is answered`, isFinal, {
+    await eventually(`${producer.transactionalId} receives a final response`, isFinal, {
       timeoutMs: 20_000,
       intervalMs: 20,
     });
@@ -365,7 +368,7 @@ export async function transactionsAreCoordinated(port: number): Promise<void> {
     );
     return answers.every(({ coordinators }) => coordinators[0]?.errorCode === 0);
   };
-  await eventually('coordinators are found', isFound, { timeoutMs: 60_000 });
+  await eventually('both coordinators are available', isFound, { timeoutMs: 60_000 });
   await producer.bring('init');
   producer.close();
 }

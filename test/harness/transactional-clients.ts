@@ -111,7 +111,7 @@ export function kcat(program: string): TransactionalClient {
           async commit() {
             child.stdin.end();
             const [code] = await closed;
-            if (code !== 0) throw new Error(`kcat ended with code ${code}: ${errors}`);
+            if (code !== 0) throw new Error(`kcat exited with code ${code}: ${errors}`);
           },
           async abort() {
             // kcat sends nothing until its input buffer is full.

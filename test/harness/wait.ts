@@ -45,7 +45,7 @@ export async function eventually<T>(
       last = error;
     }
     if (performance.now() > deadlineMs) {
-      throw new DeadlineError(`${what}: not within ${timeoutMs} ms`, { cause: last });
+      throw new DeadlineError(`timed out after ${timeoutMs} ms waiting until: ${what}`, { cause: last });
     }
     await sleep(options.intervalMs ?? 50);
   }

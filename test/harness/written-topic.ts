@@ -108,7 +108,7 @@ async function withProducers(
   if (codec > 1) {
     kafkajs.CompressionCodecs[codec as Exclude<CompressionTypes, CompressionTypes.None>] = () => ({
       compress: (encoder: { buffer: Buffer }) => Promise.resolve(compressNow(codec, encoder.buffer, null)),
-      decompress: () => Promise.reject(new Error('nothing is read')),
+      decompress: () => Promise.reject(new Error('decompression is not supported')),
     });
   }
   const kafka = new Kafka({
@@ -181,11 +181,14 @@ export async function expectByOwnClient(
   let next = 0;
   try {
     while (next < expected.length) {
-      assert.ok(performance.now() < deadlineMs, `${topic}: only ${next} of ${expected.length} records came`);
+      assert.ok(
+        performance.now() < deadlineMs,
+        `${topic}: received only ${next} of ${expected.length} records`,
+      );
       for (const { records } of await consumer.fetch(2_000)) {
         for (const { key, value, headers, timestampMs } of records) {
           const wanted = expected[next];
-          assert.ok(wanted !== undefined, `${topic}: there are more records than were written`);
+          assert.ok(wanted !== undefined, `${topic}: received more records than were written`);
           const got = [key, value, headers[0]?.value].map((bytes) => bytes?.toString() ?? null);
           assert.deepEqual(got, [wanted.key, wanted.value, wanted.header], `${topic}: record ${next}`);
           assert.equal(timestampMs, wanted.timestampMs, `${topic}: record ${next}`);
@@ -214,7 +217,7 @@ export async function expectByKcat(
   const lines = visible(written, isolation).map(
     ({ key, value, timestampMs }) => `${key ?? 'NULL'}|${value ?? 'NULL'}|${timestampMs}\n`,
   );
-  assert.ok(stdout === lines.join(''), `${topic}, ${isolation}: kcat read something else`);
+  assert.ok(stdout === lines.join(''), `${topic}, ${isolation}: kcat returned different records`);
 }
 
 /** Reads with Kafka's console consumer and compares values. */
@@ -236,7 +239,7 @@ export async function expectByConsoleConsumer(
   );
   assert.ok(
     readFileSync(out, 'utf8') === `${values.join('\n')}\n`,
-    `${topic}: the console read something else`,
+    `${topic}: the console consumer returned different records`,
   );
   rmSync(out);
 }
