@@ -132,10 +132,10 @@ const FAKE_BROKER = `
   const server = require('node:net').createServer((socket) => {
     socket.on('error', () => 0);
     socket.on('data', (request) => {
-      const answer = Buffer.alloc(14);
-      answer.writeInt32BE(10, 0);
-      request.copy(answer, 4, 8, 12);
-      socket.write(answer);
+      const response = Buffer.alloc(14);
+      response.writeInt32BE(10, 0);
+      request.copy(response, 4, 8, 12);
+      socket.write(response);
     });
   });
   server.listen(Number(process.argv[1]), '127.0.0.1', () => console.log('listening'));
@@ -167,9 +167,9 @@ test('a broker that exits during startup causes an error that includes its outpu
   const broker = new BrokerProcess({
     name: 'fake',
     command: NODE,
-    args: ['-e', 'console.log("no room"); process.exit(5)'],
+    args: ['-e', 'console.log("disk full"); process.exit(5)'],
     port: await freePort(),
     startTimeoutMs: 30_000,
   });
-  await assert.rejects(broker.start(), /ended at start with code 5[^]*no room/);
+  await assert.rejects(broker.start(), /exited during startup with code 5[^]*disk full/);
 });

@@ -44,7 +44,7 @@ const DESCRIBE = callOf(DescribeTransactionsRequest, DescribeTransactionsRespons
 /** Partition counts of the required topics. Transactions start in the first. */
 export const TRANSACTION_TABLE_TOPICS = { begun: 1, other: 1 } as const;
 /** A leaderless topic cannot receive markers, so a transaction that includes it stays in a Prepare state. */
-export const TRANSACTION_TABLE_LEADERLESS = ['headless'] as const;
+export const TRANSACTION_TABLE_LEADERLESS = ['leaderless'] as const;
 /** Broker settings that the table requires. */
 export const TRANSACTION_TABLE_SETTINGS = {
   'transaction.state.log.num.partitions': '1',
@@ -74,14 +74,14 @@ export const TRANSACTION_TABLE_STATES = [
   'init, write',
   'init, add, commit',
   'init, add, abort',
-  'init, write, commit anew',
-  'init, write, abort anew',
-  'init, write, commit anew, write',
+  'init, write, commit v5',
+  'init, write, abort v5',
+  'init, write, commit v5, write',
   'init, add, init',
-  'init, add headless, commit',
-  'init, add headless, abort',
-  'init, add headless, commit anew',
-  'init, add headless, abort anew',
+  'init, add leaderless, commit',
+  'init, add leaderless, abort',
+  'init, add leaderless, commit v5',
+  'init, add leaderless, abort v5',
 ] as const;
 
 /** A producer with a transactional ID that is unique to one case. */
@@ -136,14 +136,14 @@ class TableProducer {
       const request = { transactionalId: this.transactionalId, transactionTimeoutMs: TIMEOUT_MS };
       await this.#until(INIT_PRODUCER_ID, 5, () => request);
     } else if (step.startsWith('add')) {
-      this.#isEnding = step === 'add headless';
-      await this.#until(ADD_PARTITIONS, 3, () => this.addBody(this.#isEnding ? 'headless' : 'begun'));
+      this.#isEnding = step === 'add leaderless';
+      await this.#until(ADD_PARTITIONS, 3, () => this.addBody(this.#isEnding ? 'leaderless' : 'begun'));
     } else if (step === 'write') {
       await this.#until(PRODUCE, 12, () => this.writeBody('begun'));
       this.#written.add('begun');
     } else {
       const isCommitted = step.startsWith('commit');
-      const version = step.endsWith('anew') ? 5 : FIRST_PROTOCOL.endTxn;
+      const version = step.endsWith('v5') ? 5 : FIRST_PROTOCOL.endTxn;
       await this.#until(END_TXN, version, () => this.identity({ committed: isCommitted }));
       if (version === 5) this.#written.clear();
       await this.describe();
