@@ -32,7 +32,7 @@ const SETTINGS = {
 const DEVIATIONS: Readonly<Record<string, string>> = {
   'DescribeUserScramCredentials | denied | missing':
     'Odradek sets only the top-level error; Kafka repeats it for an empty user name',
-  'DescribeUserScramCredentials | denied | there':
+  'DescribeUserScramCredentials | denied | existing':
     'Odradek sets only the top-level error; Kafka repeats it for an empty user name',
 };
 
@@ -87,7 +87,7 @@ async function answersOf(broker: BrokerProcess, wanted: string[] | null): Promis
     for (const [i, name] of names.entries()) {
       const makeRequest = ACL_CASES[name] as (typeof ACL_CASES)[string];
       for (const client of ['denied', 'describing', 'allowed'] as const)
-        for (const thing of ['missing', 'there'] as const) {
+        for (const thing of ['missing', 'existing'] as const) {
           const world = (worlds[i] as (typeof worlds)[number])[thing];
           const answer = await ask(client, makeRequest(world));
           answers.set(
@@ -129,7 +129,7 @@ async function servedCases(ask: Ask): Promise<string[]> {
 type Ask = (request: AclRequest) => Promise<object | null>;
 
 /** Creates a topic and a group for each case. Returns their names along with names that do not exist. */
-async function worldsOf(count: number, ask: Ask): Promise<{ there: CaseNames; missing: CaseNames }[]> {
+async function worldsOf(count: number, ask: Ask): Promise<{ existing: CaseNames; missing: CaseNames }[]> {
   const numbers = Array.from({ length: count }, (_, i) => String(i).padStart(3, '0'));
   const shape = { numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] };
   const topics = numbers.map((number) => ({ name: `topic-${number}`, ...shape }));
@@ -173,7 +173,7 @@ async function worldsOf(count: number, ask: Ask): Promise<{ there: CaseNames; mi
       WAIT,
     );
   return numbers.map((number) => ({
-    there: {
+    existing: {
       topic: `topic-${number}`,
       topicId: ids.get(`topic-${number}`) ?? '',
       group: `group-${number}`,

@@ -157,11 +157,11 @@ test('odradek acls adds, lists and removes ACLs', async (t) => {
   const broker = await startBroker(t);
   const cli = new Cli(broker.bootstrap);
   const bare = await cli.call(['acls', 'list']);
-  assert.match(bare.stderr, /There are no such access rights/);
+  assert.match(bare.stderr, /No matching ACLs found/);
   // All clients are ANONYMOUS, so the first cluster ACL must keep this client authorized.
   await cli.text(['acls', 'add', 'cluster', '-u', 'ANONYMOUS', '-o', 'alter,describe']);
   const added = await cli.text(['acls', 'add', 'topic', 'a', 'b', '--user', 'anna', '-o', 'read,write']);
-  assert.equal(added, 'Added 4 access rights.\n');
+  assert.equal(added, 'Added 4 ACLs.\n');
   await cli.text(['acls', 'add', 'group', 'app-', '--prefixed', '-u', 'User:bert', '-o', 'read', '--deny']);
   assert.equal(
     await cli.text(['acls', 'list']),
@@ -176,7 +176,7 @@ User:bert       deny        read       group    app-…          *
 `,
   );
   const removed = await cli.text(['acls', 'remove', 'topic', 'a', '-u', 'anna', '-o', 'write', '--yes']);
-  assert.equal(removed, 'Removed 1 access right.\n');
+  assert.equal(removed, 'Removed 1 ACL.\n');
   const left = (await cli.json(['acls', 'list', 'topics', '-u', 'anna'])) as {
     name: string;
     operation: string;

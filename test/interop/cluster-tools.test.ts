@@ -53,7 +53,7 @@ const FILES = {
   MOVED: moves([3, 2], [2]),
   /** Targets broker 3, which is down when this plan is executed. */
   STUCK: moves([1, 3], [2]),
-  STRANGE: moves([1, 9], [1, 1], [1]),
+  INVALID: moves([1, 9], [1, 1], [1]),
 } as const;
 
 const CREATION: readonly Step[] = [
@@ -72,7 +72,7 @@ const CREATION: readonly Step[] = [
 const BEFORE_MOVES: readonly Step[] = [
   ['moves', '--list'],
   ['moves', '--cancel --reassignment-json-file MOVED'],
-  ['moves', '--execute --reassignment-json-file STRANGE'],
+  ['moves', '--execute --reassignment-json-file INVALID'],
   ['moves', '--execute --reassignment-json-file MOVED --disallow-replication-factor-change'],
   ['moves', '--execute --reassignment-json-file MOVED --throttle 100000000'],
 ];

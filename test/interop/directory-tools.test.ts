@@ -43,8 +43,8 @@ const PLACES = {
   FIRST: ['1a 2b', '2a 3b', '3a 1b'],
   SECOND: ['1b 2b', '2any 3a', '3a 1b'],
   /** Moves one replica to a specific directory on another broker. */
-  AWAY: ['3b 2b'],
-  NOWHERE: ['1c 2b'],
+  REMOTE: ['3b 2b'],
+  INVALID: ['1c 2b'],
 } as const;
 
 const PLACING: readonly Step[] = [
@@ -60,25 +60,25 @@ const MOVING: readonly Step[] = [
   ['dirs', '--describe --topic-list missing'],
   ['dirs', '--describe --broker-list 1,7'],
   ['dirs', '--broker-list 1'],
-  ['moves', '--execute --reassignment-json-file NOWHERE'],
+  ['moves', '--execute --reassignment-json-file INVALID'],
   ['moves', '--execute --reassignment-json-file SECOND --replica-alter-log-dirs-throttle 100000000'],
 ];
 
 const MOVED: readonly Step[] = [
   ['moves', '--verify --reassignment-json-file SECOND'],
   ['dirs', '--describe --topic-list placed'],
-  ['moves', '--execute --reassignment-json-file AWAY'],
+  ['moves', '--execute --reassignment-json-file REMOTE'],
 ];
 
-const AWAY: readonly Step[] = [
-  ['moves', '--verify --reassignment-json-file AWAY'],
+const AFTER_REMOTE_PLAN_STEPS: readonly Step[] = [
+  ['moves', '--verify --reassignment-json-file REMOTE'],
   ['dirs', '--describe --topic-list placed'],
   ['topics', '--describe --topic placed'],
 ];
 
 const FAILED: readonly Step[] = [
   ['dirs', '--describe --topic-list placed'],
-  ['moves', '--verify --reassignment-json-file AWAY'],
+  ['moves', '--verify --reassignment-json-file REMOTE'],
   ['moves', '--execute --reassignment-json-file SECOND'],
   ['topics', '--describe --topic placed'],
 ];
@@ -126,8 +126,8 @@ test('log directory tools print the same output on Odradek and Kafka clusters', 
   await compare('placed', MOVING);
   await all((side) => side.untilIn('SECOND'));
   await compare('moved', MOVED);
-  await all((side) => side.untilIn('AWAY'));
-  await compare('away', AWAY);
+  await all((side) => side.untilIn('REMOTE'));
+  await compare('remote', AFTER_REMOTE_PLAN_STEPS);
   await all((side) => side.loseDirectory());
   await compare('failed directory', FAILED);
   t.diagnostic(`${count - different.length} of ${count} steps have matching output`);

@@ -57,11 +57,11 @@ test('the quorum and feature tools print the same output for Odradek and Apache 
     const servers = ['--bootstrap-server', node.bootstrap];
     const controllers = ['--bootstrap-controller', `127.0.0.1:${kafka.controllerPort}`];
     const uses = [
-      ...USES.map((use) => ({ use, nodes: servers })),
-      ...CONTROLLER_USES.map((use) => ({ use, nodes: controllers })),
+      ...USES.map((invocation) => ({ invocation, nodes: servers })),
+      ...CONTROLLER_USES.map((invocation) => ({ invocation, nodes: controllers })),
     ];
-    for (const { use, nodes } of uses) {
-      const [tool, ...args] = use;
+    for (const { invocation, nodes } of uses) {
+      const [tool, ...args] = invocation;
       const options = { timeoutMs: 60_000, expectCodes: 'any' } as const;
       const { code, stdout, stderr } = await tools.run(tool, [...nodes, ...args], options);
       answered.push(`> ${args.join(' ')}\n${code}\n${comparable(stdout)}\n${comparable(stderr)}`);
@@ -104,13 +104,13 @@ test('after a metadata.version upgrade from 3.6, Odradek registers again with it
   t.after(() => odradek.dispose());
   await odradek.start();
   const { bootstrap } = odradek;
-  const use = async (tool: string, ...args: string[]): Promise<string> =>
+  const runTool = async (tool: string, ...args: string[]): Promise<string> =>
     (await tools.run(tool, ['--bootstrap-server', bootstrap, ...args], { timeoutMs: 60_000 })).stdout;
-  assert.match(await use(FEATURES, 'describe'), /metadata\.version\s.*FinalizedVersionLevel: 3\.6-IV2/);
-  await use('org.apache.kafka.tools.TopicCommand', '--create', '--topic', 'before', '--partitions', '2');
-  await use(FEATURES, 'upgrade', '--release-version', '4.2');
-  assert.match(await use(FEATURES, 'describe'), /metadata\.version\s.*FinalizedVersionLevel: 4\.2-IV1/);
-  await use('org.apache.kafka.tools.TopicCommand', '--create', '--topic', 'after', '--partitions', '2');
+  assert.match(await runTool(FEATURES, 'describe'), /metadata\.version\s.*FinalizedVersionLevel: 3\.6-IV2/);
+  await runTool('org.apache.kafka.tools.TopicCommand', '--create', '--topic', 'before', '--partitions', '2');
+  await runTool(FEATURES, 'upgrade', '--release-version', '4.2');
+  assert.match(await runTool(FEATURES, 'describe'), /metadata\.version\s.*FinalizedVersionLevel: 4\.2-IV1/);
+  await runTool('org.apache.kafka.tools.TopicCommand', '--create', '--topic', 'after', '--partitions', '2');
   await odradek.stop();
   const log = `${kafka.dataDirectory}/__cluster_metadata-0/00000000000000000000.log`;
   const dump = await tools.run(
@@ -127,7 +127,7 @@ test('after a metadata.version upgrade from 3.6, Odradek registers again with it
 
   await kafka.process.start();
   t.after(() => kafka.process.dispose());
-  const topics = await use('org.apache.kafka.tools.TopicCommand', '--list');
+  const topics = await runTool('org.apache.kafka.tools.TopicCommand', '--list');
   assert.deepEqual(topics.trim().split('\n').sort(), ['after', 'before']);
 });
 

@@ -42,14 +42,14 @@ test('client quotas', async (t) => {
     const of = ['user=bob', 'client-id'];
     assert.equal(
       await cli.text(['quotas', 'set', ...of, 'consumer_byte_rate=5', 'request_percentage=2.5']),
-      'Altered the quotas of user bob, client-id (default).\n',
+      'Updated quotas for user bob, client-id (default).\n',
     );
     await cli.text(['quotas', 'set', 'user=bob', 'consumer_byte_rate=7']);
     assert.match(await cli.text(['quotas', 'list', ...of]), /^bob +\(default\) +request_percentage +2\.5$/m);
     await cli.text(['quotas', 'remove', ...of, 'request_percentage']);
     assert.equal(
       await cli.text(['quotas', 'remove', ...of]),
-      'Removed consumer_byte_rate of user bob, client-id (default).\n',
+      'Removed consumer_byte_rate for user bob, client-id (default).\n',
     );
     assert.deepEqual(await cli.json(['quotas', 'list', 'user=bob']), [
       { entity: { user: 'bob' }, quotas: { consumer_byte_rate: 7 } },
@@ -62,13 +62,13 @@ test('client quotas', async (t) => {
       (await cli.failure(['quotas', ...words])).stderr.split('\n')[0];
     assert.equal(
       await refused('set', 'user=bob', 'produce_byte_rate=5'),
-      'odradek: there is no quota produce_byte_rate (did you mean producer_byte_rate?)',
+      'odradek: unknown quota produce_byte_rate (did you mean producer_byte_rate?)',
     );
     assert.equal(
       await refused('set', 'user=bob', 'producer_byte_rate=0'),
-      'odradek: producer_byte_rate=0 is not a number above 0',
+      'odradek: invalid value "0" for quota producer_byte_rate: expected a positive number',
     );
-    assert.match((await refused('set', 'producer_byte_rate=5')) ?? '', /say whose quota/);
+    assert.match((await refused('set', 'producer_byte_rate=5')) ?? '', /no entity specified/);
     assert.match((await refused('set', 'user=bob', 'producer_byte_rate=0.5')) ?? '', /fractional/);
   });
 

@@ -128,7 +128,7 @@ test('clients authenticate with unsigned tokens when no JWKS endpoint is configu
   ]);
 
   await t.test('the broker logs a warning about unsigned tokens', () => {
-    assert.match(secured.process.lines.join('\n'), /listener SASL_PLAINTEXT can log in as anybody/);
+    assert.match(secured.process.lines.join('\n'), /Listener SASL_PLAINTEXT accepts unsigned OAuth tokens/);
   });
 
   await t.test('kcat produces and consumes', async () => {
@@ -312,7 +312,7 @@ ${prefix}.sasl.oauthbearer.expected.audience=kafka`,
     assert.match(listed.stdout, /spools/, listed.stderr);
     assert.match(
       (await list('wrong', 'guess')).stderr,
-      /gives no token: it answers with status 401 \(invalid_client\)/,
+      /token request failed: the identity provider responded with status 401 \(invalid_client\)/,
     );
   });
 

@@ -52,7 +52,7 @@ class Secured {
     this.process.launch();
     await eventually(
       'the startup hints are printed',
-      () => this.process.lines.some((line) => / Ctrl-C stops/.test(line)),
+      () => this.process.lines.some((line) => /Press Ctrl-C to stop/.test(line)),
       LIMIT,
     );
   }
@@ -84,7 +84,7 @@ test('kcat, kafkajs, Java and the CLI connect with the settings that a secure cl
   const kcat = toolOrSkip(t, 'kcat');
   if (tools === null || kcat === null) return;
   const cluster = await Secured.start(t, ['--nodes', '3']);
-  const servers = cluster.pasted(/certificate at (\S+)\./);
+  const servers = cluster.pasted(/Clients of (\S+) need a certificate/);
   const file = cluster.pasted(/kcat -F (\S+)/);
   await run(kcat, ['-F', file, '-P', '-t', 'lines'], { ...LIMIT, input: TEXT });
   const read = await run(kcat, ['-F', file, '-C', '-t', 'lines', '-e', '-q'], LIMIT);
@@ -99,7 +99,12 @@ test('kcat, kafkajs, Java and the CLI connect with the settings that a secure cl
   t.after(() => admin.disconnect());
   assert.deepEqual((await admin.listTopics()).sort(), ['lines']);
 
-  const config = ['--bootstrap-server', servers, '--command-config', cluster.pasted(/properties in (\S+)/)];
+  const config = [
+    '--bootstrap-server',
+    servers,
+    '--command-config',
+    cluster.pasted(/client properties from (\S+)/),
+  ];
   const java = await tools.run('org.apache.kafka.tools.TopicCommand', [...config, '--describe'], LIMIT);
   assert.match(java.stdout, /Topic: lines\s.*ReplicationFactor: 3/);
 
@@ -122,7 +127,7 @@ test('SCRAM and certificate users of a secure node need ACLs to produce', async 
   const node = await Secured.start(t, []);
   await node.odradek(node.pasted(/odradek (profile create .*)/));
   await node.odradek('topics create lines');
-  const passwords = node.pasted(/for SASL_SSL at (\S+):/);
+  const passwords = node.pasted(/for SASL_SSL on (\S+):/);
   const added = await node.odradek(node.pasted(/odradek (users add ben .*)/));
   await node.odradek(node.pasted(/odradek (certificates anna .*)/));
   const kafkajs = new Kafka({
@@ -172,9 +177,15 @@ test('a restart reuses existing certificates and renews any that expire soon', a
 });
 
 const REFUSED: readonly (readonly [words: string, message: RegExp])[] = [
-  ['--config server.properties', /--secure and --config cannot be combined/],
-  ['--set listeners=PLAINTEXT://:9092', /PLAINTEXT:\/\/:9092 asks for none: give PLAINTEXT the protocol/],
-  ['--nodes 3 --set ssl.client.auth=none', /SSL:\/\/127\.0\.0\.1:9092 asks for none: set .*=required/],
+  ['--config server.properties', /--secure cannot be combined with --config/],
+  [
+    '--set listeners=PLAINTEXT://:9092',
+    /PLAINTEXT:\/\/:9092 allows anonymous clients; map PLAINTEXT to SASL_SSL or SSL/,
+  ],
+  [
+    '--nodes 3 --set ssl.client.auth=none',
+    /SSL:\/\/127\.0\.0\.1:9092 allows anonymous clients; set .*=required/,
+  ],
 ];
 for (const [words, message] of REFUSED)
   test(`--secure ${words} is rejected with a one-line error`, async () => {
