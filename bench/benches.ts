@@ -1,4 +1,4 @@
-/** The benchmarks there are, in the order in which they run. */
+/** Registry of all benchmarks, in execution order. */
 import type { Row } from './harness.ts';
 import { clusterRows } from './rows/cluster.ts';
 import { codecRows } from './rows/codec.ts';
@@ -21,23 +21,22 @@ import { smallRows } from './rows/small.ts';
 import { startRows } from './rows/start.ts';
 import { transactionRows } from './rows/transactions.ts';
 
-/** One benchmark: `npm run bench -- <name>`. */
+/** A benchmark, run with `npm run bench -- <name>`. */
 export interface Bench {
   readonly name: string;
-  /** What its table shows. */
+  /** Heading of the result table. */
   readonly title: string;
   /**
-   * True if it tells how long something takes, and not only how much processor time: the machine's processors
-   * are kept awake meanwhile.
+   * Set if the benchmark measures wall-clock time, not just CPU time. CPUs are kept from halting while it
+   * runs.
    */
   readonly isTimed?: true;
-  /** True if the broker of a former commit can run beside. */
+  /** Set if the benchmark can compare against the broker of another commit. */
   readonly comparesCommits?: true;
-  /** @param former checkout of that commit, built */
+  /** @param baseline path of the built checkout to compare against */
   run(former?: string): Promise<Row[]>;
 }
 
-/** All of them. */
 export const BENCHES: readonly Bench[] = [
   { name: 'start', title: 'Start and idle memory', isTimed: true, run: startRows },
   {

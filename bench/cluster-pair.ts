@@ -1,6 +1,4 @@
-/**
- * A cluster of Odradek and one of Apache Kafka, three nodes each, that run side by side under the same load.
- */
+/** Runs a three-node Odradek cluster and a three-node Apache Kafka cluster side by side. */
 import { Admin, type NewTopic } from '../src/client/admin.ts';
 import type { ClientPorts } from '../src/client/cluster.ts';
 import type { ClusterNode } from '../test/harness/cluster/cluster-node.ts';
@@ -17,12 +15,12 @@ const NODES = 3;
 const SETTINGS = {
   'default.replication.factor': String(NODES),
   'min.insync.replicas': '2',
-  // What is sealed is made durable, beside what is measured.
+  // Avoid segment rolls: the fsync of a rolled segment would disturb the measurement.
   'log.segment.bytes': '2147483647',
 };
 const IN_TIME = { timeoutMs: 60_000, intervalMs: 100 };
 
-/** Three nodes of one program, and a client's way to them. */
+/** A three-node Odradek or Kafka cluster, with the client ports needed to connect to it. */
 export class BenchCluster {
   readonly name: string;
   readonly nodes: readonly ClusterNode[];
@@ -38,17 +36,17 @@ export class BenchCluster {
     this.ports = ports;
   }
 
-  /** CPU seconds that all nodes have used. */
+  /** Total CPU seconds used by all nodes. */
   get cpuSeconds(): number {
     return this.nodes.reduce((sum, { process }) => sum + cpuSeconds(process.pid), 0);
   }
 
-  /** The node whose controller is active. */
+  /** Returns the node that is the active controller. */
   async controller(): Promise<ClusterNode> {
     return await leaderOf(this.#cluster);
   }
 
-  /** Makes a topic; resolves once all replicas of all partitions are in sync. */
+  /** Creates a topic and waits until every partition has a full ISR. */
   async createTopic(topic: NewTopic): Promise<void> {
     const admin = new Admin(this.ports, { bootstrap: this.bootstrap });
     try {
@@ -61,7 +59,7 @@ export class BenchCluster {
     await eventually(`${topic.name} is in sync`, async () => await this.#isInSync(topic.name), IN_TIME);
   }
 
-  /** Partitions of a topic by the node that leads them. */
+  /** Returns the topic's partitions, grouped by leader. */
   async leaders(topic: string): Promise<ReadonlyMap<ClusterNode, readonly number[]>> {
     const partitions = await this.#partitionsOf(topic);
     return new Map(
@@ -72,7 +70,7 @@ export class BenchCluster {
     );
   }
 
-  /** By the word of every node: each hears of a topic for itself. */
+  /** Queries every node, because each applies metadata updates independently. */
   async #isInSync(topic: string): Promise<boolean> {
     for (const address of this.bootstrap) {
       const partitions = await this.#partitionsOf(topic, [address]);
@@ -92,7 +90,7 @@ export class BenchCluster {
   }
 }
 
-/** Runs both clusters for `use`. */
+/** Starts both clusters, runs `use`, then shuts them down. */
 export async function withClusters<T>(
   use: (own: BenchCluster, other: BenchCluster) => Promise<T>,
 ): Promise<T> {
@@ -102,7 +100,7 @@ export async function withClusters<T>(
   );
 }
 
-/** Runs one cluster for `use`. */
+/** Starts one cluster, runs `use`, then shuts it down. */
 export async function withCluster<T>(
   program: NodeProgram,
   use: (cluster: BenchCluster) => Promise<T>,

@@ -1,5 +1,6 @@
 /**
- * What every benchmark needs: servers as child processes, their CPU and memory, bare C programs, and load.
+ * Shared benchmark utilities: server processes, CPU and memory accounting, bare C programs and load
+ * generation.
  */
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import {
@@ -21,80 +22,71 @@ import { createInterface } from 'node:readline';
 import { profilerArguments, recordNative } from './profiling.ts';
 import { apiVersionsFrame, framed } from './requests.ts';
 
-/** The checkout. */
+/** Root of the repository. */
 export const ROOT = resolve(import.meta.dirname, '..');
 
-/** One line of a printed table. */
+/** A row of a result table. */
 export interface Row {
-  /** What was measured. */
   readonly what: string;
-  /** The figure, with its unit. */
+  /** The measured value, with its unit. */
   readonly measured: string;
-  /** What ran beside it in the same run, or what the figure may be at most. */
+  /** The reference value measured in the same run, or the target limit. */
   readonly beside: string;
-  /** The ratio to what ran beside it, or whether the bound holds. */
+  /** The ratio to the reference value, or whether the limit was met. */
   readonly ratio: string;
-  /** Longest time for which the broker's loop did nothing else, where that was watched. */
+  /** Longest event loop stall of the broker, if it was monitored. */
   readonly stall?: string;
 }
 
-/** What a broker's loop did since the last report; see `probe.mjs`. */
+/** Event loop statistics of a broker since the previous report; see `probe.mjs`. */
 export interface LoopReport {
-  /** Longest time by which a timer came late: somebody kept the loop for so long. */
+  /** Longest timer delay, which is the longest time the event loop was blocked. */
   readonly longestStallMs: number;
   readonly p99StallMs: number;
 }
 
-/** A server under measurement. */
+/** A server process under test. */
 export interface Server {
   readonly pid: number;
   readonly port: number;
-  /**
-   * Milliseconds from the start of the process to its first answer on the port; 0 where that was not awaited.
-   */
+  /** Time from process start to the first response; 0 if not measured. */
   readonly firstAnswerMs: number;
-  /** What the loop of a broker that was started with `watchLoop` did since the last call. */
+  /** Returns event loop statistics since the previous call. Requires `watchLoop`. */
   loop(): Promise<LoopReport>;
   stop(): Promise<void>;
 }
 
-/** CPU seconds, user and system, that the threads of a process have used so far. Linux only. */
+/** Returns the user and system CPU time of all live threads of a process. Linux only. */
 export function cpuSeconds(pid: number): number {
   let nanoseconds = 0;
   for (const thread of readdirSync(`/proc/${pid}/task`)) {
     try {
       nanoseconds += Number(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8').split(' ')[0]);
     } catch {
-      // The thread ended between the two reads.
+      // The thread exited after the directory was listed.
     }
   }
   return nanoseconds / 1e9;
 }
 
-/**
- * Seconds for which the processors of this virtual machine had work and the host gave them to others, since
- * the start of the machine. Linux only.
- */
+/** Returns the CPU steal time of this virtual machine since boot. Linux only. */
 export function stolenSeconds(): number {
   const [, , , , , , , , stolen] = readFileSync('/proc/stat', 'utf8').split(/\s+/, 9);
   return Number(stolen) / 100;
 }
 
-/** Resident memory of a process in bytes. Linux only. */
+/** Returns the resident set size of a process. Linux only. */
 export function residentBytes(pid: number): number {
   return Number(/VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) * 1024;
 }
 
-/** What a bare program is made of beside its own source and `frames.h`. */
+/** Sources that a bare program needs in addition to its own file and `frames.h`. */
 const MORE_SOURCES: Readonly<Record<string, readonly string[]>> = {
   ingest: ['native/checksum.c'],
   recover: ['native/checksum.c'],
 };
 
-/**
- * Compiles a bare program of `bench/limits/` when it is older than its sources; returns the path of the
- * binary.
- */
+/** Compiles a program in `bench/limits/` if it is out of date, and returns the path of the binary. */
 export function bareProgram(name: string): string {
   const sources = [`bench/limits/${name}.c`, ...(MORE_SOURCES[name] ?? [])].map((path) => join(ROOT, path));
   const binary = join(ROOT, '.build/bench', name);
@@ -107,7 +99,7 @@ export function bareProgram(name: string): string {
   return binary;
 }
 
-/** A directory that is removed when `use` is done. */
+/** Runs `use` with a temporary directory and removes it afterwards. */
 export async function withDirectory<T>(use: (directory: string) => Promise<T>): Promise<T> {
   const directory = mkdtempSync(join(tmpdir(), 'odradek-bench-'));
   try {
@@ -117,7 +109,7 @@ export async function withDirectory<T>(use: (directory: string) => Promise<T>): 
   }
 }
 
-/** A port that was free a moment ago. */
+/** Returns a free port. Another process may take it before the caller binds it. */
 export async function freePort(): Promise<number> {
   const server = net.createServer();
   await new Promise<void>((done) => server.listen(0, '127.0.0.1', done));
@@ -126,25 +118,24 @@ export async function freePort(): Promise<number> {
   return port;
 }
 
-/** How a broker is started. */
 export interface BrokerOptions {
-  /** Flags after those for port and directory. */
+  /** Extra command-line arguments, appended after the port and data directory. */
   readonly settings?: readonly string[];
-  /** Watches the loop, which costs about one percent of a core. */
+  /** Monitors event loop delay, at a cost of about 1% of a core. */
   readonly watchLoop?: boolean;
-  /** File that gets what the broker logs. */
+  /** File that receives the broker's log output. */
   readonly logFile?: string;
-  /** Root of the checkout whose bundled broker is started; this one when left out. */
+  /** Checkout whose bundled broker is started. Defaults to this repository. */
   readonly checkout?: string;
 }
 
-/** Brokers that run: one that a failed benchmark leaves behind ends with this process. */
+/** Running brokers, killed on exit so that a failed benchmark leaks no processes. */
 const brokers = new Set<ChildProcess>();
 process.on('exit', () => {
   for (const broker of brokers) broker.kill('SIGKILL');
 });
 
-/** Starts the bundled broker on `directory` and waits for its first answer to ApiVersions. */
+/** Starts the bundled broker on `directory` and waits for its first ApiVersions response. */
 export async function startBroker(
   directory: string,
   options: BrokerOptions | readonly string[] = {},
@@ -184,7 +175,7 @@ export async function startBroker(
   return server(child, port, firstAnswerMs);
 }
 
-/** Starts the broker of another checkout, on a directory of its own that is removed when it stops. */
+/** Starts the broker of another checkout on a temporary directory that is removed at shutdown. */
 export async function startFormer(checkout: string): Promise<Server> {
   const directory = mkdtempSync(join(tmpdir(), 'odradek-bench-'));
   const remove = () => rmSync(directory, { recursive: true, force: true });
@@ -197,7 +188,7 @@ export async function startFormer(checkout: string): Promise<Server> {
   return { ...former, stop };
 }
 
-/** Starts a bare server, which prints its port. */
+/** Starts a bare server and reads its port from stdout. */
 export async function startBare(name: string, args: readonly string[] = []): Promise<Server> {
   const child = spawn(bareProgram(name), args, { stdio: ['ignore', 'pipe', 'inherit'] });
   const port = await new Promise<number>((done, failed) => {
@@ -207,33 +198,33 @@ export async function startBare(name: string, args: readonly string[] = []): Pro
   return server(child, port, 0);
 }
 
-/** What the load program is told; frames have their size prefixes. */
+/** Options of the load generator, `limits/load.c`. Frames include their size prefix. */
 export interface LoadOptions {
   readonly frames: readonly Buffer[];
   readonly connections: number;
   /** Frames in flight on each connection. */
   readonly depth?: number;
   readonly seconds: number;
-  /** Ends after so many answers, if they come before the time is over. */
+  /** Stops after this many responses, unless the time limit is reached first. */
   readonly answers?: number;
   /**
-   * Frames a second over all connections, whatever the answers do. Unless `idle`, the client then runs before
-   * everybody else, where the system allows that.
+   * Open-loop request rate per second, across all connections. Unless `idle` is set, the client runs at
+   * real-time priority where the system permits it.
    */
   readonly rate?: number;
-  /** 1: throws large answers away in the kernel instead of reading them. */
+  /** Discards large responses in the kernel instead of reading them. */
   readonly discard?: 1;
-  /** 1: runs only while nobody else wants the processor. */
+  /** Runs the client at idle priority (SCHED_IDLE). */
   readonly idle?: 1;
 }
 
-/** What the load program saw. */
+/** JSON output of the load generator. */
 export interface LoadReport {
   readonly answers: number;
   readonly seconds: number;
   readonly sentBytes: number;
   readonly receivedBytes: number;
-  /** Smallest and largest answer, bytes. */
+  /** Smallest and largest response size, in bytes. */
   readonly smallest: number;
   readonly largest: number;
   readonly p50Us: number;
@@ -241,10 +232,10 @@ export interface LoadReport {
   readonly maxUs: number;
 }
 
-/** What the load program has said of itself, which is shown once. */
+/** Load generator warnings already printed, so that each appears only once. */
 const warnings = new Set<string>();
 
-/** Runs the load program against a port, beside whatever else goes on. */
+/** Runs the load generator against a port in a child process. */
 export async function loadBeside(port: number, options: LoadOptions): Promise<LoadReport> {
   const { frames, seconds, ...rest } = options;
   return await withDirectory(async (directory) => {
@@ -267,19 +258,19 @@ export async function loadBeside(port: number, options: LoadOptions): Promise<Lo
   });
 }
 
-/** Many connections held open by another process. */
+/** A set of connections held open by a child process. */
 export interface Held {
   /**
-   * The next line it prints: when the first and the last further answer came, microseconds of the monotonic
-   * clock.
+   * Waits for the next response on every connection. Returns the arrival times of the first and last, in
+   * microseconds on the monotonic clock.
    */
   answered(): Promise<{ readonly firstUs: number; readonly lastUs: number }>;
   end(): Promise<void>;
 }
 
 /**
- * Opens connections and sends one frame on each. @param answered whether these are answered at once (then it
- * waits for that), or are to wait at the server.
+ * Opens connections and sends one frame on each.
+ * @param expectResponses true to wait for the responses; false if the server is expected to delay them
  */
 export async function hold(
   port: number,
@@ -314,7 +305,7 @@ export async function hold(
   });
 }
 
-/** CPU seconds of a server for a load, and what the load saw. */
+/** Runs a load and returns its report together with the server's CPU time. */
 export async function measured(
   target: Server,
   options: LoadOptions,
@@ -324,13 +315,12 @@ export async function measured(
   return { ...report, cpuSeconds: cpuSeconds(target.pid) - before };
 }
 
-/** The middle of some figures. */
 export function median(figures: readonly number[]): number {
   const sorted = [...figures].sort((a, b) => a - b);
   return sorted[sorted.length >> 1] ?? Number.NaN;
 }
 
-/** Does what `use` does while no processor of this machine halts: `limits/awake.c` says why. */
+/** Runs `use` while keeping all CPUs from halting. See `limits/awake.c` for the rationale. */
 export async function withProcessorsAwake<T>(use: () => Promise<T>): Promise<T> {
   const child = spawn(bareProgram('awake'), { stdio: ['pipe', 'ignore', 'inherit'] });
   try {
@@ -340,19 +330,16 @@ export async function withProcessorsAwake<T>(use: () => Promise<T>): Promise<T> 
   }
 }
 
-/**
- * Drops what the page cache holds of files that are durable, which takes no rights: the next reads come from
- * the device.
- */
+/** Evicts files from the page cache so that the next reads hit the device. Requires no privileges. */
 export function evictFiles(paths: readonly string[]): void {
   execFileSync(bareProgram('evict'), paths);
 }
 
 /**
- * Has the page cache take so many bytes and give them up again. A virtual machine gets its memory from the
- * host at the first touch, which costs many times what writing to it does, and would be counted to whoever
- * comes first. The host takes back what has been free for some seconds, so this comes right before what is
- * measured.
+ * Pre-faults memory by filling `bytes` of page cache and releasing it. In a virtual machine the first touch
+ * of a page faults it in from the host, which costs far more than the write and would be charged to whichever
+ * process runs first. Call this right before measuring: the host reclaims memory that stays free for a few
+ * seconds.
  */
 export function touchMemory(bytes: number, directory = tmpdir()): void {
   const path = join(directory, `odradek-touched-${process.pid}`);
@@ -361,7 +348,7 @@ export function touchMemory(bytes: number, directory = tmpdir()): void {
   rmSync(path);
 }
 
-/** Paths of the log files of a partition. */
+/** Returns the paths of a partition's segment files, in offset order. */
 export function logFiles(directory: string, topicPartition: string): string[] {
   const folder = join(directory, topicPartition);
   return readdirSync(folder)
@@ -370,14 +357,17 @@ export function logFiles(directory: string, topicPartition: string): string[] {
     .map((name) => join(folder, name));
 }
 
-/** Bytes of the log files of a partition. */
+/** Returns the total size of a partition's segment files. */
 export function logBytes(directory: string, topicPartition: string): number {
   let bytes = 0;
   for (const path of logFiles(directory, topicPartition)) bytes += statSync(path).size;
   return bytes;
 }
 
-/** Runs a program to its end and returns what it printed. @throws Error when it fails */
+/**
+ * Runs a program to completion and returns its stdout.
+ * @throws Error if the exit code is not 0
+ */
 export function output(program: string, args: readonly string[]): string {
   const run = spawnSync(program, args, { encoding: 'utf8' });
   if (run.status !== 0) throw new Error(`${program} failed: ${run.stderr}`);
@@ -404,7 +394,7 @@ function server(child: ChildProcess, port: number, firstAnswerMs: number): Serve
   };
 }
 
-/** Asks for ApiVersions until it is answered; connecting is tried again each millisecond. */
+/** Polls with ApiVersions every millisecond until the broker responds. */
 async function firstAnswer(port: number, child: ChildProcess): Promise<void> {
   const deadline = performance.now() + 30_000;
   while (performance.now() < deadline) {
@@ -416,7 +406,9 @@ async function firstAnswer(port: number, child: ChildProcess): Promise<void> {
   throw new Error('the broker did not answer within 30 s');
 }
 
-/** Sends one request on a connection of its own; the first bytes of the answer, null if there is none. */
+/**
+ * Sends one request on a new connection. Returns the first chunk of the response, or null if there is none.
+ */
 export function ask(port: number, request: Buffer): Promise<Buffer | null> {
   return new Promise((done) => {
     const socket = net.connect(port, '127.0.0.1', () => socket.write(request));

@@ -1,8 +1,9 @@
-// Runs the benchmarks and prints a table for each: `npm run bench`, or `npm run bench -- fetch ingest` for
-// some of them. With `--write` the tables also go into docs/performance.md, in the place of those of the same
-// name. `--profile` shows where the brokers spent their time.
-// `npm run bench -- against <commit> fetch ingest small` builds that commit and runs its broker beside this
-// one, in alternating turns.
+// Runs the benchmarks and prints a table for each. `npm run bench` runs all of them and `npm run bench --
+// fetch ingest` a subset. `--write` also replaces the corresponding tables in docs/performance.md.
+// `--profile` shows where the brokers spent their time.
+//
+// `npm run bench -- against <commit> fetch ingest small` builds that commit and compares its broker with the
+// current one in alternating rounds.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

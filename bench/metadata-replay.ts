@@ -1,6 +1,6 @@
-// Loads the metadata of a large cluster from a snapshot, as a controller does at its start, then starts a
-// node on it, and prints what it took, as JSON. Run by bench/rows/metadata.ts in a process of its own, so
-// that the memory is that of this work.
+// Loads the metadata of a large cluster from a snapshot, as a controller does at startup, then starts a node
+// from the same snapshot and prints the measurements as JSON. bench/rows/metadata.ts runs this in a separate
+// process to isolate its memory usage.
 import { monitorEventLoopDelay, PerformanceObserver } from 'node:perf_hooks';
 import {
   closeSync,
@@ -30,18 +30,18 @@ const [path = '', topicText = '', partitionText = ''] = process.argv.slice(2);
 const TOPICS = Number(topicText);
 const PARTITIONS_A_TOPIC = Number(partitionText);
 const BROKERS = 300;
-/** Where the snapshot says that it ends. */
+/** End offset recorded in the snapshot. */
 const END_OFFSET = 10_000_001;
 
-/** What is printed. */
+/** The JSON output of this script. */
 export interface ReplayReport {
   readonly partitions: number;
   readonly fileBytes: number;
-  /** The controller's state alone. */
+  /** Cost of loading only the controller state. */
   readonly loaded: Strain;
   readonly longestStepMs: number;
   readonly snapshotMs: number;
-  /** A node, until it serves. */
+  /** Cost of starting a node until it serves requests. */
   readonly started: Strain;
 }
 
@@ -90,13 +90,13 @@ function write(source: Iterable<MetadataRecord>): number {
   return performance.now() - started;
 }
 
-/** What a stretch of work does to the loop. */
+/** Duration, event loop impact and heap growth of a piece of work. */
 interface Strain {
   readonly ms: number;
-  /** As the loop saw it, with what the garbage collector took. */
+  /** Longest event loop delay, including GC pauses. */
   readonly longestTurnMs: number;
   readonly longestPauseMs: number;
-  /** All of the garbage collector's pauses. */
+  /** Total GC pause time. */
   readonly pausesMs: number;
   readonly heapBytes: number;
 }
@@ -132,7 +132,7 @@ const config = developmentConfig(
 );
 let longestStepMs = 0;
 
-/** The same steps, with a look at how long the longest takes. */
+/** Wraps `steps` and records the duration of the longest step. */
 function* measured(steps: Steps<void>): Steps<void> {
   for (;;) {
     const before = performance.now();
@@ -143,7 +143,7 @@ function* measured(steps: Steps<void>): Steps<void> {
   }
 }
 
-/** All of a load: the records, and the image and the indexes that they make. */
+/** Replays the snapshot records, then builds the image and its indexes. */
 function* load(controller: Controller): Steps<void> {
   const file = openSync(path, 'r');
   const source = {
@@ -177,7 +177,7 @@ const loaded = await strainOf(
 const snapshotMs = write((controllers[0] as Controller).image.toRecords());
 controllers.length = 0;
 
-// A whole node on the same snapshot: its broker half follows what the controller half publishes.
+// Start a combined node from the same snapshot. Its broker applies the deltas that its controller publishes.
 const metadata = `${path}-node/__cluster_metadata-0`;
 mkdirSync(metadata, { recursive: true });
 copyFileSync(path, `${metadata}/${String(END_OFFSET).padStart(20, '0')}-0000000001.checkpoint`);

@@ -1,4 +1,4 @@
-/** A Java producer, and the longest time for which a partition acknowledges none of its writes. */
+/** Runs a Java producer and measures the longest time for which a partition acknowledges no writes. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -7,14 +7,14 @@ import type { KafkaTools } from '../test/harness/kafka-tools.ts';
 import { eventually } from '../test/harness/wait.ts';
 import { ROOT } from './harness.ts';
 
-/** With the default of 30 s, a frozen broker would only measure how long the client waits for it. */
+/** With the 30 s default, freezing a broker would only measure the client's request timeout. */
 const CLIENT_TIMEOUT_MS = 1_000;
 const WAIT = { timeoutMs: 30_000, intervalMs: 50 };
 
 /** Writes 50 records of 1 KB per second to each partition. */
 export class OutageMeter {
   readonly #child: ChildProcess;
-  /** By partition, in ms since the epoch. */
+  /** Time of the last acknowledgment per partition, in ms since the epoch. */
   readonly #acknowledgedMs: number[];
   readonly #kill = (): void => void this.#child.kill('SIGKILL');
   #longestMs = 0;
@@ -36,7 +36,7 @@ export class OutageMeter {
     createInterface({ input: child.stdout }).on('line', (line) => this.#onLine(line));
   }
 
-  /** The longest gap between two acknowledgements of one partition while `act` runs, in ms. */
+  /** Returns the longest gap between two acknowledgments of any partition while `action` runs, in ms. */
   async measure(act: () => Promise<void>): Promise<number> {
     await this.untilWritable();
     this.#longestMs = 0;
@@ -45,7 +45,10 @@ export class OutageMeter {
     return this.#longestMs;
   }
 
-  /** Waits for a new acknowledgement from every partition. @throws Error if the producer has lost a record */
+  /**
+   * Waits for a new acknowledgment from every partition.
+   * @throws Error if the producer has lost a record
+   */
   async untilWritable(): Promise<void> {
     const sinceMs = Date.now();
     const isDone = (): boolean => this.#failure !== null || this.#acknowledgedMs.every((ms) => ms > sinceMs);

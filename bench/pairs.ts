@@ -1,10 +1,10 @@
 /**
- * The broker and a bare program, or the broker of a former commit, under the same load, turn by turn, so that
- * what else the machine does meets both alike.
+ * Compares the broker with a bare program or a baseline commit under the same load. The two run in
+ * alternating rounds so that background noise affects both equally.
  */
 import { type LoadOptions, type LoadReport, measured, median, type Server } from './harness.ts';
 
-/** CPU per unit of one side: the median of its turns. */
+/** Results of one side. `cost` is CPU seconds per unit of work. */
 export interface Side {
   readonly cost: number;
   readonly p50Us: number;
@@ -13,26 +13,26 @@ export interface Side {
   readonly rate: number;
 }
 
-/** Both sides, and the median of the ratios of the turns. */
+/** The medians of both sides, and the median of the per-round cost ratios. */
 export interface Comparison {
   readonly broker: Side;
   readonly other: Side;
   readonly ratio: number;
 }
 
-/** One side's server and load. */
+/** A server and the load to run against it. */
 export interface Contender {
   readonly server: Server;
   readonly load: LoadOptions;
-  /** Units in what the load saw: bytes, answers. */
+  /** Extracts the units of work (bytes or responses) from a load report. */
   readonly units: (report: LoadReport) => number;
 }
 
-/** Turns of each side; `npm run bench -- --turns=15` sets another number. */
+/** Rounds per side. Override with `npm run bench -- --turns=15`. */
 const TURNS = Number(process.env.ODRADEK_BENCH_TURNS ?? 5);
 const WARM_UP_SECONDS = 1;
 
-/** Lets the two sides take turns, each as often the first of a turn as the other. */
+/** Measures both sides once per round, alternating which one runs first. */
 export async function compare(broker: Contender, other: Contender): Promise<Comparison> {
   for (const { server, load } of [broker, other])
     await measured(server, { ...load, seconds: WARM_UP_SECONDS });

@@ -1,4 +1,4 @@
-/** Load by librdkafka's own performance client: on Odradek and on Apache Kafka, which take turns. */
+/** Runs librdkafka's performance client against Odradek and Apache Kafka in alternating rounds. */
 import { run } from '../test/harness/run.ts';
 import { cpuSeconds, median, type Row, touchMemory } from './harness.ts';
 
@@ -7,14 +7,14 @@ const RECORD_BYTES = 1024;
 
 const WRITE = ['-P', '-p', '0', '-s', String(RECORD_BYTES), '-t'] as const;
 const READ = ['-C', '-p', '0', '-o', 'beginning', '-t'] as const;
-/** What the client does. */
+/** Client arguments for each workload. */
 const LOADS = {
   produce: [...WRITE, 'written'],
   consume: [...READ, 'read'],
 } as const;
 /**
- * The same in many small requests: V8 compiles what has been called thousands of times, and one turn with
- * large batches has three hundred.
+ * The same workloads with many small requests, for warm-up. V8 optimizes a function after thousands of calls,
+ * and a round with large batches makes only about 300 requests.
  */
 const SMALL_LOADS = {
   produce: [...WRITE, 'small', '-X', 'batch.num.messages=16'],
@@ -22,37 +22,36 @@ const SMALL_LOADS = {
 } as const;
 
 interface Figures {
-  /** CPU seconds of the broker a GB. */
+  /** Broker CPU seconds per GB. */
   readonly cost: number;
-  /** MB a second, as the client prints it. */
+  /** MB/s, as reported by the client. */
   readonly rate: number;
 }
 
-/** A broker that runs, and where the client finds it. */
+/** A running broker and its bootstrap address. */
 export interface LoadedBroker {
   readonly pid: number;
   readonly bootstrap: string;
 }
 
-/** What `PerformanceClient` is made of. */
 export interface PerformanceClientOptions {
-  /** Path of the program; see `performanceClient` of the harness. */
+  /** Path of the client binary; see `performanceClient` in the test harness. */
   readonly program: string;
-  /** Odradek, and Apache Kafka. */
+  /** Odradek first, then Apache Kafka. */
   readonly brokers: readonly [own: LoadedBroker, other: LoadedBroker];
-  /** Settings of the client, such as `security.protocol=ssl`. */
+  /** Client settings, such as `security.protocol=ssl`. */
   readonly settings?: readonly string[];
-  /** Written or read in one turn. */
+  /** Records produced or consumed per round. */
   readonly records: number;
-  /** The same in turns of small requests, before those that count; as many when left out. */
+  /** Records per small-request warm-up round. Defaults to `records`. */
   readonly smallRecords?: number;
-  /** Turns before those that count: a JVM compiles what it runs for long. */
+  /** Unmeasured rounds that let the JIT compilers warm up. */
   readonly warmUpTurns: number;
-  /** What the CPU may be at most, as a part of that of Apache Kafka; not judged when left out. */
+  /** Maximum ratio of Odradek's CPU time to Apache Kafka's. Not checked if omitted. */
   readonly maxCost?: number;
 }
 
-/** Has both brokers take the same records of 1 KB, and give them. */
+/** Produces and consumes the same 1 KB records on both brokers. */
 export class PerformanceClient {
   readonly #options: PerformanceClientOptions;
 
@@ -60,12 +59,15 @@ export class PerformanceClient {
     this.#options = options;
   }
 
-  /** Writes what `rows('consume')` reads. */
+  /** Produces the records that `rows('consume')` reads. */
   async prepare(): Promise<void> {
     for (const broker of this.#options.brokers) await this.#load(broker, [...WRITE, 'read']);
   }
 
-  /** CPU and rate of both. @param title what is done, such as `records of 1 KB written` */
+  /**
+   * Measures CPU time and throughput of both brokers.
+   * @param title row label, such as `records of 1 KB written`
+   */
   async rows(what: keyof typeof LOADS, title: string): Promise<Row[]> {
     const { brokers, warmUpTurns, maxCost = Number.POSITIVE_INFINITY } = this.#options;
     for (let turn = 0; turn < warmUpTurns; turn++)
@@ -98,14 +100,14 @@ export class PerformanceClient {
     records = this.#options.records,
   ): Promise<Figures> {
     const { program, settings = [] } = this.#options;
-    // Half as much again as one turn writes.
+    // Pre-fault 1.5 times the bytes that one round writes.
     if (args.includes('-P')) touchMemory(records * RECORD_BYTES * 1.5);
     const before = cpuSeconds(broker.pid);
     const more = settings.flatMap((setting) => ['-X', setting]);
     const all = [...args, ...more, '-b', broker.bootstrap, '-c', String(records), '-q'];
     const { stdout, stderr } = await run(program, all, { timeoutMs: 120_000, expectCodes: 'any' });
     const found = /% (\d+) messages .* in (\d+)ms/.exec(stdout + stderr);
-    // The client may count the last one too late, and some more that it had read already.
+    // The client may miss the last record in its count, or include extra records that it had prefetched.
     const count = Number(found?.[1] ?? 0);
     if (count < records - 1) throw new Error(`the client says ${stdout}${stderr}`);
     const gigabytes = (count * RECORD_BYTES) / 1e9;

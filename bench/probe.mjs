@@ -1,5 +1,5 @@
-// Loaded into a broker before its own code (`--import`): watches the loop and tells over the process channel
-// what it saw. Plain JavaScript, so that the broker's memory is not that of a compiler as well.
+// Preloaded into a broker with `--import`. Monitors event loop delay and reports it over the IPC channel.
+// Plain JavaScript, so that the TypeScript stripper does not add to the broker's memory.
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 
 const RESOLUTION_MS = 5;

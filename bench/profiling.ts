@@ -1,6 +1,6 @@
 /**
- * Profiles of brokers under a benchmark: V8's of the JavaScript, and Linux `perf`'s of everything, where that
- * is installed.
+ * Profiles brokers during a benchmark: JavaScript with V8's profiler, and all code with Linux `perf` if it is
+ * installed.
  */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
@@ -10,15 +10,13 @@ const FOLDER = process.env.ODRADEK_BENCH_PROFILE;
 const SAMPLES_PER_SECOND = 1999;
 const recorders: ChildProcess[] = [];
 
-/** Flags that make a Node process write a profile when it ends; none unless profiles are wanted. */
+/** Returns the Node flags that write a CPU profile on exit, or none if profiling is off. */
 export function profilerArguments(): string[] {
   if (FOLDER === undefined) return [];
   return ['--cpu-prof', '--cpu-prof-interval', '250', '--cpu-prof-dir', FOLDER];
 }
 
-/**
- * Begins to record what a broker's threads do, kernel included, if profiles are wanted and `perf` is there.
- */
+/** Starts `perf record` on a broker, including kernel time, if profiling is on and `perf` is installed. */
 export function recordNative(pid: number): void {
   if (FOLDER === undefined || spawnSync('perf', ['--version']).status !== 0) return;
   const file = join(FOLDER, `perf-${pid}.data`);
@@ -35,7 +33,7 @@ interface Profile {
   readonly timeDeltas: readonly number[];
 }
 
-/** Self time in microseconds by function, over all profiles of a folder. */
+/** Returns the self time of each function in microseconds, summed over all profiles in a folder. */
 function selfTimes(folder: string): Map<string, number> {
   const times = new Map<string, number>();
   for (const name of readdirSync(folder).filter((file) => file.endsWith('.cpuprofile'))) {
@@ -56,7 +54,7 @@ function selfTimes(folder: string): Map<string, number> {
 
 const IDLE = /^\((idle|root)\)/;
 
-/** The functions that took the most time themselves, without what was idle; one line each. */
+/** Returns one line for each of the functions with the highest self time, excluding idle time. */
 export function topFunctions(folder: string, count: number): string[] {
   const times = [...selfTimes(folder)].filter(([label]) => !IDLE.test(label)).sort((a, b) => b[1] - a[1]);
   let total = 0;
@@ -66,7 +64,7 @@ export function topFunctions(folder: string, count: number): string[] {
   return [`native code and kernel, as V8 sees it: ${percent(native / total).trim()}`, ...lines];
 }
 
-/** What `perf` recorded, by symbol; empty when it did not. */
+/** Returns the top symbols recorded by `perf`, or nothing if it did not run. */
 export async function topSymbols(folder: string, count: number): Promise<string[]> {
   await Promise.all(recorders.map((recorder) => stopped(recorder)));
   const lines: string[] = [];

@@ -1,8 +1,8 @@
-// Keeps the processors from halting while something is timed, and takes no time from anybody who wants one.
-// The host of a virtual machine wakes a halted processor when it comes to it: up to milliseconds late where
-// others use the host, which would be counted to whoever waits for a disk, a thread or a request. On a
-// machine of one's own it does what the kernel's idle=poll does.
-// Usage: awake   (runs until its standard input ends)
+// Keeps all CPUs from halting during a timed benchmark by spinning at idle priority. On a busy host, waking a
+// halted virtual CPU can take milliseconds, which would show up as disk, thread or request latency. On bare
+// metal the effect is that of the kernel's idle=poll.
+//
+// Usage: awake (runs until stdin is closed)
 #include "frames.h"
 
 #include <pthread.h>

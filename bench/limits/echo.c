@@ -1,5 +1,6 @@
-// The least a server can do for a small request: one epoll loop that sends every Kafka frame back as it came.
-// Usage: echo   (prints the port it listens on, serves until killed)
+// Lower bound for the cost of a small request: a single epoll loop that echoes every Kafka frame.
+//
+// Usage: echo (prints its port, then serves until killed)
 #include "frames.h"
 
 #define MAX_FD 65536
@@ -12,7 +13,7 @@ struct peer {
 
 static struct peer peers[MAX_FD];
 
-// Sends all whole frames of a connection back with one write and keeps the started one.
+// Echoes all complete frames with one write and keeps any trailing partial frame.
 static int answer(int fd, struct peer *peer) {
   size_t whole = 0;
   while (peer->used - whole >= 4) {

@@ -1,4 +1,5 @@
-// Drops the given files from the page cache. What is not durable stays, so it makes them durable first.
+// Evicts the given files from the page cache. Syncs them first, because dirty pages cannot be evicted.
+//
 // Usage: evict FILE...
 #include "frames.h"
 

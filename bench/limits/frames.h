@@ -1,4 +1,4 @@
-// Shared by the bare programs: sockets, clocks, options and the int32 frame prefix.
+// Helpers shared by the bare programs: sockets, clocks, options and the int32 frame prefix.
 #ifndef ODRADEK_BENCH_FRAMES_H
 #define ODRADEK_BENCH_FRAMES_H
 
@@ -50,7 +50,7 @@ static inline struct sockaddr_in loopback(int port) {
   return address;
 }
 
-// Connects, blocking, without Nagle's delay.
+// Opens a blocking connection with TCP_NODELAY.
 static inline int connect_to(int port) {
   struct sockaddr_in address = loopback(port);
   int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -60,7 +60,8 @@ static inline int connect_to(int port) {
   return fd;
 }
 
-// Listens on a free port of the loopback and prints it. A connection that the other side has closed is an error, not a signal.
+// Listens on a free loopback port and prints it. Ignores SIGPIPE so that writes to a closed connection return
+// an error.
 static inline int listen_and_tell(void) {
   signal(SIGPIPE, SIG_IGN);
   int listener = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -79,7 +80,7 @@ static inline void watch(int epoll, int fd, uint32_t events) {
   if (epoll_ctl(epoll, EPOLL_CTL_ADD, fd, &event) < 0) die("epoll_ctl");
 }
 
-// The text of the option `name=...`, or `otherwise`; without that it must be there.
+// Returns the value of the option `name=...`, or `fallback`. The option is required if `fallback` is NULL.
 static inline const char *option(int argc, char **argv, const char *name, const char *otherwise) {
   size_t length = strlen(name);
   for (int i = 1; i < argc; i++)
@@ -91,10 +92,10 @@ static inline const char *option(int argc, char **argv, const char *name, const 
   return otherwise;
 }
 
-// Frames with their size prefixes, back to back in one file.
+// Size-prefixed frames, concatenated in one file.
 struct frames {
   unsigned char *bytes;
-  size_t *starts;  // of each frame; one more for the end
+  size_t *starts;  // position of each frame, plus the end position
   size_t count;
 };
 

@@ -1,9 +1,11 @@
-// Many connections that do nothing: opens them, sends one frame on each, prints "held" when as many answers
-// came as were asked for, then waits. Once every further answer has come it prints one JSON line with when
-// they came; it ends with its input.
+// Opens many connections, sends one frame on each and prints "held". Once every connection has received
+// another response, prints the first and last arrival times as one JSON line. Exits if stdin closes while it
+// is waiting for responses.
+//
 // Usage: hold port= connections= frames=FILE answers=0|1
-//   answers=1: each frame is answered before "held" (idle connections). answers=0: the answers are what is
-//   waited for (waiting fetches).
+//
+// answers=1 waits for the initial responses before printing "held" (idle connections).
+// answers=0 prints "held" immediately and times the initial responses (delayed fetches).
 #include "frames.h"
 
 #define MAX_CONNECTIONS 20000
@@ -12,7 +14,7 @@ static struct frames frames;
 static unsigned char *answered;
 static int epoll;
 
-// Waits until `count` connections have been answered; returns when the first and the last came.
+// Waits for a response on `count` connections and stores the first and last arrival times.
 static void await_answers(int count, double *first_us, double *last_us) {
   unsigned char bytes[1 << 16];
   memset(answered, 0, MAX_CONNECTIONS * 4);

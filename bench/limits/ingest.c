@@ -1,7 +1,7 @@
-// The least a server can do for a produce: one epoll loop that receives a frame, takes its CRC-32C and
-// appends it to a file in the page cache, then answers.
-// Usage: ingest DIRECTORY   (prints the port it listens on, serves until killed; each connection has a file
-// of its own)
+// Lower bound for the cost of a Produce request: a single epoll loop that receives a frame, computes its
+// CRC-32C, appends it to a file without syncing, and responds. Each connection gets its own file.
+//
+// Usage: ingest DIRECTORY (prints its port, then serves until killed)
 #include "frames.h"
 
 #include "../../native/checksum.h"
@@ -18,7 +18,7 @@ struct peer {
 
 static struct peer peers[MAX_FD];
 static crc_function crc;
-static uint32_t sum;  // so that no compiler finds the checksums useless
+static uint32_t sum;  // keeps the compiler from optimizing the checksums away
 static const char *directory;
 static int files;
 
@@ -39,7 +39,7 @@ static int answer(int fd, struct peer *peer, size_t size) {
   return send(fd, bytes, sizeof bytes, MSG_NOSIGNAL) == sizeof bytes ? 0 : -1;
 }
 
-// Receives the rest of the frame that has begun; the first read of a small one may bring several.
+// Reads the rest of the current frame. A single read may return several small frames.
 static void serve(int fd) {
   struct peer *peer = &peers[fd];
   for (int drained = 0;;) {
@@ -64,7 +64,7 @@ static void accept_all(int listener, int epoll) {
   while ((fd = accept4(listener, NULL, NULL, SOCK_NONBLOCK)) >= 0) {
     char path[4096];
     if (fd >= MAX_FD) die("too many connections");
-    // A new file each time: pages that the cache has to find for it cost what those of a growing log cost.
+    // Always use a new file, so that page cache allocation costs the same as for a growing log.
     snprintf(path, sizeof path, "%s/%d", directory, ++files);
     set_nodelay(fd);
     peers[fd] = (struct peer){malloc(MAX_FRAME_BYTES + 4), 0, open(path, O_WRONLY | O_CREAT | O_TRUNC, 0644)};

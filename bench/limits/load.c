@@ -1,14 +1,17 @@
-// Load for any server that answers Kafka frames in order. Keeps `depth` frames in flight on each connection,
-// or sends at a given rate, for some seconds or some answers, and prints one JSON line with counts, sizes and
-// latencies.
+// Load generator for any server that responds to Kafka frames in order. Either keeps `depth` frames in flight
+// per connection or sends at a fixed rate, until a time or response limit is reached. Prints counts, sizes
+// and latencies as one JSON line.
+//
 // Usage: load port= frames=FILE [connections=1] [depth=1] [seconds=3] [answers=N] [rate=PER_SECOND]
 // [discard=1] [idle=1]
-//   The file holds frames with their size prefixes; connection i starts at the i-th part of it and goes
-//   round. With idle=1 it runs only while nobody else wants the processor: what it takes is not taken from a
-//   server on the same machine. With a rate, frames are due at even times, and latency counts from when they
-//   were due: a slow server cannot hide by slowing the load. Without idle=1 it then runs before everybody
-//   else, if the system allows that: a client on a machine of its own would not wait for a processor that the
-//   server has.
+//
+// FILE contains size-prefixed frames. Connections start at evenly spaced frames and wrap around.
+//
+// idle=1 runs the client at idle priority, so that it takes no CPU time from a server on the same machine.
+//
+// With a rate, sends are scheduled at fixed intervals and latency is measured from the scheduled time, which
+// avoids coordinated omission. Unless idle=1, the client then runs at real-time priority if permitted, since
+// a client on a separate machine would not compete with the server for a CPU.
 #include "frames.h"
 
 #include <poll.h>
@@ -22,8 +25,8 @@
 
 struct connection {
   int fd;
-  uint32_t skip;            // bytes of the current answer still to come
-  unsigned char prefix[4];  // size prefix as far as it has arrived
+  uint32_t skip;            // bytes remaining in the current response
+  unsigned char prefix[4];  // partially received size prefix
   int prefix_bytes;
   double sent_us[MAX_DEPTH];
   int oldest, in_flight;
@@ -67,7 +70,7 @@ static void answered(struct connection *from) {
   if (rate == 0) send_frame(from, now);
 }
 
-// Counts the answers in what arrived.
+// Splits the received bytes into responses and records each complete one.
 static void take(struct connection *from, const unsigned char *bytes, size_t length) {
   for (size_t at = 0; at < length;) {
     if (from->prefix_bytes < 4) {
@@ -85,8 +88,7 @@ static void take(struct connection *from, const unsigned char *bytes, size_t len
   }
 }
 
-// Throws the bulk of a large answer away in the kernel, so that this program takes little time from the
-// server on a small machine.
+// Discards most of a large response in the kernel, to leave more CPU time to the server on a small machine.
 static int discard_some(struct connection *from) {
   if (from->prefix_bytes < 4 || from->skip <= DISCARD_BYTES) return 0;
   ssize_t got = recv(from->fd, NULL, from->skip - DISCARD_BYTES, MSG_TRUNC | MSG_DONTWAIT);
@@ -94,7 +96,7 @@ static int discard_some(struct connection *from) {
   return got > 0;
 }
 
-// Takes what has arrived. A read that is not full has emptied the socket.
+// Drains the socket. A short read means that it is empty.
 static void receive(struct connection *from) {
   if (discards && discard_some(from)) return;
 
@@ -121,13 +123,13 @@ static double quantile(size_t kept, double part) {
   return kept == 0 ? 0 : samples[at < kept ? at : kept - 1];
 }
 
-// Sends what is due; returns the microseconds until more is.
+// Sends all frames that are due and returns the microseconds until the next one.
 static double send_due(int count, double *due_us) {
   static int next;
   double now = now_us();
   for (; *due_us <= now; *due_us += 1e6 / rate) {
     struct connection *to = &connections[next++ % count];
-    if (to->in_flight == MAX_DEPTH) return 1000;  // still late: its latency has been counted from then
+    if (to->in_flight == MAX_DEPTH) return 1000;  // retry later; latency still runs from due_us
     send_frame(to, *due_us);
   }
   return *due_us - now;

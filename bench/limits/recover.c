@@ -1,6 +1,7 @@
-// The least a recovery can do: reads the given files from end to end and takes the CRC-32C of every batch in
-// them.
-// Usage: recover   (names of files on standard input, one a line; prints the bytes and the seconds)
+// Lower bound for the cost of log recovery: reads the given files sequentially and verifies the CRC-32C of
+// every batch.
+//
+// Usage: recover (reads one path per line from stdin; prints the bytes read and the elapsed seconds)
 #include "frames.h"
 
 #include "../../native/checksum.h"
@@ -16,7 +17,7 @@ static unsigned char chunk[CHUNK_BYTES];
 static crc_function crc;
 static uint64_t total;
 
-// Batches that are larger than the chunk are not looked at: the benchmark writes none.
+// Batches larger than CHUNK_BYTES are not supported; the benchmark never writes any.
 static void check(const char *path) {
   int fd = open(path, O_RDONLY | O_CLOEXEC);
   if (fd < 0) die(path);

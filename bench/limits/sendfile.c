@@ -1,8 +1,10 @@
-// The least a server can do for a fetch: one epoll loop that answers a request frame with a header and a
-// range of a file, by MSG_MORE and sendfile.
-// Usage: sendfile FILE   (prints the port it listens on, serves until killed)
-// Request: int32 size (12), int64 position, int32 length. Answer: int32 size, a header as long as that of a
-// Fetch answer, the bytes.
+// Lower bound for the cost of a Fetch request: a single epoll loop that responds with a header and a file
+// range, using MSG_MORE and sendfile.
+//
+// Usage: sendfile FILE (prints its port, then serves until killed)
+//
+// Request: int32 size (12), int64 position, int32 length.
+// Response: int32 size, a header the size of a Fetch response header, then the file range.
 #include "frames.h"
 
 #include <sys/sendfile.h>
@@ -13,8 +15,8 @@
 
 struct peer {
   unsigned char request[REQUEST_BYTES];
-  size_t have;      // bytes of the request that has not arrived whole
-  off_t position;   // what is still to be sent
+  size_t have;      // bytes of the current request received so far
+  off_t position;   // start of the unsent part of the range
   size_t left;
 };
 
@@ -26,8 +28,8 @@ static void end(int fd) {
   peers[fd] = (struct peer){0};
 }
 
-// Sends the range as far as the socket takes it. 0 when it is done or the socket is full, -1 when the
-// connection has ended.
+// Sends as much of the range as the socket accepts. Returns 0 if done or the socket is full, -1 if the
+// connection is closed.
 static int send_rest(int fd, struct peer *peer) {
   while (peer->left > 0) {
     ssize_t count = sendfile(fd, file, &peer->position, peer->left);
