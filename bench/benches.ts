@@ -38,7 +38,7 @@ export interface Bench {
 }
 
 export const BENCHES: readonly Bench[] = [
-  { name: 'start', title: 'Start and idle memory', isTimed: true, run: startRows },
+  { name: 'start', title: 'Startup time and idle memory', isTimed: true, run: startRows },
   {
     name: 'small',
     title: 'Small requests, compared with a bare echo server',
@@ -53,18 +53,18 @@ export const BENCHES: readonly Bench[] = [
   },
   {
     name: 'ingest',
-    title: 'Produce, compared with a bare server that checks and appends',
+    title: 'Produce, compared with a bare server that checksums and appends',
     comparesCommits: true,
     run: ingestRows,
   },
-  { name: 'quotas', title: 'Clients beside one over its quota', isTimed: true, run: quotasRows },
+  { name: 'quotas', title: 'Impact of a throttled client on other clients', isTimed: true, run: quotasRows },
   { name: 'many', title: 'Ten thousand connections', run: manyRows },
-  { name: 'cold', title: 'A consumer that reads from disk beside a producer', run: coldRows },
+  { name: 'cold', title: 'Produce latency while a consumer reads from disk', run: coldRows },
   { name: 'codec', title: 'Compression', run: codecRows },
   { name: 'groups', title: 'Large consumer groups and many offsets', run: groupsRows },
   { name: 'offsets', title: 'A million committed offsets and ten thousand groups', run: offsetsRows },
   { name: 'compaction', title: 'Compaction of a million offset commits', run: compactionRows },
-  { name: 'quorum', title: 'Commits of the metadata log', run: quorumRows },
+  { name: 'quorum', title: 'Metadata log commits', run: quorumRows },
   { name: 'cluster', title: 'Three nodes, compared with Apache Kafka', isTimed: true, run: clusterRows },
   {
     name: 'kafka',
@@ -74,13 +74,13 @@ export const BENCHES: readonly Bench[] = [
   },
   {
     name: 'security',
-    title: 'TLS, compared with Apache Kafka, and access rights and quotas',
+    title: 'TLS compared with Apache Kafka; overhead of ACLs and quotas',
     isTimed: true,
     run: securityRows,
   },
   {
     name: 'replication',
-    title: 'Replicated records on three nodes, compared with Apache Kafka',
+    title: 'Replication on three nodes, compared with Apache Kafka',
     isTimed: true,
     run: replicationRows,
   },
@@ -96,10 +96,10 @@ export const BENCHES: readonly Bench[] = [
     isTimed: true,
     run: outageRows,
   },
-  { name: 'metadata', title: 'The metadata of a large cluster', run: metadataRows },
+  { name: 'metadata', title: 'Loading the metadata of a large cluster', run: metadataRows },
   {
     name: 'partitions',
-    title: 'Many partitions, and log recovery',
+    title: 'Many partitions and log recovery',
     isTimed: true,
     run: partitionRows,
   },

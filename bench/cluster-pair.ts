@@ -52,7 +52,7 @@ export class BenchCluster {
     try {
       const [made] = await admin.createTopics([topic]);
       if (made === undefined || made.error !== null)
-        throw made?.error ?? new Error('no answer for the topic');
+        throw made?.error ?? new Error('the CreateTopics response does not include the topic');
     } finally {
       admin.close();
     }

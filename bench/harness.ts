@@ -193,7 +193,7 @@ export async function startBare(name: string, args: readonly string[] = []): Pro
   const child = spawn(bareProgram(name), args, { stdio: ['ignore', 'pipe', 'inherit'] });
   const port = await new Promise<number>((done, failed) => {
     child.stdout.once('data', (line: Buffer) => done(Number(line.toString())));
-    child.once('exit', () => failed(new Error(`${name} ended before it listened`)));
+    child.once('exit', () => failed(new Error(`${name} exited before it started listening`)));
   });
   return server(child, port, 0);
 }
@@ -290,10 +290,10 @@ export async function hold(
     const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
     const line = async (): Promise<string> => {
       const next = await lines.next();
-      if (next.done === true) throw new Error('the holder of the connections ended');
+      if (next.done === true) throw new Error('the process holding the connections exited');
       return next.value;
     };
-    if ((await line()) !== 'held') throw new Error('the connections are not held');
+    if ((await line()) !== 'held') throw new Error('failed to open the connections');
     return {
       answered: async () => JSON.parse(await line()) as { firstUs: number; lastUs: number },
       end: async () => {
@@ -399,11 +399,11 @@ async function firstAnswer(port: number, child: ChildProcess): Promise<void> {
   const deadline = performance.now() + 30_000;
   while (performance.now() < deadline) {
     if (child.exitCode !== null)
-      throw new Error(`the broker ended with code ${child.exitCode} before it answered`);
+      throw new Error(`the broker exited with code ${child.exitCode} before responding`);
     if ((await ask(port, framed(apiVersionsFrame()))) !== null) return;
     await new Promise((done) => setTimeout(done, 1));
   }
-  throw new Error('the broker did not answer within 30 s');
+  throw new Error('the broker did not respond within 30 s');
 }
 
 /**

@@ -31,19 +31,21 @@ const unknown = [
 ];
 if (unknown.length > 0 || against === '') {
   const known = possible.map((bench) => bench.name).join(', ');
-  const wrong = against === '' ? 'commit after "against"' : unknown.join(', ');
+  const wrong = against === '' ? '"against" requires a commit' : unknown.join(', ');
   const options = against === null ? '--write, --profile, --turns=5' : '--profile, --turns=5';
-  console.error(`there is no ${wrong}; there are the benchmarks ${known}, and ${options}`);
+  console.error(`${wrong}. Benchmarks: ${known}. Options: ${options}`);
   process.exit(2);
 }
 
 const former = against === null ? null : buildCommit(against);
-console.log(`${environmentLine()}${former === null ? '' : ` · beside ${former.commit.slice(0, 7)}`}\n`);
+console.log(
+  `${environmentLine()}${former === null ? '' : ` · compared with ${former.commit.slice(0, 7)}`}\n`,
+);
 for (const bench of possible) {
   if (names.length > 0 && !names.includes(bench.name)) continue;
   const run = () => bench.run(former?.directory);
   const rows = await (bench.isTimed ? withProcessorsAwake(run) : run());
-  const title = former === null ? bench.title : 'medians of both commits, and the median of their ratios';
+  const title = former === null ? bench.title : 'median of each commit and median ratio';
   console.log(`${bench.name}: ${title}\n\n${formatTable(rows)}\n`);
   if (flags.includes('--write')) writeTables([{ bench, rows }]);
 }

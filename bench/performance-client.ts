@@ -109,7 +109,7 @@ export class PerformanceClient {
     const found = /% (\d+) messages .* in (\d+)ms/.exec(stdout + stderr);
     // The client may miss the last record in its count, or include extra records that it had prefetched.
     const count = Number(found?.[1] ?? 0);
-    if (count < records - 1) throw new Error(`the client says ${stdout}${stderr}`);
+    if (count < records - 1) throw new Error(`the client transferred too few records: ${stdout}${stderr}`);
     const gigabytes = (count * RECORD_BYTES) / 1e9;
     return {
       cost: (cpuSeconds(broker.pid) - before) / gigabytes,

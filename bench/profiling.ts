@@ -61,7 +61,7 @@ export function topFunctions(folder: string, count: number): string[] {
   for (const [, time] of times) total += time;
   const lines = times.slice(0, count).map(([label, time]) => `${percent(time / total)}  ${label}`);
   const native = times.find(([label]) => label.startsWith('(program)'))?.[1] ?? 0;
-  return [`native code and kernel, as V8 sees it: ${percent(native / total).trim()}`, ...lines];
+  return [`native code and kernel, according to V8: ${percent(native / total).trim()}`, ...lines];
 }
 
 /** Returns the top symbols recorded by `perf`, or nothing if it did not run. */

@@ -7,13 +7,13 @@ const rows = [
   { what: 'b', measured: '10', beside: '', ratio: '', stall: '3 ms' },
 ];
 
-test('a table shows the column of stalls only if some row has one', () => {
+test('a table has a stall column only if at least one row reports a stall', () => {
   assert.equal(markdownTable(rows.slice(0, 1)).split('\n')[2], '| a | 1 | 2 | 0.5× |');
   assert.equal(markdownTable(rows).split('\n')[3], '| b | 10 |  |  | 3 ms |');
   assert.match(formatTable(rows), /longest stall/);
 });
 
-test('a section replaces the one of its name and leaves the rest of the page alone', () => {
+test('withSection replaces the section of the same name and leaves the rest of the page unchanged', () => {
   const first = withSection(withSection('# Page\n\ntext\n', 'one', 'first'), 'two', 'second');
   assert.equal(
     first,
