@@ -67,7 +67,7 @@ test('after a cut a reader gets what was written since, from the places where ba
   const log = harness.log();
   const produce = (records: number, valueBytes: number) =>
     harness.produce(log, harness.batch(harness.records(records, valueBytes)));
-  // Large enough that where they begin is remembered.
+  // The batches are large enough for their positions to be cached.
   for (let i = 0; i < 40; i++) produce(10, 600);
   const before = readAll(log, 0, 400, 15_000);
   assert.equal(cut(harness, log, 100), null);

@@ -1,20 +1,20 @@
-/** Offsets that are remembered. */
+/** Number of offsets tracked per partition. */
 const SLOTS = 8;
 
 /**
- * Where consumers got records of a partition last before they left or asked for the same again. One that met
- * a damaged batch is often among them, and it or another one comes back to the same offset. Only such reads
- * are worth the cost of looking at the records; where they go on and on, ever fewer are.
+ * Tracks offsets at which a consumer received records and then disconnected or repeated the fetch. A consumer
+ * that hits a corrupt batch typically does this, and the same offset is then fetched again. Verifying records
+ * is expensive, so only these refetches are verified, with exponential backoff.
  */
 export class AbandonedReads {
   readonly #offsets = new Float64Array(SLOTS).fill(-1);
-  /** How often consumers came back to each. */
+  /** How many times each offset has been refetched. */
   readonly #returns = new Float64Array(SLOTS);
-  /** 1 for those that nobody has come back to since. */
+  /** 1 if the offset has not been refetched since it was last abandoned. */
   readonly #isOpen = new Uint8Array(SLOTS);
   #next = 0;
 
-  /** A consumer left after it had been given the records at `offset`. */
+  /** Records that a consumer abandoned the records it received at `offset`. */
   left(offset: number): void {
     let slot = this.#offsets.indexOf(offset);
     if (slot < 0) {
@@ -27,8 +27,8 @@ export class AbandonedReads {
   }
 
   /**
-   * True if what is read now is to be checked: a consumer left there, and this is the first return, or twice
-   * as many have passed as at the last check.
+   * Records a fetch at `offset` and returns whether to verify its records. This is the case on the 1st, 2nd,
+   * 4th, 8th, ... refetch of an abandoned offset.
    */
   isTakenUp(offset: number): boolean {
     const slot = this.#offsets.indexOf(offset);

@@ -1,23 +1,23 @@
 import { assert } from '../base/assert.ts';
 import type { ErrorCode } from '../base/errors.ts';
 
-/** Waits for one partition's high watermark to reach an offset. Extend it with what has to be done then. */
+/** A delayed operation that waits for a partition's high watermark to reach an offset. */
 export abstract class AcknowledgementWaiter {
-  /** Exclusive end of what was appended. */
+  /** Exclusive end offset of the appended records. */
   endOffset = 0;
-  /** Neighbours in the queue; the queue's. */
+  /** Intrusive list links, owned by `WaiterQueue`. */
   nextWaiter: AcknowledgementWaiter | null = null;
   previousWaiter: AcknowledgementWaiter | null = null;
   queued = false;
 
   /**
-   * Called once: `NONE` when all in-sync replicas have it, `NOT_ENOUGH_REPLICAS_AFTER_APPEND`, or the reason
-   * why it will never be known. It must not append to or wait on the same partition within the call.
+   * Called once, with `NONE` when the whole ISR has the records, `NOT_ENOUGH_REPLICAS_AFTER_APPEND` if the
+   * ISR has become too small, or another error if the outcome is unknown. Must not synchronously append to or
+   * wait on the same partition.
    */
   abstract onAcknowledged(errorCode: ErrorCode): void;
 }
 
-/** One that calls a function. */
 export class CallbackWaiter extends AcknowledgementWaiter {
   readonly #done: (errorCode: ErrorCode) => void;
 
@@ -32,14 +32,12 @@ export class CallbackWaiter extends AcknowledgementWaiter {
   }
 }
 
-/** Waiters of one partition, by ascending end offset; those added later stand behind equal ones. */
+/** The waiters of one partition, ordered by end offset and then by arrival. */
 export class WaiterQueue {
   #head: AcknowledgementWaiter | null = null;
   #tail: AcknowledgementWaiter | null = null;
 
-  /**
-   * Puts a waiter in its place; appends come in order, so that is the end, but for retries of older batches.
-   */
+  /** Searches from the tail, because waiters arrive in offset order except for retries of older batches. */
   add(waiter: AcknowledgementWaiter): void {
     assert(!waiter.queued, 'a waiter waits once');
     let before = this.#tail;
@@ -54,7 +52,7 @@ export class WaiterQueue {
     waiter.queued = true;
   }
 
-  /** Takes a waiter out; nothing happens when it is not in. */
+  /** Does nothing if the waiter is not queued. */
   remove(waiter: AcknowledgementWaiter): void {
     if (!waiter.queued) return;
     const { previousWaiter, nextWaiter } = waiter;
@@ -67,7 +65,7 @@ export class WaiterQueue {
     waiter.queued = false;
   }
 
-  /** Tells every waiter whose end is at or below `offset`, in order. */
+  /** Completes, in order, every waiter whose end offset is at or below `offset`. */
   complete(offset: number, errorCode: ErrorCode): void {
     while (this.#head !== null && this.#head.endOffset <= offset) {
       const waiter: AcknowledgementWaiter = this.#head;
@@ -76,9 +74,7 @@ export class WaiterQueue {
     }
   }
 
-  /**
-   * Asserts order, and that nobody waits for what has come. @param highWatermark null while not the leader.
-   */
+  /** `highWatermark` is null if this broker is not the leader. */
   checkInvariants(highWatermark: number | null): void {
     let last = highWatermark ?? -1;
     for (let waiter = this.#head; waiter !== null; waiter = waiter.nextWaiter) {

@@ -19,18 +19,17 @@ import type { Uuid } from '../base/uuid.ts';
 import { LOST_DIRECTORY } from '../metadata/directory-id.ts';
 import { directoryOf, NO_LEADER, type PartitionRegistration } from '../metadata/partition-registration.ts';
 
-/** See the table at the head of the file. */
+/** See the table at the top of the file. */
 export type DamageStep = 'report' | 'alone' | 'repair' | 'wait' | 'return' | 'done';
 
-/** What is known of the replica's log. */
 export interface DamagedLog {
-  /** True once no damage is left that others could mend. */
+  /** Whether the log has no repairable corruption left. */
   readonly isWhole: boolean;
-  /** True if its end may be missing, which others have acknowledged. */
+  /** Whether acknowledged records may be missing from the end of the log. */
   readonly mayLackRecords: boolean;
 }
 
-/** The next step for the replica of broker `localId`. */
+/** Returns the next step for the replica on broker `localId`. */
 export function damageStep(
   log: DamagedLog,
   localId: number,
@@ -47,12 +46,14 @@ export function damageStep(
   return isInSync ? 'report' : 'repair';
 }
 
-/** True for the directory of a replica that was reported as damaged. */
+/** Whether the replica assigned to `directory` has been reported as lost. */
 export function isLost(directory: Uuid): boolean {
   return directory === LOST_DIRECTORY;
 }
 
-/** True if the replica can be elected cleanly, and none that is surer to have all records. */
+/**
+ * Whether the replica is eligible for a clean election and no other candidate is more likely to be complete.
+ */
 function mayHaveToLead(
   { mayLackRecords }: DamagedLog,
   localId: number,

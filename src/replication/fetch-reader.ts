@@ -45,7 +45,9 @@ export class FetchReader {
     (this.#abandonedReads ??= new AbandonedReads()).left(offset);
   }
 
-  /** The caller has checked the leader epoch and the role, and has cleared the previous result in `into`. */
+  /**
+   * The caller has checked the leader epoch and the role, and has cleared the previous contents of `result`.
+   */
   read(log: PartitionLog, fetchOffset: number, options: PartitionReadOptions, into: PartitionRead): void {
     const { state } = this.#leader;
     // The leader may have this offset already, and OFFSET_OUT_OF_RANGE would make the consumer reset.
@@ -80,7 +82,7 @@ export class FetchReader {
     into.lengthBytes = read.lengthBytes;
   }
 
-  /** Returns true, with the result in `into`, if the fetcher's log diverges or its position is unknown. */
+  /** Returns true and fills in `result` if the fetcher's log diverges or its position is unknown. */
   #checkDivergence(
     log: PartitionLog,
     fetchOffset: number,

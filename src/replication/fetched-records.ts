@@ -1,24 +1,28 @@
 import type { ErrorCode } from '../base/errors.ts';
 import type { EpochEnd } from '../log/log-read.ts';
 
-/** From where a follower fetches, and what it tells the leader with that. */
+/** The position that a follower reports in a Fetch request. */
 export interface FollowerPosition {
-  /** Everything below is in its log. */
+  /** The follower has all records below this offset. */
   readonly fetchOffset: number;
-  /** Epoch of its last record, -1 without any: the leader tells by it whether the logs part. */
+  /**
+   * The epoch of the follower's last record, or -1 if it has none. The leader uses it to detect divergence.
+   */
   readonly lastFetchedEpoch: number;
   readonly logStartOffset: number;
 }
 
-/** What a leader answered for one partition, without an error. */
+/** One partition of a successful Fetch response from the leader. */
 export interface FetchedRecords {
   readonly highWatermark: number;
   readonly logStartOffset: number;
-  /** Where the follower's log parts from the leader's; null in general. */
+  /** Where the follower's log diverges from the leader's, or null if it does not. */
   readonly divergingEpoch: EpochEnd | null;
-  /** Batches as the leader has them; the last may be cut short. They belong to the log until it is done. */
+  /**
+   * The leader's batches; the last one may be partial. The log owns the buffer until the append completes.
+   */
   readonly records: Buffer;
 }
 
-/** `NONE`, or why the follower is where it was: it may be tried again. */
+/** Receives `NONE` on success. After an error, the operation may be retried. */
 export type FollowerCallback = (errorCode: ErrorCode, errorMessage: string | null) => void;

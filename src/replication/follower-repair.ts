@@ -3,30 +3,32 @@ import type { PartitionLog } from '../log/partition-log.ts';
 import type { GivenUp, LogRepair } from '../log/repair/log-repair.ts';
 import type { FetchedRecords, FollowerCallback, FollowerPosition } from './fetched-records.ts';
 
-/** How often a leader is asked for a batch that is damaged in its log, too, before the batch is given up. */
+/**
+ * Number of corrupt responses after which a batch is considered corrupt on the leader too, and is skipped.
+ */
 const MAX_CORRUPT_ANSWERS = 8;
-/** Answers without records after which the leader's log is taken to end where they are wanted. */
+/** Number of empty responses after which the leader's log is assumed to end at the fetch offset. */
 const MAX_EMPTY_ANSWERS = 3;
 
-/** A log with damaged batches; it stays the same over several leaders. */
+/** The progress of repairing a corrupt log. It is preserved across leader changes. */
 export interface RepairTask {
-  /** Everything below is sound. */
+  /** All batches below this offset are valid. */
   soundOffset: number;
-  /** True once no damage is left that a leader can mend. */
+  /** Whether the log has no corruption left that a leader could repair. */
   isWhole: boolean;
-  /** True if records may be missing at the end of the log, which others have acknowledged. */
+  /** Whether acknowledged records may be missing from the end of the log. */
   mayLackRecords: boolean;
-  /** Batches that were replaced. */
   replaced: number;
-  /** Damaged batches that no replica has. */
+  /** Corrupt ranges that the leader could not supply either. */
   readonly givenUp: GivenUp;
-  /** Called when `isWhole` becomes true. */
+  /** Called when `isComplete` becomes true. */
   readonly onWhole: () => void;
 }
 
 /**
- * Repairs the log of a follower with what its leader answers, before anything is appended to it. While
- * batches are wanted, the follower's position is theirs, which tells the leader that it has no more.
+ * Replaces a follower's corrupt batches with the leader's before normal replication resumes. During the
+ * repair, the follower fetches at the offset of the corrupt batch, so the leader does not count any later
+ * records as replicated.
  */
 export class FollowerRepair {
   readonly #log: PartitionLog;
@@ -42,12 +44,12 @@ export class FollowerRepair {
     this.#repair = log.damage.repairFrom(task.soundOffset, task.givenUp);
   }
 
-  /** True once the log may be followed on as any other. */
+  /** Whether normal replication can resume. */
   get isDone(): boolean {
     return this.#task.isWhole;
   }
 
-  /** From where the leader's batches are wanted, null while the log is gone through. */
+  /** The position from which to fetch replacement batches, or null while the log is being scanned. */
   get position(): FollowerPosition | null {
     const { wantedOffset } = this.#repair;
     if (wantedOffset < 0) return null;
@@ -59,12 +61,12 @@ export class FollowerRepair {
     };
   }
 
-  /** Goes on until batches of the leader are wanted, or the log is whole. */
+  /** Scans the log until it finds a corrupt batch or the repair is complete. */
   advance(done: FollowerCallback): void {
     this.#repair.advance((errorCode, message) => this.#settle(errorCode, message, done));
   }
 
-  /** Takes what the leader answered to a fetch at `position`; its log does not part from this one there. */
+  /** Processes the leader's response to a fetch at `position`. The response must not report divergence. */
   take({ records, highWatermark }: FetchedRecords, done: FollowerCallback): void {
     const { wantedOffset } = this.#repair;
     const told: FollowerCallback = (errorCode, message) => this.#settle(errorCode, message, done);
@@ -81,19 +83,19 @@ export class FollowerRepair {
     });
   }
 
-  /** The log was cut, or begins later: goes through it again. */
+  /** Rescans the log after it was truncated or its start offset advanced. */
   restart(done: FollowerCallback): void {
     this.#repair.discard();
     this.advance(done);
   }
 
-  /** The epoch is over: ends soon what is under way. */
+  /** Called when the leader epoch ends. Stops the step in progress as soon as possible. */
   end(): void {
     this.#isEnded = true;
     this.#repair.stop();
   }
 
-  /** Leaves the log to others; nothing may be under way. */
+  /** Releases the repair's hold on the log. No step may be in progress. */
   release(): void {
     this.#repair.discard();
   }
@@ -114,7 +116,7 @@ export class FollowerRepair {
       task.isWhole = true;
       task.onWhole();
     } else if (repair.wantedOffset < 0) {
-      // The log was cut or lost segments at its start meanwhile.
+      // The log was truncated, or its oldest segments were deleted, during the step.
       if (this.#log.offline) return done(ErrorCode.KAFKA_STORAGE_ERROR, 'the log is offline');
       return this.advance(done);
     }

@@ -9,10 +9,12 @@ import type { FetchedRecords, FollowerCallback, FollowerPosition } from './fetch
 import { FollowerRepair, type RepairTask } from './follower-repair.ts';
 
 /**
- * The follower's half of a partition, during one leader epoch: its log becomes the leader's. What the leader
- * does not have is cut off, on its word alone: by epochs, never by the high watermark (KIP-101, 279, 320).
+ * The follower role of a partition for one leader epoch. Appends the leader's records and truncates a
+ * divergent suffix. Truncation is based on the leader's epochs, never on the high watermark (KIP-101,
+ * KIP-279, KIP-320).
  *
- * One answer is taken at a time. What has begun when the epoch ends is finished, and nothing new begins.
+ * Responses are processed one at a time. When the epoch ends, the current operation completes and no new one
+ * starts.
  */
 export class Follower {
   readonly topic: string;
@@ -20,21 +22,21 @@ export class Follower {
   readonly partition: number;
   readonly leaderId: number;
   readonly leaderEpoch: number;
-  /** True if the replica was in sync when the epoch began. */
+  /** Whether the replica was in the ISR when the epoch began. */
   readonly beganInSync: boolean;
-  /** Called when the epoch is over; the fetcher's. */
+  /** Set by the fetcher. Called when the epoch ends. */
   onEnded: () => void = () => undefined;
   readonly #log: PartitionLog;
   readonly #onMoved: () => void;
   #ended = false;
   #busy = false;
-  /** The log start that survives a crash: what the leader is told of. */
+  /** The checkpointed log start offset. Only this value is reported to the leader. */
   #savedStart: number;
   #whenStill: (() => void)[] = [];
-  /** Null for a log without damage. */
+  /** Null unless the log is corrupt. */
   #repair: FollowerRepair | null = null;
 
-  /** @param onMoved called when readers of the log have more to read, or less */
+  /** @param onProgress called when the range of readable offsets may have changed */
   constructor(
     log: PartitionLog,
     leader: { readonly leaderId: number; readonly leaderEpoch: number; readonly beganInSync: boolean },
@@ -51,17 +53,16 @@ export class Follower {
     this.beganInSync = leader.beganInSync;
   }
 
-  /** True once another epoch has begun, or the replica is gone. */
+  /** Whether a new leader epoch has begun or the replica was removed. */
   get ended(): boolean {
     return this.#ended;
   }
 
-  /** True once its log takes nothing any more. */
   get isOffline(): boolean {
     return this.#log.offline;
   }
 
-  /** The log has damaged batches, which the leader's are to replace; to be called before it is followed. */
+  /** Repairs the log from the leader first if `task` is incomplete. Must be called before fetching starts. */
   repairBy(task: RepairTask | null): void {
     if (task !== null && !task.isWhole) this.#repair = new FollowerRepair(this.#log, task);
   }
@@ -70,19 +71,19 @@ export class Follower {
     return this.#repair !== null && !this.#repair.isDone;
   }
 
-  /** False while it is not known from where to fetch: `prepare` comes first. */
+  /** Whether the fetch position is known. If not, call `prepare` first. */
   get isReady(): boolean {
     return !this.#isRepairing || this.#repair?.position !== null;
   }
 
-  /** Finds out from where to fetch; see `isReady`. */
+  /** Determines the fetch position; see `isReady`. */
   prepare(done: FollowerCallback): void {
     const finish = this.#begin(done);
     if (this.#isRepairing) this.#repair?.advance(finish);
     else finish(ErrorCode.NONE, null);
   }
 
-  /** Where the next fetch begins. */
+  /** The position for the next Fetch request. */
   get position(): FollowerPosition {
     const wanted = this.#isRepairing ? this.#repair?.position : null;
     if (wanted) return wanted;
@@ -94,7 +95,7 @@ export class Follower {
     };
   }
 
-  /** The epoch is over; `done` once what has begun is finished: at once, or later. */
+  /** Ends the epoch. Calls `done`, possibly synchronously, when no operation is in progress. */
   end(done: () => void): void {
     if (!this.#ended) {
       this.#ended = true;
@@ -110,7 +111,7 @@ export class Follower {
     else finish();
   }
 
-  /** Takes what the leader answered to a fetch at `position`. */
+  /** Processes the leader's response to a fetch at `position`. */
   take(fetched: FetchedRecords, nowMs: number, done: FollowerCallback): void {
     const finish = this.#begin(done);
     if (fetched.divergingEpoch !== null)
@@ -121,8 +122,8 @@ export class Follower {
   }
 
   /**
-   * The leader does not have the position: it begins behind it, or ends before it.
-   * @param leader bounds of its log
+   * Handles a fetch position that is outside the leader's log.
+   * @param leader the start and end offsets of the leader's log
    */
   restart(
     leader: { readonly startOffset: number; readonly endOffset: number },
@@ -139,7 +140,7 @@ export class Follower {
     return finish(ErrorCode.OFFSET_OUT_OF_RANGE, 'the leader rejects an offset that is within its log');
   }
 
-  /** Called when the log has been cut, or could not be: a repair begins again with what there is then. */
+  /** Returns the callback for a truncation. A repair in progress restarts on the truncated log. */
   #cut(done: FollowerCallback): (error: Error | null) => void {
     return (error) => {
       this.#onMoved();
@@ -159,8 +160,8 @@ export class Follower {
   }
 
   /**
-   * Up to where both logs are the same at most: the leader's last epoch that is not above the follower's ends
-   * there, in one log or the other.
+   * Returns an upper bound for the common prefix of both logs: the lower of their end offsets for `epoch`,
+   * which is the leader's latest epoch that is not above the follower's.
    */
   #commonEnd({ epoch, endOffset }: EpochEnd): number {
     const own = this.#log.endOffsetForEpoch(epoch);
@@ -192,8 +193,8 @@ export class Follower {
   }
 
   /**
-   * True if an empty log was begun in the middle of the leader's first batch, where records before it were
-   * deleted.
+   * Whether this log is empty and starts inside the leader's first batch, which can happen after
+   * DeleteRecords.
    */
   #beginsWithin(records: Buffer): boolean {
     const { logStartOffset, logEndOffset } = this.#log;
@@ -208,7 +209,7 @@ export class Follower {
     if (errorCode !== ErrorCode.NONE) return done(errorCode, errorMessage);
     const log = this.#log;
     return this.#follow(fetched, () => {
-      // The next fetch says that all of it is here: on the device, where every record is flushed.
+      // The next fetch acknowledges these records, so flush them first if the topic requires it.
       if (log.acknowledgedEndOffset >= log.logEndOffset) return done(ErrorCode.NONE, null);
       return log.flush((error) =>
         done(error === null ? ErrorCode.NONE : ErrorCode.KAFKA_STORAGE_ERROR, error?.message ?? null),
@@ -216,7 +217,7 @@ export class Follower {
     });
   }
 
-  /** Takes over the bounds of the leader's log, as far as this one reaches. */
+  /** Adopts the leader's high watermark and log start offset, capped at the local log end offset. */
   #follow({ highWatermark, logStartOffset }: FetchedRecords, done: () => void): void {
     const log = this.#log;
     if (this.#ended || log.offline) return done();
@@ -226,7 +227,7 @@ export class Follower {
     const startOffset = log.logStartOffset;
     if (logStartOffset <= this.#savedStart) return done();
     return log.saveLogStart(log, (error) => {
-      // Without it the leader is told of the former one, and whoever deletes records waits.
+      // If the checkpoint fails, the leader still sees the old offset, and DeleteRecords keeps waiting.
       if (error === null) this.#savedStart = startOffset;
       done();
     });

@@ -2,16 +2,16 @@ import type { ErrorCode } from '../base/errors.ts';
 import type { AppendOutcome } from '../log/append-request.ts';
 import type { VerificationGuard } from '../log/verification-guard.ts';
 
-/** An append by a client through the leader. */
+/** An append to the leader by a producer or a coordinator. */
 export interface LeaderAppend {
-  /** See `AppendRequest`: the bytes belong to the log until `done`. */
+  /** The log owns the bytes until the append completes; see `AppendRequest`. */
   readonly buffer: Buffer;
   readonly start: number;
   readonly end: number;
   readonly origin: 'client' | 'coordinator';
   readonly produceVersion: number;
   readonly nowMs: number;
-  /** See `AppendRequest`; of markers. */
+  /** Only for transaction markers; see `AppendRequest`. */
   readonly transactionVersion?: number;
   /** See `AppendRequest`. */
   readonly guard?: VerificationGuard | undefined;
@@ -19,7 +19,7 @@ export interface LeaderAppend {
   readonly acks: number;
 }
 
-/** The outcome of an append that never reached the log. */
+/** Returns the result of an append that was rejected before it reached the log. */
 export function notAppended(errorCode: ErrorCode): AppendOutcome {
   return {
     errorCode,

@@ -20,13 +20,13 @@ import { ErrorCode } from '../base/errors.ts';
 import { sameList } from '../metadata/shared-lists.ts';
 import type { ReadReplica } from './read-replica.ts';
 
-/** How long after a refusal the controller is not asked for a larger ISR again. */
+/** Backoff before proposing to expand the ISR after the controller rejected a proposal. */
 const AFTER_REFUSAL_MS = 100;
 
-/** So often a follower asks for the same records before the leader checks them for the first time. */
+/** Number of times a follower must refetch the same records before the leader first verifies them. */
 const SUSPICIOUS_REPEATS = 4;
 
-/** What the controller has decided about a partition; from its metadata record. */
+/** The controller's decisions for a partition, taken from its metadata record. */
 export interface Assignment {
   readonly leaderId: number;
   readonly leaderEpoch: number;
@@ -35,63 +35,67 @@ export interface Assignment {
   readonly isr: readonly number[];
 }
 
-/** What decides over replicas besides their offsets; the same for all partitions of a broker. */
+/** Broker-wide inputs for ISR decisions. */
 export interface ReplicaRules {
   /** `replica.lag.time.max.ms`. */
   readonly maxLagMs: number;
-  /** Monotonic time, ms. */
+  /** Monotonic clock. */
   readonly nowMs: () => number;
   /**
-   * Epoch of a broker that may be in sync: registered, unfenced and not shutting down; -1 for all others.
+   * Returns the broker's epoch if it is eligible for the ISR (registered, unfenced and not shutting down), or
+   * -1.
    */
   readonly eligibleEpoch: (brokerId: number) => number;
 }
 
-/** What a follower's fetch says of its log. */
+/** The replica state in a follower's Fetch request. */
 export interface FollowerFetch {
   readonly replicaId: number;
-  /** Of the follower's process, -1 if it does not say. */
+  /** -1 if the request has no broker epoch. */
   readonly brokerEpoch: number;
-  /** It has everything below. */
+  /** The follower has all records below this offset. */
   readonly fetchOffset: number;
   readonly logStartOffset: number;
 }
 
-/** An in-sync replica as the leader has seen it. */
+/** A member of a proposed ISR. */
 export interface IsrMember {
   readonly brokerId: number;
-  /** Epoch of its process, -1 when unknown. */
+  /** -1 if unknown. */
   readonly brokerEpoch: number;
 }
 
-/** What the leader knows of one follower. */
+/** The leader's view of one follower. */
 interface FollowerState {
-  /** -1 before its first fetch in this leader epoch. */
+  /** -1 until the follower's first fetch in this leader epoch. */
   endOffset: number;
   logStartOffset: number;
   brokerEpoch: number;
-  /** When it last had everything that the leader had. */
+  /** When the follower was last caught up with the leader's log end offset. */
   caughtUpMs: number;
-  /** Its last fetch, and the leader's log end then. */
+  /** The time of the follower's last fetch, and the leader's log end offset at that time. */
   fetchedMs: number;
   leaderEndOffset: number;
-  /** Fetch offset of the last response that had records, and how often that response was repeated. */
+  /** The fetch offset of the last response with records, and how many times that response was repeated. */
   sentOffset: number;
   repeats: number;
-  /** True if the controller removed it from the ISR and it has not caught up since. */
+  /** Whether the controller removed the follower from the ISR and it has not caught up since. */
   mustCatchUp: boolean;
 }
 
-/** A leader's state for one leader epoch. */
+/**
+ * The leader's state for one leader epoch. Event methods that return a boolean report whether the high
+ * watermark advanced, unless documented otherwise.
+ */
 export class LeaderState {
   readonly localId: number;
   readonly leaderEpoch: number;
-  /** Log end when this epoch began: offsets below belong to earlier leaders. */
+  /** The log end offset when this epoch began. Earlier offsets were written by previous leaders. */
   readonly epochStartOffset: number;
   readonly #rules: ReplicaRules;
   #partitionEpoch: number;
   #isr: readonly number[];
-  /** What the controller is being asked for; null in general. */
+  /** The ISR in the pending AlterPartition request, or null if there is none. */
   #proposedIsr: readonly number[] | null = null;
   #refusedMs = Number.NEGATIVE_INFINITY;
   #replicas: readonly number[];
@@ -105,7 +109,7 @@ export class LeaderState {
     assignment: Assignment;
     rules: ReplicaRules;
     localEndOffset: number;
-    /** Log end now, if more than what counts as the leader's own end. */
+    /** The log end offset, if it is higher than `localEndOffset`. */
     epochStartOffset?: number;
     highWatermark: number;
     minInsyncReplicas: number;
@@ -128,44 +132,43 @@ export class LeaderState {
     this.#advance();
   }
 
-  /** Offset below which every in-sync replica has everything. */
+  /** All in-sync replicas have the records below this offset. */
   get highWatermark(): number {
     return this.#highWatermark;
   }
 
-  /** The leader's own end, as far as it counts (log end, or flushed end where every record is flushed). */
+  /** The leader's log end offset, or its flushed end offset if the topic flushes every record. */
   get localEndOffset(): number {
     return this.#localEndOffset;
   }
 
-  /** In-sync replicas as the controller has them, the leader among them. */
+  /** The ISR committed by the controller, including the leader. */
   get isr(): readonly number[] {
     return this.#isr;
   }
 
-  /** All who may be in sync by now: the ISR, and who the controller is asked to add. */
+  /** The committed ISR plus any replica whose addition is pending. */
   get maximalIsr(): readonly number[] {
     return this.#proposedIsr !== null && this.#proposedIsr.length > this.#isr.length
       ? this.#proposedIsr
       : this.#isr;
   }
 
-  /** True while the controller is asked for another ISR. */
   get isChanging(): boolean {
     return this.#proposedIsr !== null;
   }
 
-  /** min.insync.replicas, as far as there are so many replicas at all. */
+  /** `min.insync.replicas`, capped at the number of replicas. */
   get effectiveMinInsyncReplicas(): number {
     return Math.min(this.#minInsyncReplicas, this.#replicas.length);
   }
 
-  /** True if an append with acks=all may be accepted. */
+  /** Whether the ISR is large enough to accept appends with acks=all. */
   get enoughInSync(): boolean {
     return this.#isr.length >= this.effectiveMinInsyncReplicas;
   }
 
-  /** The smallest log start of all replicas that may be asked: what is below it is deleted everywhere. */
+  /** The lowest log start offset of all live followers, or Infinity if there are none. */
   get lowWatermark(): number {
     let lowWatermark = Number.POSITIVE_INFINITY;
     for (const [id, { logStartOffset }] of this.#followers)
@@ -174,8 +177,8 @@ export class LeaderState {
   }
 
   /**
-   * Followers from which a consumer may read from `fetchOffset` on. One that is not in sync may fall behind
-   * for ever.
+   * Returns the followers that can serve a consumer at `fetchOffset`. Replicas outside the ISR are excluded,
+   * because they may never catch up.
    */
   readReplicas(fetchOffset: number): ReadReplica[] {
     const nowMs = this.#rules.nowMs();
@@ -186,14 +189,13 @@ export class LeaderState {
     return replicas;
   }
 
-  /** True if there is no other replica. */
   get isAlone(): boolean {
     return this.#followers.size === 0;
   }
 
   /**
-   * Why a fetch does not count: from a broker that has no replica here, as far as this leader knows, or from
-   * an earlier process of one; `NONE` if it does.
+   * Returns an error if the fetch comes from a broker that is not a known replica, or has a stale broker
+   * epoch.
    */
   problemOf({ replicaId, brokerEpoch }: FollowerFetch, currentLeaderEpoch: number): ErrorCode {
     if (!this.#followers.has(replicaId))
@@ -202,10 +204,7 @@ export class LeaderState {
     return isStale ? ErrorCode.NOT_LEADER_OR_FOLLOWER : ErrorCode.NONE;
   }
 
-  /**
-   * The controller changed replicas or ISR within the same leader epoch. Returns true if the high watermark
-   * moved.
-   */
+  /** Applies a change of the replicas or the ISR within the same leader epoch. */
   assigned(assignment: Assignment): boolean {
     assert(assignment.leaderEpoch === this.leaderEpoch, 'another leader epoch needs a new leader state');
     for (const id of this.#proposedIsr ?? this.#isr)
@@ -218,13 +217,11 @@ export class LeaderState {
     return this.#advance();
   }
 
-  /** The topic's `min.insync.replicas` changed. Returns true if the high watermark moved. */
   minInsyncReplicasChanged(minInsyncReplicas: number): boolean {
     this.#minInsyncReplicas = minInsyncReplicas;
     return this.#advance();
   }
 
-  /** The leader's own end grew to `endOffset`. Returns true if the high watermark moved. */
   localEndAdvanced(endOffset: number): boolean {
     if (endOffset <= this.#localEndOffset) return false;
     this.#localEndOffset = endOffset;
@@ -232,14 +229,14 @@ export class LeaderState {
   }
 
   /**
-   * A follower fetched: it has everything below its offset, which may be less than before if it lost some.
-   * @param logEndOffset the leader's. Returns true if the high watermark moved.
+   * Updates a follower's position, which may move backward if the follower lost records.
+   * @param logEndOffset the leader's log end offset
    */
   followerFetched(said: FollowerFetch, logEndOffset: number): boolean {
     const follower = this.#followers.get(said.replicaId);
     if (follower === undefined) return false;
     const nowMs = this.#rules.nowMs();
-    // A new process of the broker has yet to show that it keeps up.
+    // A restarted broker must catch up again before it is considered in sync.
     if (follower.brokerEpoch !== said.brokerEpoch && follower.brokerEpoch !== -1)
       follower.caughtUpMs = Number.NEGATIVE_INFINITY;
     if (said.fetchOffset >= logEndOffset) follower.caughtUpMs = nowMs;
@@ -255,8 +252,8 @@ export class LeaderState {
   }
 
   /**
-   * A response with the records at `fetchOffset` goes to the follower. Returns true if it has had them so
-   * often that they may be corrupt here: at the fourth repeat, and whenever the count has doubled.
+   * Records that the follower is sent the records at `fetchOffset`. Returns true if they should be checked
+   * for corruption, which is on the 4th, 8th, 16th, ... consecutive repeat.
    */
   recordsSent(replicaId: number, fetchOffset: number): boolean {
     const follower = this.#followers.get(replicaId);
@@ -268,8 +265,8 @@ export class LeaderState {
   }
 
   /**
-   * The ISR with a follower that may join it, or null: it has reached the high watermark and the start of
-   * this leader epoch.
+   * Returns the ISR with `replicaId` added, or null if the follower cannot join yet. To join, it must have
+   * reached both the high watermark and the start of this leader epoch.
    */
   expansion(replicaId: number): readonly IsrMember[] | null {
     const follower = this.#followers.get(replicaId);
@@ -279,7 +276,7 @@ export class LeaderState {
     return this.#isEligible(replicaId, follower) ? this.#members([...this.#isr, replicaId]) : null;
   }
 
-  /** The ISR without the followers that have not caught up for too long; null if there are none. */
+  /** Returns the ISR without its lagging followers, or null if none is lagging. */
   shrinkage(): readonly IsrMember[] | null {
     if (this.isChanging || this.#isr.length === 1) return null;
     const isr = this.#isr.filter((id) => {
@@ -289,34 +286,30 @@ export class LeaderState {
     return isr.length < this.#isr.length ? this.#members(isr) : null;
   }
 
-  /**
-   * The controller is asked for this ISR, which counts from now on as far as that is safe. Returns what
-   * `isProposed` knows it by.
-   */
+  /** Marks `isr` as pending; see `maximalIsr`. Returns a token for `isProposed`. */
   proposed(isr: readonly IsrMember[]): readonly number[] {
     assert(!this.isChanging, 'one change of the ISR at a time');
     this.#proposedIsr = isr.map(({ brokerId }) => brokerId);
     return this.#proposedIsr;
   }
 
-  /** True while the answer to this very proposal counts. */
+  /** Whether `proposal` is still the pending one, so that its response applies. */
   isProposed(proposal: readonly number[]): boolean {
     return this.#proposedIsr === proposal;
   }
 
-  /** The controller did not change the ISR, and will not. Returns true if the high watermark moved. */
+  /** Called when the controller has definitively rejected the pending proposal. */
   proposalRefused(): boolean {
     this.#proposedIsr = null;
     this.#refusedMs = this.#rules.nowMs();
     return this.#advance();
   }
 
-  /** Time has gone by, or brokers have come or gone. Returns true if the high watermark moved. */
+  /** Called when time has passed or the set of live brokers has changed. */
   reconsidered(): boolean {
     return this.#advance();
   }
 
-  /** Asserts what must hold between two facts. */
   checkInvariants(): void {
     assert(this.#highWatermark <= this.#localEndOffset, 'the high watermark is not above the leader end');
     assert(this.#highWatermark >= 0, 'the high watermark is an offset');

@@ -48,9 +48,9 @@ export class PartitionLeader {
   #state: LeaderState | null = null;
   /** Null unless appends are paused. */
   #pausedAppends: PausedAppend[] | null = null;
-  /** Wait for the high watermark. */
+  /** Operations waiting for the high watermark. */
   readonly #delayedProduces = new WaiterQueue();
-  /** Wait for the low watermark. */
+  /** Operations waiting for the low watermark. */
   readonly #delayedDeletions = new WaiterQueue();
 
   constructor(partition: LedPartition, options: PartitionLeaderOptions) {
@@ -78,8 +78,8 @@ export class PartitionLeader {
       minInsyncReplicas: this.#minInsyncReplicas,
     });
     this.#publishHighWatermark();
-    // Recovered records may be unflushed. If only flushed records count, they would hold back the high
-    // watermark, since nothing else flushes them. A failed flush takes the log offline.
+    // Recovered records may be unflushed. If the topic flushes every record, they would block the high
+    // watermark, because nothing else flushes them. A failed flush takes the log offline.
     if (log.acknowledgedEndOffset < log.logEndOffset) log.flush(() => undefined);
   }
 
@@ -103,7 +103,7 @@ export class PartitionLeader {
 
   /**
    * Returns an error code, without calling `done`, if the partition cannot accept the append. Otherwise calls
-   * `done` once with the log's outcome, possibly synchronously.
+   * `done` once with the result, possibly synchronously.
    */
   append(append: LeaderAppend, done: (outcome: AppendOutcome) => void): ErrorCode {
     const errorCode = this.#partition.checkLeader(-1);

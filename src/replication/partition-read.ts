@@ -4,45 +4,43 @@ import type { EpochEnd } from '../log/log-read.ts';
 import type { FollowerFetch } from './leader-state.ts';
 
 /**
- * Who reads, and up to where: consumers to the high watermark or the last stable offset, replicas to the log
- * end.
+ * The upper bound of a read: the high watermark or last stable offset for consumers, the log end for
+ * replicas.
  */
 export type ReadIsolation = 'high-watermark' | 'last-stable' | 'log-end';
 
-/** Bounds of one read of a partition. */
 export interface PartitionReadOptions {
   readonly maxBytes: number;
   readonly minOneBatch: boolean;
   readonly isolation: ReadIsolation;
-  /** The leader epoch the reader believes in, -1 to skip the check. */
+  /** The leader epoch known to the fetcher, or -1 to skip the check. */
   readonly currentLeaderEpoch: number;
-  /** Epoch of the last record the reader has, -1 when it does not ask for a check (formats §25). */
+  /** The epoch of the fetcher's last record, or -1 to skip the divergence check. */
   readonly lastFetchedEpoch: number;
   /** See `ReadOptions`. */
   readonly withoutWaiting?: boolean;
-  /** True for a consumer that may read from a follower, too (KIP-392). */
+  /** Whether the consumer may also fetch from a follower (KIP-392). */
   readonly anyReplica?: boolean;
-  /** The replica that reads, if this is news of it; null for consumers and for further looks. */
+  /** The follower's state, set on the first read for its request. Null for consumers and for later reads. */
   readonly follower?: FollowerFetch | null;
 }
 
-/** What one read found; fields of one object that the caller reuses. */
+/** The result of a read. The caller reuses one instance for many reads. */
 export interface PartitionRead {
   errorCode: ErrorCode;
-  /** -1 together with an error. */
+  /** The offsets are -1 if `errorCode` is set. */
   highWatermark: number;
   lastStableOffset: number;
   logStartOffset: number;
-  /** A lease with one reference, the caller's; null without records. */
+  /** A lease that the caller must release, or null if there are no records. */
   range: FileRange | null;
   lengthBytes: number;
-  /** See `LogRead`. */
+  /** See `ReadResult`. */
   cold: ColdRead | null;
-  /** Where the reader's log parts from this one; null in general. */
+  /** Where the fetcher's log diverges from this one, or null if it does not. */
   divergingEpoch: EpochEnd | null;
 }
 
-/** Says that nothing was read, and why. */
 export function failRead(into: PartitionRead, errorCode: ErrorCode): void {
   into.errorCode = errorCode;
   into.highWatermark = -1;

@@ -40,17 +40,17 @@ export class Partition {
   #log: PartitionLog | null = null;
   readonly #leader: PartitionLeader;
   readonly #reader: FetchReader;
-  /** The last one: it may have ended, and still have something to finish. */
+  /** The most recent follower role. It may have ended but still have an operation in progress. */
   #follower: Follower | null = null;
-  /** What is to be done to a damaged log once another broker leads; null in general. */
+  /** The repair to run when another broker is the leader, or null if the log is not corrupt. */
   #repair: RepairTask | null = null;
-  /** Neither leads nor follows until what was begun before is finished. */
+  /** While set, the partition is neither leader nor follower and waits for in-flight operations to finish. */
   #isChangingRole = false;
   #assignment: Assignment | null = null;
   readonly #host: ReplicaHost;
   #stopped = false;
   #offline = false;
-  /** Made for the first watcher: most partitions of a large broker have none. */
+  /** Created lazily, because most partitions on a large broker have no watchers. */
   #watchers: ProgressList | null = null;
 
   constructor(init: {
@@ -75,65 +75,64 @@ export class Partition {
     this.#reader = new FetchReader(this, this.#leader);
   }
 
-  /** The log; null before the first assignment and after `stop`. */
+  /** Null before `attach` and after `stop`. */
   get log(): PartitionLog | null {
     return this.#log;
   }
 
-  /** True once the replica is gone from this broker; look the partition up anew. */
+  /** Whether the replica was removed from this broker. If so, callers must look up the partition again. */
   get stopped(): boolean {
     return this.#stopped;
   }
 
-  /** True while this broker leads the partition. */
   get isLeader(): boolean {
     return this.#leader.state !== null;
   }
 
-  /** Leader epoch of the last assignment, -1 before one. */
+  /** -1 before the first assignment. */
   get leaderEpoch(): number {
     return this.#assignment?.leaderEpoch ?? -1;
   }
 
-  /** Id of the leader, -1 when none is known. */
+  /** -1 if the leader is unknown. */
   get leaderId(): number {
     return this.#assignment?.leaderId ?? -1;
   }
 
-  /** True if the controller has a replica among those in sync. */
+  /** Whether `brokerId` is in the committed ISR. */
   isInSync(brokerId: number): boolean {
     return this.#assignment?.isr.includes(brokerId) === true;
   }
 
-  /** Partition epoch of the last assignment, -1 before one. */
+  /** -1 before the first assignment. */
   get partitionEpoch(): number {
     return this.#assignment?.partitionEpoch ?? -1;
   }
 
-  /** Everything below is on all in-sync replicas. */
+  /** All in-sync replicas have the records below this offset. */
   get highWatermark(): number {
     return this.#leader.state?.highWatermark ?? this.#log?.highWatermark ?? 0;
   }
 
   /**
-   * Where READ_COMMITTED readers stop: below it every transaction is decided on all in-sync replicas. Never
-   * above the high watermark, which it is without transactions.
+   * The upper bound for READ_COMMITTED consumers. Every transaction below it has a replicated marker. Equals
+   * the high watermark if there are no unfinished transactions, and never exceeds it.
    */
   get lastStableOffset(): number {
     return this.#log?.lastStableOffset ?? this.highWatermark;
   }
 
-  /** See `LeaderState`; none where this broker does not lead. */
+  /** See `LeaderState.readReplicas`. Empty if this broker is not the leader. */
   readReplicas(fetchOffset: number): readonly ReadReplica[] {
     return this.#leader.state?.readReplicas(fetchOffset) ?? [];
   }
 
-  /** Log end when this leader's epoch began; -1 when not the leader. */
+  /** The log end offset when the current leader epoch began, or -1 if this broker is not the leader. */
   get epochStartOffset(): number {
     return this.#leader.state?.epochStartOffset ?? -1;
   }
 
-  /** Takes the log over, once; from now on its progress moves the high watermark. */
+  /** Attaches the partition's log and subscribes to its appends and flushes. May be called only once. */
   attach(log: PartitionLog): void {
     assert(this.#log === null && !this.#stopped, 'a partition has one log');
     this.#log = log;
@@ -148,9 +147,9 @@ export class Partition {
   }
 
   /**
-   * Exchanges the log for a copy of it in another directory. Appends wait from now on; once those under way
-   * are done `prepare` is called, and is to call back with the copy, equal to the log by then, or null to
-   * leave things as they are.
+   * Replaces the log with its future log in another directory. Pauses appends, waits for those in flight, and
+   * then calls `prepare`, which must call back with the fully caught-up future log, or with null to keep the
+   * current log.
    */
   exchangeLog(prepare: (done: (copy: PartitionLog | null) => void) => void): void {
     assert(!this.#leader.areAppendsPaused, 'a log is exchanged once at a time');
@@ -179,7 +178,10 @@ export class Partition {
     this.#watchers?.notify();
   }
 
-  /** Follows what the controller decided: leads, follows or goes on leading with another ISR. */
+  /**
+   * Applies an assignment from the controller: becomes leader or follower, or updates the ISR of the current
+   * epoch.
+   */
   assign(assignment: Assignment): void {
     assert(!this.#stopped, 'a stopped partition takes no assignment');
     const former = this.#assignment;
@@ -193,10 +195,7 @@ export class Partition {
     }
   }
 
-  /**
-   * Begins the role that the assignment gives, once what was begun in the last one is in the log or has
-   * failed.
-   */
+  /** Switches to the assigned role once the previous role's in-flight appends have completed or failed. */
   #changeRole(): void {
     this.#leader.resign(ErrorCode.NOT_LEADER_OR_FOLLOWER);
     const log = this.#log;
@@ -204,7 +203,7 @@ export class Partition {
     this.#isChangingRole = true;
     const assignment = this.#assignment;
     const begin = (): void => {
-      // Another change came meanwhile, which waits as well; or the log is being exchanged.
+      // A newer role change or a log replacement has superseded this one.
       if (this.#assignment?.leaderEpoch !== assignment?.leaderEpoch || this.#log !== log) return;
       if (this.#leader.areAppendsPaused || !this.#isChangingRole) return;
       this.#isChangingRole = false;
@@ -217,7 +216,7 @@ export class Partition {
     this.#endFollower(() => log.whenAppended(begin));
   }
 
-  /** Nothing is copied from a leader any more; `done` once what was begun is finished. */
+  /** Stops replication and calls `done` when the follower has no operation in progress. */
   #endFollower(done: () => void): void {
     if (this.#follower === null) done();
     else this.#follower.end(done);
@@ -234,8 +233,8 @@ export class Partition {
   }
 
   /**
-   * The log is offline or cannot be created: every request fails with KAFKA_STORAGE_ERROR, unless a log is
-   * attached later.
+   * Called if the log is offline or cannot be created. Requests fail with KAFKA_STORAGE_ERROR until a log is
+   * attached.
    */
   markOffline(): void {
     this.#offline = true;
@@ -244,43 +243,45 @@ export class Partition {
   }
 
   /**
-   * A damaged batch is known at or behind `offset`, and another replica is to lead: readers get nothing from
-   * there on until it does. Null ends that.
+   * Hides the records from `offset` onward, because they include a corrupt batch and leadership is about to
+   * move. Null makes them visible again.
    */
   withhold(offset: number | null): void {
     this.#reader.withhold(offset);
     this.#watchers?.notify();
   }
 
-  /** Has the damaged log repaired with what its leader has, now or as soon as there is one. */
+  /** Repairs the corrupt log from the leader, as soon as another broker is the leader. */
   repair(task: RepairTask): void {
     this.#repair = task;
     this.retakeRole();
   }
 
-  /** What kept it from its role is over, or the role is another; one that leads goes on. */
+  /** Retries the role transition after a condition that blocked it has changed. Has no effect on a leader. */
   retakeRole(): void {
     if (!this.isLeader && this.#assignment !== null && !this.#leader.areAppendsPaused) this.#changeRole();
   }
 
-  /** A consumer left after it was given the records at `offset`, or wants them again: they may be damaged. */
+  /**
+   * Called when a consumer disconnects after receiving the records at `offset`, or refetches them. They may
+   * be corrupt.
+   */
   readerLeft(offset: number): void {
     this.#reader.recordAbandonedRead(offset);
   }
 
-  /** A follower is sent `lengthBytes` of records. They are verified if it keeps fetching them. */
+  /** Called when records are sent to a follower. Verifies them if the follower keeps refetching them. */
   sentToFollower(replicaId: number, offset: number, lengthBytes: number): void {
     if (this.#leader.state?.recordsSent(replicaId, offset)) this.#log?.damage.examine(offset, lengthBytes);
   }
 
-  /** The topic's `min.insync.replicas` changed. */
   updateMinInsyncReplicas(minInsyncReplicas: number): void {
     this.#leader.updateMinInsyncReplicas(minInsyncReplicas);
   }
 
   /**
-   * The replica is gone from this broker (topic deleted, moved): everybody who waits is told. The log is the
-   * caller's to delete. `done` once nothing that came from a leader is on its way into it.
+   * Stops the replica because it was deleted or reassigned, and fails all delayed operations. Calls `done`
+   * when no follower append is in flight. The caller is responsible for deleting the log.
    */
   stop(done: () => void = () => undefined): void {
     if (this.#stopped) return done();
@@ -292,12 +293,12 @@ export class Partition {
     return this.#endFollower(done);
   }
 
-  /** `NONE` if this broker leads and the epoch a client believes in is the right one (-1: any). */
+  /** Returns `NONE` if this broker is the leader and `currentLeaderEpoch` is current or -1. */
   checkLeader(currentLeaderEpoch: number): ErrorCode {
     return this.#check(currentLeaderEpoch, this.isLeader);
   }
 
-  /** True if consumers may read from it while it follows. */
+  /** Whether consumers may fetch from this replica while it is a follower. */
   get #isServingReaders(): boolean {
     return this.#assignment !== null && !this.#reader.isWithholding;
   }
@@ -323,12 +324,12 @@ export class Partition {
     return this.#leader.awaitAcknowledgement(waiter, leaderEpoch);
   }
 
-  /** Takes a waiter out whose request gave up. */
+  /** Removes the waiter of a request that no longer waits for it. */
   giveUp(waiter: AcknowledgementWaiter): void {
     this.#leader.cancelAcknowledgement(waiter);
   }
 
-  /** Reads for a consumer or replica; see `PartitionRead`. */
+  /** Reads for a consumer or follower and fills in `result`. */
   read(fetchOffset: number, options: PartitionReadOptions, into: PartitionRead): void {
     into.range = null;
     into.lengthBytes = 0;
@@ -345,16 +346,13 @@ export class Partition {
     this.#leader.deleteRecords(offset, done);
   }
 
-  /** Offset at which a reader of the given kind stops. */
+  /** Returns the exclusive upper bound for reads at the given isolation level. */
   upperBound(isolation: ReadIsolation): number {
     if (isolation === 'log-end') return this.#log?.logEndOffset ?? 0;
     return isolation === 'last-stable' ? this.lastStableOffset : this.highWatermark;
   }
 
-  /**
-   * Hangs a watcher in: its owner is told of every move of the high watermark and of every change of role,
-   * until it is unlinked.
-   */
+  /** Notifies the link's watcher of new readable records and of role changes, until the link is unlinked. */
   watch(link: ProgressLink): void {
     this.#watchers ??= new ProgressList();
     this.#watchers.add(link);

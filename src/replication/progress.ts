@@ -1,13 +1,13 @@
-/** Is told that a partition it watches made progress (more to read) or changed its role. */
+/** Notified when a watched partition has more data to read or changes its role. */
 export interface ProgressWatcher {
-  /** Must only take note: neither link nor unlink anything within the call. */
+  /** Must not link or unlink anything during the call. */
   onProgress(link: ProgressLink): void;
 }
 
-/** One watcher's place in one partition's list. */
+/** A watcher's entry in the list of one partition. */
 export class ProgressLink {
   readonly watcher: ProgressWatcher;
-  /** Which of the watcher's partitions this is; the watcher's own numbering. */
+  /** Identifies the partition to the watcher, which chooses the value. */
   readonly index: number;
   next: ProgressLink = this;
   previous: ProgressLink = this;
@@ -17,7 +17,7 @@ export class ProgressLink {
     this.index = index;
   }
 
-  /** Leaves the list; nothing happens when it is in none. */
+  /** Does nothing if the link is not in a list. */
   unlink(): void {
     this.next.previous = this.previous;
     this.previous.next = this.next;
@@ -28,11 +28,11 @@ export class ProgressLink {
 
 const nobody: ProgressWatcher = { onProgress() {} };
 
-/** The watchers of one partition: a ring with a head that watches nothing. */
+/** The watchers of one partition, as a circular doubly linked list with a sentinel head. */
 export class ProgressList {
   readonly #head = new ProgressLink(nobody, -1);
 
-  /** Puts a link, which is in no list, at the end. */
+  /** Appends `link`, which must not be in a list. */
   add(link: ProgressLink): void {
     const head = this.#head;
     link.previous = head.previous;
@@ -41,7 +41,6 @@ export class ProgressList {
     head.previous = link;
   }
 
-  /** Tells every watcher. */
   notify(): void {
     for (let link = this.#head.next; link !== this.#head; link = link.next) link.watcher.onProgress(link);
   }
