@@ -28,7 +28,7 @@ function snapshots(harness: LogHarness): number[] {
     .map((entry) => Number(entry.name.slice(0, 20)));
 }
 
-test('a cut takes segments, snapshots and epochs above it along', () => {
+test('truncation removes the segments, snapshots and leader epochs above the offset', () => {
   const harness = new LogHarness({ config: CONFIG }).open();
   const log = harness.log();
   for (let i = 0; i < 32; i++) harness.produce(log, harness.batch(2), { leaderEpoch: Math.floor(i / 8) });
@@ -48,7 +48,7 @@ test('a cut takes segments, snapshots and epochs above it along', () => {
   assert.deepEqual(readAll(harness.log()).slice(0, 20), before.slice(0, 20));
 });
 
-test('a cut at or above the end changes nothing, one within a batch takes the whole batch', () => {
+test('truncating at or above the log end does nothing, and truncating inside a batch removes the whole batch', () => {
   const harness = new LogHarness({ config: CONFIG }).open();
   const log = harness.log();
   for (let i = 0; i < 4; i++) harness.produce(log, harness.batch(3));
@@ -62,7 +62,7 @@ test('a cut at or above the end changes nothing, one within a batch takes the wh
   assert.equal(readAll(log).length, 10);
 });
 
-test('after a cut a reader gets what was written since, from the places where batches stood before too', () => {
+test('reads after a truncation do not use stale cached batch positions', () => {
   const harness = new LogHarness({ config: { ...CONFIG, segmentBytes: 1 << 20 } }).open();
   const log = harness.log();
   const produce = (records: number, valueBytes: number) =>
@@ -75,10 +75,10 @@ test('after a cut a reader gets what was written since, from the places where ba
   const after = readAll(log, 0, 401, 15_000);
   assert.deepEqual(after.slice(0, 100), before.slice(0, 100));
   for (let from = 100; from < 400; from += 10)
-    assert.deepEqual(readAll(log, from, 401, 15_000), after.slice(from), `from offset ${from} on`);
+    assert.deepEqual(readAll(log, from, 401, 15_000), after.slice(from), `from offset ${from}`);
 });
 
-test('what producers wrote above the cut is forgotten, what they wrote below is known', () => {
+test('truncation discards producer state above the offset and keeps the state below it', () => {
   for (const restart of [false, true]) {
     const harness = new LogHarness({ config: CONFIG }).open();
     const log = harness.log();
@@ -103,7 +103,7 @@ test('what producers wrote above the cut is forgotten, what they wrote below is 
   }
 });
 
-test('an emptied log begins where it is told, lower or higher', () => {
+test('a fully truncated log starts at the given offset, whether lower or higher', () => {
   for (const start of [4, 500]) {
     const harness = new LogHarness({ config: CONFIG }).open();
     const log = harness.log();
@@ -119,19 +119,19 @@ test('an emptied log begins where it is told, lower or higher', () => {
   }
 });
 
-test('a cut waits for what is under way, and appends made meanwhile come after it', () => {
+test('truncation waits for in-flight appends, and later appends follow it', () => {
   const harness = new LogHarness({ disk: { latency: { ...SSD_LATENCY, inlineAppends: 0 } } }).open();
   const log = harness.log();
   const events: string[] = [];
   log.append(harness.request(harness.batch(4)), (outcome) => events.push(`first at ${outcome.baseOffset}`));
-  log.truncateTo(2, () => events.push(`cut to ${log.logEndOffset}`));
+  log.truncateTo(2, () => events.push(`truncated to ${log.logEndOffset}`));
   harness.clock.runFor(100);
   log.append(harness.request(harness.batch(1)), (outcome) => events.push(`second at ${outcome.baseOffset}`));
   harness.clock.runFor(100);
-  assert.deepEqual(events, ['first at 0', 'cut to 2', 'second at 2']);
+  assert.deepEqual(events, ['first at 0', 'truncated to 2', 'second at 2']);
 });
 
-test('before a cut is made the checkpoints promise no more than will be left', () => {
+test('checkpoints are lowered before the log is truncated', () => {
   const harness = new LogHarness({ config: CONFIG }).open();
   for (let i = 0; i < 20; i++) harness.produce(harness.log(), harness.batch(2));
   harness.log().highWatermark = 40;
@@ -152,7 +152,7 @@ test('before a cut is made the checkpoints promise no more than will be left', (
   assert.equal(log.logEndOffset, 6);
 });
 
-test('a cut whose checkpoints cannot be taken back is not made', () => {
+test('truncation fails without effect if the checkpoints cannot be lowered', () => {
   const harness = new LogHarness({ config: CONFIG }).open();
   for (let i = 0; i < 5; i++) harness.produce(harness.log(), harness.batch(2));
   harness.close();
@@ -167,7 +167,7 @@ test('a cut whose checkpoints cannot be taken back is not made', () => {
   assert.equal(log.logEndOffset, 4);
 });
 
-test('a cut that fails half way takes the log offline, and the start after it finds a log that is right', () => {
+test('a truncation that fails halfway takes the log offline, and a restart recovers a valid log', () => {
   expectErrors('log.offline');
   const harness = new LogHarness({ config: CONFIG }).open();
   const log = harness.log();
@@ -183,7 +183,7 @@ test('a cut that fails half way takes the log offline, and the start after it fi
   again.checkInvariants();
 });
 
-test('a cut of a log with many producers rebuilds them in steps, and what is appended meanwhile comes after it', () => {
+test('truncation rebuilds the state of many producers incrementally, and concurrent appends wait for it', () => {
   const harness = new LogHarness().open();
   const log = harness.log();
   const batches = Array.from({ length: 6_000 }, (_, producerId) =>
@@ -192,14 +192,17 @@ test('a cut of a log with many producers rebuilds them in steps, and what is app
   for (const batch of batches) harness.produce(log, batch);
   const told: string[] = [];
   const before = harness.clock.eventsRun;
-  log.truncateTo(5_000, (error) => told.push(`cut: ${error}, ${log.producerCount} producers`));
+  log.truncateTo(5_000, (error) => told.push(`truncated: ${error}, ${log.producerCount} producers`));
   log.append(harness.request(Buffer.from(batches[5_500] as Buffer)), ({ errorCode, baseOffset }) =>
     told.push(`appended: ${errorCode} at ${baseOffset}`),
   );
   log.applyRetention(harness.clock.wallMs());
   log.checkInvariants();
   assert.ok(harness.clock.runUntilTrue(() => told.length === 2));
-  assert.ok(harness.clock.eventsRun - before >= 10, `${harness.clock.eventsRun - before} turns`);
-  assert.deepEqual(told, ['appended: 0 at 5000', 'cut: null, 5001 producers']);
+  assert.ok(
+    harness.clock.eventsRun - before >= 10,
+    `${harness.clock.eventsRun - before} event loop iterations`,
+  );
+  assert.deepEqual(told, ['appended: 0 at 5000', 'truncated: null, 5001 producers']);
   log.checkInvariants();
 });

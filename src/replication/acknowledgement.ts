@@ -39,7 +39,7 @@ export class WaiterQueue {
 
   /** Searches from the tail, because waiters arrive in offset order except for retries of older batches. */
   add(waiter: AcknowledgementWaiter): void {
-    assert(!waiter.queued, 'a waiter waits once');
+    assert(!waiter.queued, 'the waiter must not already be queued');
     let before = this.#tail;
     while (before !== null && before.endOffset > waiter.endOffset) before = before.previousWaiter;
     const after = before === null ? this.#head : before.nextWaiter;
@@ -78,9 +78,9 @@ export class WaiterQueue {
   checkInvariants(highWatermark: number | null): void {
     let last = highWatermark ?? -1;
     for (let waiter = this.#head; waiter !== null; waiter = waiter.nextWaiter) {
-      assert(highWatermark !== null, 'nobody waits on a partition that is not led');
-      assert(waiter.endOffset >= last, 'waiters are in order of their offsets');
-      assert(waiter.endOffset > highWatermark, 'nobody waits for what has come');
+      assert(highWatermark !== null, 'only a leader may have waiters');
+      assert(waiter.endOffset >= last, 'waiters must be ordered by end offset');
+      assert(waiter.endOffset > highWatermark, 'waiters must be above the high watermark');
       last = waiter.endOffset;
     }
   }

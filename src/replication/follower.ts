@@ -137,7 +137,7 @@ export class Follower {
     if (leader.startOffset > logEndOffset) return this.#log.truncateFullyAndStartAt(leader.startOffset, told);
     if (this.#isRepairing) return told(null);
     // Nothing has changed, so an immediate fetch would fail in the same way.
-    return finish(ErrorCode.OFFSET_OUT_OF_RANGE, 'the leader rejects an offset that is within its log');
+    return finish(ErrorCode.OFFSET_OUT_OF_RANGE, 'the leader rejected a fetch offset that is within its log');
   }
 
   /** Returns the callback for a truncation. A repair in progress restarts on the truncated log. */

@@ -114,10 +114,7 @@ export class LeaderState {
     highWatermark: number;
     minInsyncReplicas: number;
   }) {
-    assert(
-      init.assignment.leaderId === init.localId,
-      'a leader state is made of an assignment that names this node',
-    );
+    assert(init.assignment.leaderId === init.localId, 'the assignment must name this broker as the leader');
     this.localId = init.localId;
     this.leaderEpoch = init.assignment.leaderEpoch;
     this.epochStartOffset = init.epochStartOffset ?? init.localEndOffset;
@@ -206,7 +203,7 @@ export class LeaderState {
 
   /** Applies a change of the replicas or the ISR within the same leader epoch. */
   assigned(assignment: Assignment): boolean {
-    assert(assignment.leaderEpoch === this.leaderEpoch, 'another leader epoch needs a new leader state');
+    assert(assignment.leaderEpoch === this.leaderEpoch, 'a new leader epoch requires a new leader state');
     for (const id of this.#proposedIsr ?? this.#isr)
       if (this.#isr.includes(id) && !assignment.isr.includes(id)) this.#removedByController(id);
     if (assignment.partitionEpoch > this.#partitionEpoch) this.#proposedIsr = null;
@@ -288,7 +285,7 @@ export class LeaderState {
 
   /** Marks `isr` as pending; see `maximalIsr`. Returns a token for `isProposed`. */
   proposed(isr: readonly IsrMember[]): readonly number[] {
-    assert(!this.isChanging, 'one change of the ISR at a time');
+    assert(!this.isChanging, 'only one ISR change may be pending');
     this.#proposedIsr = isr.map(({ brokerId }) => brokerId);
     return this.#proposedIsr;
   }
@@ -311,11 +308,14 @@ export class LeaderState {
   }
 
   checkInvariants(): void {
-    assert(this.#highWatermark <= this.#localEndOffset, 'the high watermark is not above the leader end');
-    assert(this.#highWatermark >= 0, 'the high watermark is an offset');
+    assert(
+      this.#highWatermark <= this.#localEndOffset,
+      'the high watermark must not exceed the local end offset',
+    );
+    assert(this.#highWatermark >= 0, 'the high watermark must not be negative');
     assert(
       this.#proposedIsr === null || !sameList(this.#proposedIsr, this.#isr),
-      'a change of the ISR changes it',
+      'a proposed ISR must differ from the committed ISR',
     );
   }
 

@@ -134,7 +134,7 @@ export class Partition {
 
   /** Attaches the partition's log and subscribes to its appends and flushes. May be called only once. */
   attach(log: PartitionLog): void {
-    assert(this.#log === null && !this.#stopped, 'a partition has one log');
+    assert(this.#log === null && !this.#stopped, 'the partition must not be stopped or already have a log');
     this.#log = log;
     this.#offline = false;
     this.#listenTo(log);
@@ -152,9 +152,9 @@ export class Partition {
    * current log.
    */
   exchangeLog(prepare: (done: (copy: PartitionLog | null) => void) => void): void {
-    assert(!this.#leader.areAppendsPaused, 'a log is exchanged once at a time');
+    assert(!this.#leader.areAppendsPaused, 'only one log replacement may be in progress');
     const former = this.#log;
-    assert(former !== null, 'there is a log to exchange');
+    assert(former !== null, 'the partition must have a log to replace');
     this.#leader.pauseAppends();
     this.#endFollower(() =>
       former.whenIdle(() =>
@@ -169,7 +169,7 @@ export class Partition {
   }
 
   #takeCopy(former: PartitionLog, copy: PartitionLog): void {
-    assert(copy.logEndOffset === former.logEndOffset, 'the copy has every record');
+    assert(copy.logEndOffset === former.logEndOffset, 'the future log must be caught up');
     former.onAppended(null);
     former.onFlushed(null);
     copy.highWatermark = former.highWatermark;
@@ -183,7 +183,7 @@ export class Partition {
    * epoch.
    */
   assign(assignment: Assignment): void {
-    assert(!this.#stopped, 'a stopped partition takes no assignment');
+    assert(!this.#stopped, 'a stopped partition cannot be assigned');
     const former = this.#assignment;
     if (former !== null && assignment.partitionEpoch < former.partitionEpoch) return;
     this.#assignment = assignment;
