@@ -31,7 +31,7 @@ const unknown = [
 ];
 if (unknown.length > 0 || against === '') {
   const known = possible.map((bench) => bench.name).join(', ');
-  const wrong = against === '' ? '"against" requires a commit' : unknown.join(', ');
+  const wrong = against === '' ? '"against" requires a commit' : `Unknown argument: ${unknown.join(', ')}`;
   const options = against === null ? '--write, --profile, --turns=5' : '--profile, --turns=5';
   console.error(`${wrong}. Benchmarks: ${known}. Options: ${options}`);
   process.exit(2);

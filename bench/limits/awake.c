@@ -8,22 +8,22 @@
 #include <pthread.h>
 #include <sched.h>
 
-static void *spin(void *processor) {
-  cpu_set_t one;
-  CPU_ZERO(&one);
-  CPU_SET((size_t)processor, &one);
-  const struct sched_param none = {0};
-  if (pthread_setaffinity_np(pthread_self(), sizeof one, &one) != 0) return NULL;
-  if (sched_setscheduler(0, SCHED_IDLE, &none) < 0) die("sched_setscheduler");
+static void *spin(void *cpu) {
+  cpu_set_t cpu_mask;
+  CPU_ZERO(&cpu_mask);
+  CPU_SET((size_t)cpu, &cpu_mask);
+  const struct sched_param param = {0};
+  if (pthread_setaffinity_np(pthread_self(), sizeof cpu_mask, &cpu_mask) != 0) return NULL;
+  if (sched_setscheduler(0, SCHED_IDLE, &param) < 0) die("sched_setscheduler");
   for (;;) __asm__ volatile("" ::: "memory");
 }
 
 int main(void) {
-  cpu_set_t ours;
-  if (sched_getaffinity(0, sizeof ours, &ours) < 0) die("sched_getaffinity");
+  cpu_set_t allowed_cpus;
+  if (sched_getaffinity(0, sizeof allowed_cpus, &allowed_cpus) < 0) die("sched_getaffinity");
   for (size_t i = 0; i < CPU_SETSIZE; i++) {
     pthread_t thread;
-    if (CPU_ISSET(i, &ours) && pthread_create(&thread, NULL, spin, (void *)i) != 0) die("pthread_create");
+    if (CPU_ISSET(i, &allowed_cpus) && pthread_create(&thread, NULL, spin, (void *)i) != 0) die("pthread_create");
   }
   char byte;
   while (read(0, &byte, 1) > 0) continue;

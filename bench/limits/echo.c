@@ -14,27 +14,27 @@ struct peer {
 static struct peer peers[MAX_FD];
 
 // Echoes all complete frames with one write and keeps any trailing partial frame.
-static int answer(int fd, struct peer *peer) {
-  size_t whole = 0;
-  while (peer->used - whole >= 4) {
-    size_t size = 4 + (size_t)read_u32(peer->bytes + whole);
+static int respond(int fd, struct peer *peer) {
+  size_t complete = 0;
+  while (peer->used - complete >= 4) {
+    size_t size = 4 + (size_t)read_u32(peer->bytes + complete);
     if (size > BUFFER_BYTES) return -1;
-    if (peer->used - whole < size) break;
-    whole += size;
+    if (peer->used - complete < size) break;
+    complete += size;
   }
-  if (whole == 0) return 0;
-  if (write(fd, peer->bytes, whole) != (ssize_t)whole) return -1;
-  memmove(peer->bytes, peer->bytes + whole, peer->used - whole);
-  peer->used -= whole;
+  if (complete == 0) return 0;
+  if (write(fd, peer->bytes, complete) != (ssize_t)complete) return -1;
+  memmove(peer->bytes, peer->bytes + complete, peer->used - complete);
+  peer->used -= complete;
   return 0;
 }
 
 static void serve(int fd) {
   struct peer *peer = &peers[fd];
-  ssize_t got = read(fd, peer->bytes + peer->used, BUFFER_BYTES - peer->used);
-  if (got < 0 && errno == EAGAIN) return;
-  if (got > 0) peer->used += (size_t)got;
-  if (got <= 0 || answer(fd, peer) < 0) {
+  ssize_t received = read(fd, peer->bytes + peer->used, BUFFER_BYTES - peer->used);
+  if (received < 0 && errno == EAGAIN) return;
+  if (received > 0) peer->used += (size_t)received;
+  if (received <= 0 || respond(fd, peer) < 0) {
     close(fd);
     free(peer->bytes);
     *peer = (struct peer){0};
@@ -55,7 +55,7 @@ static void accept_all(int listener, int epoll) {
 }
 
 int main(void) {
-  int listener = listen_and_tell(), epoll = epoll_create1(0);
+  int listener = listen_and_print_port(), epoll = epoll_create1(0);
   watch(epoll, listener, EPOLLIN);
   for (;;) {
     struct epoll_event events[256];

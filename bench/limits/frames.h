@@ -18,8 +18,8 @@
 #include <time.h>
 #include <unistd.h>
 
-static inline void die(const char *what) {
-  fprintf(stderr, "%s: %s\n", what, strerror(errno));
+static inline void die(const char *context) {
+  fprintf(stderr, "%s: %s\n", context, strerror(errno));
   exit(1);
 }
 
@@ -62,7 +62,7 @@ static inline int connect_to(int port) {
 
 // Listens on a free loopback port and prints it. Ignores SIGPIPE so that writes to a closed connection return
 // an error.
-static inline int listen_and_tell(void) {
+static inline int listen_and_print_port(void) {
   signal(SIGPIPE, SIG_IGN);
   int listener = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   struct sockaddr_in address = loopback(0);
@@ -81,15 +81,15 @@ static inline void watch(int epoll, int fd, uint32_t events) {
 }
 
 // Returns the value of the option `name=...`, or `fallback`. The option is required if `fallback` is NULL.
-static inline const char *option(int argc, char **argv, const char *name, const char *otherwise) {
+static inline const char *option(int argc, char **argv, const char *name, const char *fallback) {
   size_t length = strlen(name);
   for (int i = 1; i < argc; i++)
     if (strncmp(argv[i], name, length) == 0 && argv[i][length] == '=') return argv[i] + length + 1;
-  if (!otherwise) {
+  if (!fallback) {
     fprintf(stderr, "%s= is missing\n", name);
     exit(2);
   }
-  return otherwise;
+  return fallback;
 }
 
 // Size-prefixed frames, concatenated in one file.
@@ -103,21 +103,21 @@ static inline struct frames read_frames(const char *path) {
   struct stat status;
   int fd = open(path, O_RDONLY | O_CLOEXEC);
   if (fd < 0 || fstat(fd, &status) < 0) die(path);
-  size_t size = (size_t)status.st_size, room = 16;
-  struct frames frames = {malloc(size), malloc(room * sizeof(size_t)), 0};
-  for (size_t have = 0; have < size;) {
-    ssize_t got = read(fd, frames.bytes + have, size - have);
-    if (got <= 0) die(path);
-    have += (size_t)got;
+  size_t size = (size_t)status.st_size, capacity = 16;
+  struct frames frames = {malloc(size), malloc(capacity * sizeof(size_t)), 0};
+  for (size_t loaded = 0; loaded < size;) {
+    ssize_t bytes_read = read(fd, frames.bytes + loaded, size - loaded);
+    if (bytes_read <= 0) die(path);
+    loaded += (size_t)bytes_read;
   }
   close(fd);
   for (size_t at = 0; at + 4 <= size; at += 4 + read_u32(frames.bytes + at)) {
-    if (frames.count + 2 > room) frames.starts = realloc(frames.starts, (room *= 2) * sizeof(size_t));
+    if (frames.count + 2 > capacity) frames.starts = realloc(frames.starts, (capacity *= 2) * sizeof(size_t));
     frames.starts[frames.count++] = at;
     frames.starts[frames.count] = at + 4 + read_u32(frames.bytes + at);
   }
   if (frames.count == 0 || frames.starts[frames.count] != size) {
-    fprintf(stderr, "%s holds no whole frames\n", path);
+    fprintf(stderr, "%s is empty or ends in a partial frame\n", path);
     exit(2);
   }
   return frames;

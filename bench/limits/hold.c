@@ -11,38 +11,38 @@
 #define MAX_CONNECTIONS 20000
 
 static struct frames frames;
-static unsigned char *answered;
+static unsigned char *responded;
 static int epoll;
 
 // Waits for a response on `count` connections and stores the first and last arrival times.
-static void await_answers(int count, double *first_us, double *last_us) {
+static void await_responses(int count, double *first_us, double *last_us) {
   unsigned char bytes[1 << 16];
-  memset(answered, 0, MAX_CONNECTIONS * 4);
-  for (int have = 0; have < count;) {
+  memset(responded, 0, MAX_CONNECTIONS * 4);
+  for (int responses = 0; responses < count;) {
     struct epoll_event events[256];
     int ready = epoll_wait(epoll, events, 256, -1);
     for (int i = 0; i < ready; i++) {
       if (events[i].data.fd == 0) exit(0);
-      ssize_t got = recv(events[i].data.fd, bytes, sizeof bytes, MSG_DONTWAIT);
-      if (got <= 0) {
+      ssize_t received = recv(events[i].data.fd, bytes, sizeof bytes, MSG_DONTWAIT);
+      if (received <= 0) {
         fprintf(stderr, "the server closed a connection\n");
         exit(1);
       }
-      if (answered[events[i].data.fd]) continue;
-      answered[events[i].data.fd] = 1;
+      if (responded[events[i].data.fd]) continue;
+      responded[events[i].data.fd] = 1;
       *last_us = now_us();
-      if (have++ == 0) *first_us = *last_us;
+      if (responses++ == 0) *first_us = *last_us;
     }
   }
 }
 
 int main(int argc, char **argv) {
   int port = atoi(option(argc, argv, "port", NULL)), count = atoi(option(argc, argv, "connections", NULL));
-  int before = atoi(option(argc, argv, "answers", NULL));
+  int await_initial = atoi(option(argc, argv, "answers", NULL));
   double first_us = 0, last_us = 0;
   if (count < 1 || count > MAX_CONNECTIONS) return fprintf(stderr, "out of range\n"), 2;
   frames = read_frames(option(argc, argv, "frames", NULL));
-  answered = calloc(MAX_CONNECTIONS, 4);
+  responded = calloc(MAX_CONNECTIONS, 4);
   epoll = epoll_create1(0);
   watch(epoll, 0, EPOLLIN);
   for (int i = 0; i < count; i++) {
@@ -51,10 +51,10 @@ int main(int argc, char **argv) {
     if (write(fd, frames.bytes + frames.starts[frame], length) != (ssize_t)length) die("write");
     watch(epoll, fd, EPOLLIN);
   }
-  if (before) await_answers(count, &first_us, &last_us);
+  if (await_initial) await_responses(count, &first_us, &last_us);
   puts("held");
   fflush(stdout);
-  await_answers(count, &first_us, &last_us);
+  await_responses(count, &first_us, &last_us);
   printf("{\"firstUs\":%.1f,\"lastUs\":%.1f}\n", first_us, last_us);
   fflush(stdout);
   for (;;) pause();

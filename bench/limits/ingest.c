@@ -8,11 +8,11 @@
 
 #define MAX_FD 4096
 #define MAX_FRAME_BYTES (4 << 20)
-#define ANSWER_BYTES 60
+#define RESPONSE_BYTES 60
 
 struct peer {
   unsigned char *bytes;
-  size_t have;
+  size_t buffered;
   int file;
 };
 
@@ -22,20 +22,20 @@ static uint32_t sum;  // keeps the compiler from optimizing the checksums away
 static const char *directory;
 static int files;
 
-static void end(int fd) {
+static void close_peer(int fd) {
   close(peers[fd].file);
   close(fd);
   free(peers[fd].bytes);
   peers[fd] = (struct peer){0};
 }
 
-static int answer(int fd, struct peer *peer, size_t size) {
-  unsigned char bytes[4 + ANSWER_BYTES] = {0};
-  write_u32(bytes, ANSWER_BYTES);
+static int respond(int fd, struct peer *peer, size_t size) {
+  unsigned char bytes[4 + RESPONSE_BYTES] = {0};
+  write_u32(bytes, RESPONSE_BYTES);
   sum += ~crc(~UINT32_C(0), peer->bytes + 4, size - 4);
   if (write(peer->file, peer->bytes + 4, size - 4) != (ssize_t)(size - 4)) die("write");
-  peer->have -= size;
-  memmove(peer->bytes, peer->bytes + size, peer->have);
+  peer->buffered -= size;
+  memmove(peer->bytes, peer->bytes + size, peer->buffered);
   return send(fd, bytes, sizeof bytes, MSG_NOSIGNAL) == sizeof bytes ? 0 : -1;
 }
 
@@ -43,19 +43,19 @@ static int answer(int fd, struct peer *peer, size_t size) {
 static void serve(int fd) {
   struct peer *peer = &peers[fd];
   for (int drained = 0;;) {
-    size_t size = peer->have < 4 ? 0 : 4 + (size_t)read_u32(peer->bytes);
-    if (size > MAX_FRAME_BYTES) return end(fd);
-    if (size > 0 && peer->have >= size) {
-      if (answer(fd, peer, size) < 0) return end(fd);
+    size_t size = peer->buffered < 4 ? 0 : 4 + (size_t)read_u32(peer->bytes);
+    if (size > MAX_FRAME_BYTES) return close_peer(fd);
+    if (size > 0 && peer->buffered >= size) {
+      if (respond(fd, peer, size) < 0) return close_peer(fd);
       continue;
     }
-    size_t wanted = size > 1 << 16 ? size - peer->have : (1 << 16) - peer->have;
+    size_t read_size = size > 1 << 16 ? size - peer->buffered : (1 << 16) - peer->buffered;
     if (drained) return;
-    ssize_t got = read(fd, peer->bytes + peer->have, wanted);
-    if (got < 0 && errno == EAGAIN) return;
-    if (got <= 0) return end(fd);
-    peer->have += (size_t)got;
-    drained = (size_t)got < wanted;
+    ssize_t received = read(fd, peer->bytes + peer->buffered, read_size);
+    if (received < 0 && errno == EAGAIN) return;
+    if (received <= 0) return close_peer(fd);
+    peer->buffered += (size_t)received;
+    drained = (size_t)received < read_size;
   }
 }
 
@@ -77,7 +77,7 @@ int main(int argc, char **argv) {
   if (argc != 2) return fprintf(stderr, "ingest DIRECTORY\n"), 2;
   directory = argv[1];
   crc = crc32c_by_processor();
-  int listener = listen_and_tell(), epoll = epoll_create1(0);
+  int listener = listen_and_print_port(), epoll = epoll_create1(0);
   watch(epoll, listener, EPOLLIN);
   for (;;) {
     struct epoll_event events[256];

@@ -36,81 +36,81 @@ struct connection {
 static struct connection connections[MAX_CONNECTIONS];
 static struct frames frames;
 static float *samples;
-static size_t answers, sent_frames, most_answers;
+static size_t responses, sent_frames, max_responses;
 static double received_bytes, sent_bytes;
 static uint32_t smallest = UINT32_MAX, largest;
 static int depth;
 static double rate;
 static int discards;
 
-static void send_frame(struct connection *to, double due_us) {
-  if (sent_frames == most_answers) return;
-  size_t start = frames.starts[to->next_frame], length = frames.starts[to->next_frame + 1] - start;
-  to->next_frame = (to->next_frame + 1) % frames.count;
-  to->sent_us[(to->oldest + to->in_flight++) % MAX_DEPTH] = due_us;
+static void send_frame(struct connection *conn, double due_us) {
+  if (sent_frames == max_responses) return;
+  size_t start = frames.starts[conn->next_frame], length = frames.starts[conn->next_frame + 1] - start;
+  conn->next_frame = (conn->next_frame + 1) % frames.count;
+  conn->sent_us[(conn->oldest + conn->in_flight++) % MAX_DEPTH] = due_us;
   sent_frames++;
   sent_bytes += (double)length;
   for (size_t at = 0; at < length;) {
-    ssize_t count = write(to->fd, frames.bytes + start + at, length - at);
+    ssize_t count = write(conn->fd, frames.bytes + start + at, length - at);
     if (count < 0) die("write");
     at += (size_t)count;
   }
 }
 
-static void answered(struct connection *from) {
-  uint32_t size = read_u32(from->prefix);
+static void on_response(struct connection *conn) {
+  uint32_t size = read_u32(conn->prefix);
   if (size < smallest) smallest = size;
   if (size > largest) largest = size;
   received_bytes += size + 4.0;
   double now = now_us();
-  if (answers < MAX_SAMPLES) samples[answers] = (float)(now - from->sent_us[from->oldest]);
-  answers++;
-  from->oldest = (from->oldest + 1) % MAX_DEPTH;
-  from->in_flight--;
-  if (rate == 0) send_frame(from, now);
+  if (responses < MAX_SAMPLES) samples[responses] = (float)(now - conn->sent_us[conn->oldest]);
+  responses++;
+  conn->oldest = (conn->oldest + 1) % MAX_DEPTH;
+  conn->in_flight--;
+  if (rate == 0) send_frame(conn, now);
 }
 
 // Splits the received bytes into responses and records each complete one.
-static void take(struct connection *from, const unsigned char *bytes, size_t length) {
+static void consume(struct connection *conn, const unsigned char *bytes, size_t length) {
   for (size_t at = 0; at < length;) {
-    if (from->prefix_bytes < 4) {
-      from->prefix[from->prefix_bytes++] = bytes[at++];
-      if (from->prefix_bytes == 4) from->skip = read_u32(from->prefix);
+    if (conn->prefix_bytes < 4) {
+      conn->prefix[conn->prefix_bytes++] = bytes[at++];
+      if (conn->prefix_bytes == 4) conn->skip = read_u32(conn->prefix);
     } else {
-      size_t step = from->skip < length - at ? from->skip : length - at;
-      from->skip -= (uint32_t)step;
+      size_t step = conn->skip < length - at ? conn->skip : length - at;
+      conn->skip -= (uint32_t)step;
       at += step;
     }
-    if (from->prefix_bytes == 4 && from->skip == 0) {
-      from->prefix_bytes = 0;
-      answered(from);
+    if (conn->prefix_bytes == 4 && conn->skip == 0) {
+      conn->prefix_bytes = 0;
+      on_response(conn);
     }
   }
 }
 
 // Discards most of a large response in the kernel, to leave more CPU time to the server on a small machine.
-static int discard_some(struct connection *from) {
-  if (from->prefix_bytes < 4 || from->skip <= DISCARD_BYTES) return 0;
-  ssize_t got = recv(from->fd, NULL, from->skip - DISCARD_BYTES, MSG_TRUNC | MSG_DONTWAIT);
-  if (got > 0) from->skip -= (uint32_t)got;
-  return got > 0;
+static int discard_body(struct connection *conn) {
+  if (conn->prefix_bytes < 4 || conn->skip <= DISCARD_BYTES) return 0;
+  ssize_t received = recv(conn->fd, NULL, conn->skip - DISCARD_BYTES, MSG_TRUNC | MSG_DONTWAIT);
+  if (received > 0) conn->skip -= (uint32_t)received;
+  return received > 0;
 }
 
 // Drains the socket. A short read means that it is empty.
-static void receive(struct connection *from) {
-  if (discards && discard_some(from)) return;
+static void receive(struct connection *conn) {
+  if (discards && discard_body(conn)) return;
 
   static unsigned char bytes[BUFFER_BYTES];
-  ssize_t got;
+  ssize_t received;
   do {
-    got = recv(from->fd, bytes, sizeof bytes, MSG_DONTWAIT);
-    if (got < 0 && errno == EAGAIN) return;
-    if (got <= 0) {
+    received = recv(conn->fd, bytes, sizeof bytes, MSG_DONTWAIT);
+    if (received < 0 && errno == EAGAIN) return;
+    if (received <= 0) {
       fprintf(stderr, "the server closed a connection\n");
       exit(1);
     }
-    take(from, bytes, (size_t)got);
-  } while (got == sizeof bytes);
+    consume(conn, bytes, (size_t)received);
+  } while (received == sizeof bytes);
 }
 
 static int ascending(const void *a, const void *b) {
@@ -118,9 +118,9 @@ static int ascending(const void *a, const void *b) {
   return (x > y) - (x < y);
 }
 
-static double quantile(size_t kept, double part) {
-  size_t at = (size_t)((double)kept * part);
-  return kept == 0 ? 0 : samples[at < kept ? at : kept - 1];
+static double quantile(size_t sample_count, double fraction) {
+  size_t at = (size_t)((double)sample_count * fraction);
+  return sample_count == 0 ? 0 : samples[at < sample_count ? at : sample_count - 1];
 }
 
 // Sends all frames that are due and returns the microseconds until the next one.
@@ -128,9 +128,9 @@ static double send_due(int count, double *due_us) {
   static int next;
   double now = now_us();
   for (; *due_us <= now; *due_us += 1e6 / rate) {
-    struct connection *to = &connections[next++ % count];
-    if (to->in_flight == MAX_DEPTH) return 1000;  // retry later; latency still runs from due_us
-    send_frame(to, *due_us);
+    struct connection *conn = &connections[next++ % count];
+    if (conn->in_flight == MAX_DEPTH) return 1000;  // retry later; latency still runs from due_us
+    send_frame(conn, *due_us);
   }
   return *due_us - now;
 }
@@ -141,12 +141,12 @@ int main(int argc, char **argv) {
   depth = atoi(option(argc, argv, "depth", "1"));
   rate = atof(option(argc, argv, "rate", "0"));
   discards = atoi(option(argc, argv, "discard", "0"));
-  const struct sched_param none = {0};
+  const struct sched_param idle_param = {0};
   int idle = atoi(option(argc, argv, "idle", "0"));
-  if (idle && sched_setscheduler(0, SCHED_IDLE, &none) < 0) die("sched_setscheduler");
-  const struct sched_param first = {.sched_priority = 1};
-  if (rate > 0 && !idle && sched_setscheduler(0, SCHED_FIFO, &first) < 0) fprintf(stderr, "no real-time priority: latencies hold waits of the client\n");
-  most_answers = strtoull(option(argc, argv, "answers", "18446744073709551615"), NULL, 10);
+  if (idle && sched_setscheduler(0, SCHED_IDLE, &idle_param) < 0) die("sched_setscheduler");
+  const struct sched_param realtime_param = {.sched_priority = 1};
+  if (rate > 0 && !idle && sched_setscheduler(0, SCHED_FIFO, &realtime_param) < 0) fprintf(stderr, "real-time priority is unavailable; latencies include client scheduling delay\n");
+  max_responses = strtoull(option(argc, argv, "answers", "18446744073709551615"), NULL, 10);
   if (count < 1 || count > MAX_CONNECTIONS || depth < 1 || depth > MAX_DEPTH) return fprintf(stderr, "out of range\n"), 2;
   frames = read_frames(option(argc, argv, "frames", NULL));
   samples = malloc(MAX_SAMPLES * sizeof *samples);
@@ -160,7 +160,7 @@ int main(int argc, char **argv) {
   double start = now_us(), end = start + seconds * 1e6, due_us = start;
   for (int slot = 0; slot < depth && rate == 0; slot++)
     for (int i = 0; i < count; i++) send_frame(&connections[i], now_us());
-  while (now_us() < end && answers < most_answers) {
+  while (now_us() < end && responses < max_responses) {
     double wait_us = 100e3;
     if (rate > 0) wait_us = send_due(count, &due_us);
     struct pollfd poll = {.fd = epoll, .events = POLLIN};
@@ -170,12 +170,12 @@ int main(int argc, char **argv) {
     int ready = epoll_wait(epoll, events, 256, 0);
     for (int i = 0; i < ready; i++) receive(events[i].data.ptr);
   }
-  double took = (now_us() - start) / 1e6;
-  size_t kept = answers < MAX_SAMPLES ? answers : MAX_SAMPLES;
-  qsort(samples, kept, sizeof *samples, ascending);
+  double elapsed_seconds = (now_us() - start) / 1e6;
+  size_t sample_count = responses < MAX_SAMPLES ? responses : MAX_SAMPLES;
+  qsort(samples, sample_count, sizeof *samples, ascending);
   printf("{\"answers\":%zu,\"seconds\":%.4f,\"sentBytes\":%.0f,\"receivedBytes\":%.0f,\"smallest\":%u,\"largest\":%u,"
          "\"p50Us\":%.1f,\"p99Us\":%.1f,\"maxUs\":%.1f}\n",
-         answers, took, sent_bytes, received_bytes, answers ? smallest : 0, largest, quantile(kept, 0.5), quantile(kept, 0.99),
-         quantile(kept, 1));
+         responses, elapsed_seconds, sent_bytes, received_bytes, responses ? smallest : 0, largest, quantile(sample_count, 0.5), quantile(sample_count, 0.99),
+         quantile(sample_count, 1));
   return 0;
 }

@@ -8,9 +8,9 @@
 
 #define CHUNK_BYTES (1 << 20)
 #define MAX_PATH_BYTES 4096
-#define LENGTH_AT 8
-#define CRC_AT 17
-#define COVERED_AT 21
+#define LENGTH_OFFSET 8
+#define CRC_OFFSET 17
+#define ATTRIBUTES_OFFSET 21
 #define HEADER_BYTES 61
 
 static unsigned char chunk[CHUNK_BYTES];
@@ -18,24 +18,24 @@ static crc_function crc;
 static uint64_t total;
 
 // Batches larger than CHUNK_BYTES are not supported; the benchmark never writes any.
-static void check(const char *path) {
+static void verify_file(const char *path) {
   int fd = open(path, O_RDONLY | O_CLOEXEC);
   if (fd < 0) die(path);
   posix_fadvise(fd, 0, 0, POSIX_FADV_SEQUENTIAL);
-  size_t have = 0;
-  for (ssize_t got; (got = read(fd, chunk + have, CHUNK_BYTES - have)) > 0;) {
-    have += (size_t)got;
-    total += (uint64_t)got;
+  size_t buffered = 0;
+  for (ssize_t bytes_read; (bytes_read = read(fd, chunk + buffered, CHUNK_BYTES - buffered)) > 0;) {
+    buffered += (size_t)bytes_read;
+    total += (uint64_t)bytes_read;
     size_t at = 0;
-    while (have - at >= HEADER_BYTES) {
-      size_t size = (size_t)read_u32(chunk + at + LENGTH_AT) + 12;
-      if (size > have - at) break;
-      uint32_t sum = ~crc(~UINT32_C(0), chunk + at + COVERED_AT, size - COVERED_AT);
-      if (sum != read_u32(chunk + at + CRC_AT)) die("crc");
+    while (buffered - at >= HEADER_BYTES) {
+      size_t size = (size_t)read_u32(chunk + at + LENGTH_OFFSET) + 12;
+      if (size > buffered - at) break;
+      uint32_t sum = ~crc(~UINT32_C(0), chunk + at + ATTRIBUTES_OFFSET, size - ATTRIBUTES_OFFSET);
+      if (sum != read_u32(chunk + at + CRC_OFFSET)) die("crc");
       at += size;
     }
-    memmove(chunk, chunk + at, have - at);
-    have -= at;
+    memmove(chunk, chunk + at, buffered - at);
+    buffered -= at;
   }
   close(fd);
 }
@@ -47,7 +47,7 @@ int main(void) {
   clock_gettime(CLOCK_MONOTONIC, &from);
   while (fgets(path, sizeof path, stdin) != NULL) {
     path[strcspn(path, "\n")] = 0;
-    check(path);
+    verify_file(path);
   }
   clock_gettime(CLOCK_MONOTONIC, &to);
   printf("{\"bytes\": %llu, \"seconds\": %.6f}\n", (unsigned long long)total,

@@ -15,15 +15,15 @@
 
 struct peer {
   unsigned char request[REQUEST_BYTES];
-  size_t have;      // bytes of the current request received so far
+  size_t buffered;      // bytes of the current request received so far
   off_t position;   // start of the unsent part of the range
-  size_t left;
+  size_t remaining;
 };
 
 static struct peer peers[MAX_FD];
 static int file;
 
-static void end(int fd) {
+static void close_peer(int fd) {
   close(fd);
   peers[fd] = (struct peer){0};
 }
@@ -31,42 +31,42 @@ static void end(int fd) {
 // Sends as much of the range as the socket accepts. Returns 0 if done or the socket is full, -1 if the
 // connection is closed.
 static int send_rest(int fd, struct peer *peer) {
-  while (peer->left > 0) {
-    ssize_t count = sendfile(fd, file, &peer->position, peer->left);
+  while (peer->remaining > 0) {
+    ssize_t count = sendfile(fd, file, &peer->position, peer->remaining);
     if (count < 0 && errno == EAGAIN) return 0;
     if (count <= 0) return -1;
-    peer->left -= (size_t)count;
+    peer->remaining -= (size_t)count;
   }
   return 0;
 }
 
-static int answer(int fd, struct peer *peer) {
+static int respond(int fd, struct peer *peer) {
   unsigned char header[4 + HEADER_BYTES] = {0};
   uint32_t length = read_u32(peer->request + 12);
   write_u32(header, HEADER_BYTES + length);
   peer->position = (off_t)read_u32(peer->request + 4) << 32 | read_u32(peer->request + 8);
-  peer->left = length;
-  peer->have = 0;
+  peer->remaining = length;
+  peer->buffered = 0;
   if (send(fd, header, sizeof header, MSG_MORE | MSG_NOSIGNAL) != sizeof header) return -1;
   return send_rest(fd, peer);
 }
 
 static void serve(int fd) {
   struct peer *peer = &peers[fd];
-  if (peer->left > 0 && send_rest(fd, peer) < 0) return end(fd);
-  while (peer->left == 0) {
-    ssize_t got = read(fd, peer->request + peer->have, REQUEST_BYTES - peer->have);
-    if (got < 0 && errno == EAGAIN) return;
-    if (got <= 0) return end(fd);
-    peer->have += (size_t)got;
-    if (peer->have < REQUEST_BYTES) return;
-    if (answer(fd, peer) < 0) return end(fd);
+  if (peer->remaining > 0 && send_rest(fd, peer) < 0) return close_peer(fd);
+  while (peer->remaining == 0) {
+    ssize_t received = read(fd, peer->request + peer->buffered, REQUEST_BYTES - peer->buffered);
+    if (received < 0 && errno == EAGAIN) return;
+    if (received <= 0) return close_peer(fd);
+    peer->buffered += (size_t)received;
+    if (peer->buffered < REQUEST_BYTES) return;
+    if (respond(fd, peer) < 0) return close_peer(fd);
   }
 }
 
 int main(int argc, char **argv) {
   if (argc != 2 || (file = open(argv[1], O_RDONLY)) < 0) return fprintf(stderr, "sendfile FILE\n"), 2;
-  int listener = listen_and_tell(), epoll = epoll_create1(0);
+  int listener = listen_and_print_port(), epoll = epoll_create1(0);
   watch(epoll, listener, EPOLLIN);
   for (;;) {
     struct epoll_event events[256];
