@@ -334,11 +334,11 @@ suite('reading', () => {
             upperBoundOffset: log.logEndOffset,
             minOneBatch: true,
           });
-          const behind = Buffer.alloc(range?.zerosBehind ?? 0, 1);
+          const trailer = Buffer.alloc(range?.zerosBehind ?? 0, 1);
           const end = (range?.position ?? 0) + (range?.lengthBytes ?? 0);
-          assert.equal(file.read(end, behind, 0, behind.length), behind.length);
-          assert.ok(behind.every((byte) => byte === 0));
-          seen.add(behind.length);
+          assert.equal(file.read(end, trailer, 0, trailer.length), trailer.length);
+          assert.ok(trailer.every((byte) => byte === 0));
+          seen.add(trailer.length);
           range?.release();
         }
       }
@@ -352,9 +352,9 @@ suite('reading', () => {
     const log = harness.log();
     for (let i = 0; i < 50; i++) harness.produce(log, harness.batch(2));
     harness.disk.faults.add({ operation: 'read' });
-    for (let behind = 1; behind <= 16; behind++) {
-      for (const bound of [100, 100 - 2 * (behind - 1)]) {
-        const read = log.read(100 - 2 * behind, {
+    for (let lag = 1; lag <= 16; lag++) {
+      for (const bound of [100, 100 - 2 * (lag - 1)]) {
+        const read = log.read(100 - 2 * lag, {
           maxBytes: 1 << 20,
           upperBoundOffset: bound,
           minOneBatch: true,

@@ -1,19 +1,18 @@
 /**
- * What is to be done about a replica with a damaged log, by what the metadata says of its partition. Pure.
+ * Decides how to handle a replica with a corrupt log, based on the partition's metadata. Pure.
  *
- *     metadata                              log              step
- *     a directory, others are in sync       damaged          report   as LOST: it leaves the ISR, another leads
- *     a directory, nobody else has it all   damaged          alone    goes on with what is intact
- *     LOST, another broker leads            damaged          repair   with the leader's batches
- *     LOST, and in sync                     damaged          report   once more
- *     LOST, another broker leads            whole            wait     until the leader finds it in sync
- *     LOST, and in sync                     whole            return   its directory is reported
- *     LOST, nobody leads                    has all records  return   it may have to lead
- *     LOST, nobody leads                    may lack some    wait     for those that lack none
- *     a directory                           whole            done
+ *     directory  partition state          log                step    action
+ *     assigned   other replicas in ISR    corrupt            report  report LOST to leave the ISR and resign
+ *     assigned   no other replica in ISR  corrupt            alone   keep serving the valid records
+ *     LOST       has leader, not in ISR   corrupt            repair  fetch the corrupt batches from the leader
+ *     LOST       has leader, in ISR       corrupt            report  report LOST again
+ *     LOST       has leader, not in ISR   repaired           wait    wait to rejoin the ISR
+ *     LOST       has leader, in ISR       repaired           return  report the real directory
+ *     LOST       no leader                has all records    return  report the real directory to be electable
+ *     LOST       no leader                may lack records   wait    wait for a replica that has all records
+ *     assigned   any                      repaired           done
  *
- * A replica that is LOST is never elected, whatever its log lacks, and the controller remembers that over a
- * crash.
+ * The controller never elects a replica whose directory is LOST, and this state survives a broker crash.
  */
 import type { Uuid } from '../base/uuid.ts';
 import { LOST_DIRECTORY } from '../metadata/directory-id.ts';

@@ -1,19 +1,18 @@
 /**
- * What a leader knows of its partition's replicas, and the high watermark that follows from it. Pure: facts
- * come in as calls, the caller acts on what they return. Source: KIP-101, KIP-497, KIP-841, KIP-966; formats
- * §25.
+ * Tracks the followers of a partition on its leader and derives the high watermark and ISR changes (KIP-101,
+ * KIP-497, KIP-841, KIP-966). Pure: the caller reports events and acts on the return values.
  *
- *     fact                      effect
- *     assigned(isr, …)          the ISR is replaced, and no change of it is under way any more
- *     localEndAdvanced(offset)  the leader's own end
- *     followerFetched(…)        a follower has everything below its fetch offset
- *     expansion / shrinkage     an ISR that the controller should be asked for
- *     proposed(isr)             it is being asked
- *     proposalRefused()         the ISR stays
+ *     method                  effect
+ *     updateAssignment        replaces the ISR; a newer partition epoch clears the pending proposal
+ *     onLocalEndAdvanced      updates the leader's end offset
+ *     onFollowerFetch         records that a follower has all records below its fetch offset
+ *     expandedIsr, shrunkIsr  return an ISR to propose to the controller
+ *     propose                 marks that ISR as pending
+ *     onProposalRejected      clears the pending proposal and keeps the ISR
  *
- * While the controller is asked the ISR may be the old one or the new one: the high watermark waits for the
- * members of both. It never goes back, never passes the leader's own end, and stands still while the ISR is
- * smaller than min.insync.replicas. It also waits for replicas that are about to join the ISR.
+ * While a proposal is pending, the controller may have either ISR, so the high watermark waits for the members
+ * of both. It also waits for replicas that are about to join the ISR. It never decreases, never exceeds the
+ * leader's end offset, and does not advance while the ISR is smaller than min.insync.replicas.
  */
 import { assert } from '../base/assert.ts';
 import { ErrorCode } from '../base/errors.ts';

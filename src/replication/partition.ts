@@ -21,13 +21,13 @@ import type { ReadReplica } from './read-replica.ts';
 import type { ReplicaHost } from './replica-host.ts';
 
 /**
- * One partition that this broker has a replica of.
+ * The local replica of a partition.
  *
- *     state     log   role                    appends and consumer reads
- *     idle      none  no leader known yet     NOT_LEADER_OR_FOLLOWER
- *     leader    open  leader of an epoch      served
- *     follower  open  another broker leads    NOT_LEADER_OR_FOLLOWER, but for reads with `anyReplica`
- *     stopped   gone  deleted or moved away   UNKNOWN_TOPIC_OR_PARTITION for those who still wait
+ *     state     log      condition                 appends and consumer reads
+ *     idle      none     leader not yet known      NOT_LEADER_OR_FOLLOWER
+ *     leader    open     this broker is leader     served
+ *     follower  open     another broker is leader  NOT_LEADER_OR_FOLLOWER, except reads with `anyReplica`
+ *     stopped   removed  deleted or reassigned     UNKNOWN_TOPIC_OR_PARTITION, also for delayed operations
  *
  * This class owns the log and the role transitions, which follow the metadata image. `PartitionLeader` serves
  * writes and `FetchReader` serves reads.
