@@ -2,8 +2,8 @@ import { AssertionFailure } from '../src/base/assert.ts';
 
 let listener: ((failure: Error) => void) | null = null;
 
-// A new base class sees every failure as it is constructed, whatever catches it later. The product needs no
-// hook for this, and a base class that the test runner has installed stays in the chain.
+// Inserting a base class intercepts every failure at construction, even if it is caught later. This needs no
+// hook in the broker, and keeps any base class installed by the test runner in the chain.
 const Base = Object.getPrototypeOf(AssertionFailure) as ErrorConstructor;
 Object.setPrototypeOf(
   AssertionFailure,
@@ -15,7 +15,7 @@ Object.setPrototypeOf(
   },
 );
 
-/** Reports every failed assertion of the product while `run` is pending. Runs must not overlap. */
+/** Reports every failed assertion in the broker while `run` is pending. Runs must not overlap. */
 export async function watchAssertions(
   onFailure: (failure: Error) => void,
   run: () => Promise<void>,

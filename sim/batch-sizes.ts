@@ -3,9 +3,9 @@ import { CHUNK_BYTES } from '../src/log/log-resources.ts';
 import { LOOKUP_READ_BYTES } from '../src/log/offset-lookup.ts';
 
 /**
- * Sizes in bytes at which the broker treats a batch in another way, ascending: the index interval, one read
- * of a lookup, work that is done inline, the scan buffer of recovery and the pieces of searches, copies and
- * replays, the buffers of the network and the cleaner, and the largest batch that is accepted by default.
+ * Batch sizes in bytes at which the broker switches code paths, in ascending order: the index interval, a
+ * single lookup read, the inline work limit, the recovery scan buffer, the chunk size for searches, copies
+ * and replays, the network and cleaner buffers, and the default maximum batch size.
  */
 export const BATCH_SIZE_LIMITS: readonly number[] = [
   4_096,
@@ -17,14 +17,14 @@ export const BATCH_SIZE_LIMITS: readonly number[] = [
   1_048_588,
 ];
 
-/** More than a batch of one record takes beside the value. */
+/** Upper bound on the size of a single-record batch, excluding the value. */
 const OVERHEAD_BYTES = 128;
-/** A prime, so that a part that is out of place is not what belongs there. */
+/** A prime length, so that a misplaced chunk does not match the expected bytes. */
 const PATTERN_BYTES = 1_021;
 
 /**
- * Bytes of a value whose batch is about as large as one of the limits: just below, at or above it, but not
- * above `maxBatchBytes`.
+ * Picks a value size that puts the batch just below, at or just above one of the thresholds, without
+ * exceeding `maxBatchBytes`.
  */
 export function drawLargeValueBytes(random: Random, maxBatchBytes: number): number {
   const limits = BATCH_SIZE_LIMITS.filter((limit) => limit <= maxBatchBytes);
@@ -33,7 +33,7 @@ export function drawLargeValueBytes(random: Random, maxBatchBytes: number): numb
   return Math.max(0, most - random.below(OVERHEAD_BYTES));
 }
 
-/** A value of so many bytes that costs little to make and differs from others. */
+/** Returns a distinct value that is cheap to generate because it repeats a short random pattern. */
 export function largeValue(random: Random, lengthBytes: number): Buffer {
   return Buffer.alloc(lengthBytes, random.bytes(Math.min(PATTERN_BYTES, Math.max(lengthBytes, 1))));
 }

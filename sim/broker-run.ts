@@ -15,37 +15,35 @@ import { VirtualInternet } from './virtual/network.ts';
 import type { World } from './world.ts';
 
 const DOWN_MS = 60;
-/** How long a broker that lost a part of its disk goes on before somebody starts it anew. */
+/** Maximum time a broker keeps running after a permanent disk failure before it is restarted. */
 const LIMP_MS = 300;
-/** Of the crashes at a disk operation, the operation is one of so many next ones. */
+/** A crash at a disk operation hits one of the next this many operations. */
 const OPERATIONS_AHEAD = 40;
-/**
- * Making a topic anew with a few partitions, and their first records, are about so many operations of the
- * disk.
- */
+/** Approximate number of disk operations needed to recreate a small topic and write its first records. */
 const OPERATIONS_AFTER_REMAKING = 80;
 const QUIET_BEFORE_REMAKING_MS = 100;
-/** The files that wait for the first records of a topic are replaced in about so many. */
+/**
+ * Approximate number of disk operations needed to replace the files that wait for a topic's first records.
+ */
 const OPERATIONS_AFTER_ACKNOWLEDGING = 4;
-/** How likely a machine on which nothing runs loses its power. */
+/** Probability of a power loss right after a clean shutdown. */
 const DARK_WHILE_DOWN = 0.3;
-/** Of the runs: the share in which nothing happens before all topics are there. */
+/** Fraction of runs in which faults begin only after all topics exist. */
 const CALM_BEGINNING = 0.75;
-/** Of the stops that meet a broker that is not up: the share that lets it be. */
+/** Probability that a scheduled stop is skipped if the broker is not up. */
 const SPARED = 0.7;
-/** Virtual time after which a healed broker must have served everybody. */
+/** Virtual time within which all clients must finish after the faults are healed. */
 const HEAL_LIMIT_MS = 120_000;
 
-/** Where a machine goes down. */
 export interface CrashPoint {
-  /** The n-th operation that changes its disk, from 1. */
+  /** One-based index among the operations that modify the disk. */
   readonly operation: number;
   readonly kind: CrashKind;
 }
 
 /**
- * A run of the whole broker: trouble for some events, then everything heals, the producers finish and every
- * partition is read from its start.
+ * Simulates a single broker. Injects faults for a number of events, heals them, lets the producers finish,
+ * and then reads every partition from the beginning.
  */
 export class BrokerRun {
   readonly #world: World;
@@ -56,10 +54,10 @@ export class BrokerRun {
   readonly #node: SimulatedNode;
   readonly #admin: AdminActor;
   readonly #topics: TopicRun[];
-  /** True while what a loss of power left is looked at: nobody but the admin may talk to the broker. */
+  /** True while end offsets are collected after a power loss. Only the admin client may send requests. */
   #surveying = false;
   #healing = false;
-  /** Counts the losses of power that need a survey. */
+  /** Incremented to invalidate a collection in progress. */
   #survey = 0;
 
   /** @param crashAt see `SimulationOptions.crashAt` */
@@ -85,15 +83,15 @@ export class BrokerRun {
     );
   }
 
-  /** Runs until `events` have happened and everything has healed. What is broken is in `world.failure`. */
+  /** Injects faults for `events` events, then heals and audits. A violation is stored in `world.failure`. */
   async run(events: number): Promise<void> {
     const { clock } = this.#world;
     const crashAt = this.#crashAt;
     if (crashAt) this.#node.disk.faults.arm(crashAt.operation, crashAt.kind);
     this.#startNode();
     for (const topic of this.#topics) this.#make(topic);
-    // In most runs trouble begins when there is something to lose; with a crash at one operation, events
-    // count from there on.
+    // Most runs delay faults until there is data to lose. Runs with a crash point always do, and count events
+    // from there.
     if (crashAt !== undefined || this.#random.chance(CALM_BEGINNING))
       await this.#drive(() => this.#topics.every(({ state }) => state === 'there'));
     this.#planFaults();
@@ -103,7 +101,7 @@ export class BrokerRun {
     if (!this.#failed) await this.#audit();
   }
 
-  /** Operations that changed the disk, by what they did and to which kind of file, and in order. */
+  /** The operations that modified the disk, in order, each with the kind of file it affected. */
   get operations(): readonly string[] {
     return this.#node.disk.faults.operations;
   }
@@ -126,8 +124,8 @@ export class BrokerRun {
   }
 
   /**
-   * Runs events until `condition` holds or the run has failed; between two, a machine that fell is down, and
-   * the broker is asked for its invariants.
+   * Runs events until `condition` holds or the run fails. Between events, completes any pending crash and
+   * checks the broker's invariants.
    */
   async #drive(condition: () => boolean): Promise<boolean> {
     const { clock } = this.#world;
@@ -151,7 +149,7 @@ export class BrokerRun {
     else this.#world.inside(() => this.#node.broker?.checkInvariants());
   }
 
-  // Topics.
+  // Topic lifecycle.
 
   #make(topic: TopicRun): void {
     this.#admin.createTopic(topic.plan, (topicId) => topic.made(topicId));
@@ -174,15 +172,15 @@ export class BrokerRun {
       });
     };
     if (this.#scenario.faults.remakeCrashShare === 0) return remove();
-    // A deletion of records that ends after the topic's would take it out of the checkpoint of log starts.
+    // Stop DeleteRecords first: one that completes after the topic's deletion would remove the topic from the
+    // log start offset checkpoint.
     topic.stopDeleting();
     clock.schedule(clock.monotonicMs() + this.#random.below(QUIET_BEFORE_REMAKING_MS), remove);
   }
 
   /**
-   * A topic is being made anew: what the old one left and what the new one writes are both on their way to
-   * the disk. The machine goes down there, or a little after the first record of the new one was
-   * acknowledged.
+   * Arms a crash during topic recreation, while changes for both the old and the new topic are unflushed, or
+   * shortly after the new topic's first record is acknowledged.
    */
   #crashSoon(topic: TopicRun): void {
     const { remakeCrashShare, powerShare } = this.#scenario.faults;
@@ -201,7 +199,7 @@ export class BrokerRun {
     };
   }
 
-  // Trouble.
+  // Fault injection.
 
   #every(meanMs: number, step: () => void): void {
     if (meanMs === 0) return;
@@ -248,7 +246,7 @@ export class BrokerRun {
       this.#node.disk.faults.arm(random.between(1, OPERATIONS_AHEAD), kind);
       return undefined;
     }
-    // A crash may also hit a broker that is starting or stopping.
+    // A crash may also hit a broker that is starting up or shutting down.
     if (this.#node.state !== 'down') this.#crash(kind);
     return undefined;
   }
@@ -261,7 +259,7 @@ export class BrokerRun {
     });
   }
 
-  /** The broker may be offline in part: somebody notices, and starts it anew in one way or another. */
+  /** Models an operator who notices a partly offline broker and restarts it, cleanly or not. */
   #restartSoon(): void {
     const { clock } = this.#world;
     clock.schedule(clock.monotonicMs() + this.#random.below(LIMP_MS), () => {
@@ -274,7 +272,7 @@ export class BrokerRun {
   #crash(kind: CrashKind): void {
     const wasClean = this.#node.state === 'down' && this.#node.leftClean;
     this.#node.crash(kind);
-    // What a stop in good order left is on the device: nothing may be missing.
+    // A clean shutdown flushes everything, so a later power loss must not lose records.
     if (kind === 'power' && !wasClean) {
       this.#surveying = true;
       this.#survey++;
@@ -298,12 +296,12 @@ export class BrokerRun {
   }
 
   /**
-   * Finds where each partition ends now, tells the checkers and lets the actors go on. Begun anew when the
-   * power is lost meanwhile.
+   * Collects each partition's end offset after a power loss, reports it to the checkers and resumes the
+   * actors. Starts over after another power loss.
    */
   #surveyAll(): void {
     const survey = ++this.#survey;
-    // Of a topic that was to go, what is left is nobody's business.
+    // Topics that were being deleted are no longer checked.
     for (const topic of this.#topics) if (topic.state === 'going') topic.leave();
     const left = this.#topics
       .filter(({ state }) => state === 'there')
@@ -327,7 +325,7 @@ export class BrokerRun {
     next();
   }
 
-  // The end.
+  // Healing and the final audit.
 
   async #heal(): Promise<void> {
     this.#healing = true;
@@ -335,7 +333,7 @@ export class BrokerRun {
     liftTroubles(this.#node, this.#internet);
     for (const topic of this.#topics) topic.drain();
     if (this.#node.state === 'down') this.#startNode();
-    // What the disk broke stays broken until the next start.
+    // A permanent disk failure is only cleared by a restart.
     else if (this.#node.spoiled) this.#crash('kill');
     const done = await this.#drive(
       () => this.#node.state === 'up' && !this.#surveying && this.#topics.every((topic) => topic.drained),

@@ -8,10 +8,7 @@ import { Peer, type PeerPorts } from './peer.ts';
 const RETRY_MS = 50;
 const LATEST = -1;
 
-/**
- * Creates the topics of a run, asks for their ids, and looks where partitions end. Every step is tried until
- * it is done.
- */
+/** Creates and deletes topics and looks up end offsets. Every operation is retried until it succeeds. */
 export class AdminActor {
   readonly #world: World;
   readonly #peer: Peer;
@@ -22,7 +19,7 @@ export class AdminActor {
     this.#peer.start();
   }
 
-  /** Creates a topic; `done` gets its id once the broker names it. */
+  /** Creates a topic and calls `done` with its ID once a Metadata response includes it. */
   createTopic(plan: TopicPlan, done: (topicId: string) => void): void {
     const again = (): void => this.#peer.later(RETRY_MS, () => this.createTopic(plan, done));
     const configs = Object.entries({
@@ -59,7 +56,7 @@ export class AdminActor {
     if (!sent) again();
   }
 
-  /** Deletes a topic; `done` once the broker says that it is gone. */
+  /** Deletes a topic and calls `done` once the broker confirms that it no longer exists. */
   deleteTopic(name: string, done: () => void): void {
     const again = (): void => this.#peer.later(RETRY_MS, () => this.deleteTopic(name, done));
     const sent = this.#peer.send(
@@ -78,7 +75,7 @@ export class AdminActor {
     if (!sent) again();
   }
 
-  /** Where a partition ends: the high watermark. Goes past the pause of the other actors. */
+  /** Looks up the high watermark of a partition. Works while the other actors are paused. */
   endOffset(topic: string, partition: number, done: (endOffset: number) => void): void {
     const again = (): void => this.#peer.later(RETRY_MS, () => this.endOffset(topic, partition, done));
     const request = {

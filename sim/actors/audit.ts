@@ -7,17 +7,17 @@ import { Peer, type PeerPorts } from './peer.ts';
 const RETRY_MS = 25;
 const EARLIEST = -2;
 /**
- * Without acks=all an acknowledged record may still wait for its flush, and shows only then: the end is
- * believed once it has not moved for so long.
+ * The audit ends once the end offset has been stable for this long. A record acknowledged without acks=all
+ * may become visible only after a flush.
  */
 const QUIET_MS = 1_500;
 const FETCH_BYTES = 1 << 20;
-/** Highest version that names topics by name. */
+/** Highest Fetch version that identifies topics by name. */
 const FETCH_VERSION = 12;
 
 /**
- * Reads one partition from its start to the high watermark, once; from the new start where retention moves it
- * meanwhile.
+ * Reads one partition from the log start offset to the high watermark. Starts over if retention advances the
+ * log start offset past its position.
  */
 export class AuditActor {
   readonly #world: World;
@@ -43,7 +43,6 @@ export class AuditActor {
     this.#peer.start();
   }
 
-  /** Ends its connection. */
   stop(): void {
     this.#peer.stop();
   }

@@ -4,25 +4,24 @@ import { openRecords, type RecordView } from '../../src/records/reader.ts';
 import { InlineCompute } from '../virtual/compute.ts';
 import { parseRecordKey, type RecordIdentity } from '../events.ts';
 
-/** A record as a reader found it. */
 export interface FoundRecord {
   readonly offset: number;
   readonly record: RecordIdentity;
 }
 
-/** What a reader makes of the bytes of one partition's answer. */
+/** The result of parsing one partition's records in a Fetch response. */
 export interface ParsedBatches {
-  /** From the asked offset on, in order. */
+  /** Records at or above the fetch offset, in offset order. */
   readonly records: readonly FoundRecord[];
-  /** Where to go on. */
+  /** The offset to fetch next. */
   readonly nextOffset: number;
-  /** Leader epoch of the last batch, -1 without any. */
+  /** Leader epoch of the last batch, or -1 if there are no batches. */
   readonly leaderEpoch: number;
-  /** Why the bytes are not sound, null when they are. A batch cut short at the end is sound. */
+  /** Why the data is invalid, or null if it is valid. A partial batch at the end is allowed. */
   readonly problem: string | null;
 }
 
-/** Reads whole batches, checks their checksums and that no offset is missing from `fromOffset` on. */
+/** Parses the complete batches, verifying their CRCs and that offsets are contiguous from `fromOffset`. */
 export function parseBatches(bytes: Buffer, fromOffset: number, compute: Compute): ParsedBatches {
   const view = new BatchView();
   const records: FoundRecord[] = [];

@@ -1,49 +1,49 @@
 import { Violation } from '../checkers/checker.ts';
 
-/** A record that was written to a compacted log. */
 export interface WrittenRecord {
   readonly offset: number;
   readonly key: string;
   /** Null for a tombstone. */
   readonly value: string | null;
   readonly timestampMs: number;
-  /** Of its transaction, -1 for none. */
+  /** Producer ID of a transactional record; -1 otherwise. */
   readonly producerId: number;
 }
 
-/** A record that was read from it. */
 export type FoundRecord = Omit<WrittenRecord, 'producerId'>;
 
 interface Transaction {
   readonly producerId: number;
   readonly firstOffset: number;
-  /** Of its marker; infinite while it is open. */
+  /** Offset of the transaction marker; infinite while the transaction is open. */
   endOffset: number;
   aborted: boolean;
 }
 
-/** The bounds of a log when it was read. */
+/** The log's offsets at the time it was read. */
 export interface LogBounds {
   readonly logStartOffset: number;
   readonly logEndOffset: number;
-  /** What lies below has been cleaned. */
+  /** Records below this offset have been compacted. */
   readonly cleanedOffset: number;
-  /** What lies below was deleted once; a crash may have brought it back, and nobody cleans it for that. */
+  /**
+   * Records below this offset were deleted. A crash may restore them, in which case they are not recompacted.
+   */
   readonly deletedOffset: number;
-  /** Nothing from here on was ever cleaned. */
+  /** Records at or above this offset have never been eligible for compaction. */
   readonly replicatedOffset: number;
 }
 
-/** Everything that was ever written to one compacted log, to be held against what it has. */
+/**
+ * Reference model of a compacted log. Holds every record ever written, for comparison with the log's
+ * contents.
+ */
 export class CompactionHistory {
   #written: WrittenRecord[] = [];
   #bases: number[] = [];
   #transactions: Transaction[] = [];
 
-  /**
-   * Takes a batch in, in the order of offsets. @param transactional if it belongs to a transaction of its
-   * producer
-   */
+  /** Records an appended batch. Must be called in offset order. */
   write(baseOffset: number, records: readonly WrittenRecord[], transactional: boolean): void {
     this.#bases.push(baseOffset);
     this.#written.push(...records);
@@ -57,7 +57,10 @@ export class CompactionHistory {
     });
   }
 
-  /** Producer of some open transaction, or whether that of `producerId` is open; null without. */
+  /**
+   * Returns `producerId` if it has an open transaction or, without an argument, any producer that has one.
+   * Returns null otherwise.
+   */
   openTransaction(producerId?: number): number | null {
     const open = this.#transactions.find(
       (one) =>
@@ -66,7 +69,7 @@ export class CompactionHistory {
     return open?.producerId ?? null;
   }
 
-  /** The open transaction of `producerId` ends with a marker at `offset`. */
+  /** Ends the open transaction of `producerId` with a marker at `offset`. */
   end(producerId: number, offset: number, aborted: boolean): void {
     this.#bases.push(offset);
     for (const one of this.#transactions) {
@@ -76,12 +79,12 @@ export class CompactionHistory {
     }
   }
 
-  /** Where batches begin, from `offset` on. */
+  /** Returns the batch base offsets at or above `offset`. */
   basesFrom(offset: number): number[] {
     return this.#bases.filter((base) => base >= offset);
   }
 
-  /** The log ends at `endOffset` now. */
+  /** Discards everything at or above `endOffset` and reopens the transactions whose markers are discarded. */
   cut(endOffset: number): void {
     this.#written = this.#written.filter(({ offset }) => offset < endOffset);
     this.#bases = this.#bases.filter((base) => base < endOffset);
@@ -93,7 +96,10 @@ export class CompactionHistory {
     }
   }
 
-  /** Holds what a reader found, in the order of offsets, against what was written. @throws Violation */
+  /**
+   * Compares the records read from the log, in offset order, with the history.
+   * @throws Violation
+   */
   check(records: readonly FoundRecord[], bounds: LogBounds): void {
     const found = new Set<number>();
     const written = new Map(this.#written.map((one) => [one.offset, one]));
@@ -108,7 +114,7 @@ export class CompactionHistory {
     this.#checkClean(found, bounds);
   }
 
-  /** Records that are not aborted, below `endOffset`, the last of each key. */
+  /** Returns the latest non-aborted record of each key below `endOffset`. */
   #lastBelow(endOffset: number): Map<string, WrittenRecord> {
     const last = new Map<string, WrittenRecord>();
     for (const one of this.#written)

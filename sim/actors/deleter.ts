@@ -6,17 +6,16 @@ import type { TopicFacts } from './topic-facts.ts';
 
 const LATEST = -1;
 
-/** Where a deleter deletes. */
 export interface DeleterPlan {
   readonly topic: string;
   readonly partition: number;
-  /** Mean pause between two deletions, ms. */
+  /** Mean interval between deletions. */
   readonly everyMs: number;
 }
 
 /**
- * Deletes records at the start of one partition, now and then: up to some offset below its high watermark,
- * mostly a little, at times all, and at times beyond.
+ * Periodically sends DeleteRecords for one partition. The target offset is usually slightly above the log
+ * start offset, sometimes the high watermark, and sometimes beyond it.
  */
 export class DeleterActor {
   readonly #plan: DeleterPlan;
@@ -32,23 +31,19 @@ export class DeleterActor {
     this.#peer = new Peer('deleter', ports, () => undefined);
   }
 
-  /** Begins. */
   start(): void {
     this.#peer.start();
     this.#again();
   }
 
-  /** Ends it as it is. */
   stop(): void {
     this.#peer.stop();
   }
 
-  /** Name of the host it runs on. */
   get host(): string {
     return this.#peer.ports.host;
   }
 
-  /** Loses the connection. */
   dropConnection(): void {
     this.#peer.drop();
   }

@@ -1,16 +1,17 @@
 import { BATCH_HEADER_BYTES, BatchView } from '../../src/records/batch.ts';
 import type { Disk } from '../../src/io/disk.ts';
 
-/** `offsetPosition` is where an entry has its relative offset. */
+/** `offsetPosition` is the position of the relative offset within an entry. */
 const INDEXES = [
   { suffix: '.index', entryBytes: 8, offsetPosition: 0 },
   { suffix: '.timeindex', entryBytes: 12, offsetPosition: 8 },
 ] as const;
 
 /**
- * Makes the segments of a compacted log what Apache Kafka's cleaner leaves: without the bare header that this
- * broker's cleaner keeps at the end of a segment, so that offsets are missing before the next one. Headers
- * with a producer's sequence stay, as there. @returns segments that were cut
+ * Rewrites a compacted log to look as if Apache Kafka had cleaned it. Removes the empty batch that Odradek's
+ * cleaner keeps at the end of a segment, which leaves an offset gap before the next segment. Empty batches
+ * that carry a producer sequence are kept, as in Kafka.
+ * @returns the number of segments truncated
  */
 export function dropBareEnds(disk: Disk, directory: string): number {
   const logs = disk.list(directory).filter(({ name }) => name.endsWith('.log'));
@@ -36,7 +37,7 @@ export function dropBareEnds(disk: Disk, directory: string): number {
   return cut;
 }
 
-/** Kafka never indexes a batch that it drops, and an entry for one is evidence of lost records. */
+/** Kafka never indexes a batch that it drops, so a leftover entry would look like data loss. */
 function dropIndexEntries(disk: Disk, stem: string, fromRelativeOffset: number): void {
   for (const { suffix, entryBytes, offsetPosition } of INDEXES) {
     if (!disk.exists(stem + suffix)) continue;

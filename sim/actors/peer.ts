@@ -6,20 +6,17 @@ import type { Clock } from '../../src/io/clock.ts';
 import type { Compute } from '../../src/io/compute.ts';
 import type { Network } from '../../src/io/network.ts';
 
-/** What an actor is given to talk to the broker. */
+/** The ports an actor uses to talk to the broker. */
 export interface PeerPorts {
-  /** Name of the host the actor runs on. */
+  /** Name of the host that the actor runs on. */
   readonly host: string;
   readonly clock: Clock;
   readonly network: Network;
   readonly compute: Compute;
   readonly random: Random;
-  /** Where the broker listens. */
+  /** The broker's listener address. */
   readonly address: { readonly host: string; readonly port: number };
-  /**
-   * Actors hold still while this is true: the broker lost its power and what is left of its logs is being
-   * looked at.
-   */
+  /** Whether requests are suspended. True from a power loss until the recovered end offsets are known. */
   readonly paused: () => boolean;
 }
 
@@ -28,8 +25,8 @@ const REQUEST_TIMEOUT_MS = 5_000;
 const MAX_RESPONSE_BYTES = 64 * 1024 * 1024;
 
 /**
- * One client's connection, made again whenever it is lost. Outcomes are told once; a lost connection fails
- * every request on it.
+ * An actor's connection to the broker, which reconnects automatically. Each request completes once; losing
+ * the connection fails all requests in flight.
  */
 export class Peer {
   readonly ports: PeerPorts;
@@ -38,38 +35,38 @@ export class Peer {
   #connection: Connection | null = null;
   #stopped = false;
 
-  /** @param onReady called each time a fresh connection may be used. */
+  /** @param onReady called whenever a new connection is ready for requests */
   constructor(name: string, ports: PeerPorts, onReady: () => void) {
     this.name = name;
     this.ports = ports;
     this.#onReady = onReady;
   }
 
-  /** Connects, now or once the pause is over. */
+  /** Connects immediately, or as soon as the actor is no longer paused. */
   start(): void {
     this.#stopped = false;
     this.#connect();
   }
 
-  /** Ends the connection for good. */
+  /** Closes the connection without reconnecting. */
   stop(): void {
     this.#stopped = true;
     this.drop();
   }
 
-  /** True after `stop`. */
   get stopped(): boolean {
     return this.#stopped;
   }
 
-  /** Loses the connection, as a broken cable would; a new one follows. */
+  /** Simulates a connection failure. The client reconnects. */
   drop(): void {
     this.#connection?.close(new ClientError('CONNECTION_CLOSED', 'dropped by the simulation'));
   }
 
   /**
-   * Sends on the present connection. `done` gets null when the connection was lost first; it is not called at
-   * all when there is none (false is returned).
+   * Sends a request on the current connection. `done` receives null if the connection is lost before the
+   * response arrives.
+   * @returns false if the client is disconnected or paused, in which case `done` is never called
    */
   send<Request, Response>(
     call: Call<Request, Response>,
@@ -85,7 +82,7 @@ export class Peer {
     return true;
   }
 
-  /** Calls `step` after about `meanMs`, unless stopped by then. */
+  /** Calls `callback` after a random delay averaging `meanMs`, unless the client has been stopped. */
   later(meanMs: number, step: () => void): void {
     const { clock, random } = this.ports;
     clock.schedule(clock.monotonicMs() + random.below(2 * meanMs * 1000 + 1) / 1000, () => {

@@ -13,9 +13,7 @@ interface Batch {
   readonly count: number;
   readonly records: readonly RecordInput[];
   baseSequence: number;
-  /**
-   * Answered in the present round with an error, or lost with its connection: to be sent again, or given up.
-   */
+  /** A batch is `failed` after an error response or a disconnect, until it is retried or abandoned. */
   state: 'waiting' | 'sent' | 'failed';
 }
 
@@ -23,9 +21,9 @@ const NO_PRODUCER = { id: -1, epoch: -1 };
 const RETRY_MS = 15;
 
 /**
- * Writes numbered records to one partition. With idempotence it keeps sending a batch until it knows its
- * fate, in the order of the numbers and with the same sequence; without, a batch whose fate is unknown is
- * given up, as a producer without retries does.
+ * Produces numbered records to one partition. An idempotent producer retries a batch, in order and with the
+ * same sequence, until its outcome is known. A non-idempotent producer abandons a failed batch, like a
+ * producer with retries disabled.
  */
 export class ProducerActor {
   readonly plan: ProducerPlan;
@@ -35,7 +33,7 @@ export class ProducerActor {
   #producer = NO_PRODUCER;
   #nextNumber = 0;
   #nextSequence = 0;
-  /** Oldest first; what was acknowledged or given up is gone. */
+  /** Batches not yet acknowledged or abandoned, oldest first. */
   #batches: Batch[] = [];
   #identifying = false;
   #draining = false;
@@ -48,33 +46,29 @@ export class ProducerActor {
     this.#peer = new Peer(`producer-${plan.id}`, ports, () => this.#tick());
   }
 
-  /** Begins to write. */
   start(): void {
     this.#peer.start();
     this.#tick();
   }
 
-  /** Writes nothing new; what is under way is finished. */
+  /** Stops creating batches. Pending batches are still completed. */
   drain(): void {
     this.#draining = true;
   }
 
-  /** True once nothing is under way. */
+  /** Whether `drain` was called and no batches are pending. */
   get drained(): boolean {
     return this.#draining && this.#batches.length === 0;
   }
 
-  /** Ends it as it is. */
   stop(): void {
     this.#peer.stop();
   }
 
-  /** Name of the host it runs on. */
   get host(): string {
     return this.#peer.ports.host;
   }
 
-  /** Loses the connection. */
   dropConnection(): void {
     this.#peer.drop();
   }
@@ -91,8 +85,7 @@ export class ProducerActor {
   #tick(): void {
     this.#planTick(this.plan.pauseMs);
     if (this.plan.idempotent && this.#producer.id < 0) return this.#identify();
-    // A round ends when everything sent has its outcome; only then is it known what must be sent again, and
-    // in which order.
+    // Wait for all in-flight batches to complete before retrying, so that retries are sent in order.
     if (this.#batches.some((batch) => batch.state === 'failed')) {
       if (this.#batches.some((batch) => batch.state === 'sent')) return;
       this.#settleFailures();
@@ -112,8 +105,8 @@ export class ProducerActor {
   }
 
   /**
-   * Nothing under way is sent again: its fate is unknown and stays so. An idempotent producer starts over
-   * under a new id.
+   * Abandons all pending batches with an unknown outcome. An idempotent producer continues with a new
+   * producer ID.
    */
   #abandonAll(): void {
     for (const batch of this.#batches) {
@@ -223,7 +216,7 @@ export class ProducerActor {
     return built;
   }
 
-  /** With acks 0 nobody will say what became of it. */
+  /** With acks=0 there is no response, so the outcome is unknown. */
   #forget(batch: Batch): void {
     this.#batches = this.#batches.filter((other) => other !== batch);
     for (let i = 0; i < batch.count; i++) {
@@ -242,8 +235,8 @@ export class ProducerActor {
     const what = errorCode === null ? 'lost its connection' : errorName(errorCode);
     this.#world.note(`producer-${this.plan.id} ${batch.firstNumber}+${batch.count}: ${what}`);
     batch.state = 'failed';
-    // The broker does not know the sequence before the oldest batch: it lost what came before. Nothing else
-    // can be told.
+    // A sequence error on the oldest batch means that the broker lost the earlier producer state, so retrying
+    // cannot succeed.
     const oldest = this.#batches[0] === batch;
     if (
       oldest &&
@@ -257,7 +250,7 @@ export class ProducerActor {
   }
 
   #acknowledged(batch: Batch, baseOffset: number): void {
-    // Only acks=all waits for the flushed end.
+    // Only acks=all waits for the flush.
     const durable = this.#topic.durable && this.plan.acks === -1;
     for (let i = 0; i < batch.count; i++) {
       const record = { producer: this.plan.id, number: batch.firstNumber + i };

@@ -11,8 +11,8 @@ const RETRY_MS = 25;
 const EARLIEST = -2;
 
 /**
- * Follows one partition from offset 0, with or without a fetch session, and reports every record it is
- * handed.
+ * Consumes one partition from offset 0, with or without a fetch session, and reports every record it
+ * receives.
  */
 export class ReaderActor {
   readonly plan: ReaderPlan;
@@ -30,32 +30,28 @@ export class ReaderActor {
     this.#peer = new Peer(`reader-${plan.id}`, ports, () => this.#ask());
   }
 
-  /** Where it goes on reading. */
+  /** The next offset to fetch. */
   get offset(): number {
     return this.#offset;
   }
 
-  /** Begins to read. */
   start(): void {
     this.#peer.start();
   }
 
-  /** Ends it as it is. */
   stop(): void {
     this.#peer.stop();
   }
 
-  /** Name of the host it runs on. */
   get host(): string {
     return this.#peer.ports.host;
   }
 
-  /** Loses the connection. */
   dropConnection(): void {
     this.#peer.drop();
   }
 
-  /** The log was cut at `end`: what it read above is no longer there. */
+  /** Moves the position back after the log was truncated to `endOffset`. */
   rewind(end: number): void {
     this.#offset = Math.min(this.#offset, end);
   }
@@ -110,10 +106,7 @@ export class ReaderActor {
     });
   }
 
-  /**
-   * What it would read next is no longer there, or not yet: it goes on at the start of the log if that is
-   * further on.
-   */
+  /** Handles OFFSET_OUT_OF_RANGE by skipping to the log start offset if that is ahead of the position. */
   #catchUp(): void {
     const again = (): void => this.#peer.later(RETRY_MS, () => this.#ask());
     const { topic, partition } = this.plan;
@@ -149,7 +142,7 @@ export class ReaderActor {
     return `${this.#topic.label}-${this.plan.partition}`;
   }
 
-  /** @returns false when it went wrong and the session is to be made anew. */
+  /** @returns false on an error, in which case the fetch session must be reset */
   #take(response: FetchResponse, askedOffset: number, inSession: boolean): boolean {
     const name = this.#name;
     if (response.errorCode !== ErrorCode.NONE) {
@@ -163,7 +156,7 @@ export class ReaderActor {
       this.#world.note(`reader-${this.plan.id} at ${askedOffset}: ${errorName(partition.errorCode)}`);
       return false;
     }
-    if (this.#offset !== askedOffset) return true; // the log was cut meanwhile
+    if (this.#offset !== askedOffset) return true; // Rewound while the fetch was in flight.
     const parsed = parseBatches(partition.records ?? Buffer.alloc(0), askedOffset, this.#peer.ports.compute);
     for (const { offset, record } of parsed.records) {
       this.#world.emit({ kind: 'observed', partition: name, offset, record, durable: this.#topic.durable });

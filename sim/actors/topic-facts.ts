@@ -1,8 +1,8 @@
-/** What a client of a topic is told of it. */
+/** What an actor knows about its topic. */
 export interface TopicFacts {
-  /** `flush.messages=1`; see `TopicPlan`. */
+  /** Whether the topic has `flush.messages=1`; see `TopicPlan`. */
   readonly durable: boolean;
   readonly topicId: string;
-  /** How events call it: its name, and which of its incarnations it is. */
+  /** The topic's name in events. Includes the incarnation number if the topic was recreated. */
   readonly label: string;
 }

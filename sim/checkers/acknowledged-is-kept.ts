@@ -7,10 +7,9 @@ interface Promised {
 }
 
 /**
- * No acknowledged record is lost beyond what DESIGN §6 promises: whatever was acknowledged outlives the
- * process, and what counts as durable outlives the machine. A loss of power may take a suffix of what was not
- * durable, never a record below the end that is left. What is below the start of the log was deleted: see
- * `LogStartIsKept`.
+ * Checks the durability guarantee. Every acknowledged record survives a process crash, and a durable one also
+ * survives a power loss. A power loss may drop a suffix of non-durable records, but never a record below the
+ * recovered end offset. `LogStartOffsetChecker` covers records below the log start offset.
  */
 export class AcknowledgedIsKept implements Checker {
   readonly invariant = 'an acknowledged record is kept';

@@ -4,8 +4,9 @@ import { type Checker, Violation } from './checker.ts';
 import { hasChange } from './metadata-is-kept.ts';
 
 /**
- * The broker that says that a change is done has it in its own metadata, so that its client can go on with
- * it. While the cluster is in trouble it may give up waiting for that.
+ * A broker that acknowledges a metadata change already has it in its own image, so the client can rely on it
+ * in its next request. Checked only after healing, because during faults the broker may time out waiting for
+ * the change.
  */
 export class AnswersAreKnown implements Checker {
   readonly invariant = 'a broker that answers for a change knows it';

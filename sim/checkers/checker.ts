@@ -1,14 +1,14 @@
 import type { SimulationEvent } from '../events.ts';
 
-/** One invariant, held against everything that is seen from outside. One file each. */
+/** Checks one invariant against the externally observable events of a run. */
 export interface Checker {
-  /** The invariant as a sentence; what a failing run prints and what a planted error names. */
+  /** The invariant as a sentence. Failing runs print it, and mutants name it in their `Invariant:` header. */
   readonly invariant: string;
-  /** Looks at one event. @throws Violation */
+  /** @throws Violation if the event violates the invariant */
   on(event: SimulationEvent): void;
 }
 
-/** An invariant was broken. */
+/** Thrown when an invariant is violated. */
 export class Violation extends Error {
   override readonly name = 'Violation';
   readonly invariant: string;

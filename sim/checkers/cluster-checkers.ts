@@ -7,7 +7,7 @@ import { MetadataGoesOn } from './metadata-goes-on.ts';
 import { MetadataIsKept } from './metadata-is-kept.ts';
 import { OneController } from './one-controller.ts';
 
-/** The invariants of a cluster. */
+/** Returns the checkers for the cluster metadata scenarios. */
 export function clusterCheckers({ staleLeaderMs }: Pick<ClusterScenario, 'staleLeaderMs'>): Checker[] {
   return [
     new ImagesAreEqual(),

@@ -4,7 +4,10 @@ import { type Checker, Violation } from './checker.ts';
 
 type Told = Extract<SimulationEvent, { kind: 'group-told' }>;
 
-/** A commit, or (value null) a deletion: from when it may be so, and by when it is for sure. */
+/**
+ * An offset commit, or a deletion if `value` is null. It takes effect between `requestSeq` and
+ * `completedSeq`.
+ */
 interface Write {
   readonly value: CommittedValue | null;
   readonly asked: number;
@@ -16,16 +19,17 @@ interface Write {
 const NEVER = Number.POSITIVE_INFINITY;
 
 /**
- * Each committed offset is a register: what is read was committed, was not refused, and has not been
- * overwritten for sure before the reading began. So an answered commit is never lost, and what was read once
- * does not go back. Deletions write nothing over it; retention may do so for what has been there long enough.
+ * Treats each committed offset as a linearizable register. A fetched value must have been committed, not
+ * rejected, and not definitely overwritten before the fetch began. An acknowledged commit is therefore never
+ * lost, and reads never go backward. A deletion writes null, and so may retention once the value is old
+ * enough.
  */
 export class CommittedOffsetsAreKept implements Checker {
   readonly invariant = 'a committed offset is kept';
   readonly #writes = new Map<string, Write[]>();
   readonly #retentionMs: number | null;
 
-  /** @param retentionMs after this time an offset may be gone by itself; null for never */
+  /** @param retentionMs age at which an offset may expire, or null if offsets never expire */
   constructor(retentionMs: number | null) {
     this.#retentionMs = retentionMs;
   }
@@ -52,7 +56,7 @@ export class CommittedOffsetsAreKept implements Checker {
 
   #told(event: Told): void {
     const { ask, seq, outcome, partitions, found } = event;
-    // When a topic goes, its offsets go with it some time or other, if at all.
+    // The offsets of a deleted topic may be removed at any later time, or never.
     if (ask.api === 'delete-topic') return;
     for (const partition of ask.values.keys()) {
       const write = this.#of(ask.group, partition).find(({ asked }) => asked === ask.seq);

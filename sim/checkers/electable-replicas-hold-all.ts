@@ -4,8 +4,8 @@ import { type Checker, Violation } from './checker.ts';
 import { endOf, ReplicaProgress, textOf } from './replica-progress.ts';
 
 /**
- * Whoever may be elected without a loss has all that was ever committed: each in-sync or eligible leader
- * replica (KIP-966) whose broker is not fenced.
+ * Every candidate for a clean election has all committed records. Candidates are the unfenced members of the
+ * ISR and of the eligible leader replicas (KIP-966).
  */
 export class ElectableReplicasHoldAll implements Checker {
   readonly invariant = 'every replica that may be elected has all that was committed';

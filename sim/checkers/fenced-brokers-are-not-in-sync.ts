@@ -2,14 +2,14 @@ import type { SimulationEvent } from '../events.ts';
 import { type Checker, Violation } from './checker.ts';
 
 /**
- * No broker that is fenced is an in-sync replica. Without eligible leader replicas (KIP-966) the last one
- * stays, since nothing else says who has the records.
+ * A fenced broker is never in the ISR. Without eligible leader replicas (KIP-966) the last ISR member is
+ * exempt, because nothing else records which replica has the committed data.
  */
 export class FencedBrokersAreNotInSync implements Checker {
   readonly invariant = 'no fenced broker is an in-sync replica';
   readonly #mayKeepLast: boolean;
 
-  /** @param hasElr whether the cluster has eligible leader replicas */
+  /** @param hasElr whether eligible leader replicas are enabled */
   constructor(hasElr: boolean) {
     this.#mayKeepLast = !hasElr;
   }

@@ -2,10 +2,7 @@ import type { MetadataImage } from '../../src/metadata/metadata-image.ts';
 import type { SimulationEvent } from '../events.ts';
 import { type Checker, Violation } from './checker.ts';
 
-/**
- * A partition is led by a broker that clients can reach, or by none; a broker that is alone keeps what it
- * leads.
- */
+/** A partition has an unfenced leader or no leader. A cluster with a single broker is exempt. */
 export class FencedBrokersLeadNothing implements Checker {
   readonly invariant = 'a fenced broker leads no partition';
   #newestOffset = -1;
@@ -13,7 +10,7 @@ export class FencedBrokersLeadNothing implements Checker {
   on(event: SimulationEvent): void {
     if (event.kind !== 'image') return;
     const { image, node } = event;
-    // Older images are those that others had.
+    // Older images were already checked on another node.
     if (image.provenance.offset <= this.#newestOffset || image.cluster.brokers.size < 2) return;
     this.#newestOffset = image.provenance.offset;
     this.#look(image, node);

@@ -5,15 +5,14 @@ import { GroupGenerations } from './group-generations.ts';
 import { OneOwner } from './one-owner.ts';
 import { StrangersAreRefused } from './strangers-are-refused.ts';
 
-/** What the checkers of groups know of a run beforehand. */
 export interface GroupFacts {
-  /** After this time an unused offset, or a group without any, may be gone; null for never. */
+  /** Age at which an unused offset, or a group without offsets, may expire; null if nothing expires. */
   readonly retentionMs: number | null;
-  /** Called for each request that was accepted. */
+  /** Called for each accepted request. */
   readonly onAccepted: (api: GroupApi) => void;
 }
 
-/** The invariants of groups. */
+/** Returns the checkers for the consumer group scenarios. */
 export function groupCheckers({ retentionMs, onAccepted }: GroupFacts): Checker[] {
   return [
     new OneOwner(retentionMs !== null),

@@ -2,13 +2,15 @@ import type { SimulationEvent } from '../events.ts';
 import type { GroupAsk } from '../groups/group-events.ts';
 import { type Checker, Violation } from './checker.ts';
 
-/** A group that may have been deleted without anybody being told begins anew within this time. */
+/** After a deletion with an unknown outcome, the group's generation may reset within this time. */
 const UNSURE_MS = 30_000;
 
 interface Life {
-  /** Generations that members were told to be stable, rising, with when. */
+  /**
+   * Generations reported to members as stable, in ascending order, with the sequence number of the response.
+   */
   readonly stable: { readonly seq: number; readonly generation: number }[];
-  /** What was asked before says nothing of the group as it is now: it was deleted meanwhile. */
+  /** Sequence number of the last deletion. Earlier requests belong to a previous incarnation of the group. */
   since: number;
   deleting: number;
   unsureUntilMs: number;
@@ -17,15 +19,15 @@ interface Life {
 }
 
 /**
- * What a group has reached it never leaves: whoever asks after a generation was told to be stable is told of
- * no lower one, and a commit of a lower one is not accepted. A group that is deleted begins anew.
+ * A group's generation never decreases. Once a generation has been reported as stable, no later request
+ * returns a lower one, and commits with a lower one are rejected. Deleting the group resets its generation.
  */
 export class GroupGenerations implements Checker {
   readonly invariant = 'the generations of a group never go back';
   readonly #groups = new Map<string, Life>();
   readonly #vanishes: boolean;
 
-  /** @param vanishes groups are deleted by the broker itself, which nobody sees */
+  /** @param groupsExpire whether the broker may expire groups, which clients cannot observe */
   constructor(vanishes: boolean) {
     this.#vanishes = vanishes;
   }
@@ -50,7 +52,8 @@ export class GroupGenerations implements Checker {
     if (outcome !== 'accepted' || life.deleting > 0 || ask.seq < life.since || atMs < life.unsureUntilMs)
       return;
     if (ask.api === 'consumer-heartbeat') return this.#checkEpoch(event, life);
-    // Members of the consumer protocol, and classic ones beside them, move from epoch to epoch one by one.
+    // In a group that uses the consumer protocol, all members, including classic ones, advance their epochs
+    // individually.
     if (life.hasConsumers) return;
     if (ask.api !== 'join' && ask.api !== 'sync' && ask.api !== 'commit' && ask.api !== 'heartbeat') return;
     if (generation < 0) return;
@@ -65,10 +68,10 @@ export class GroupGenerations implements Checker {
       life.stable.push({ seq, generation });
   }
 
-  /** A member's epoch rises; who joins is given the newest. */
+  /** A member's epoch never decreases, and a joining member receives at least the latest known epoch. */
   #checkEpoch({ ask, seq, generation }: Extract<SimulationEvent, { kind: 'group-told' }>, life: Life): void {
     const reached = life.stable.findLast((known) => known.seq < ask.seq)?.generation ?? -1;
-    // One that was a classic group and empty in between begins anew, as with Kafka.
+    // As in Kafka, the epoch resets if the group became empty and was used as a classic group in between.
     const least = ask.generation > 0 ? ask.generation : life.hasClassics ? 0 : reached;
     if (generation < least) {
       throw new Violation(

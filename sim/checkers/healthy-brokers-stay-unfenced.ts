@@ -1,7 +1,7 @@
 import type { SimulationEvent } from '../events.ts';
 import { type Checker, Violation } from './checker.ts';
 
-/** A fault on one node, even on the active controller, never costs another broker its session. */
+/** A fault on one node, even the active controller, never causes another broker's session to expire. */
 export class HealthyBrokersStayUnfenced implements Checker {
   readonly invariant = 'a healthy broker is not fenced';
   readonly #brokers: readonly number[];
@@ -16,7 +16,7 @@ export class HealthyBrokersStayUnfenced implements Checker {
   on(event: SimulationEvent): void {
     if (event.kind === 'all-healthy') this.#unhealthy = [];
     if (event.kind === 'fault-begins') this.#unhealthy = event.unhealthy;
-    // A node that catches up replays the fencing of earlier faults.
+    // Skip old images: a node that is catching up replays the fencing caused by earlier faults.
     if (event.kind !== 'image' || event.image.provenance.offset <= this.#newestOffset) return;
     const { cluster, provenance } = event.image;
     this.#newestOffset = provenance.offset;

@@ -2,14 +2,14 @@ import type { SimulationEvent } from '../events.ts';
 import { type Checker, Violation } from './checker.ts';
 import { endOf } from './replica-progress.ts';
 
-/** A leader's high watermark is never above what any in-sync replica has. */
+/** The leader's high watermark never exceeds the log end offset of an in-sync replica. */
 export class HighWatermarkIsHeld implements Checker {
   readonly invariant = 'every in-sync replica has all below the high watermark';
 
   on(event: SimulationEvent): void {
     if (event.kind !== 'replicas') return;
     const { partition, leaderEpoch, isr, replicas } = event;
-    // One that leads in an earlier epoch has other in-sync replicas than the metadata.
+    // Ignore leaders of earlier epochs, whose ISR differs from the one in the metadata.
     const leader = replicas.find(({ leadsIn }) => leadsIn === leaderEpoch);
     if (leader === undefined || leader.highWatermark === null) return;
     for (const { node, batches, isAsRegistered } of replicas) {

@@ -2,7 +2,10 @@ import type { MetadataImage } from '../../src/metadata/metadata-image.ts';
 import type { SimulationEvent } from '../events.ts';
 import { type Checker, Violation } from './checker.ts';
 
-/** All nodes have the same metadata at the same offset, however they came there. */
+/**
+ * All nodes have the same metadata image at a given offset, whether they replayed the log or loaded a
+ * snapshot.
+ */
 export class ImagesAreEqual implements Checker {
   readonly invariant = 'images are equal at equal offsets';
   readonly #byOffset = new Map<number, { readonly node: string; readonly content: string }>();
@@ -22,14 +25,14 @@ export class ImagesAreEqual implements Checker {
   }
 }
 
-/** The epoch and all records, one a line. */
+/** Serializes the epoch and all records, one per line. */
 function contentOf(image: MetadataImage): string {
   const lines = [`epoch ${image.provenance.epoch}`];
   for (const record of image.toRecords()) lines.push(JSON.stringify(record));
   return lines.join('\n');
 }
 
-/** The first line that only one of them has. */
+/** Describes the first line that appears in only one of the two images. */
 function differenceOf(one: string, other: string): string {
   const [lines, others] = [one.split('\n'), other.split('\n')];
   const extra = lines.find((line) => !others.includes(line));
