@@ -159,7 +159,7 @@ export class BrokerRun {
     const topic = this.#random.pick(this.#topics);
     if (topic.state !== 'there' || this.#surveying) return;
     topic.state = 'going';
-    this.#world.note(`${topic.plan.name} is to go`);
+    this.#world.note(`deleting ${topic.plan.name}`);
     const { clock } = this.#world;
     const remove = (): void => {
       this.#admin.deleteTopic(topic.plan.name, () => {
@@ -339,7 +339,9 @@ export class BrokerRun {
       () => this.#node.state === 'up' && !this.#surveying && this.#topics.every((topic) => topic.drained),
     );
     if (!done)
-      this.#world.fail(new Violation('a healed broker serves everybody', 'producers or topics are stuck'));
+      this.#world.fail(
+        new Violation('a healed broker serves all clients', 'producers or topic operations did not finish'),
+      );
     for (const topic of this.#topics) topic.leave();
   }
 
@@ -363,7 +365,7 @@ export class BrokerRun {
         if (this.#failed) return;
         if (!done || found === null) {
           this.#world.fail(
-            new Violation('a healed broker serves everybody', `${label} could not be read to its end`),
+            new Violation('a healed broker serves all clients', `${label} could not be read to the end`),
           );
           return;
         }

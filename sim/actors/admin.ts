@@ -90,7 +90,8 @@ export class AdminActor {
         const found = response?.topics[0]?.partitions[0];
         if (found?.errorCode === ErrorCode.NONE) return done(found.offset);
         this.#world.note(
-          `admin: end of ${topic}-${partition}: ${found === undefined ? 'connection lost' : errorName(found.errorCode)}`,
+          `admin: end offset of ${topic}-${partition}: ` +
+            `${found === undefined ? 'connection lost' : errorName(found.errorCode)}`,
         );
         return again();
       },

@@ -31,24 +31,24 @@ export function parseBatches(bytes: Buffer, fromOffset: number, compute: Compute
   const unsound = (problem: string): ParsedBatches => ({ records, nextOffset, leaderEpoch, problem });
   while (bytes.length - at >= BATCH_OVERHEAD_BYTES) {
     const length = bytes.readInt32BE(at + 8);
-    if (length < 49) return unsound(`a batch of ${length} bytes at ${at}`);
+    if (length < 49) return unsound(`invalid batch length ${length} at position ${at}`);
     const sizeBytes = BATCH_OVERHEAD_BYTES + length;
     if (bytes.length - at < sizeBytes) break;
     view.at(bytes, at);
-    if (view.magic !== 2) return unsound(`magic ${view.magic} at ${at}`);
+    if (view.magic !== 2) return unsound(`invalid magic ${view.magic} at position ${at}`);
     if (!isCrcValid(compute, bytes, at, sizeBytes))
-      return unsound(`wrong crc in the batch at offset ${view.baseOffset}`);
+      return unsound(`invalid CRC in the batch at offset ${view.baseOffset}`);
     const found = openInline(bytes, at);
     if (found instanceof Error) return unsound(found.message);
     const lastOffset = view.baseOffset + view.lastOffsetDelta;
     if (view.baseOffset > nextOffset)
-      return unsound(`offset ${nextOffset} is missing, ${view.baseOffset} follows`);
+      return unsound(`expected offset ${nextOffset}, but the next batch starts at ${view.baseOffset}`);
     if (lastOffset < fromOffset)
-      return unsound(`asked for ${fromOffset}, got a batch that ends at ${lastOffset}`);
+      return unsound(`fetched from offset ${fromOffset}, but received a batch that ends at ${lastOffset}`);
     for (const { offset, key } of found) {
       if (offset < nextOffset) continue;
       const record = key === null ? null : parseRecordKey(key.toString());
-      if (record === null) return unsound(`offset ${offset} has a key that nobody wrote`);
+      if (record === null) return unsound(`the record at offset ${offset} has a key that no producer wrote`);
       records.push({ offset, record });
     }
     nextOffset = lastOffset + 1;
@@ -65,6 +65,6 @@ function openInline(bytes: Buffer, at: number): RecordView[] | Error {
   openRecords(bytes, at, INLINE, (error, records) => {
     outcome = error ?? records;
   });
-  if (outcome === null) throw new Error('the inline compute answers before it returns');
+  if (outcome === null) throw new Error('InlineCompute must complete synchronously');
   return outcome;
 }

@@ -106,7 +106,10 @@ export class CompactionHistory {
     for (const record of records) {
       const origin = written.get(record.offset);
       if (origin === undefined || !isSame(record, origin))
-        throw new Violation('an offset has the record that was written there', describe(record, origin));
+        throw new Violation(
+          'every record read matches the record written at its offset',
+          describe(record, origin),
+        );
       found.add(record.offset);
     }
     this.#checkLast(found, bounds);
@@ -126,14 +129,17 @@ export class CompactionHistory {
     for (const [key, one] of this.#lastBelow(logEndOffset)) {
       if (one.offset < logStartOffset || found.has(one.offset)) continue;
       if (one.value !== null)
-        throw new Violation('the last value of a key is kept', `${key} at ${one.offset} is missing`);
+        throw new Violation(
+          'compaction retains the latest value of each key',
+          `${key} at offset ${one.offset} is missing`,
+        );
       const older = this.#written.find(
         (other) => other.key === key && found.has(other.offset) && !this.#isAborted(other),
       );
       if (older !== undefined)
         throw new Violation(
-          'what was deleted does not come back',
-          `${key} at ${older.offset}, deleted at ${one.offset}`,
+          'a deleted key does not reappear',
+          `${key} is present at offset ${older.offset}, but was deleted at offset ${one.offset}`,
         );
     }
   }
@@ -141,7 +147,10 @@ export class CompactionHistory {
   #checkDirty(found: ReadonlySet<number>, { logStartOffset, replicatedOffset }: LogBounds): void {
     for (const { offset, key } of this.#written) {
       if (offset >= Math.max(replicatedOffset, logStartOffset) && !found.has(offset))
-        throw new Violation('what is not replicated is not cleaned', `${key} at ${offset} is missing`);
+        throw new Violation(
+          'records above the high watermark are not compacted',
+          `${key} at offset ${offset} is missing`,
+        );
     }
   }
 
@@ -151,8 +160,9 @@ export class CompactionHistory {
       if (one.offset >= cleanedOffset || one.offset < deletedOffset) continue;
       if (!found.has(one.offset) || last.get(one.key) === one) continue;
       throw new Violation(
-        'the clean part has one record of a key',
-        `${one.key} at ${one.offset} is there, clean to ${cleanedOffset}`,
+        'the clean section has at most one record per key',
+        `obsolete record ${one.key} at offset ${one.offset} remains below the cleaned offset ` +
+          `${cleanedOffset}`,
       );
     }
   }
@@ -172,5 +182,5 @@ function isSame(record: FoundRecord, origin: WrittenRecord): boolean {
 }
 
 function describe(record: FoundRecord, origin: WrittenRecord | undefined): string {
-  return `offset ${record.offset} is ${JSON.stringify(record)}, written was ${JSON.stringify(origin ?? null)}`;
+  return `offset ${record.offset} contains ${JSON.stringify(record)}, expected ${JSON.stringify(origin ?? null)}`;
 }

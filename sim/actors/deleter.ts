@@ -99,7 +99,7 @@ export class DeleterActor {
           this.#world.emit({ kind: 'deleted', partition, lowWatermark: found.lowWatermark, atMs });
         } else {
           const what = found === undefined ? 'connection lost' : errorName(found.errorCode);
-          this.#world.note(`deleter: ${partition} below ${offset} of ${end}: ${what}`);
+          this.#world.note(`deleter: ${partition} below offset ${offset} (high watermark ${end}): ${what}`);
         }
         this.#again();
       },

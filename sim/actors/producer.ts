@@ -212,7 +212,7 @@ export class ProducerActor {
       if (error !== null) throw error;
       built = bytes;
     });
-    if (built === null) throw new Error('the virtual compute answers before it returns');
+    if (built === null) throw new Error('VirtualCompute must compress small batches synchronously');
     return built;
   }
 
@@ -232,7 +232,7 @@ export class ProducerActor {
       if (baseOffset >= 0) this.#acknowledged(batch, baseOffset);
       return;
     }
-    const what = errorCode === null ? 'lost its connection' : errorName(errorCode);
+    const what = errorCode === null ? 'connection lost' : errorName(errorCode);
     this.#world.note(`producer-${this.plan.id} ${batch.firstNumber}+${batch.count}: ${what}`);
     batch.state = 'failed';
     // A sequence error on the oldest batch means that the broker lost the earlier producer state, so retrying

@@ -153,7 +153,7 @@ export class ReaderActor {
     const partition = response.responses[0]?.partitions[0];
     if (partition === undefined) return true;
     if (partition.errorCode !== ErrorCode.NONE) {
-      this.#world.note(`reader-${this.plan.id} at ${askedOffset}: ${errorName(partition.errorCode)}`);
+      this.#world.note(`reader-${this.plan.id} at offset ${askedOffset}: ${errorName(partition.errorCode)}`);
       return false;
     }
     if (this.#offset !== askedOffset) return true; // Rewound while the fetch was in flight.

@@ -12,7 +12,7 @@ interface Promised {
  * recovered end offset. `LogStartOffsetChecker` covers records below the log start offset.
  */
 export class AcknowledgedIsKept implements Checker {
-  readonly invariant = 'an acknowledged record is kept';
+  readonly invariant = 'acknowledged records are not lost';
   readonly #promised = new Map<PartitionName, Map<number, Promised>>();
 
   on(event: SimulationEvent): void {
@@ -25,7 +25,8 @@ export class AcknowledgedIsKept implements Checker {
         const found = there.get(offset);
         if (found !== recordKey(record)) {
           this.#fail(
-            `${recordKey(record)} was acknowledged at ${event.partition}@${offset}, where ${found ?? 'nothing'} is now`,
+            `${recordKey(record)} was acknowledged at ${event.partition}@${offset}, but the audit ` +
+              `found ${found ?? 'nothing'} there`,
           );
         }
       }
@@ -38,7 +39,8 @@ export class AcknowledgedIsKept implements Checker {
       if (offset < end) continue;
       if (durable && cause === 'power') {
         this.#fail(
-          `${recordKey(record)} was acknowledged as durable at ${partition}@${offset}, and the log ends at ${end} after a loss of power`,
+          `${recordKey(record)} was acknowledged as durable at ${partition}@${offset}, but the log ` +
+            `ends at ${end} after a power loss`,
         );
       }
       promised.delete(offset);

@@ -9,7 +9,7 @@ import { hasChange } from './metadata-is-kept.ts';
  * the change.
  */
 export class AnswersAreKnown implements Checker {
-  readonly invariant = 'a broker that answers for a change knows it';
+  readonly invariant = 'a broker applies a metadata change before acknowledging it';
   readonly #images = new Map<string, MetadataImage>();
   readonly #gone = new Set<string>();
   #isHealed = false;
@@ -25,7 +25,8 @@ export class AnswersAreKnown implements Checker {
       if (image === undefined || !hasChange(image, change, this.#gone.has(change.topicId)))
         throw new Violation(
           this.invariant,
-          `${broker} is at offset ${image?.provenance.offset ?? -1} and has no ${change.type} of ${change.topicId}`,
+          `${broker} is at offset ${image?.provenance.offset ?? -1} and has not applied the ` +
+            `${change.type} change for topic ${change.topicId}`,
         );
     }
   }

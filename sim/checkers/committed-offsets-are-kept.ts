@@ -25,7 +25,7 @@ const NEVER = Number.POSITIVE_INFINITY;
  * enough.
  */
 export class CommittedOffsetsAreKept implements Checker {
-  readonly invariant = 'a committed offset is kept';
+  readonly invariant = 'committed offsets are not lost';
   readonly #writes = new Map<string, Write[]>();
   readonly #retentionMs: number | null;
 
@@ -72,12 +72,13 @@ export class CommittedOffsetsAreKept implements Checker {
     let overwritten: Write | null = null;
     for (const write of writes)
       if (write.done < ask.seq && write.asked > (overwritten?.asked ?? -1)) overwritten = write;
-    const where = `#${ask.seq} found ${value ?? 'nothing'} for ${partition} of ${ask.group}`;
+    const where = `request #${ask.seq} fetched ${value ?? 'nothing'} for ${partition} in group ${ask.group}`;
     const candidates = writes.filter((write) => write.value === value && write.asked < seq);
-    if (candidates.length === 0) throw new Violation(this.invariant, `${where}, which nobody committed`);
+    if (candidates.length === 0)
+      throw new Violation(this.invariant, `${where}, but that value was never committed`);
     const written = candidates.filter(({ refused }) => !refused);
     if (written.length === 0 && value !== null)
-      throw new Violation(this.invariant, `${where}, which was refused`);
+      throw new Violation(this.invariant, `${where}, but that commit was rejected`);
     if (written.some(({ done }) => done >= (overwritten?.asked ?? -1))) {
       if (value !== null) for (const write of written) write.done = Math.min(write.done, seq);
       return;
@@ -87,7 +88,8 @@ export class CommittedOffsetsAreKept implements Checker {
     if (expired) return;
     throw new Violation(
       this.invariant,
-      `${where}, where ${overwritten?.value ?? 'a deletion'} of #${overwritten?.asked} was accepted in #${overwritten?.done}`,
+      `${where}, but ${overwritten?.value ?? 'a deletion'} from request #${overwritten?.asked} was ` +
+        `acknowledged at #${overwritten?.done}`,
     );
   }
 

@@ -8,7 +8,7 @@ import { endOf, ReplicaProgress, textOf } from './replica-progress.ts';
  * ISR and of the eligible leader replicas (KIP-966).
  */
 export class ElectableReplicasHoldAll implements Checker {
-  readonly invariant = 'every replica that may be elected has all that was committed';
+  readonly invariant = 'every electable replica has all committed records';
   readonly #partitions = new Map<
     PartitionName,
     { committed: LogBatch[]; ofLeaders: ReplicaProgress; ofOthers: ReplicaProgress }
@@ -36,7 +36,8 @@ export class ElectableReplicasHoldAll implements Checker {
       if (endOf(replica.batches) >= endOffset) continue;
       throw new Violation(
         this.invariant,
-        `${replica.node} may lead ${partition} and ends at ${endOf(replica.batches)}, where all below ${endOffset} is committed`,
+        `broker ${replica.node} is electable for ${partition}, but its log ends at ` +
+          `${endOf(replica.batches)}, below the committed offset ${endOffset}`,
       );
     }
   }
@@ -50,7 +51,8 @@ export class ElectableReplicasHoldAll implements Checker {
     const { has, wants } = difference;
     throw new Violation(
       this.invariant,
-      `${node} may lead ${partition} and has ${textOf(has)}, where ${textOf(wants)} is committed`,
+      `broker ${node} is electable for ${partition}, but has ${textOf(has)} instead of the committed ` +
+        `${textOf(wants)}`,
     );
   }
 }

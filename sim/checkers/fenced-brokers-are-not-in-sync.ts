@@ -6,7 +6,7 @@ import { type Checker, Violation } from './checker.ts';
  * exempt, because nothing else records which replica has the committed data.
  */
 export class FencedBrokersAreNotInSync implements Checker {
-  readonly invariant = 'no fenced broker is an in-sync replica';
+  readonly invariant = 'a fenced broker is not in the ISR';
   readonly #mayKeepLast: boolean;
 
   /** @param hasElr whether eligible leader replicas are enabled */
@@ -20,7 +20,7 @@ export class FencedBrokersAreNotInSync implements Checker {
     if (fenced === undefined) return;
     throw new Violation(
       this.invariant,
-      `${fenced.node} is fenced and in sync with ${event.partition}, as ${event.isr.join(' and ')} are`,
+      `broker ${fenced.node} is fenced, but the ISR of ${event.partition} is ${event.isr.join(' and ')}`,
     );
   }
 }

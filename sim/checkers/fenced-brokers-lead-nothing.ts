@@ -4,7 +4,7 @@ import { type Checker, Violation } from './checker.ts';
 
 /** A partition has an unfenced leader or no leader. A cluster with a single broker is exempt. */
 export class FencedBrokersLeadNothing implements Checker {
-  readonly invariant = 'a fenced broker leads no partition';
+  readonly invariant = 'a fenced broker is not a partition leader';
   #newestOffset = -1;
 
   on(event: SimulationEvent): void {
@@ -22,7 +22,8 @@ export class FencedBrokersLeadNothing implements Checker {
         if (leader < 0 || image.cluster.isUnfenced(leader)) continue;
         throw new Violation(
           this.invariant,
-          `${leader} leads ${topic.name}-${partition} at offset ${image.provenance.offset} of ${node}`,
+          `fenced broker ${leader} leads ${topic.name}-${partition} in the image at offset ` +
+            `${image.provenance.offset} on ${node}`,
         );
       }
     }

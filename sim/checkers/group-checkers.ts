@@ -20,7 +20,7 @@ export function groupCheckers({ retentionMs, onAccepted }: GroupFacts): Checker[
     new StrangersAreRefused(),
     new CommittedOffsetsAreKept(retentionMs),
     {
-      invariant: 'what is accepted is counted',
+      invariant: 'accepted requests are counted',
       on: (event) => {
         if (event.kind === 'group-told' && event.outcome === 'accepted') onAccepted(event.ask.api);
       },

@@ -23,7 +23,7 @@ interface Life {
  * returns a lower one, and commits with a lower one are rejected. Deleting the group resets its generation.
  */
 export class GroupGenerations implements Checker {
-  readonly invariant = 'the generations of a group never go back';
+  readonly invariant = 'group generations never decrease';
   readonly #groups = new Map<string, Life>();
   readonly #vanishes: boolean;
 
@@ -61,7 +61,8 @@ export class GroupGenerations implements Checker {
     if (generation < reached) {
       throw new Violation(
         this.invariant,
-        `${ask.actor} was accepted in ${generation} by ${ask.api} #${ask.seq} of ${ask.group}, which had been stable in ${reached} before`,
+        `${ask.actor} was accepted in generation ${generation} by ${ask.api} #${ask.seq}, but group ` +
+          `${ask.group} was already stable in generation ${reached}`,
       );
     }
     if (ask.api === 'sync' && generation > (life.stable.at(-1)?.generation ?? -1))
@@ -76,7 +77,8 @@ export class GroupGenerations implements Checker {
     if (generation < least) {
       throw new Violation(
         this.invariant,
-        `${ask.actor} was given epoch ${generation} of ${ask.group} by #${ask.seq}, where it had been ${least} before`,
+        `${ask.actor} received epoch ${generation} in group ${ask.group} from request #${ask.seq}, but ` +
+          `the epoch had already reached ${least}`,
       );
     }
     if (generation > (life.stable.at(-1)?.generation ?? -1)) life.stable.push({ seq, generation });

@@ -4,7 +4,7 @@ import { endOf } from './replica-progress.ts';
 
 /** The leader's high watermark never exceeds the log end offset of an in-sync replica. */
 export class HighWatermarkIsHeld implements Checker {
-  readonly invariant = 'every in-sync replica has all below the high watermark';
+  readonly invariant = 'every in-sync replica has all records below the high watermark';
 
   on(event: SimulationEvent): void {
     if (event.kind !== 'replicas') return;
@@ -16,7 +16,8 @@ export class HighWatermarkIsHeld implements Checker {
       if (!isr.includes(node) || !isAsRegistered || endOf(batches) >= leader.highWatermark) continue;
       throw new Violation(
         this.invariant,
-        `${node} is in sync with ${partition} and ends at ${endOf(batches)}, where ${leader.node} has ${leader.highWatermark} for the high watermark`,
+        `broker ${node} is in the ISR of ${partition} with log end offset ${endOf(batches)}, but ` +
+          `leader ${leader.node} has high watermark ${leader.highWatermark}`,
       );
     }
   }

@@ -7,7 +7,7 @@ import { type Checker, Violation } from './checker.ts';
  * snapshot.
  */
 export class ImagesAreEqual implements Checker {
-  readonly invariant = 'images are equal at equal offsets';
+  readonly invariant = 'metadata images at the same offset are equal';
   readonly #byOffset = new Map<number, { readonly node: string; readonly content: string }>();
 
   on(event: SimulationEvent): void {
@@ -20,7 +20,7 @@ export class ImagesAreEqual implements Checker {
     else if (other.content !== content)
       throw new Violation(
         this.invariant,
-        `${node} and ${other.node} differ at ${offset}: ${differenceOf(content, other.content)}`,
+        `${node} and ${other.node} differ at offset ${offset}: ${differenceOf(content, other.content)}`,
       );
   }
 }
@@ -36,5 +36,7 @@ function contentOf(image: MetadataImage): string {
 function differenceOf(one: string, other: string): string {
   const [lines, others] = [one.split('\n'), other.split('\n')];
   const extra = lines.find((line) => !others.includes(line));
-  return extra ?? `it lacks ${others.find((line) => !lines.includes(line)) ?? 'nothing, in another order'}`;
+  return (
+    extra ?? `missing ${others.find((line) => !lines.includes(line)) ?? 'nothing, but the order differs'}`
+  );
 }
