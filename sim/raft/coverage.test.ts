@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { simulateRaft } from './run.ts';
 
 /**
- * What a good number of seeds must have led to, as the trace tells it; a scenario that never gets there finds
- * nothing.
+ * Situations that the seeds must reach between them, with the trace line that shows each. The simulator
+ * cannot find bugs in states it never reaches.
  */
 const REACHED: Readonly<Record<string, RegExp>> = {
   'a leader that is not the first': /leads epoch [2-9]/,

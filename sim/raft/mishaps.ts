@@ -9,9 +9,12 @@ import { isExpendable, isRemovable } from './voters-in-use.ts';
 
 type Act = (cluster: Cluster, random: Random) => void;
 
-/** What may happen to a cluster, by name. Each draws what it needs from `random` only. */
+/**
+ * The faults and other actions that can be applied to a cluster, by name. Each must use only `random` as its
+ * source of randomness.
+ */
 export const MISHAPS = {
-  // The network.
+  // Network
   cut: (cluster, random) => cluster.network.isolate(anyId(cluster, random), cluster.nodes.keys()),
   'cut-leader': (cluster, random) => {
     const id = cluster.leader?.id ?? anyId(cluster, random);
@@ -36,7 +39,7 @@ export const MISHAPS = {
     for (const other of cluster.nodes.keys()) cluster.network.slow(id, other, byMs);
   },
   'heal-network': (cluster) => cluster.network.heal(),
-  // Processes.
+  // Processes
   crash: (cluster, random) => cluster.crash(anyId(cluster, random), false),
   'crash-leader': (cluster, random) => cluster.crash(leaderOrAny(cluster, random), false),
   power: (cluster, random) => cluster.crash(anyId(cluster, random), true),
@@ -44,21 +47,23 @@ export const MISHAPS = {
   'power-everywhere': (cluster, random) => {
     for (const id of cluster.nodes.keys()) if (random.chance(0.8)) cluster.crash(id, true);
   },
-  /** Loses power, and is back at once. */
+  /** A node loses power and restarts immediately. */
   blink: (cluster, random) => {
     const id = anyId(cluster, random);
     cluster.crash(id, true);
     cluster.start(id);
   },
-  /** The next node that stands for election loses power meanwhile. */
+  /** The next candidate loses power during its election. */
   'trap-candidate': (cluster, random) => {
     cluster.trap = { state: 'candidate', strike: blinkAfter(cluster, random.below(60)) };
   },
-  /** The next leader loses power soon after it was elected. */
+  /** The next leader loses power shortly after being elected. */
   'trap-leader': (cluster, random) => {
     cluster.trap = { state: 'leader', strike: blinkAfter(cluster, random.below(100)) };
   },
-  /** The next node that has fetched a snapshot loses power before its log is replaced, or right after. */
+  /**
+   * The next node to fetch a snapshot loses power just before or just after the snapshot replaces its log.
+   */
   'trap-install': (cluster, random) => {
     cluster.trap = { state: 'installing', strike: blinkAfter(cluster, random.below(10)) };
   },
@@ -80,11 +85,11 @@ export const MISHAPS = {
     cluster.act(member, () => member.on((machine, nowMs) => machine.shutdown(nowMs)));
     cluster.later(member, random.between(100, 2500), () => cluster.crash(member.id, false));
   },
-  // Clocks.
+  // Clocks
   skew: (cluster, random) =>
     anyNode(cluster, random).clock.setRate(cluster.nowMs, 0.3 + random.below(30) / 10),
   jump: (cluster, random) => anyNode(cluster, random).clock.jump(random.below(5000)),
-  // Disks.
+  // Disks
   'slow-disk': (cluster, random) => {
     anyNode(cluster, random).speed.slowness = random.pick([5, 30, 150]);
   },
@@ -98,12 +103,12 @@ export const MISHAPS = {
     for (const { speed } of cluster.nodes.values()) speed.mend();
   },
   'lose-disk': (cluster, random) => loseDisk(cluster, anyId(cluster, random), random),
-  /** A confused peer. */
+  /** A misbehaving peer sends an invalid request. */
   nonsense: (cluster, random) => {
     const member = anyNode(cluster, random).member;
     if (member !== null) sendNonsense(cluster, member, random);
   },
-  // The log.
+  // Log
   snapshot: (cluster, random) => onAny(cluster, random, (member) => void member.beginSnapshot()),
   'drop-start': (cluster, random) => onAny(cluster, random, (member) => void member.dropStart()),
   burst: (cluster, random) => {
@@ -112,7 +117,7 @@ export const MISHAPS = {
       if (member.isLeading) cluster.act(member, () => appendMany(member, count));
     }
   },
-  // Voters.
+  // Voter set
   'add-voter': (cluster, random) => addVoter(cluster, random),
   'remove-voter': (cluster, random) => removeVoter(cluster, random),
   'change-voters': (cluster, random) => {
@@ -135,10 +140,8 @@ export const MISHAPS = {
     ),
 } as const satisfies Readonly<Record<string, Act>>;
 
-/** Name of something that may happen. */
 export type MishapName = keyof typeof MISHAPS;
 
-/** True if it is one. */
 export function isMishap(name: string): name is MishapName {
   return name in MISHAPS;
 }
@@ -170,7 +173,7 @@ function loseDisk(cluster: Cluster, id: number, random: Random): void {
   if (random.chance(0.7)) cluster.start(id);
 }
 
-/** A trap's strike: the node loses power after `delayMs` and restarts immediately. */
+/** Returns a trap action that makes the node lose power after `delayMs` and restart immediately. */
 function blinkAfter(cluster: Cluster, delayMs: number): (member: SimProcess) => void {
   return (member) =>
     cluster.schedule(delayMs, () => {
@@ -181,8 +184,8 @@ function blinkAfter(cluster: Cluster, delayMs: number): (member: SimProcess) => 
 }
 
 /**
- * A follower loses its link to the leader. The other followers restart as it asks for pre-votes, so they
- * grant them although the leader is alive. It is isolated before it can ask for votes.
+ * Cuts a follower's link to the leader. The other followers restart when it requests pre-votes, so they grant
+ * them even though the leader is alive. The follower is then isolated before it can request votes.
  */
 function strandCandidate(cluster: Cluster, random: Random): void {
   const { leader, network } = cluster;
@@ -202,7 +205,10 @@ function strandCandidate(cluster: Cluster, random: Random): void {
   cluster.trap = { state: 'prospective', strike: restartOthers };
 }
 
-/** Only brokers reach the node. It loses its disk and the partition ends, unless that heals first. */
+/**
+ * Isolates the node from everything but the brokers. Unless the partition heals first, the node later loses
+ * its disk and the partition ends.
+ */
 function loseInIsolation(cluster: Cluster, member: SimProcess, random: Random): void {
   const { network } = cluster;
   split(cluster, (id) => id === member.id || !cluster.canBecomeVoter(id));
@@ -258,7 +264,7 @@ function removeVoter(cluster: Cluster, random: Random, chosen?: number): void {
   if (leader === null || leader.node.isPaused || voters.length <= (random.chance(0.1) ? 1 : 2)) return;
   const voter = voters.find(({ voterId }) => voterId === chosen) ?? random.pick(voters);
   const key = keyOf(voter);
-  // No operator would leave the quorum without a majority that has its disks.
+  // An operator would not remove a voter unless a majority of the remaining voters still have their disks.
   if (key.directoryId === ZERO_UUID || !isRemovable(cluster, new VoterSet(voters), key.id)) return;
   cluster.note(leader.id, `is asked to remove voter ${key.id}`);
   const body = { clusterId: null, voterId: key.id, voterDirectoryId: key.directoryId };

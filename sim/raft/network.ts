@@ -1,23 +1,23 @@
 import type { Random } from '../../src/base/random.ts';
 
-/** The weather of a network. */
+/** Probabilities of message loss, duplication and delay. */
 export interface NetworkWeather {
   readonly dropChance: number;
   readonly duplicateChance: number;
-  /** Chance that a message is late, by up to `lateMs`: others overtake it. */
+  /** Probability that a message is delayed by up to `lateMs`, which reorders it. */
   readonly lateChance: number;
   readonly lateMs: number;
 }
 
-/** Nothing is lost, and hardly anything late. */
+/** No loss, duplication or extra delay. */
 export const FAIR: NetworkWeather = { dropChance: 0, duplicateChance: 0, lateChance: 0, lateMs: 0 };
 
-/** Who hears whom, and how fast. */
+/** Models connectivity and latency between nodes. */
 export class Network {
   weather: NetworkWeather = FAIR;
-  /** `from-to` of what does not get through. */
+  /** Blocked links, keyed by `from-to`. */
   readonly #cut = new Set<string>();
-  /** By `from-to`: how many ms everything takes longer. */
+  /** Extra latency per link, keyed by `from-to`. */
   readonly #slow = new Map<string, number>();
   readonly #random: Random;
 
@@ -25,7 +25,7 @@ export class Network {
     this.#random = random;
   }
 
-  /** Delays after which a message arrives: none when it is lost, two when it is duplicated. */
+  /** Returns the delay of each delivery of a message: none if it is lost, two if it is duplicated. */
   delays(from: number, to: number): readonly number[] {
     const { weather } = this;
     const random = this.#random;
@@ -40,7 +40,7 @@ export class Network {
     this.#cut.add(`${from}-${to}`);
   }
 
-  /** Nobody and `id` hear each other. */
+  /** Blocks the links between `id` and `others` in both directions. */
   isolate(id: number, others: Iterable<number>): void {
     for (const other of others) {
       this.cut(id, other);
@@ -56,7 +56,7 @@ export class Network {
     this.#slow.set(`${from}-${to}`, byMs);
   }
 
-  /** All links are whole and fast again; the weather stays. */
+  /** Restores all blocked and slow links. Does not change `conditions`. */
   heal(): void {
     this.#cut.clear();
     this.#slow.clear();

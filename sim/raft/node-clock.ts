@@ -1,4 +1,4 @@
-/** A node's monotonic clock: runs at a rate of its own and may jump ahead, as a suspended machine's does. */
+/** A node's monotonic clock. It can drift, and can jump forward as it would when a machine is suspended. */
 export class NodeClock {
   #baseMs: number;
   #localMs = 0;
@@ -8,12 +8,15 @@ export class NodeClock {
     this.#baseMs = nowMs;
   }
 
-  /** What the clock shows at a virtual time. */
+  /** Converts virtual time to this clock's time. */
   local(nowMs: number): number {
     return this.#localMs + (nowMs - this.#baseMs) * this.#rate;
   }
 
-  /** When the clock shows a time, and a little later: no rounding makes it early. */
+  /**
+   * Converts this clock's time to virtual time, with a small margin so that rounding never makes a timer fire
+   * early.
+   */
   virtualAt(localMs: number): number {
     return this.#baseMs + (localMs - this.#localMs) / this.#rate + 0.01;
   }

@@ -17,68 +17,69 @@ import type { LogCopy } from './log-copy.ts';
 import type { NodeClock } from './node-clock.ts';
 import { type DiskSpeed, ElectionLane, LogLane } from './lanes.ts';
 
-/** A vote, or a pre-vote, that was told to somebody. */
+/** A vote or pre-vote that was sent to another node. */
 export interface CastVote {
   readonly epoch: number;
   readonly candidateId: number;
   readonly preVote: boolean;
 }
 
-/** What may be listened to: each is called when what it is named for happens. */
+/** Callbacks through which invariants observe a node. */
 export interface Hooks {
-  /** A process has read its disk. */
+  /** A process has started and loaded its state from disk. */
   started?(node: SimNode): void;
-  /** An event is over, and its effects are given out. */
+  /** An event has been processed and its effects dispatched. */
   after?(node: SimNode): void;
   leads?(node: SimNode, epoch: number): void;
-  /** A leader appended. */
+  /** A leader appended a batch. */
   appended?(node: SimNode, batch: Batch): void;
-  /** A follower takes a batch from its leader. */
+  /** A follower accepted a batch from its leader. */
   fetched?(node: SimNode, batch: Batch): void;
   truncates?(node: SimNode, endOffset: number): void;
   /** The records from `endOffset` on never reached the disk. */
   writeFailed?(node: SimNode, endOffset: number): void;
-  /** The high watermark rose. */
+  /** The high watermark advanced. */
   committed?(node: SimNode, offset: number): void;
   voted?(node: SimNode, vote: CastVote): void;
-  /** A message of this epoch left the node. */
+  /** The node sent a message with this epoch. */
   told?(node: SimNode, epoch: number): void;
   installs?(node: SimNode, snapshot: Snapshot): void;
-  /** The node wrote a snapshot of its own. */
+  /** The node wrote a local snapshot. */
   snapshotted?(node: SimNode, snapshot: Snapshot): void;
-  /** The node shows the image of all before an offset. */
+  /** The node published the image of all records before `offset`. */
   published?(node: SimNode, offset: number, image: number): void;
 }
 
-/** What a process needs of the world around it. */
+/** The simulated environment that a process runs in. */
 export interface SimWorld {
   readonly nowMs: number;
   readonly random: Random;
-  /** Runs it later as an event of this process, unless that is gone by then. */
+  /** Schedules an event on the process. The event is dropped if the process has crashed by then. */
   later(member: SimProcess, delayMs: number, run: () => void): void;
   send(member: SimProcess, effect: RequestToSend): void;
   answer(member: SimProcess, effect: AnswerToSend): void;
-  /** Tells the invariants. */
   tell(call: (hooks: Hooks) => void): void;
   note(nodeId: number, what: string): void;
   nextValue(): number;
   fatal(message: string): void;
 }
 
-/** A node: what outlives its processes. */
+/** The state of a node that survives process restarts. */
 export interface SimNode {
   readonly id: number;
   disk: Disk;
   clock: NodeClock;
   speed: DiskSpeed;
-  /** Null while it is down. */
+  /** The running process, or null while the node is down. */
   member: SimProcess | null;
   isPaused: boolean;
-  /** What would have happened to the process while it was paused. */
+  /** Events that became due while the process was paused. */
   deferred: (() => void)[];
 }
 
-/** What an answer brought: the batches of a Fetch, the snapshot whose piece it is. */
+/**
+ * The payload of a response: the batches of a Fetch, or the snapshot that a FetchSnapshot chunk belongs to.
+ */
 export interface Received {
   readonly correlationId: number;
   readonly batches: readonly Batch[];
@@ -86,12 +87,13 @@ export interface Received {
 }
 
 /**
- * When a follower last had an answer to Fetch that its leader gave to it as it still is: such a leader lives.
+ * Tracks when a follower last received a response to its current Fetch, which proves that its leader was
+ * alive.
  */
 class Heard {
-  /** Of the leader; -1 when it has not been heard of in the present role. */
+  /** The leader's epoch, or -1 if there has been no contact in the current role. */
   epoch = -1;
-  /** By the node's clock. */
+  /** Time of the last contact, by the node's clock. */
   atMs = -Infinity;
   #role = '';
   #roles = 0;
@@ -105,12 +107,12 @@ class Heard {
     this.epoch = -1;
   }
 
-  /** A Fetch is sent, with the log's end; after `untilMs` its answer is not waited for any more. */
+  /** Records a Fetch sent at log end offset `endOffset` that times out at `deadlineMs`. */
   fetching(correlationId: number, endOffset: number, untilMs: number): void {
     this.#sent = { correlationId, roles: this.#roles, endOffset, untilMs };
   }
 
-  /** True if the answer to this Fetch is one the follower still waits for. */
+  /** Whether the follower is still waiting for the response to this Fetch. */
   isAwaited(correlationId: number, endOffset: number, nowMs: number): boolean {
     const sent = this.#sent;
     if (sent.correlationId !== correlationId || nowMs >= sent.untilMs) return false;
@@ -118,30 +120,31 @@ class Heard {
   }
 }
 
-/** A process: a machine with its driver, and a stand-in for the controller. Gone with a crash. */
+/** One run of a node's process, from startup to crash: a Raft machine, its driver, and a stub controller. */
 export class SimProcess {
   readonly node: SimNode;
   readonly disk: Disk;
   readonly machine: RaftMachine;
   readonly options: RaftOptions;
-  /** The log as the machine knows it: what the disk will hold once all that was asked for is done. */
+  /**
+   * The log as the machine sees it, which is what the disk will hold once all pending operations complete.
+   */
   readonly view: LogCopy;
   isLeading = false;
-  /** What the controller shows: all before this offset. */
+  /** The controller's image includes all records before this offset. */
   publishedOffset: number;
   image: number;
-  /** What it has heard of its leader. */
   readonly heard = new Heard();
-  /** It was told to shut down, and will be gone soon. */
+  /** Whether a graceful shutdown is in progress. */
   isShuttingDown = false;
-  /** Virtual time of the next tick that is scheduled. */
+  /** Virtual time of the next scheduled tick. */
   wakeAtMs = Infinity;
   readonly #world: SimWorld;
   readonly #log: LogLane;
   readonly #elections: ElectionLane;
   #received: Received | null = null;
   #downloaded: Snapshot | null = null;
-  /** Rises when one begins and when one is given up. */
+  /** Incremented whenever a snapshot download begins or is discarded. */
   #downloads = 0;
   #isWritingSnapshot = false;
   #ticksAtOnce = 0;
@@ -171,7 +174,7 @@ export class SimProcess {
     return this.node.clock.local(this.#world.nowMs);
   }
 
-  /** Does something with the machine, then all it asks for. */
+  /** Applies an input to the machine, then executes the resulting effects. */
   on(event: (machine: RaftMachine, localMs: number) => void, received: Received | null = null): void {
     this.#received = received;
     event(this.machine, this.localMs);
@@ -190,7 +193,7 @@ export class SimProcess {
     this.on((machine, nowMs) => machine.tick(nowMs));
   }
 
-  /** The controller appends `count` records. */
+  /** Appends `count` records on behalf of the controller. */
   append(count: number): void {
     this.on((machine, nowMs) => {
       const { epoch } = machine;
@@ -200,7 +203,10 @@ export class SimProcess {
     });
   }
 
-  /** Begins a snapshot of what is published. False when there is nothing new, or one is being written. */
+  /**
+   * Starts writing a snapshot of the published image. Returns false if there is nothing new or a snapshot is
+   * already in progress.
+   */
   beginSnapshot(): boolean {
     const { publishedOffset: endOffset, disk, image, machine } = this;
     const latest = disk.latestSnapshot?.id.endOffset ?? 0;
@@ -217,7 +223,7 @@ export class SimProcess {
     this.#isWritingSnapshot = true;
     this.#world.later(this, this.node.speed.flushMs(this.#world.random), () => {
       this.#isWritingSnapshot = false;
-      // What was fetched meanwhile may be newer.
+      // A newer snapshot may have been fetched in the meantime.
       const isOld = disk.snapshots.some((one) => compareSnapshots(one.id, id) >= 0);
       if (isOld || this.hasInstallUnderWay) return;
       disk.addSnapshot(snapshot);
@@ -228,7 +234,10 @@ export class SimProcess {
     return true;
   }
 
-  /** Drops the log before the latest snapshot; it need not have been flushed, as the snapshot is durable. */
+  /**
+   * Deletes the log before the latest snapshot. The log need not have been flushed, because the snapshot is
+   * durable.
+   */
   dropStart(): boolean {
     const startOffset = this.disk.latestSnapshot?.id.endOffset ?? 0;
     if (this.hasInstallUnderWay || startOffset <= this.view.startOffset) return false;
@@ -244,7 +253,7 @@ export class SimProcess {
     return this.#log.hasInstall;
   }
 
-  /** Shows what is committed and written, up to an offset. */
+  /** Applies committed, written batches up to `offset` to the image. */
   publish(offset: number): void {
     const { written } = this.disk;
     for (let i = written.indexAfter(this.publishedOffset); i < written.batches.length; i++) {
@@ -257,13 +266,13 @@ export class SimProcess {
     }
   }
 
-  /** The log was replaced by a snapshot. */
+  /** Called after a snapshot has replaced the log. */
   load(snapshot: Snapshot): void {
     this.publishedOffset = snapshot.id.endOffset;
     this.image = snapshot.image;
   }
 
-  /** A write failed, with `hasEnd` the log's end. */
+  /** Reports a failed write to the machine, along with the log end offset on disk. */
   writeFailed(): void {
     const { endOffset } = this.disk.written;
     this.#world.note(this.id, `a write failed at ${endOffset}`);
@@ -271,7 +280,7 @@ export class SimProcess {
     this.on((machine, nowMs) => machine.writeFailed(endOffset, nowMs));
   }
 
-  /** The process dies in the middle of its work: what it was writing may be there or not. */
+  /** Simulates a crash. Writes in progress may or may not reach the disk. */
   die(): void {
     this.#log.die();
     this.#elections.die();
@@ -313,12 +322,12 @@ export class SimProcess {
     this.#log.push({
       kind: 'freeze',
       done: (isUsable) => {
-        // One that was given up meanwhile is removed, and nobody is told.
+        // A download that was discarded in the meantime is dropped without notifying the machine.
         if (download !== this.#downloads) return;
         const found =
           isUsable && snapshot !== null && compareSnapshots(snapshot.id, id) === 0 ? snapshot : null;
         this.#frozen = found;
-        // Its file is there from now on, though the log is not replaced yet.
+        // The snapshot file exists from this point, even though it has not yet replaced the log.
         if (found !== null) this.disk.addSnapshot(found);
         this.on((machine, nowMs) =>
           machine.snapshotFrozen(found && { fact: found, facts: found.facts }, nowMs),

@@ -7,9 +7,8 @@ import { CLUSTER_ID, directoryOf, endpointsOf } from './fixtures.ts';
 import type { Cluster } from './cluster.ts';
 import type { SimProcess } from './node.ts';
 
-/** Name of the one topic whose log the quorum keeps. */
 const TOPIC = '__cluster_metadata';
-/** A node nobody knows. */
+/** ID of a node that is not part of the cluster. */
 const STRANGER = 99;
 
 interface Request {
@@ -18,8 +17,8 @@ interface Request {
 }
 
 /**
- * What comes from a confused peer, and must be refused whatever the node's state: none of it may change who
- * leads, what is voted for or what is committed.
+ * Sends an invalid request from a misbehaving peer. The node must reject it in any state, without changing
+ * the leader, its vote or the committed log.
  */
 export function sendNonsense(cluster: Cluster, member: SimProcess, random: Random): void {
   const make = random.pick([ofAnotherCluster, ofThePast, forAnotherDirectory, fromTheFuture, ofAnotherTopic]);
@@ -30,7 +29,6 @@ export function sendNonsense(cluster: Cluster, member: SimProcess, random: Rando
   });
 }
 
-/** Whatever it says, it is not for this cluster. */
 function ofAnotherCluster(member: SimProcess, random: Random): Request {
   const epoch = member.machine.epoch + random.below(3);
   return random.pick([
@@ -40,7 +38,6 @@ function ofAnotherCluster(member: SimProcess, random: Random): Request {
   ]);
 }
 
-/** An epoch that is over. */
 function ofThePast(member: SimProcess, random: Random): Request {
   const epoch = Math.max(0, member.machine.epoch - 1 - random.below(2));
   if (epoch >= member.machine.epoch) return ofAnotherCluster(member, random);
@@ -51,7 +48,7 @@ function ofThePast(member: SimProcess, random: Random): Request {
   ]);
 }
 
-/** A vote that is asked of the node's former disk, or of one that never was. */
+/** A Vote request addressed to a directory ID that the node does not have. */
 function forAnotherDirectory(member: SimProcess): Request {
   return vote(member, {
     clusterId: CLUSTER_ID,
@@ -60,14 +57,14 @@ function forAnotherDirectory(member: SimProcess): Request {
   });
 }
 
-/** An observer whose log is longer than anybody's. */
+/** A Fetch from an observer that claims a longer log than any node has. */
 function fromTheFuture(member: SimProcess, random: Random): Request {
   const { epoch } = member.machine;
   const offset = member.view.endOffset + random.between(1, 1_000_000);
   return fetching(member, { clusterId: CLUSTER_ID, epoch, offset, lastEpoch: epoch });
 }
 
-/** A partition that the quorum does not keep. */
+/** A Vote request for a partition other than the metadata log. */
 function ofAnotherTopic(member: SimProcess): Request {
   const { apiKey, body } = vote(member, {
     clusterId: CLUSTER_ID,

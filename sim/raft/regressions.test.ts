@@ -6,7 +6,7 @@ import { simulateRaft } from './run.ts';
 import { RAFT_SCENARIOS } from './scenario.ts';
 
 const MUTANTS = join(import.meta.dirname, '..', 'mutants');
-/** Seeds of each scenario that run here; the soak runs many more. */
+/** Seeds per scenario. The soak test runs many more. */
 const SEEDS = 3;
 
 suite('what was planted into the quorum, or found in it, is not there', () => {

@@ -4,7 +4,8 @@ import type { RaftResult } from './run.ts';
 const KEPT_LINES = 60;
 
 /**
- * The last events before a failure: of the nodes concerned, where it says which those are, and of the world.
+ * Returns the last trace lines before a failure. If the failure names specific nodes, only their lines and
+ * cluster-wide lines are included.
  */
 export function describeFailure({ failure, lastLines }: RaftResult): readonly string[] {
   const nodeIds = failure instanceof RaftViolation ? new Set([0, ...failure.nodeIds]) : null;

@@ -7,46 +7,47 @@ import { MISHAPS, type MishapName } from './mishaps.ts';
 import { FAIR } from './network.ts';
 import { planRaftScenario, RAFT_SCENARIOS, type RaftScenario, type RaftScenarioName } from './scenario.ts';
 
-/** Events of a run before everything heals, where nothing else is said. */
+/** Default number of events to simulate before healing the cluster. */
 export const DEFAULT_EVENTS = 2_000;
-/** Virtual time after which a run that has hardly any events is healed all the same. */
+/** Virtual time after which the cluster is healed even if the event count has not been reached. */
 const MAX_VIRTUAL_MS = 600_000;
 
-/** Which run. */
 export interface RaftRun {
   readonly seed: number;
-  /** The seed picks one where none is given. */
+  /** Chosen from the seed by default. */
   readonly scenario?: RaftScenarioName | undefined;
-  /** Voters at first. */
+  /** Initial number of voters. */
   readonly nodes?: number | undefined;
   readonly events?: number | undefined;
-  /** What is left out of the scenario: mishaps by name, and `weather`. */
+  /** Names of faults to disable. `weather` disables message loss, duplication and delay. */
   readonly without?: readonly string[] | undefined;
-  /** Gets every line of the trace. */
+  /** Receives every trace line. */
   readonly print?: ((line: string) => void) | undefined;
 }
 
-/** What came of it. */
 export interface RaftResult {
   readonly seed: number;
   readonly scenario: RaftScenario;
   readonly events: number;
   readonly virtualMs: number;
-  /** Offsets that were committed. */
+  /** Number of committed offsets. */
   readonly committed: number;
   readonly epochs: number;
-  /** Two runs of a seed must agree in it. */
+  /** Hash of the trace, which must be identical for every run of a seed. */
   readonly hash: string;
   readonly failure: Error | null;
-  /** A majority had lost its disks: nothing could be asked of the cluster in the end. */
+  /** Whether liveness could not be checked because a majority had lost their disks. */
   readonly isStranded: boolean;
   readonly lastLines: readonly string[];
 }
 
-/** Runs one seed: trouble for so many events, then peace, in which everything must come right. */
+/**
+ * Runs one seed: injects faults for the configured number of events, then heals the cluster and checks
+ * liveness.
+ */
 export function simulateRaft(run: RaftRun): RaftResult {
   const random = new Random(run.seed, 99);
-  // Drawn in any case: a seed goes the same way when its scenario is named.
+  // Always draw a scenario, so that a seed behaves the same when its scenario is named explicitly.
   const drawn = random.pick(RAFT_SCENARIOS);
   const name = run.scenario ?? drawn;
   const scenario = planRaftScenario(name, random.fork(), run.nodes);
@@ -74,7 +75,7 @@ export function simulateRaft(run: RaftRun): RaftResult {
   };
 }
 
-/** A node's state, as the end of a failing run's trace shows it. */
+/** Describes a node's state for the end of a failing run's trace. */
 function describeNode({ member, isPaused, disk }: SimNode): string {
   if (member === null) return 'is down';
   const { machine, view } = member;
@@ -83,7 +84,7 @@ function describeNode({ member, isPaused, disk }: SimNode): string {
   return `is ${role}; ${log}; directory ${disk.directoryId}; voters ${machine.voters?.toString()}`;
 }
 
-/** @returns false when the cluster could not be asked to come to rest */
+/** Returns false if liveness could not be checked. */
 function live(cluster: Cluster, scenario: RaftScenario, run: RaftRun, random: Random): boolean {
   const without = new Set(run.without);
   const troubles = { isOn: true };
@@ -141,7 +142,7 @@ function scheduleAppends(
     cluster.schedule(1 + random.below(2 * scenario.appendEveryMs), () => {
       if (!troubles.isOn) return;
       const count = random.between(1, 3);
-      // Whoever takes itself for a leader appends: also one that is none any more.
+      // Every process that believes it is the leader appends, including deposed leaders.
       for (const member of cluster.processes) {
         if (member.isLeading) {
           cluster.act(member, () => {

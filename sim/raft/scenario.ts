@@ -3,14 +3,14 @@ import type { ClusterPlan } from './cluster.ts';
 import type { MishapName } from './mishaps.ts';
 import { FAIR, type NetworkWeather } from './network.ts';
 
-/** Everything about a run that is decided before it starts. */
+/** All parameters of a run, fixed before it starts. */
 export interface RaftScenario {
   readonly name: RaftScenarioName;
   readonly cluster: ClusterPlan;
   readonly weather: NetworkWeather;
-  /** Weights. */
+  /** Relative weight of each fault. */
   readonly mishaps: Readonly<Partial<Record<MishapName, number>>>;
-  /** Means, virtual ms. */
+  /** Mean intervals in virtual milliseconds. */
   readonly mishapEveryMs: number;
   readonly appendEveryMs: number;
 }
@@ -22,7 +22,7 @@ interface Recipe {
   readonly weather?: NetworkWeather;
   readonly mishapEveryMs?: number;
   readonly appendEveryMs?: number;
-  /** Kind of voters; by lot where it does not matter. */
+  /** Chosen at random if omitted. */
   readonly kraftVersion?: 0 | 1;
   readonly autoJoin?: boolean;
   readonly freezeMs?: number;
@@ -73,7 +73,7 @@ const MEMBERSHIP: Weights = {
 
 const EVERYTHING = merge(LOG, NETWORK, CRASH, POWER, PAUSE, SKEW, DISK, MEMBERSHIP);
 
-/** Kinds of trouble, then the known holes of Raft and KRaft, each with what it takes to fall into it. */
+/** One scenario per fault category, followed by scenarios that target known pitfalls in Raft and KRaft. */
 const RECIPES = {
   calm: { mishaps: LOG, mishapEveryMs: 500 },
   network: { mishaps: merge(LOG, NETWORK), weather: BAD },
@@ -101,8 +101,8 @@ const RECIPES = {
   },
   everything: { mishaps: EVERYTHING, weather: POOR },
   /**
-   * Raft, figure 8: leaders change before what they appended reaches a majority, and entries of older epochs
-   * spread.
+   * Raft paper, figure 8: leaders change before their entries reach a majority, so entries from older epochs
+   * get replicated.
    */
   'figure-eight': {
     mishaps: {
@@ -117,7 +117,9 @@ const RECIPES = {
     mishapEveryMs: 400,
     weather: BAD,
   },
-  /** Ongaro 2015: a leader changes the voters before it has committed anything, and another one did, too. */
+  /**
+   * Ongaro 2015: two successive leaders each change the voter set before committing anything in their epoch.
+   */
   'crossed-changes': {
     mishaps: {
       'change-voters': 8,
@@ -132,7 +134,7 @@ const RECIPES = {
     mishapEveryMs: 250,
     weather: POOR,
   },
-  /** A voter that was removed does not know, and calls for elections. */
+  /** A voter does not know that it was removed and keeps starting elections. */
   'removed-voter': {
     mishaps: {
       'remove-voter': 4,
@@ -145,7 +147,7 @@ const RECIPES = {
     },
     kraftVersion: 1,
   },
-  /** A voter that loses power right after its vote, and is asked again. */
+  /** A voter loses power right after voting and is asked for its vote again. */
   'double-vote': {
     mishaps: {
       blink: 4,
@@ -158,7 +160,7 @@ const RECIPES = {
       'heal-network': 3,
     },
   },
-  /** A candidate that was elected for a log it did not hold durably, and lost. */
+  /** A candidate wins an election on the strength of unsynced log entries, then loses them. */
   'short-candidate': {
     mishaps: {
       'trap-candidate': 8,
@@ -170,13 +172,15 @@ const RECIPES = {
     mishapEveryMs: 400,
     appendEveryMs: 500,
   },
-  /** KIP-996: a voter that does not hear the leader, and is heard by all, brings down nobody who is heard. */
+  /**
+   * KIP-996: a voter that can send to all nodes but cannot hear the leader must not depose a healthy leader.
+   */
   'deaf-voter': { mishaps: { 'cut-one-way': 6, 'cut-link': 8, 'heal-network': 4, resign: 1, burst: 2 } },
-  /** A leader that was stopped for long goes on as if nothing had happened. */
+  /** A leader resumes after a long pause, unaware that time has passed. */
   'resumed-leader': {
     mishaps: { 'pause-leader': 6, resume: 5, 'slow-link': 3, 'heal-network': 2, jump: 2, burst: 3 },
   },
-  /** KIP-853: a voter comes back with an empty disk and must not vote as the one it was. */
+  /** KIP-853: a voter returns with an empty disk and must not vote under its previous identity. */
   'empty-voter': {
     mishaps: {
       'lose-disk': 10,
@@ -198,7 +202,7 @@ const RECIPES = {
     // A follower wins pre-votes only if it has missed no append.
     appendEveryMs: 5000,
   },
-  /** The leader changes, and snapshots are replaced, while a follower fetches one. */
+  /** The leader changes and snapshots are replaced while a follower is fetching a snapshot. */
   'stale-snapshot': {
     mishaps: {
       snapshot: 10,
@@ -215,8 +219,8 @@ const RECIPES = {
     mishapEveryMs: 150,
   },
   /**
-   * A snapshot takes longer to freeze than a leader goes on without a majority. What that came to with one
-   * voter dead is in `slow-freezing.test.ts`.
+   * Freezing a snapshot takes longer than the leader's check-quorum timeout. `slow-freezing.test.ts` covers
+   * the case where another voter is down.
    */
   'huge-snapshots': {
     mishaps: { snapshot: 24, 'drop-start': 24, burst: 4, cut: 2, 'heal-network': 1, crash: 2, start: 1 },
@@ -224,8 +228,8 @@ const RECIPES = {
     freezeMs: 4000,
   },
   /**
-   * A former leader with a long end that nobody else has fetches a snapshot, and stops before its log is
-   * replaced.
+   * A former leader with a long divergent suffix fetches a snapshot and crashes before the snapshot replaces
+   * its log.
    */
   'half-installed': {
     mishaps: {
@@ -241,7 +245,8 @@ const RECIPES = {
     mishapEveryMs: 250,
   },
   /**
-   * Late answers of former leaders, and logs that differ, so that a cut is asked for by somebody who may not.
+   * Logs diverge and responses from former leaders arrive late, so a deposed leader may ask a follower to
+   * truncate.
    */
   'late-answers': {
     mishaps: { 'cut-leader': 4, 'slow-link': 8, 'heal-network': 4, resign: 4, burst: 6, blink: 2 },
@@ -249,8 +254,8 @@ const RECIPES = {
     weather: { dropChance: 0.02, duplicateChance: 0.2, lateChance: 0.25, lateMs: 1900 },
   },
   /**
-   * Requests of another cluster, of the past, for another directory, from beyond the end of the log: refused,
-   * whatever else goes on.
+   * Requests with a wrong cluster ID, a stale epoch, a wrong directory ID or an offset beyond the log end
+   * must be rejected, even during other faults.
    */
   nonsense: {
     mishaps: merge(NETWORK, { nonsense: 40, resign: 2, blink: 2, start: 2, burst: 2 }),
@@ -259,13 +264,14 @@ const RECIPES = {
   },
 } as const satisfies Readonly<Record<string, Recipe>>;
 
-/** Name of a scenario. */
 export type RaftScenarioName = keyof typeof RECIPES;
 
-/** Scenarios by name. */
 export const RAFT_SCENARIOS = Object.keys(RECIPES) as readonly RaftScenarioName[];
 
-/** What a seed makes of a scenario. @param nodes voters at first; by lot where it is not given */
+/**
+ * Generates a scenario's parameters from `random`.
+ * @param nodes initial number of voters; chosen at random by default
+ */
 export function planRaftScenario(name: RaftScenarioName, random: Random, nodes?: number): RaftScenario {
   const recipe: Recipe = RECIPES[name];
   const kraftVersion = recipe.kraftVersion ?? (random.chance(0.3) ? 0 : 1);

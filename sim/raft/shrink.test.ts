@@ -4,7 +4,10 @@ import { Violation } from '../checkers/checker.ts';
 import { type RaftResult, type RaftRun, simulateRaft } from './run.ts';
 import { shrink } from './shrink.ts';
 
-/** A run that breaks an invariant from event 137 on, where clocks jump; with fewer events, another one. */
+/**
+ * A fake simulation that violates one invariant from 137 events on if clock jumps are enabled, and a
+ * different one below 50 events.
+ */
 function broken(run: RaftRun): RaftResult {
   const result = simulateRaft({ ...run, events: 1 });
   const needed = run.without?.includes('jump') !== true;

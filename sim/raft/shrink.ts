@@ -1,14 +1,14 @@
 import { Violation } from '../checkers/checker.ts';
 import { DEFAULT_EVENTS, type RaftResult, type RaftRun, simulateRaft } from './run.ts';
 
-/** Runs at most, so that it ends. */
 const MAX_RUNS = 400;
 
 /**
- * Looks for a smaller run that fails as `found` did: first fewer kinds of mishap, then fewer events before
- * everything heals. What is left out changes what follows, so each is tried.
- * @param note is told what was reached
- * @param simulate runs what is tried
+ * Searches for a smaller run that violates the same invariant as `failed`, first with fewer fault kinds and
+ * then with fewer events before healing. Any change alters the rest of the run, so each candidate is
+ * simulated.
+ * @param note receives progress messages
+ * @param simulate runs a candidate
  */
 export function shrink(
   run: RaftRun,

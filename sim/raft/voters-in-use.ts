@@ -4,9 +4,9 @@ import type { Batch } from './batch.ts';
 import type { Cluster } from './cluster.ts';
 
 /**
- * True if the node may lose its disk without anybody having to mourn for data: in every set of voters that
- * any node may still go by, a majority has its disks. With kraft.version 0 a voter is known by its id alone,
- * and nobody may lose a disk.
+ * Whether the node can lose its disk without data loss: in every voter set that any node may still use, a
+ * majority must keep their disks. With kraft.version 0, voters are identified by node ID alone, so no
+ * controller may lose its disk.
  */
 export function isExpendable(cluster: Cluster, id: number): boolean {
   if (!cluster.canBecomeVoter(id)) return true;
@@ -18,22 +18,22 @@ export function isExpendable(cluster: Cluster, id: number): boolean {
   );
 }
 
-/** True if the voters can go on without one of them. */
+/** Whether a majority of the remaining voters would still have their disks after removing `id`. */
 export function isRemovable(cluster: Cluster, voters: VoterSet, id: number): boolean {
   const rest = new VoterSet(voters.voters.filter(({ voterId }) => voterId !== id));
   return hasMajority(rest, (voter) => hasDisk(cluster, voter));
 }
 
 /**
- * True if the nodes that run, but these, can elect and commit, whichever of the latest voter sets comes to
- * hold.
+ * Whether the nodes not in `without` can elect a leader and commit, whichever of the latest voter sets takes
+ * effect.
  */
 export function isAlive(cluster: Cluster, without: ReadonlySet<number> = new Set()): boolean {
   const lives = (voter: Voter): boolean => !without.has(voter.voterId) && hasDisk(cluster, voter);
   return latestVoters(cluster).every((voters) => hasMajority(voters, lives));
 }
 
-/** True if the node still has the disk that the voter was known by. */
+/** Whether the node still has the directory that the voter entry refers to. */
 export function hasDisk(cluster: Cluster, { voterId, voterDirectoryId }: Voter): boolean {
   const directoryId = cluster.nodes.get(voterId)?.disk.directoryId;
   return voterDirectoryId === ZERO_UUID || voterDirectoryId === directoryId;
@@ -44,7 +44,7 @@ function hasMajority(voters: VoterSet, holds: (voter: Voter) => boolean): boolea
   return voters.voters.filter(holds).length >= voters.majority;
 }
 
-/** Those that are committed last, and all that are appended anywhere since. */
+/** Returns the last committed voter set and every set appended after it on any node. */
 function latestVoters(cluster: Cluster): readonly VoterSet[] {
   const { committed } = cluster;
   const facts = committed.at(committed.endOffset)?.facts;
@@ -52,7 +52,7 @@ function latestVoters(cluster: Cluster): readonly VoterSet[] {
   return [first, ...loggedVoters(cluster, committed.endOffset)];
 }
 
-/** All sets of voters that stand in a log or a snapshot anywhere, or are configured. */
+/** Returns every voter set found in any log, snapshot or config. */
 function allVoters(cluster: Cluster): readonly VoterSet[] {
   const sets: VoterSet[] = [cluster.configuredVoters, ...loggedVoters(cluster, 0)];
   for (const { disk, member } of cluster.nodes.values()) {

@@ -6,13 +6,13 @@ import { VirtualCompute } from '../virtual/compute.ts';
 import type { World } from '../world.ts';
 import { BROKER_PORT } from '../cluster/cluster-node.ts';
 
-/** The machine of a client, and what the client is told of the cluster and of patience. */
+/** A client's simulated machine, with its connection settings and timeouts. */
 export interface ClientHost {
   readonly name: string;
   readonly world: World;
   readonly ports: ClientPorts;
   readonly random: Random;
-  /** True if it may be sent records with wrong bytes, for a while. */
+  /** Whether the client may temporarily receive corrupt records. */
   readonly meetsDamage: boolean;
   readonly options: {
     readonly bootstrap: readonly string[];
@@ -23,7 +23,6 @@ export interface ClientHost {
   };
 }
 
-/** Brings a client's machine up. */
 export function clientHost(
   world: World,
   internet: VirtualInternet,
@@ -53,7 +52,7 @@ export function clientHost(
   };
 }
 
-/** Calls `step` after up to twice `meanMs`. */
+/** Calls `step` after a random delay of up to twice `meanMs`. */
 export function later({ world, random }: ClientHost, meanMs: number, step: () => void): void {
   world.clock.schedule(world.clock.monotonicMs() + random.below(2 * meanMs * 1000 + 1) / 1000, step);
 }

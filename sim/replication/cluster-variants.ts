@@ -6,16 +6,16 @@ import { topicsWithHighEpochs } from './high-epochs.ts';
 import type { ReplicatedClusterPlan } from './replicated-cluster.ts';
 import { isPromised } from './replication-scenario.ts';
 
-/** Separates these draws from the stream that decides the rest of a run. */
+/** Separate random stream, so that these draws do not affect the rest of the run. */
 const STREAM = 0x76617269;
 const SECURED_SHARE = 0.25;
 const COMPACTED_SHARE = 0.25;
-/** Of the runs without eligible leader replicas. */
+/** Applies only to runs without eligible leader replicas. */
 const HIGH_EPOCHS_SHARE = 0.5;
 
 /**
- * Gives some runs SASL and ACLs, some a compacted topic, and some leader epochs near overflow.
- * @param pauseMs mean pause of the clients that this adds
+ * Randomly adds SASL and ACLs, a compacted topic, and leader epochs near overflow to a run.
+ * @param pauseMs mean pause between requests of the added clients
  */
 export function withVariants<P extends ReplicatedClusterPlan>(plan: P, seed: number, pauseMs = 50): P {
   const random = new Random(seed, STREAM);

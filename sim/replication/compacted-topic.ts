@@ -7,18 +7,19 @@ import type { ClusterNode } from '../cluster/cluster-node.ts';
 import type { VirtualDisk } from '../virtual/disk.ts';
 import { type ClientHost, later } from './client-host.ts';
 
-/** Its name. It has one partition, with gaps in its offsets, so the checkers of other topics do not apply. */
+/**
+ * A single-partition topic. Compaction leaves gaps in its offsets, so the checkers for other topics do not
+ * apply to it.
+ */
 export const COMPACTED_TOPIC = 'compacted';
-/** Its `min.insync.replicas`. */
 export const COMPACTED_MIN_INSYNC_REPLICAS = 2;
 
 const KEYS = 12;
 const TOMBSTONE_SHARE = 0.25;
 const MAX_OUTSTANDING = 10;
 
-/** How a run compacts. */
 export interface CompactionPlan {
-  /** Mean time between two writes. Segments roll, and the cleaner runs, every few of them. */
+  /** Mean time between writes. Segments roll and the cleaner runs every few writes. */
   readonly pauseMs: number;
   readonly deleteRetentionMs: number;
 }
@@ -28,12 +29,11 @@ export function cleanerSettings({ pauseMs }: CompactionPlan): Record<string, str
   return {
     'log.cleaner.backoff.ms': String(5 * pauseMs),
     'log.cleaner.dedupe.buffer.size': String(2 << 20),
-    // Leaves the internal topics alone: their replicas are compared batch by batch.
+    // Prevents compaction of the internal topics, whose replicas are compared batch by batch.
     'log.cleaner.min.compaction.lag.ms': '86400000',
   };
 }
 
-/** Configs of the topic. */
 export function compactedTopicConfigs({
   pauseMs,
   deleteRetentionMs,
@@ -48,14 +48,16 @@ export function compactedTopicConfigs({
   };
 }
 
-/** Overwrites and deletes a few keys of a compacted topic, and checks what each replica has in the end. */
+/**
+ * Overwrites and deletes a few keys in a compacted topic, then verifies every replica at the end of the run.
+ */
 export class CompactedTopicWriter {
   readonly #plan: CompactionPlan;
   readonly #host: ClientHost;
   readonly #producer: Producer;
-  /** By key; null is a tombstone. */
+  /** The last acknowledged value of each key. Null is a tombstone. */
   readonly #acknowledged = new Map<string, string | null>();
-  /** Writes of unknown outcome, which may land at any time. */
+  /** Writes with an unknown outcome, which may be appended at any time. */
   readonly #abandoned: { readonly key: string; readonly value: string | null }[] = [];
   #writes = 0;
   #isDraining = false;
@@ -67,12 +69,11 @@ export class CompactedTopicWriter {
     this.#producer = new Producer(host.ports, { ...host.options, ...options });
   }
 
-  /** True once it writes nothing new and knows the outcome of every write. */
+  /** Whether the writer is draining and has no outstanding writes. */
   get isDrained(): boolean {
     return this.#isDraining && this.#producer.outstandingCount === 0;
   }
 
-  /** Begins to write. */
   start(): void {
     later(this.#host, this.#plan.pauseMs, () => {
       if (this.#isDraining) return;
@@ -81,12 +82,12 @@ export class CompactedTopicWriter {
     });
   }
 
-  /** Writes nothing new. */
+  /** Stops issuing new writes. */
   drain(): void {
     this.#isDraining = true;
   }
 
-  /** Requires the latest value of every key on each of these replicas, which must have caught up. */
+  /** Checks that each replica has the latest value of every key. The replicas must have caught up. */
   audit(replicas: readonly { readonly node: ClusterNode; readonly log: PartitionLog }[]): void {
     this.#producer.close();
     for (const { node, log } of replicas) {

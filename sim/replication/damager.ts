@@ -7,15 +7,15 @@ import type { ReplicaWatch } from './replica-watch.ts';
 import { isSameBatch } from './same-batch.ts';
 
 /**
- * Changes bytes of records on the disks of brokers that run. Of each batch one replica at most is damaged,
- * and only while another has it, so that nothing has to be lost. What a crash would have checked and cut off
- * is left alone.
+ * Corrupts record bytes on the disks of running brokers. A batch is corrupted on at most one replica, and
+ * only if another replica has it, so no data loss is inevitable. Batches that crash recovery would validate
+ * and truncate are left intact.
  */
 export class Damager {
   readonly #world: World;
   readonly #nodes: readonly ClusterNode[];
   readonly #watch: ReplicaWatch;
-  /** Batches that were damaged on some replica, by partition and offset. */
+  /** Batches that have been corrupted on some replica, keyed by partition and offset. */
   readonly #damaged = new Set<string>();
 
   constructor(world: World, nodes: readonly ClusterNode[], watch: ReplicaWatch) {
@@ -24,7 +24,7 @@ export class Damager {
     this.#watch = watch;
   }
 
-  /** Damages one batch of one replica, if there is one that may be. */
+  /** Corrupts one batch on a random replica, if it has an eligible batch. */
   damage(): void {
     const { random } = this.#world;
     const topics = [...(this.#watch.image?.topics.all() ?? [])];
@@ -55,7 +55,7 @@ export class Damager {
   }
 }
 
-/** Below it a start after a crash trusts the log. */
+/** Returns the offset below which crash recovery does not validate the log. */
 function recoveryPointOf({ machine }: ClusterNode, topic: string, partition: number): number {
   const file = machine.disk.tree.find(`${DATA_DIRECTORY}/${RECOVERY_POINT_FILE}`);
   if (file?.kind !== 'file') return 0;

@@ -13,7 +13,9 @@ import type { ClientHost } from './client-host.ts';
 const ALTER_REPLICA_LOG_DIRS = callOf(AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse);
 const TIMEOUT_MS = 5_000;
 
-/** Has replicas move between the log directories of their brokers, also back before they have arrived. */
+/**
+ * Moves replicas between a broker's log directories, sometimes reversing a move that is still in progress.
+ */
 export class DirectoryMover {
   readonly #host: ClientHost;
   readonly #admin: Admin;
@@ -23,7 +25,7 @@ export class DirectoryMover {
     this.#admin = new Admin(host.ports, { ...host.options, timeoutMs: TIMEOUT_MS });
   }
 
-  /** Moves one replica of one partition. */
+  /** Moves a random replica to a random directory. */
   move(image: MetadataImage): void {
     const { random, world } = this.#host;
     const topics = [...image.topics.all()];
@@ -34,7 +36,7 @@ export class DirectoryMover {
     const path = random.pick([DATA_DIRECTORY, SECOND_DIRECTORY]);
     const request = { dirs: [{ path, topics: [{ name, partitions: [partition] }] }] };
     const what = `${name}-${partition} of ${broker} to ${path}`;
-    // That tells where the broker is.
+    // Describe the cluster first to learn the broker's address.
     const known = this.#admin.describeCluster();
     known
       .then(() => this.#admin.request(ALTER_REPLICA_LOG_DIRS, () => request, broker))
@@ -50,7 +52,6 @@ export class DirectoryMover {
       );
   }
 
-  /** Ends it. */
   close(): void {
     this.#admin.close();
   }
