@@ -7,19 +7,19 @@ import { simulateRaft } from './run.ts';
  * cannot find bugs in states it never reaches.
  */
 const REACHED: Readonly<Record<string, RegExp>> = {
-  'a leader that is not the first': /leads epoch [2-9]/,
-  'a log that is cut': /truncates to/,
-  'a snapshot that is fetched': /installs snapshot/,
-  'a log that begins later': /drops the log/,
-  'a voter more than at first': /appends KRAFT_VOTERS \{1:.*2:.*3:.*4:/,
-  'a voter fewer': /appends KRAFT_VOTERS \{(1|2):[^,]*, [23]:[^,]*\}/,
-  'a disk that is lost': /loses its disk/,
-  'a write that fails': /a write failed/,
-  'a lead that is given up': /leads epoch \d+ no more/,
-  'a loss of power': /loses power/,
+  'leader change': /leads epoch [2-9]/,
+  'log truncation': /truncates to/,
+  'snapshot fetch': /installs snapshot/,
+  'log start offset advance': /drops the log/,
+  'voter added': /appends KRAFT_VOTERS \{1:.*2:.*3:.*4:/,
+  'voter removed': /appends KRAFT_VOTERS \{(1|2):[^,]*, [23]:[^,]*\}/,
+  'disk loss': /loses its disk/,
+  'write failure': /a write failed/,
+  'loss of leadership': /leads epoch \d+ no more/,
+  'power failure': /loses power/,
 };
 
-test('the scenarios lead to what they are there for', () => {
+test('the scenarios reach every situation they are meant to cover', () => {
   const missing = new Map(Object.entries(REACHED));
   for (let seed = 1; seed <= 120 && missing.size > 0; seed++) {
     simulateRaft({
@@ -32,7 +32,7 @@ test('the scenarios lead to what they are there for', () => {
   assert.deepEqual([...missing.keys()], []);
 });
 
-test('a quorum whose voters are configured is upgraded to voters in its log, and these change', () => {
+test('a static quorum is upgraded to a dynamic one and then receives voter changes', () => {
   let upgraded = 0;
   let changed = 0;
   for (let seed = 1; seed <= 60; seed++) {

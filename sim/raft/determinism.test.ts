@@ -4,7 +4,7 @@ import { simulateRaft } from './run.ts';
 import { RAFT_SCENARIOS } from './scenario.ts';
 
 suite('a simulated quorum', () => {
-  test('gives the same trace for the same seed, byte for byte, in every scenario', () => {
+  test('produces an identical trace for the same seed in every scenario', () => {
     for (const scenario of RAFT_SCENARIOS) {
       const traces = [0, 1].map(() => {
         const lines: string[] = [];
@@ -18,11 +18,11 @@ suite('a simulated quorum', () => {
         return { hash, lines };
       });
       assert.deepEqual(traces[0], traces[1], scenario);
-      assert.ok((traces[0]?.lines.length ?? 0) > 20, `${scenario}: something happened`);
+      assert.ok((traces[0]?.lines.length ?? 0) > 20, `${scenario}: the trace is too short`);
     }
   });
 
-  test('gives different traces for different seeds', () => {
+  test('produces different traces for different seeds', () => {
     const one = simulateRaft({ seed: 1, scenario: 'power', events: 300 });
     const other = simulateRaft({ seed: 2, scenario: 'power', events: 300 });
     assert.notEqual(one.hash, other.hash);

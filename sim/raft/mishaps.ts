@@ -242,7 +242,7 @@ function addVoter(cluster: Cluster, random: Random): void {
   const id = anyId(cluster, random);
   if (leader === null || !cluster.canBecomeVoter(id)) return;
   const voter = cluster.voterNow(id);
-  cluster.note(leader.id, `is asked to add voter ${id}`);
+  cluster.note(leader.id, `receives a request to add voter ${id}`);
   cluster.ask(
     leader,
     ApiKey.ADD_RAFT_VOTER,
@@ -266,7 +266,7 @@ function removeVoter(cluster: Cluster, random: Random, chosen?: number): void {
   const key = keyOf(voter);
   // An operator would not remove a voter unless a majority of the remaining voters still have their disks.
   if (key.directoryId === ZERO_UUID || !isRemovable(cluster, new VoterSet(voters), key.id)) return;
-  cluster.note(leader.id, `is asked to remove voter ${key.id}`);
+  cluster.note(leader.id, `receives a request to remove voter ${key.id}`);
   const body = { clusterId: null, voterId: key.id, voterDirectoryId: key.directoryId };
   cluster.ask(leader, ApiKey.REMOVE_RAFT_VOTER, body, () => undefined);
 }

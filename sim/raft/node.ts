@@ -189,7 +189,7 @@ export class SimProcess {
     const { localMs } = this;
     this.#ticksAtOnce = localMs === this.#lastTickMs ? this.#ticksAtOnce + 1 : 0;
     this.#lastTickMs = localMs;
-    assert(this.#ticksAtOnce < 50, 'a tick moves the deadline');
+    assert(this.#ticksAtOnce < 50, 'a tick must advance the deadline');
     this.on((machine, nowMs) => machine.tick(nowMs));
   }
 
@@ -259,7 +259,7 @@ export class SimProcess {
     for (let i = written.indexAfter(this.publishedOffset); i < written.batches.length; i++) {
       const batch = written.batches[i] as Batch;
       if (batch.endOffset > offset) break;
-      assert(batch.baseOffset === this.publishedOffset, 'what is published has no gap');
+      assert(batch.baseOffset === this.publishedOffset, 'published batches must be contiguous');
       this.image = replayed(this.image, batch);
       this.publishedOffset = batch.endOffset;
       this.#world.tell((one) => one.published?.(this.node, this.publishedOffset, this.image));
@@ -287,7 +287,7 @@ export class SimProcess {
   }
 
   #appendOwn(batch: Batch): void {
-    assert(batch.baseOffset === this.view.endOffset, 'a log has no gap');
+    assert(batch.baseOffset === this.view.endOffset, 'log batches must be contiguous');
     this.view.batches.push(batch);
     this.#world.tell((one) => one.appended?.(this.node, batch));
     this.#log.push({ kind: 'append', batch });
@@ -313,7 +313,7 @@ export class SimProcess {
       this.view.batches.push(batch);
       this.#log.push({ kind: 'append', batch });
     }
-    assert(this.view.endOffset === endOffset, 'a log has no gap');
+    assert(this.view.endOffset === endOffset, 'log batches must be contiguous');
   }
 
   #freeze(id: SnapshotId): void {
@@ -340,7 +340,10 @@ export class SimProcess {
 
   #install(id: SnapshotId): void {
     const snapshot = this.#frozen;
-    assert(snapshot !== null && compareSnapshots(snapshot.id, id) === 0, 'what is installed was frozen');
+    assert(
+      snapshot !== null && compareSnapshots(snapshot.id, id) === 0,
+      'a snapshot must be frozen before it is installed',
+    );
     this.#world.tell((one) => one.installs?.(this.node, snapshot));
     this.view.replaceBy(id.endOffset);
     this.#log.push({ kind: 'install', snapshot });
@@ -387,14 +390,14 @@ export class SimProcess {
         world.tell((one) => one.committed?.(this.node, effect.offset));
         return this.#log.push({ kind: 'publish', offset: effect.offset });
       case 'leader':
-        return world.note(this.id, `knows leader ${effect.leaderId} of epoch ${effect.epoch}`);
+        return world.note(this.id, `sees leader ${effect.leaderId} in epoch ${effect.epoch}`);
       case 'lead':
         this.isLeading = true;
-        world.note(this.id, `leads epoch ${effect.epoch} from ${effect.epochStartOffset}`);
+        world.note(this.id, `leads epoch ${effect.epoch} from offset ${effect.epochStartOffset}`);
         return world.tell((one) => one.leads?.(this.node, effect.epoch));
       case 'stop-leading':
         this.isLeading = false;
-        return world.note(this.id, `leads epoch ${effect.epoch} no more`);
+        return world.note(this.id, `stops leading epoch ${effect.epoch}`);
       case 'warn':
         return world.note(this.id, `warns: ${JSON.stringify(effect.fields)}`);
       case 'fatal':

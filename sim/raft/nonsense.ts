@@ -23,9 +23,12 @@ interface Request {
 export function sendNonsense(cluster: Cluster, member: SimProcess, random: Random): void {
   const make = random.pick([ofAnotherCluster, ofThePast, forAnotherDirectory, fromTheFuture, ofAnotherTopic]);
   const { apiKey, body } = make(member, random);
-  cluster.note(member.id, `is sent nonsense: ${make.name}, API ${apiKey}`);
+  cluster.note(member.id, `receives an invalid request: ${make.name}, API ${apiKey}`);
   cluster.ask(member, apiKey, body, (answer) => {
-    assert(!JSON.stringify(answer).includes('"voteGranted":true'), 'nobody votes for nonsense');
+    assert(
+      !JSON.stringify(answer).includes('"voteGranted":true'),
+      'an invalid request must not be granted a vote',
+    );
   });
 }
 

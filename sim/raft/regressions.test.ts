@@ -9,27 +9,27 @@ const MUTANTS = join(import.meta.dirname, '..', 'mutants');
 /** Seeds per scenario. The soak test runs many more. */
 const SEEDS = 3;
 
-suite('what was planted into the quorum, or found in it, is not there', () => {
+suite('Raft mutant seeds', () => {
   for (const name of readdirSync(MUTANTS).filter((one) => one.startsWith('raft-'))) {
-    test(`the seed that finds ${name} passes without it`, () => {
+    test(`the seed that detects ${name} passes on unmodified code`, () => {
       const patch = readFileSync(join(MUTANTS, name), 'utf8');
       const seed = /^Seed: (\d+)$/m.exec(patch)?.[1];
-      assert.ok(seed !== undefined, 'the patch names its seed');
+      assert.ok(seed !== undefined, 'the patch has no Seed header');
       const scenario = RAFT_SCENARIOS.find((one) => patch.includes(`\nScenario: ${one}\n`));
       const { failure, events } = simulateRaft({ seed: Number(seed), scenario });
       assert.equal(failure, null);
-      assert.ok(events > 1_000, 'something happened');
+      assert.ok(events > 1_000, 'the run has too few events');
     });
   }
 });
 
-suite('a simulated quorum keeps its invariants and comes to rest', () => {
+suite('a simulated quorum maintains its invariants and converges', () => {
   for (const scenario of RAFT_SCENARIOS) {
-    test(`in the scenario ${scenario}`, () => {
+    test(`in scenario ${scenario}`, () => {
       for (let seed = 1; seed <= SEEDS; seed++) {
         const { failure, committed } = simulateRaft({ seed, scenario });
         assert.equal(failure, null, `seed ${seed}: ${failure?.message}`);
-        assert.ok(committed > 0, `seed ${seed}: something is committed`);
+        assert.ok(committed > 0, `seed ${seed}: nothing was committed`);
       }
     });
   }

@@ -79,7 +79,7 @@ export function simulateRaft(run: RaftRun): RaftResult {
 function describeNode({ member, isPaused, disk }: SimNode): string {
   if (member === null) return 'is down';
   const { machine, view } = member;
-  const role = `${machine.role}${isPaused ? ', paused,' : ''} in epoch ${machine.epoch} of ${machine.leaderId}`;
+  const role = `${machine.role}${isPaused ? ' (paused)' : ''} in epoch ${machine.epoch} with leader ${machine.leaderId}`;
   const log = `log ${view.startOffset}..${view.endOffset}, committed ${machine.highWatermark}`;
   return `is ${role}; ${log}; directory ${disk.directoryId}; voters ${machine.voters?.toString()}`;
 }
@@ -95,12 +95,12 @@ function live(cluster: Cluster, scenario: RaftScenario, run: RaftRun, random: Ra
   while (cluster.events < events && cluster.nowMs < MAX_VIRTUAL_MS && cluster.step());
   troubles.isOn = false;
   if (random.chance(0.5)) {
-    cluster.note(0, 'a majority is healed');
+    cluster.note(0, 'healing a majority');
     const minority = drawMinority(cluster);
     heal(cluster, minority);
     mustComeToRest(cluster);
   }
-  cluster.note(0, 'everything is healed');
+  cluster.note(0, 'healing all nodes');
   heal(cluster);
   return mustComeToRest(cluster);
 }

@@ -12,20 +12,20 @@ function broken(run: RaftRun): RaftResult {
   const result = simulateRaft({ ...run, events: 1 });
   const needed = run.without?.includes('jump') !== true;
   const events = run.events ?? 2_000;
-  const failure = needed && events >= 137 ? new Violation('something holds', `at ${events}`) : null;
-  const other = events < 50 ? new Violation('something else holds', 'early') : null;
+  const failure = needed && events >= 137 ? new Violation('target invariant', `at ${events}`) : null;
+  const other = events < 50 ? new Violation('unrelated invariant', 'early') : null;
   return { ...result, events: Math.min(events, 900), failure: failure ?? other };
 }
 
-test('the shrinker leaves out what a failure does not need, and finds the fewest events, of the same failure', () => {
+test('the shrinker disables irrelevant faults and finds the fewest events that reproduce the same failure', () => {
   const run: RaftRun = { seed: 3, scenario: 'skew' };
   const notes: string[] = [];
   const smaller = shrink(run, broken(run), (line) => notes.push(line), broken);
   assert.equal(smaller.events, 137);
   assert.equal(smaller.scenario, 'skew');
-  assert.ok(!smaller.without?.includes('jump'), 'what it needs stays');
+  assert.ok(!smaller.without?.includes('jump'), 'the required fault must stay enabled');
   for (const kind of ['weather', 'skew', 'burst', 'cut-leader', 'snapshot']) {
-    assert.ok(smaller.without?.includes(kind), `${kind} is left out`);
+    assert.ok(smaller.without?.includes(kind), `${kind} must be disabled`);
   }
   assert.ok(notes.some((line) => line.includes('137 events')));
 });

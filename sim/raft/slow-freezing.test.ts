@@ -14,7 +14,7 @@ const PLAN = {
   retryBackoffMs: 100,
 } as const;
 
-test('two of three voters go on while one of them freezes a snapshot for longer than a leader waits for a majority', () => {
+test('two of three voters keep a quorum while one takes longer than the check-quorum timeout to freeze a snapshot', () => {
   const lines: string[] = [];
   const trace = new Trace((line) => lines.push(line));
   const cluster = new Cluster(1, { ...PLAN, freezeMs: 10_000 }, trace);
@@ -31,8 +31,12 @@ test('two of three voters go on while one of them freezes a snapshot for longer 
   cluster.crash(other.id, false);
   lines.length = 0;
   assert.ok(mustComeToRest(cluster));
-  assert.equal(lines.filter((line) => line.includes('installs snapshot')).length, 1, 'it is fetched once');
-  assert.ok(!lines.some((line) => line.includes('no more')), 'the leader stays');
+  assert.equal(
+    lines.filter((line) => line.includes('installs snapshot')).length,
+    1,
+    'the snapshot must be fetched only once',
+  );
+  assert.ok(!lines.some((line) => line.includes('stops leading')), 'the leader must not resign');
 });
 
 function elected(cluster: Cluster): SimProcess {

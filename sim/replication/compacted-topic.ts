@@ -96,7 +96,7 @@ export class CompactedTopicWriter {
         const value = found.get(key) ?? null;
         if (value === expected || this.#abandoned.some((one) => one.key === key && one.value === value))
           continue;
-        const detail = `${node.host} has ${value ?? 'nothing'} for ${key}, not ${expected ?? 'a tombstone'}`;
+        const detail = `${node.host} has ${value ?? 'nothing'} for ${key}; expected ${expected ?? 'a tombstone'}`;
         this.#host.world.fail(new Violation('every replica keeps the latest value of each key', detail));
       }
     }

@@ -51,7 +51,7 @@ export class Damager {
     this.#damaged.add(`${name}@${offset}`);
     node.machine.logCheck.injected('corruption');
     own.damage(place, random, this.#world.clock.monotonicMs());
-    this.#world.note(`${node.host} has a wrong byte in ${name}@${offset}`);
+    this.#world.note(`${node.host} has a corrupt byte in ${name}@${offset}`);
   }
 }
 

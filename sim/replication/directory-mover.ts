@@ -35,7 +35,7 @@ export class DirectoryMover {
     const broker = random.pick(replicas);
     const path = random.pick([DATA_DIRECTORY, SECOND_DIRECTORY]);
     const request = { dirs: [{ path, topics: [{ name, partitions: [partition] }] }] };
-    const what = `${name}-${partition} of ${broker} to ${path}`;
+    const what = `move ${name}-${partition} on broker ${broker} to ${path}`;
     // Describe the cluster first to learn the broker's address.
     const known = this.#admin.describeCluster();
     known
