@@ -6,7 +6,7 @@ import type { GroupAsk, GroupPartition } from '../groups/group-events.ts';
 import { GroupLedger } from '../groups/ledger.ts';
 import { World } from '../world.ts';
 
-/** A world in which clients of one group say what they saw. */
+/** Feeds scripted requests and responses for one group to the checkers. */
 class Story {
   readonly world: World;
   readonly ledger: GroupLedger;
@@ -34,7 +34,7 @@ class Story {
     return this.ledger.ask({ api, group: 'g', actor, memberId: actor, ...more });
   }
 
-  /** A member is told that it is stable. */
+  /** Records a successful SyncGroup exchange. */
   synced(actor: string, generation: number, assigned: readonly GroupPartition[], secureMs = 1_000): void {
     const ask = this.asks(actor, 'sync', { generation });
     this.ledger.told(ask, ErrorCode.NONE, { generation, assigned, secureMs });

@@ -2,23 +2,23 @@ import type { PartitionName, SimulationEvent } from '../events.ts';
 import { type Checker, Violation } from './checker.ts';
 
 interface Starts {
-  /** Where a log may begin: at its start, and where somebody asked that it begin. */
+  /** Valid log start offsets: 0 and every offset that a client requested in DeleteRecords. */
   readonly asked: Set<number>;
-  /** What clients were told is deleted, and when; ascending in both. */
+  /** Acknowledged deletions, in ascending order of both time and offset. */
   readonly deleted: { readonly atMs: number; readonly below: number }[];
 }
 
 /**
- * What a client was told is deleted never comes back, also not after a loss of power; where nobody deletes
- * but clients, a log begins where one of them asked that it begin and nowhere else; and no log begins above
- * its high watermark.
+ * Checks three properties of the log start offset. It never falls below an acknowledged deletion, even after
+ * a power loss. Without retention, it is always an offset that a client requested. It never exceeds the high
+ * watermark.
  */
 export class LogStartIsKept implements Checker {
   readonly invariant = 'a log begins where it was told to';
   readonly #isRetained: (partition: PartitionName) => boolean;
   readonly #starts = new Map<PartitionName, Starts>();
 
-  /** @param isRetained says of a partition whether the broker itself deletes of it by time or size. */
+  /** @param hasRetention whether time or size retention applies to a partition */
   constructor(isRetained: (partition: PartitionName) => boolean) {
     this.#isRetained = isRetained;
   }
@@ -39,7 +39,7 @@ export class LogStartIsKept implements Checker {
 
   #check(partition: PartitionName, start: number, askedMs: number): void {
     const { asked, deleted } = this.#of(partition);
-    // An answer may have been on its way when something was deleted.
+    // Only deletions acknowledged before the request was sent must be reflected in its response.
     const below = deleted.findLast(({ atMs }) => atMs < askedMs)?.below ?? 0;
     if (start < below)
       this.#fail(`${partition} begins at ${start}, after all below ${below} was said to be deleted`);

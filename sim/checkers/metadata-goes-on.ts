@@ -2,20 +2,20 @@ import type { SimulationEvent } from '../events.ts';
 import { type Checker, Violation } from './checker.ts';
 
 /**
- * A node never goes back to older metadata, and does not begin with metadata that was old when it started:
- * its broker would delete or lead partitions that are another's by now.
+ * A node's metadata offset only increases, and its first image is not one that was already stale at startup.
+ * Otherwise the broker could delete or lead partitions that have since been reassigned.
  */
 export class MetadataGoesOn implements Checker {
   readonly invariant = 'a node acts on no old metadata';
   readonly #staleMs: number;
-  /** Offset of the newest image of each node since its start; -1 before the first. */
+  /** Offset of each node's latest image since startup; -1 before the first image. */
   readonly #offsets = new Map<string, number>();
-  /** Least offset that the first image of a node may have. */
+  /** Minimum offset of each node's first image. */
   readonly #least = new Map<string, number>();
-  /** When offsets were first seen on any node, in order. */
+  /** The time at which each offset was first seen on any node, in ascending order. */
   readonly #reached: { readonly offset: number; readonly atMs: number }[] = [];
 
-  /** @param staleMs for so long a leader that the others have left may take itself for one */
+  /** @param staleMs how long a deposed quorum leader may still consider itself the leader */
   constructor(staleMs: number) {
     this.#staleMs = staleMs;
   }

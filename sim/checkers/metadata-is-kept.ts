@@ -7,20 +7,20 @@ import { type Checker, Violation } from './checker.ts';
 
 interface Fact {
   readonly change: MetadataChange;
-  /** Images from this offset on have it. */
+  /** Every image at or above this offset must contain the change. */
   readonly sinceOffset: number;
 }
 
 /**
- * A metadata change that was acknowledged is in every later image, on every node. A change is published by
- * the active controller before it is acknowledged, so it lies below the highest offset that any node has
- * shown by then. A topic may be gone as soon as a client has asked for that.
+ * An acknowledged metadata change is in every later image on every node. The active controller publishes a
+ * change before acknowledging it, so the change is at or below the highest offset seen on any node by then. A
+ * topic may disappear as soon as a client has requested its deletion.
  */
 export class MetadataIsKept implements Checker {
   readonly invariant = 'an acknowledged metadata change is in every later image';
   readonly #facts = new Map<Uuid, Fact[]>();
   readonly #mayBeGone = new Set<Uuid>();
-  /** Offsets at which an image was looked at: all images of an offset are equal. */
+  /** Offsets already checked. One image per offset is enough because they are all equal. */
   readonly #seen = new Set<number>();
   #newest: MetadataImage | null = null;
 
@@ -35,7 +35,7 @@ export class MetadataIsKept implements Checker {
     const { topicId } = change;
     const image = this.#newest;
     const fact = { change, sinceOffset: image?.provenance.offset ?? 0 };
-    // Nothing else of a topic matters once it is gone.
+    // A deletion supersedes all earlier changes to the topic.
     const facts = change.type === 'delete' ? [] : (this.#facts.get(topicId) ?? []);
     facts.push(fact);
     this.#facts.set(topicId, facts);
@@ -61,8 +61,8 @@ export class MetadataIsKept implements Checker {
 }
 
 /**
- * True if an image has what a change has done.
- * @param mayBeGone somebody asked to delete the topic since
+ * Whether the image reflects the change.
+ * @param mayBeDeleted whether a client has requested deletion of the topic
  */
 export function hasChange(image: MetadataImage, change: MetadataChange, mayBeGone: boolean): boolean {
   const topic = image.topics.byId(change.topicId);

@@ -2,15 +2,15 @@ import { type PartitionName, type RecordIdentity, recordKey, type SimulationEven
 import { type Checker, Violation } from './checker.ts';
 
 /**
- * However often an idempotent producer sends a record, it stands in the log at most once: whoever sees it, at
- * whatever time, sees it at one offset, until the log is cut below it.
+ * A record from an idempotent producer appears at only one offset, however often it is retried, unless the
+ * log is truncated below that offset.
  */
 export class NoDuplicates implements Checker {
   readonly invariant = 'an idempotent record is there once';
   readonly #isIdempotent: (producer: number) => boolean;
   readonly #places = new Map<PartitionName, Map<string, number>>();
 
-  /** @param isIdempotent says of a producer's number whether it is idempotent. */
+  /** @param isIdempotent whether the producer with the given number is idempotent */
   constructor(isIdempotent: (producer: number) => boolean) {
     this.#isIdempotent = isIdempotent;
   }

@@ -2,8 +2,8 @@ import { type PartitionName, type RecordIdentity, recordKey, type SimulationEven
 import { type Checker, Violation } from './checker.ts';
 
 /**
- * What a reader saw lies below the high watermark: it stays, unless a loss of power takes a suffix of what
- * was not durable, or it is deleted at the start of the log.
+ * A consumed record was below the high watermark, so it must stay in the log. The exceptions are a
+ * non-durable suffix dropped by a power loss, and records below the log start offset.
  */
 export class ObservedIsKept implements Checker {
   readonly invariant = 'what a reader saw stays';

@@ -1,7 +1,7 @@
 import type { SimulationEvent } from '../events.ts';
 import { type Checker, Violation } from './checker.ts';
 
-/** At most one controller is active in an epoch, and it becomes so once. */
+/** At most one controller becomes active in an epoch, and only once. */
 export class OneController implements Checker {
   readonly invariant = 'an epoch has one active controller';
   readonly #byEpoch = new Map<number, string>();

@@ -12,28 +12,28 @@ interface Owner {
 }
 
 /**
- * No partition has two owners: not within one generation of a group, and not at one time as long as the
- * earlier owner is a member for sure. That is so until the shorter of its two timeouts has passed since it
- * asked something that was answered without an error; a static member's successor may have what it had.
+ * A partition never has two owners within one generation of a group, or while the earlier owner is guaranteed
+ * to still be a member. Membership is guaranteed from sending a successful request until the shorter of the
+ * session and rebalance timeouts has elapsed. A static member's replacement may inherit its partitions.
  */
 export class OneOwner implements Checker {
   readonly invariant = 'a partition has one owner';
-  /** By group and partition: who was told last that it has it. */
+  /** The most recent assignee, keyed by group and partition. */
   readonly #owners = new Map<string, Owner>();
-  /** By group, generation and partition: who was told that it has it. */
+  /** The assignee, keyed by group, generation and partition. */
   readonly #assigned = new Map<string, Owner>();
-  /** Groups with members of the consumer protocol. */
+  /** Groups with members that use the consumer protocol. */
   readonly #withConsumers = new Set<string>();
-  /** Until when a life of a member is in its group for sure, ms. */
+  /** The time until which each actor is guaranteed to be a member. */
   readonly #secureUntilMs = new Map<string, number>();
   /**
-   * By group and static member: who asked for its removal or replacement, and the `seq` of the answer;
-   * infinite until there is one that says what became of it.
+   * Keyed by group and instance ID. Maps each actor that requested the member's removal or replacement to the
+   * `seq` of the response, which is infinite until the outcome is known.
    */
   readonly #evictions = new Map<string, Map<string, number>>();
   readonly #vanishes: boolean;
 
-  /** @param vanishes groups are deleted by the broker itself, and their generations begin anew unseen */
+  /** @param groupsExpire whether the broker may expire groups, which resets their generations unobserved */
   constructor(vanishes: boolean) {
     this.#vanishes = vanishes;
   }
@@ -52,7 +52,7 @@ export class OneOwner implements Checker {
     if (outcome !== 'accepted') return;
     if (secureMs > 0) {
       const before = this.#secureUntilMs.get(ask.actor) ?? 0;
-      // It may have been removed in between, with what it had, and have joined anew.
+      // The member may have been removed, lost its partitions and rejoined since its last response.
       if (before < event.atMs) this.#revoke(ask.group, ask.actor, null);
       this.#secureUntilMs.set(ask.actor, Math.max(before, ask.atMs + secureMs));
     }
@@ -65,10 +65,10 @@ export class OneOwner implements Checker {
     for (const partition of assigned) {
       const key = `${group} ${partition}`;
       const inGeneration = `${group} ${generation} ${partition}`;
-      // In the consumer protocol members are in an epoch one after the other.
+      // With the consumer protocol, a partition can change owners within one epoch.
       const isClassic = ask.api === 'sync' && !this.#withConsumers.has(group);
       const earlier = this.#assigned.get(inGeneration);
-      // A group does not vanish while somebody is in it.
+      // A group cannot expire while it has members.
       if (isClassic && (!this.#vanishes || this.#isSecure(earlier, atMs)))
         this.#check(owner, earlier, `${partition} of ${group} in generation ${generation}`);
       this.#assigned.set(inGeneration, owner);
@@ -80,12 +80,12 @@ export class OneOwner implements Checker {
     }
   }
 
-  /** True if the owner is in its group for sure. */
+  /** Whether the owner is guaranteed to be a member at `atMs`. */
   #isSecure(owner: Owner | undefined, atMs: number): boolean {
     return owner !== undefined && (this.#secureUntilMs.get(owner.actor) ?? 0) > atMs;
   }
 
-  /** True if the member may have been removed after it was answered and before it was told. */
+  /** Whether the member may have been removed while its response was in flight. */
   #mayBeEvicted(ask: GroupAsk): boolean {
     return [...this.#evictionsOf(ask)].some(([actor, seq]) => actor !== ask.actor && seq > ask.seq);
   }
@@ -115,8 +115,8 @@ export class OneOwner implements Checker {
   }
 
   /**
-   * Who has a partition of a topic that goes may have it a while longer than another has one of its
-   * successor.
+   * A member may still own a partition of a deleted topic after the recreated partition is assigned to
+   * another member.
    */
   #gone({ group, values }: GroupAsk): void {
     for (const partition of values.keys()) this.#owners.delete(`${group} ${partition}`);
@@ -130,14 +130,14 @@ export class OneOwner implements Checker {
     }
   }
 
-  /** Its generations begin anew. */
+  /** Clears a deleted group, whose generations restart. */
   #forget(group: string): void {
     for (const key of this.#assigned.keys()) if (key.startsWith(`${group} `)) this.#assigned.delete(key);
     for (const key of this.#owners.keys()) if (key.startsWith(`${group} `)) this.#owners.delete(key);
   }
 }
 
-/** True for an administrator who removes a static member, and for a member that replaces one. */
+/** Whether the request removes a static member (sent by an administrator) or replaces one. */
 function evicts({ api, memberId, instanceId, generation }: GroupAsk): boolean {
   if (instanceId === null) return false;
   return (

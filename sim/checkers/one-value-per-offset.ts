@@ -2,8 +2,8 @@ import { type PartitionName, type RecordIdentity, recordKey, type SimulationEven
 import { type Checker, Violation } from './checker.ts';
 
 /**
- * Whoever sees an offset, as an acknowledgement, as a reader or in the audit, sees the same record there
- * until the log is cut below it.
+ * Acknowledgements, consumers and the final audit all see the same record at an offset, unless the log is
+ * truncated below it.
  */
 export class OneValuePerOffset implements Checker {
   readonly invariant = 'an offset has one value';

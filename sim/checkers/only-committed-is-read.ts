@@ -1,10 +1,13 @@
 import { type PartitionName, type RecordIdentity, recordKey, type SimulationEvent } from '../events.ts';
 import { type Checker, Violation } from './checker.ts';
 
-/** Whoever reads what is committed gets no record of a transaction that nobody has asked to commit. */
+/**
+ * A `read_committed` consumer only receives records of transactions whose commit was requested and not
+ * rejected.
+ */
 export class OnlyCommittedIsRead implements Checker {
   readonly invariant = 'only what is committed is read';
-  /** Transactions by their records. */
+  /** Maps each record to its transaction once the commit has been requested. */
   readonly #asked = new Map<string, number>();
   readonly #refused = new Set<number>();
 

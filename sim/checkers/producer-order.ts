@@ -2,9 +2,9 @@ import { recordKey, type SimulationEvent } from '../events.ts';
 import { type Checker, Violation } from './checker.ts';
 
 /**
- * Records of one producer stand in a partition in the order in which it sent them. A repeated record counts
- * where it stands first; one that its producer gave up on does not count, since a frame on a broken
- * connection may arrive after what was sent on the next.
+ * A producer's records appear in a partition in the order they were sent. Only the first copy of a duplicate
+ * is checked. Abandoned records are ignored, because a request on a broken connection may arrive after
+ * requests on the next connection.
  */
 export class ProducerOrder implements Checker {
   readonly invariant = "a producer's records keep their order";

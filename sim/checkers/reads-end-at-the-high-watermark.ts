@@ -1,7 +1,7 @@
 import type { SimulationEvent } from '../events.ts';
 import { type Checker, Violation } from './checker.ts';
 
-/** Whichever broker answers a reader, it gives only what it knows to be on all in-sync replicas. */
+/** Leaders and followers return only records below their high watermark to consumers. */
 export class ReadsEndAtTheHighWatermark implements Checker {
   readonly invariant = 'reads end at the high watermark';
 

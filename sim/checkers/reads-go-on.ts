@@ -2,8 +2,8 @@ import type { SimulationEvent } from '../events.ts';
 import { type Checker, Violation } from './checker.ts';
 
 /**
- * A reader is handed the records from its position on, all of them and none twice, whichever broker it reads
- * from. Logs have no gaps here.
+ * A consumer receives every record from its position onward exactly once, whichever broker it fetches from.
+ * Assumes logs without offset gaps.
  */
 export class ReadsGoOn implements Checker {
   readonly invariant = 'reads neither go back nor skip';

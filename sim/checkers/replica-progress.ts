@@ -2,16 +2,16 @@ import type { LogBatch, ReplicaFacts } from '../replication/replication-events.t
 import { isSameBatch } from '../replication/same-batch.ts';
 
 /**
- * How far each replica of a partition has been compared with one list of batches. Logs begin at offset 0 and
- * have no gaps, so that equal logs have equal batches at equal places.
+ * Incrementally compares the replicas of a partition with a list of expected batches. Logs start at offset 0
+ * and have no gaps, so equal logs have equal batches at equal indexes.
  */
 export class ReplicaProgress {
   readonly #compared = new Map<number, number>();
 
   /**
-   * Compares what a replica has below `endOffset` from where it was compared before.
-   * @param batches what it is to have; grows by what the replica has beyond if `extend`
-   * @returns the first batch that differs, with what should be there; null if there is none
+   * Compares a replica's batches below `endOffset`, resuming where the previous comparison ended.
+   * @param expected the expected batches; with `extend`, the replica's additional batches are appended to it
+   * @returns the first mismatch, or null if there is none
    */
   compare(
     { node, batches, kept }: ReplicaFacts,
@@ -33,12 +33,11 @@ export class ReplicaProgress {
   }
 }
 
-/** Offset after the last record of a log. */
+/** Returns the log end offset. */
 export function endOf(batches: readonly LogBatch[]): number {
   return batches.at(-1)?.endOffset ?? 0;
 }
 
-/** A batch in words. */
 export function textOf({ offset, endOffset, leaderEpoch, crc }: LogBatch): string {
   return `${offset}..${endOffset - 1} of epoch ${leaderEpoch} with checksum ${crc}`;
 }

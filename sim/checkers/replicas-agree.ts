@@ -4,8 +4,8 @@ import { type Checker, Violation } from './checker.ts';
 import { ReplicaProgress, textOf } from './replica-progress.ts';
 
 /**
- * What was below the high watermark of any replica at any time is what every replica has there that takes it
- * for committed, for ever.
+ * Once a batch is below the high watermark of any replica, every replica has the same batch at that offset
+ * whenever its own high watermark passes it.
  */
 export class ReplicasAgree implements Checker {
   readonly invariant = 'replicas have the same records below their high watermarks';

@@ -11,7 +11,7 @@ import { ReadsGoOn } from './reads-go-on.ts';
 import { ReplicasAgree } from './replicas-agree.ts';
 import { replicationCheckers } from './replication-checkers.ts';
 
-/** Batches of one record each; a letter is what one holds. */
+/** Builds a log with one single-record batch per letter. The letter determines the CRC. */
 function logOf(letters: string): LogBatch[] {
   return letters.split('').map((letter, offset) => ({
     offset,

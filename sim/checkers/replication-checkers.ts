@@ -14,17 +14,16 @@ import { ReadsGoOn } from './reads-go-on.ts';
 import { ReplicasAgree } from './replicas-agree.ts';
 import { SoundReads } from './sound-reads.ts';
 
-/** What the checkers of replication know of a run beforehand. */
 export interface ReplicationFacts {
   readonly isIdempotent: (producer: number) => boolean;
-  /** False for a partition that may lose what was acknowledged: by its settings, or by what happens to it. */
+  /** False for a partition whose config or injected faults allow it to lose acknowledged records. */
   readonly isPromised: (partition: PartitionName) => boolean;
-  /** The same of what groups commit. */
+  /** Like `isLossless`, for committed offsets. */
   readonly areOffsetsPromised: boolean;
   readonly hasElr: boolean;
 }
 
-/** The invariants of replicated partitions. */
+/** Returns the checkers for the replication scenarios. */
 export function replicationCheckers(facts: ReplicationFacts): Checker[] {
   const promised = [
     new AcknowledgedIsKept(),
@@ -46,7 +45,7 @@ export function replicationCheckers(facts: ReplicationFacts): Checker[] {
   ];
 }
 
-/** Shows a checker what happens to some partitions alone. */
+/** Wraps a checker so that it only receives events for the selected partitions. */
 function onlyOf(isShown: (partition: PartitionName) => boolean, checker: Checker): Checker {
   return {
     invariant: checker.invariant,

@@ -2,7 +2,8 @@ import type { SimulationEvent } from '../events.ts';
 import { type Checker, Violation } from './checker.ts';
 
 /**
- * A reader is never handed a batch whose checksum or form is wrong, nor a gap, nor an offset it has passed.
+ * A consumer never receives a malformed batch, an invalid CRC, an offset gap or an offset it has already
+ * passed.
  */
 export class SoundReads implements Checker {
   readonly invariant = 'what is read is sound';

@@ -2,8 +2,8 @@ import { type PartitionName, type RecordIdentity, recordKey, type SimulationEven
 import { type Checker, Violation } from './checker.ts';
 
 /**
- * A record that was acknowledged or read in one partition turns up in no other: not in a topic made anew
- * under the old name, either.
+ * A record acknowledged or consumed in one partition never appears in another, including a partition of a
+ * recreated topic with the same name.
  */
 export class StaysInItsTopic implements Checker {
   readonly invariant = 'a record stays in its topic';

@@ -3,17 +3,17 @@ import type { GroupAsk } from '../groups/group-events.ts';
 import { type Checker, Violation } from './checker.ts';
 
 /**
- * Who is no longer a member is not heard: after it was told that it has left, or another that it has taken
- * its place, nothing that it asks is accepted. And nobody commits from outside while there is a member for
- * sure. Both until the broker is started anew: members are in its log only from generation to generation.
+ * Requests from a former member are rejected once its leave, or its replacement by another static member, has
+ * been acknowledged. Commits without a member ID are rejected while the group is guaranteed to have a member.
+ * A broker restart resets both checks, because membership is only persisted once per generation.
  */
 export class StrangersAreRefused implements Checker {
   readonly invariant = 'who is not a member is refused';
-  /** By group and member id: since when it is none. */
+  /** The `seq` at which each membership ended, keyed by group and member ID. */
   readonly #strangers = new Map<string, number>();
-  /** By group and instance id: the member that has its place, and when that was said. */
+  /** The current static member and the `seq` of its join request, keyed by group and instance ID. */
   readonly #places = new Map<string, { readonly memberId: string; readonly askedSeq: number }>();
-  /** By group and life: the span in which it is a member for sure. */
+  /** The period during which an actor is guaranteed to be a member, keyed by group and actor. */
   readonly #sure = new Map<
     string,
     {
@@ -33,7 +33,7 @@ export class StrangersAreRefused implements Checker {
       this.#places.clear();
       this.#sure.clear();
     }
-    // From here on it may be gone at any time.
+    // Once the request is sent, the affected member may be removed at any time.
     if (event.kind === 'group-asked' && event.ask.api === 'leave') this.#leaving(event.ask);
     if (event.kind === 'group-asked' && event.ask.api === 'join') this.#replacing(event.ask);
     if (event.kind !== 'group-told') return;
@@ -43,9 +43,9 @@ export class StrangersAreRefused implements Checker {
       if (ask.memberId !== '') this.#strangers.set(`${ask.group} ${ask.memberId}`, seq);
       return;
     }
-    // Offsets may be read by anybody.
+    // Fetching offsets does not require membership.
     if (ask.api === 'fetch') return;
-    // Under its own id it may come anew.
+    // With the consumer protocol, a member may rejoin with the same member ID.
     if (ask.api === 'consumer-heartbeat' && ask.generation === 0)
       this.#strangers.delete(`${ask.group} ${ask.memberId}`);
     if (ask.memberId !== '') {
@@ -68,7 +68,7 @@ export class StrangersAreRefused implements Checker {
   #takePlace({ ask, seq, memberId }: Extract<SimulationEvent, { kind: 'group-told' }>): void {
     const place = `${ask.group} ${ask.instanceId}`;
     const present = this.#places.get(place);
-    // Two joins under one name that were on their way at one time may have come in any order.
+    // Concurrent joins with the same instance ID may have been processed in either order.
     if (
       present !== undefined &&
       present.memberId !== memberId &&
@@ -82,11 +82,11 @@ export class StrangersAreRefused implements Checker {
 
   #leaving({ group, actor, memberId }: { group: string; actor: string; memberId: string }): void {
     if (memberId !== '') this.#sure.delete(`${group} ${actor}`);
-    // An administrator's: whom it meets is not said.
+    // An administrator's request does not identify the actor that it removes.
     else this.#sure.clear();
   }
 
-  /** Who joins under the name of another takes its place, whether it is told so or not. */
+  /** Joining with another member's instance ID replaces that member, even if the response is lost. */
   #replacing({ group, actor, instanceId }: GroupAsk): void {
     if (instanceId === null) return;
     for (const [member, sure] of this.#sure)

@@ -9,7 +9,7 @@ import { TransactionsAreWhole } from './transactions-are-whole.ts';
 const A: RecordIdentity = { producer: 0, number: 0 };
 const B: RecordIdentity = { producer: 0, number: 1 };
 
-/** A transaction with A in one partition and B in another. */
+/** A commit request for a transaction that writes A and B to different partitions. */
 function asked(id: number, consumed: Consumed | null = null): SimulationEvent {
   const records = [
     { partition: 'a-0', key: recordKey(A) },

@@ -12,7 +12,10 @@ import { ReplicasAgree } from './replicas-agree.ts';
 import { SoundReads } from './sound-reads.ts';
 import { TransactionsAreWhole } from './transactions-are-whole.ts';
 
-/** The invariants of transactions, where no partition may lose anything. A record counts once committed. */
+/**
+ * Returns the checkers for the transaction scenario, in which no partition may lose data. A record is treated
+ * as acknowledged once its transaction commits.
+ */
 export function transactionCheckers(): Checker[] {
   return [
     new OnlyCommittedIsRead(),

@@ -3,8 +3,8 @@ import type { Consumed, TransactionFacts } from '../transactions/transaction-eve
 import { type Checker, Violation } from './checker.ts';
 
 /**
- * In the end a transaction is visible with all its records and with the offsets that it has committed, or
- * with nothing; and with all if its producer was told that it is committed.
+ * At the end of a run, either all records and offset commits of a transaction are visible or none are. If the
+ * commit was acknowledged, all must be visible.
  */
 export class TransactionsAreWhole implements Checker {
   readonly invariant = 'a transaction is visible whole or not at all';
@@ -35,7 +35,7 @@ export class TransactionsAreWhole implements Checker {
     });
   }
 
-  /** What transactions have read follows on one another, without gap or repetition. */
+  /** The offset ranges consumed by committed transactions must be contiguous and must not overlap. */
   #checkOffsets(visible: readonly TransactionFacts[], groups: ReadonlyMap<string, number>): void {
     for (const [group, end] of groups) {
       const parts = visible

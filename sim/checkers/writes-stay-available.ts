@@ -5,9 +5,9 @@ import { type Checker, Violation } from './checker.ts';
 const HEALTHY_WRITE_MS = 1_000;
 
 /**
- * A partition whose replicas are all healthy keeps accepting acks=all writes during a fault. Any other that
- * has `min.insync.replicas` healthy replicas accepts them again within the bound of the fault, while the
- * fault is still in effect.
+ * A partition whose replicas are all healthy keeps accepting acks=all writes during a fault. Any other
+ * partition with `min.insync.replicas` healthy replicas accepts them again within the fault's recovery bound,
+ * while the fault is still active.
  */
 export class WritesStayAvailable implements Checker {
   readonly invariant = 'a partition with enough healthy replicas accepts writes in time';

@@ -3,7 +3,10 @@ import { join } from 'node:path';
 import { reportOf, type RunReport, type Task } from '../report.ts';
 import { simulate } from '../run.ts';
 
-/** Runs `tasks`, several at a time; `onReport` gets each result as it comes and may say that it is enough. */
+/**
+ * Runs up to `jobs` tasks in parallel. `onReport` receives each result and can stop further tasks from
+ * starting.
+ */
 export async function runTasks(
   tasks: Iterable<Task>,
   jobs: number,
@@ -26,8 +29,8 @@ export async function runTasks(
 }
 
 /**
- * One process that is given a task whenever it has finished another. What ends it without a result is the
- * failure of its task.
+ * Feeds tasks to a child process one at a time. If the child exits without a result, its current task is
+ * reported as failed.
  */
 function runInChild(next: () => Task | null, take: (report: RunReport) => void): Promise<void> {
   return new Promise((resolve) => {
