@@ -51,21 +51,21 @@ function breaks(checker: Checker, ...events: SimulationEvent[]): void {
   );
 }
 
-suite('the checkers', () => {
-  test('notice an acknowledged record that is gone or another', () => {
+suite('record checkers', () => {
+  test('detect an acknowledged record that is lost or replaced', () => {
     holds(new AcknowledgedIsKept(), acknowledged(0, 5), audit(5));
     breaks(new AcknowledgedIsKept(), acknowledged(0, 5), audit());
     breaks(new AcknowledgedIsKept(), acknowledged(0, 5), audit(6));
   });
 
-  test('allow a loss of power to take a suffix of what was not durable, and nothing else', () => {
+  test('allow a power loss to drop only a suffix of non-durable records', () => {
     holds(new AcknowledgedIsKept(), acknowledged(0, 5), acknowledged(1, 6), cut(1), audit(5));
     breaks(new AcknowledgedIsKept(), acknowledged(0, 5), acknowledged(1, 6), cut(2), audit(5));
     breaks(new AcknowledgedIsKept(), acknowledged(0, 5, true), cut(0));
     holds(new AcknowledgedIsKept(), acknowledged(0, 5, true), cut(0, 'truncation'), audit());
   });
 
-  test('notice an offset with two values, unless the log was cut between', () => {
+  test('detect a changed record at an offset, unless the log was truncated in between', () => {
     holds(new OneValuePerOffset(), observed(0, 5), observed(0, 5), audit(5));
     breaks(new OneValuePerOffset(), observed(0, 5), observed(0, 6));
     breaks(new OneValuePerOffset(), acknowledged(0, 5), audit(6));
@@ -73,27 +73,27 @@ suite('the checkers', () => {
     breaks(new OneValuePerOffset(), observed(0, 5, true), cut(0));
   });
 
-  test('notice records of a producer out of order', () => {
+  test('detect out-of-order records from a producer', () => {
     holds(new ProducerOrder(), audit(1, 2, 5, 2, 6));
     breaks(new ProducerOrder(), audit(1, 5, 2));
     holds(new ProducerOrder(), { kind: 'abandoned', partition, record: record(2) }, audit(1, 5, 2));
   });
 
-  test('notice an idempotent record that is there twice', () => {
+  test('detect a duplicate from an idempotent producer', () => {
     holds(new NoDuplicates(() => false), audit(1, 1));
     breaks(new NoDuplicates(() => true), audit(1, 1));
     breaks(new NoDuplicates(() => true), acknowledged(0, 5), observed(3, 5));
     holds(new NoDuplicates(() => true), acknowledged(0, 5), cut(0), observed(3, 5));
   });
 
-  test('notice that what a reader saw is gone, unless it was lost or deleted', () => {
+  test('detect the loss of a consumed record, unless it was truncated or deleted', () => {
     holds(new ObservedIsKept(), observed(0, 5), audit(5));
     breaks(new ObservedIsKept(), observed(0, 5), observed(1, 6), audit(5));
     holds(new ObservedIsKept(), observed(0, 5), observed(1, 6), cut(1), audit(5));
     holds(new ObservedIsKept(), observed(0, 5), { ...audit(), start: 1 } as SimulationEvent);
   });
 
-  test('notice a log that begins where nobody asked, or where something was deleted', () => {
+  test('detect a log start offset that was not requested or is below an acknowledged deletion', () => {
     const asked = (offset: number): SimulationEvent => ({ kind: 'asked-to-delete', partition, offset });
     const deleted = (lowWatermark: number): SimulationEvent => ({
       kind: 'deleted',
@@ -121,11 +121,11 @@ suite('the checkers', () => {
     breaks(byBroker(), asked(3), deleted(3), told(2));
   });
 
-  test('excuse what is below the start of the log', () => {
+  test('ignore records below the log start offset', () => {
     holds(new AcknowledgedIsKept(), acknowledged(0, 5, true), { ...audit(), start: 1 } as SimulationEvent);
   });
 
-  test('notice a record of one topic in another', () => {
+  test('detect a record that appears in another topic', () => {
     const elsewhere: SimulationEvent = {
       kind: 'observed',
       partition: 'topic#1-0',
@@ -137,7 +137,7 @@ suite('the checkers', () => {
     breaks(new StaysInItsTopic(), acknowledged(0, 5), elsewhere);
   });
 
-  test('notice unsound bytes', () => {
-    breaks(new SoundReads(), { kind: 'unsound', partition, detail: 'wrong crc' });
+  test('detect an invalid batch', () => {
+    breaks(new SoundReads(), { kind: 'unsound', partition, detail: 'invalid CRC' });
   });
 });

@@ -82,8 +82,8 @@ function breaks(checker: Checker, ...events: SimulationEvent[]): void {
   );
 }
 
-suite('the checkers of a cluster', () => {
-  test('notice an acknowledged topic that is missing at once or later, and one that is back', () => {
+suite('cluster checkers', () => {
+  test('detect an acknowledged topic that is missing, and a deleted topic that reappears', () => {
     const created = [shows('n1', imageOf(1, TOPIC)), done(CREATED)];
     holds(new MetadataIsKept(), ...created, shows('n2', imageOf(0)), shows('n2', imageOf(2, TOPIC)));
     breaks(new MetadataIsKept(), shows('n1', imageOf(1)), done(CREATED));
@@ -93,7 +93,7 @@ suite('the checkers of a cluster', () => {
     breaks(new MetadataIsKept(), ...deleted, shows('n2', imageOf(3, TOPIC)));
   });
 
-  test('notice an answer of a broker that has not heard of the change, once all is well', () => {
+  test('detect a broker that acknowledges a change before applying it, once the cluster has healed', () => {
     const events = [shows('n2', imageOf(1, TOPIC)), shows('n1', imageOf(0))];
     holds(new AnswersAreKnown(), ...events, done(CREATED));
     breaks(new AnswersAreKnown(), ...events, { kind: 'healed' }, done(CREATED));
@@ -106,7 +106,7 @@ suite('the checkers of a cluster', () => {
     );
   });
 
-  test('notice a partition whose leader is fenced, unless there is no other broker', () => {
+  test('detect a fenced partition leader, unless it is the only broker', () => {
     const led = [TOPIC, partitionLedBy(1)];
     holds(
       new FencedBrokersLeadNothing(),
@@ -119,17 +119,17 @@ suite('the checkers of a cluster', () => {
     holds(new FencedBrokersLeadNothing(), shows('n1', imageOf(1, brokerOf(1, true), ...led)));
   });
 
-  test('notice images that differ at one offset', () => {
+  test('detect different images at the same offset', () => {
     holds(new ImagesAreEqual(), shows('n1', imageOf(1, TOPIC)), shows('n2', imageOf(1, TOPIC)));
     breaks(new ImagesAreEqual(), shows('n1', imageOf(1, TOPIC)), shows('n2', imageOf(1)));
   });
 
-  test('notice a second controller in an epoch', () => {
+  test('detect a second active controller in an epoch', () => {
     holds(new OneController(), leads('n1', 1), leads('n2', 2));
     breaks(new OneController(), leads('n1', 1), leads('n2', 1));
   });
 
-  test('notice a node that goes back, or begins with what was old when it started', () => {
+  test('detect a node that reverts to older metadata or starts with stale metadata', () => {
     const reached = [starts('n1'), shows('n1', imageOf(5), 100), starts('n2', 5_000)];
     holds(new MetadataGoesOn(1_000), ...reached, shows('n2', imageOf(5)));
     breaks(new MetadataGoesOn(1_000), ...reached, shows('n2', imageOf(4)));

@@ -50,8 +50,8 @@ class Story {
   }
 }
 
-suite('a partition has one owner', () => {
-  test('within a generation', () => {
+suite('partition ownership checker', () => {
+  test('detects two owners in one generation', () => {
     const story = new Story();
     story.synced('a', 1, ['t-0', 't-1']);
     story.synced('b', 1, ['t-2']);
@@ -60,14 +60,14 @@ suite('a partition has one owner', () => {
     assert.match(story.broken ?? '', /has one owner/);
   });
 
-  test('from one generation to the next, while the former owner is a member for sure', () => {
+  test('detects a new owner while the previous owner is guaranteed to be a member', () => {
     const story = new Story();
     story.synced('a', 1, ['t-0']);
     story.synced('b', 2, ['t-0']);
     assert.match(story.broken ?? '', /has one owner/);
   });
 
-  test('which another may be once the former has let go, or its time is over', () => {
+  test('allows a new owner only after the previous owner revokes the partition or times out', () => {
     const story = new Story();
     story.synced('a', 1, ['t-0', 't-1']);
     story.ledger.revoked('g', 'a', ['t-0']);
@@ -78,7 +78,7 @@ suite('a partition has one owner', () => {
     assert.match(story.broken ?? '', /has one owner/);
   });
 
-  test('and who was not heard for long may have lost it before it joins anew', () => {
+  test('allows a member whose session may have expired to lose its partitions before rejoining', () => {
     const story = new Story();
     story.synced('a', 1, ['t-0']);
     story.world.clock.runFor(2_000);
@@ -87,7 +87,7 @@ suite('a partition has one owner', () => {
     assert.equal(story.broken, null);
   });
 
-  test('and the first generation comes again after a group has vanished, but not while it has members', () => {
+  test('allows a generation to repeat after the group expires, but not while it has members', () => {
     const kept = new Story();
     const vanishing = new Story(60_000);
     for (const story of [kept, vanishing]) {
@@ -101,7 +101,7 @@ suite('a partition has one owner', () => {
     assert.match(vanishing.broken ?? '', /has one owner/);
   });
 
-  test('unless it was removed by its instance id before it was told', () => {
+  test('ignores an assignment to a static member that was removed while the response was in flight', () => {
     const story = new Story();
     const isTold = (ask: GroupAsk, generation: number): void =>
       story.ledger.told(ask, ErrorCode.NONE, { generation, assigned: ['t-0'], secureMs: 1_000 });
@@ -118,8 +118,8 @@ suite('a partition has one owner', () => {
   });
 });
 
-suite('the generations of a group never go back', () => {
-  test('for who asks after one was stable', () => {
+suite('group generation checker', () => {
+  test('detects a lower generation in a request sent after a generation became stable', () => {
     const story = new Story();
     const early = story.asks('b', 'heartbeat', { generation: 1 });
     story.synced('a', 2, []);
@@ -129,7 +129,7 @@ suite('the generations of a group never go back', () => {
     assert.match(story.broken ?? '', /never go back/);
   });
 
-  test('until it is deleted', () => {
+  test('allows the generation to reset when the group is deleted', () => {
     const story = new Story();
     story.synced('a', 2, []);
     story.ledger.told(story.asks('x', 'delete-group'), ErrorCode.NONE);
@@ -140,13 +140,13 @@ suite('the generations of a group never go back', () => {
   });
 });
 
-suite('member epochs never go back', () => {
+suite('member epoch checks', () => {
   const beats = (story: Story, actor: string, from: number, to: number): void =>
     story.ledger.told(story.asks(actor, 'consumer-heartbeat', { generation: from }), ErrorCode.NONE, {
       generation: to,
     });
 
-  test('for a member, while others are behind it', () => {
+  test('detect a decreasing member epoch, but allow members to lag behind each other', () => {
     const story = new Story();
     beats(story, 'a', 0, 1);
     beats(story, 'b', 0, 2);
@@ -157,7 +157,7 @@ suite('member epochs never go back', () => {
     assert.match(story.broken ?? '', /never go back/);
   });
 
-  test('for the group that one joins, unless classic members were in it', () => {
+  test('detect a joining member with an old epoch, unless the group had classic members', () => {
     const mixed = new Story();
     mixed.asks('c', 'join');
     beats(mixed, 'a', 0, 5);
@@ -170,8 +170,8 @@ suite('member epochs never go back', () => {
   });
 });
 
-suite('a committed offset is kept', () => {
-  test('until another is committed', () => {
+suite('committed offsets checker', () => {
+  test('detects a read of an overwritten offset', () => {
     const story = new Story();
     story.reads(null);
     story.commits('1:x');
@@ -182,14 +182,14 @@ suite('a committed offset is kept', () => {
     assert.match(story.broken ?? '', /is kept/);
   });
 
-  test('and is not lost', () => {
+  test('detects a lost commit', () => {
     const story = new Story();
     story.commits('1:x');
     story.reads(null);
     assert.match(story.broken ?? '', /is kept/);
   });
 
-  test('also when nobody knew whether it was, once it was read', () => {
+  test('treats a commit with an unknown outcome as applied once it has been read', () => {
     const story = new Story();
     story.commits('1:x');
     story.commits('2:x', null);
@@ -200,7 +200,7 @@ suite('a committed offset is kept', () => {
     assert.match(story.broken ?? '', /is kept/);
   });
 
-  test('and one that was refused, or that nobody committed, is not there', () => {
+  test('detects a read of an offset that was rejected or never committed', () => {
     const refused = new Story();
     refused.commits('1:x', ErrorCode.ILLEGAL_GENERATION);
     refused.reads('1:x');
@@ -210,7 +210,7 @@ suite('a committed offset is kept', () => {
     assert.match(invented.broken ?? '', /nobody committed/);
   });
 
-  test('but may be deleted, and go when it has been unused for long enough', () => {
+  test('allows an offset to be deleted or to expire', () => {
     const deleted = new Story();
     deleted.commits('1:x');
     const ask = deleted.asks('x', 'delete-offsets', { values: new Map([['t-0', 'deleted']]) });
@@ -227,8 +227,8 @@ suite('a committed offset is kept', () => {
   });
 });
 
-suite('who is not a member is refused', () => {
-  test('after it has left', () => {
+suite('group membership checker', () => {
+  test('detects an accepted request from a member that has left', () => {
     const story = new Story();
     const early = story.asks('a', 'heartbeat');
     story.ledger.told(story.asks('a', 'leave'), ErrorCode.NONE);
@@ -238,7 +238,7 @@ suite('who is not a member is refused', () => {
     assert.match(story.broken ?? '', /is refused/);
   });
 
-  test('after another was told that it has its place', () => {
+  test('detects an accepted request from a replaced static member', () => {
     const story = new Story();
     const joins = (actor: string, memberId: string): void => {
       const ask = story.asks(actor, 'join', { memberId: '', instanceId: 'i' });
@@ -252,7 +252,7 @@ suite('who is not a member is refused', () => {
     assert.match(story.broken ?? '', /is refused/);
   });
 
-  test('when it commits from outside of a group with members', () => {
+  test('detects an accepted non-member commit while the group has members', () => {
     const story = new Story();
     story.synced('a', 1, []);
     const ask = story.asks('x', 'commit', { memberId: '', values: new Map([['t-0', '1:x']]) });
@@ -260,7 +260,7 @@ suite('who is not a member is refused', () => {
     assert.match(story.broken ?? '', /is refused/);
   });
 
-  test('which it may do once another has taken the place of its only member, and has left', () => {
+  test('allows a non-member commit after the only member was replaced and its replacement left', () => {
     const story = new Story();
     const isTold = (ask: GroupAsk): void =>
       story.ledger.told(ask, ErrorCode.NONE, { generation: 1, memberId: ask.memberId, secureMs: 1_000 });

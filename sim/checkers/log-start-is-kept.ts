@@ -14,7 +14,7 @@ interface Starts {
  * watermark.
  */
 export class LogStartIsKept implements Checker {
-  readonly invariant = 'a log begins where it was told to';
+  readonly invariant = 'the log start offset reflects the requested deletions';
   readonly #isRetained: (partition: PartitionName) => boolean;
   readonly #starts = new Map<PartitionName, Starts>();
 
@@ -32,7 +32,7 @@ export class LogStartIsKept implements Checker {
     if (event.kind === 'told-start') {
       this.#check(event.partition, event.start, event.askedMs);
       if (event.ends !== null && event.start > event.ends)
-        this.#fail(`${event.partition} begins at ${event.start} and ends at ${event.ends}`);
+        this.#fail(`${event.partition} starts at ${event.start}, above its high watermark ${event.ends}`);
     }
     if (event.kind === 'audit') this.#check(event.partition, event.start, Number.POSITIVE_INFINITY);
   }
@@ -42,9 +42,9 @@ export class LogStartIsKept implements Checker {
     // Only deletions acknowledged before the request was sent must be reflected in its response.
     const below = deleted.findLast(({ atMs }) => atMs < askedMs)?.below ?? 0;
     if (start < below)
-      this.#fail(`${partition} begins at ${start}, after all below ${below} was said to be deleted`);
+      this.#fail(`${partition} starts at ${start}, but deletion below ${below} was acknowledged`);
     if (!this.#isRetained(partition) && !asked.has(start))
-      this.#fail(`${partition} begins at ${start}, which nobody asked for`);
+      this.#fail(`${partition} starts at ${start}, which no client requested`);
   }
 
   #of(partition: PartitionName): Starts {

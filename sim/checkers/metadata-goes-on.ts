@@ -6,7 +6,7 @@ import { type Checker, Violation } from './checker.ts';
  * Otherwise the broker could delete or lead partitions that have since been reassigned.
  */
 export class MetadataGoesOn implements Checker {
-  readonly invariant = 'a node acts on no old metadata';
+  readonly invariant = 'a node never acts on stale metadata';
   readonly #staleMs: number;
   /** Offset of each node's latest image since startup; -1 before the first image. */
   readonly #offsets = new Map<string, number>();
@@ -31,12 +31,12 @@ export class MetadataGoesOn implements Checker {
   #look(node: string, offset: number, atMs: number): void {
     const before = this.#offsets.get(node) ?? -1;
     if (offset <= before)
-      throw new Violation(this.invariant, `${node} goes from offset ${before} to ${offset}`);
+      throw new Violation(this.invariant, `${node} moved from offset ${before} back to ${offset}`);
     const least = this.#least.get(node) ?? -1;
     if (before < 0 && offset < least)
       throw new Violation(
         this.invariant,
-        `${node} begins at offset ${offset}, and ${least} was committed long before it started`,
+        `${node} started with offset ${offset}, but offset ${least} was committed long before its startup`,
       );
     this.#offsets.set(node, offset);
     if (offset > (this.#reached.at(-1)?.offset ?? -1)) this.#reached.push({ offset, atMs });

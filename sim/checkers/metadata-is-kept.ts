@@ -39,7 +39,7 @@ export class MetadataIsKept implements Checker {
     const facts = change.type === 'delete' ? [] : (this.#facts.get(topicId) ?? []);
     facts.push(fact);
     this.#facts.set(topicId, facts);
-    if (image !== null) this.#check(fact, image, 'the newest image');
+    if (image !== null) this.#check(fact, image, 'the latest image');
   }
 
   #look(image: MetadataImage, node: string): void {
@@ -55,7 +55,8 @@ export class MetadataIsKept implements Checker {
     if (hasChange(image, change, this.#mayBeGone.has(change.topicId))) return;
     throw new Violation(
       this.invariant,
-      `${where} at offset ${image.provenance.offset} lacks what was acknowledged at ${sinceOffset}: ${describeChange(change)}`,
+      `${where} at offset ${image.provenance.offset} is missing a change acknowledged at offset ` +
+        `${sinceOffset}: ${describeChange(change)}`,
     );
   }
 }

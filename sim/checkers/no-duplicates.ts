@@ -6,7 +6,7 @@ import { type Checker, Violation } from './checker.ts';
  * log is truncated below that offset.
  */
 export class NoDuplicates implements Checker {
-  readonly invariant = 'an idempotent record is there once';
+  readonly invariant = 'an idempotent producer writes no duplicates';
   readonly #isIdempotent: (producer: number) => boolean;
   readonly #places = new Map<PartitionName, Map<string, number>>();
 
@@ -32,7 +32,7 @@ export class NoDuplicates implements Checker {
     const key = recordKey(record);
     const before = places.get(key);
     if (before !== undefined && before !== offset)
-      throw new Violation(this.invariant, `${key} is at ${partition}@${before} and @${offset}`);
+      throw new Violation(this.invariant, `${key} appears at both ${partition}@${before} and @${offset}`);
     places.set(key, offset);
   }
 

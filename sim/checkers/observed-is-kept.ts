@@ -6,7 +6,7 @@ import { type Checker, Violation } from './checker.ts';
  * non-durable suffix dropped by a power loss, and records below the log start offset.
  */
 export class ObservedIsKept implements Checker {
-  readonly invariant = 'what a reader saw stays';
+  readonly invariant = 'consumed records are not lost';
   readonly #seen = new Map<PartitionName, Map<number, RecordIdentity>>();
 
   on(event: SimulationEvent): void {
@@ -21,7 +21,8 @@ export class ObservedIsKept implements Checker {
         if (offset >= event.start && !there.has(offset))
           throw new Violation(
             this.invariant,
-            `${recordKey(record)} was read at ${event.partition}@${offset}, where nothing is now`,
+            `${recordKey(record)} was consumed at ${event.partition}@${offset}, but the audit found no ` +
+              'record there',
           );
       }
     }

@@ -3,7 +3,7 @@ import { type Checker, Violation } from './checker.ts';
 
 /** At most one controller becomes active in an epoch, and only once. */
 export class OneController implements Checker {
-  readonly invariant = 'an epoch has one active controller';
+  readonly invariant = 'an epoch has at most one active controller';
   readonly #byEpoch = new Map<number, string>();
 
   on(event: SimulationEvent): void {
@@ -11,7 +11,10 @@ export class OneController implements Checker {
     const { node, epoch } = event;
     const other = this.#byEpoch.get(epoch);
     if (other !== undefined)
-      throw new Violation(this.invariant, `${node} is active in epoch ${epoch}, and so was ${other}`);
+      throw new Violation(
+        this.invariant,
+        `${node} became active in epoch ${epoch}, but ${other} was already active in that epoch`,
+      );
     this.#byEpoch.set(epoch, node);
   }
 }

@@ -17,7 +17,7 @@ interface Owner {
  * session and rebalance timeouts has elapsed. A static member's replacement may inherit its partitions.
  */
 export class OneOwner implements Checker {
-  readonly invariant = 'a partition has one owner';
+  readonly invariant = 'a partition has at most one owner in a group';
   /** The most recent assignee, keyed by group and partition. */
   readonly #owners = new Map<string, Owner>();
   /** The assignee, keyed by group, generation and partition. */
@@ -70,11 +70,11 @@ export class OneOwner implements Checker {
       const earlier = this.#assigned.get(inGeneration);
       // A group cannot expire while it has members.
       if (isClassic && (!this.#vanishes || this.#isSecure(earlier, atMs)))
-        this.#check(owner, earlier, `${partition} of ${group} in generation ${generation}`);
+        this.#check(owner, earlier, `${partition} in group ${group}, generation ${generation},`);
       this.#assigned.set(inGeneration, owner);
       const present = this.#owners.get(key);
       if (present !== undefined && present.generation > generation) continue;
-      if (this.#isSecure(present, atMs)) this.#check(owner, present, `${partition} of ${group}`);
+      if (this.#isSecure(present, atMs)) this.#check(owner, present, `${partition} in group ${group}`);
       if (this.#mayBeEvicted(ask)) this.#owners.delete(key);
       else this.#owners.set(key, owner);
     }
@@ -103,7 +103,8 @@ export class OneOwner implements Checker {
     if (owner.instanceId !== null && other.instanceId === owner.instanceId) return;
     throw new Violation(
       this.invariant,
-      `${what} was given to ${owner.actor} in ${owner.generation}, and ${other.actor} has it since ${other.generation}`,
+      `${what} was assigned to ${owner.actor} in generation ${owner.generation}, but ` +
+        `${other.actor} has owned it since generation ${other.generation}`,
     );
   }
 

@@ -6,7 +6,7 @@ import { type Checker, Violation } from './checker.ts';
  * truncated below it.
  */
 export class OneValuePerOffset implements Checker {
-  readonly invariant = 'an offset has one value';
+  readonly invariant = 'the record at an offset never changes';
   readonly #seen = new Map<PartitionName, Map<number, { readonly key: string; readonly durable: boolean }>>();
 
   on(event: SimulationEvent): void {
@@ -21,7 +21,8 @@ export class OneValuePerOffset implements Checker {
         if (durable && event.cause === 'power')
           throw new Violation(
             this.invariant,
-            `${event.partition}@${offset} showed ${key}, which did not outlive a loss of power`,
+            `${event.partition}@${offset} contained the durable record ${key}, which did not survive a ` +
+              'power loss',
           );
         seen.delete(offset);
       }
@@ -33,7 +34,7 @@ export class OneValuePerOffset implements Checker {
     const key = recordKey(record);
     const before = seen.get(offset);
     if (before !== undefined && before.key !== key) {
-      throw new Violation(this.invariant, `${partition}@${offset} was ${before.key} and is ${key}`);
+      throw new Violation(this.invariant, `${partition}@${offset} changed from ${before.key} to ${key}`);
     }
     if (before === undefined || (durable && !before.durable)) seen.set(offset, { key, durable });
   }

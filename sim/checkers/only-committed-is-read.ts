@@ -6,7 +6,7 @@ import { type Checker, Violation } from './checker.ts';
  * rejected.
  */
 export class OnlyCommittedIsRead implements Checker {
-  readonly invariant = 'only what is committed is read';
+  readonly invariant = 'read_committed consumers see only committed records';
   /** Maps each record to its transaction once the commit has been requested. */
   readonly #asked = new Map<string, number>();
   readonly #refused = new Set<number>();
@@ -24,7 +24,8 @@ export class OnlyCommittedIsRead implements Checker {
   #see(partition: PartitionName, offset: number, record: RecordIdentity): void {
     const id = this.#asked.get(`${partition} ${recordKey(record)}`);
     if (id !== undefined && !this.#refused.has(id)) return;
-    const why = id === undefined ? 'nobody has committed' : `belongs to the refused transaction ${id}`;
-    throw new Violation(this.invariant, `${partition}@${offset} is ${recordKey(record)}, which ${why}`);
+    const why =
+      id === undefined ? 'was never committed' : `belongs to transaction ${id}, whose commit was rejected`;
+    throw new Violation(this.invariant, `${partition}@${offset} contains ${recordKey(record)}, which ${why}`);
   }
 }

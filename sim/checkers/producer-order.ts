@@ -7,7 +7,7 @@ import { type Checker, Violation } from './checker.ts';
  * requests on the next connection.
  */
 export class ProducerOrder implements Checker {
-  readonly invariant = "a producer's records keep their order";
+  readonly invariant = "a producer's records stay in order";
 
   readonly #abandoned = new Set<string>();
 
@@ -24,7 +24,8 @@ export class ProducerOrder implements Checker {
       if (record.number < before) {
         throw new Violation(
           this.invariant,
-          `${event.partition}@${offset} is ${key}, after number ${before} of the same producer`,
+          `${event.partition}@${offset} contains ${key}, which follows record ${before} from the same ` +
+            'producer',
         );
       }
       last.set(record.producer, record.number);

@@ -3,7 +3,7 @@ import { type Checker, Violation } from './checker.ts';
 
 /** Leaders and followers return only records below their high watermark to consumers. */
 export class ReadsEndAtTheHighWatermark implements Checker {
-  readonly invariant = 'reads end at the high watermark';
+  readonly invariant = 'consumers never read past the high watermark';
 
   on(event: SimulationEvent): void {
     if (event.kind !== 'read-on') return;
@@ -11,7 +11,7 @@ export class ReadsEndAtTheHighWatermark implements Checker {
     if (end <= highWatermark) return;
     throw new Violation(
       this.invariant,
-      `${reader} got ${partition}@${end - 1}, and the high watermark was ${highWatermark}`,
+      `${reader} received ${partition}@${end - 1}, but the high watermark was ${highWatermark}`,
     );
   }
 }

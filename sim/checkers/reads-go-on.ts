@@ -6,7 +6,7 @@ import { type Checker, Violation } from './checker.ts';
  * Assumes logs without offset gaps.
  */
 export class ReadsGoOn implements Checker {
-  readonly invariant = 'reads neither go back nor skip';
+  readonly invariant = 'consumers neither repeat nor skip records';
 
   on(event: SimulationEvent): void {
     if (event.kind !== 'read-on') return;
@@ -14,7 +14,8 @@ export class ReadsGoOn implements Checker {
     if (first === position && end - first === count) return;
     throw new Violation(
       this.invariant,
-      `${reader} was at ${partition}@${position} and got ${count} records from ${first} to ${end - 1}`,
+      `${reader} fetched from ${partition}@${position}, but received ${count} records at offsets ` +
+        `${first} to ${end - 1}`,
     );
   }
 }

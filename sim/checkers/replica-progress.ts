@@ -39,5 +39,5 @@ export function endOf(batches: readonly LogBatch[]): number {
 }
 
 export function textOf({ offset, endOffset, leaderEpoch, crc }: LogBatch): string {
-  return `${offset}..${endOffset - 1} of epoch ${leaderEpoch} with checksum ${crc}`;
+  return `batch ${offset}..${endOffset - 1} (epoch ${leaderEpoch}, CRC ${crc})`;
 }

@@ -25,7 +25,8 @@ export class ReplicasAgree implements Checker {
       const { has, wants } = difference;
       throw new Violation(
         this.invariant,
-        `${partition} on ${replica.node} has ${textOf(has)}, where ${textOf(wants)} was committed`,
+        `${partition} on broker ${replica.node} has ${textOf(has)} instead of the committed ` +
+          `${textOf(wants)}`,
       );
     }
   }

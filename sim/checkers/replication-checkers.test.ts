@@ -56,15 +56,15 @@ function breaks(checker: Checker, ...events: readonly SimulationEvent[]): void {
   );
 }
 
-suite('the checkers of replication', () => {
-  test('notice a replica that has another record below its high watermark than one had before', () => {
+suite('replication checkers', () => {
+  test('detect a replica whose committed records differ from those committed earlier', () => {
     const before = replicas([1, 2], [], replica(1, 'abc', LEADS), replica(2, 'abx', { highWatermark: 2 }));
     holds(new ReplicasAgree(), before, replicas([2], [], replica(2, 'abcd', { kept: 2 })));
     breaks(new ReplicasAgree(), before, replicas([2], [], replica(2, 'abxd', { kept: 2 })));
     breaks(new ReplicasAgree(), before, replicas([2], [], replica(2, 'xbcd')));
   });
 
-  test('notice an in-sync replica that ends below the high watermark of its leader', () => {
+  test("detect an in-sync replica whose log ends below the leader's high watermark", () => {
     const short = (more: Partial<ReplicaFacts> = {}): SimulationEvent =>
       replicas([1, 2], [], replica(1, 'abc', LEADS), replica(2, 'ab', more));
     breaks(new HighWatermarkIsHeld(), short());
@@ -74,7 +74,7 @@ suite('the checkers of replication', () => {
     holds(new HighWatermarkIsHeld(), replicas([1, 2], [], waits, replica(2, 'ab')));
   });
 
-  test('notice a replica that may be elected and lacks what was committed, or has something else there', () => {
+  test('detect an electable replica with missing or different committed records', () => {
     const led = replicas([1, 2], [3], replica(1, 'abc', LEADS), replica(2, 'abcd'), replica(3, 'abc'));
     holds(new ElectableReplicasHoldAll(), led, replicas([2], [3], replica(2, 'abc'), replica(3, 'abc')));
     breaks(new ElectableReplicasHoldAll(), led, replicas([2], [3], replica(2, 'abc'), replica(3, 'ab')));
@@ -84,7 +84,7 @@ suite('the checkers of replication', () => {
     holds(new ElectableReplicasHoldAll(), led, replicas([2], [], replica(2, 'abc'), replica(3, '')));
   });
 
-  test('notice a fenced broker among the in-sync replicas, but for the last one without eligible replicas', () => {
+  test('detect a fenced broker in the ISR, except for the last member when ELR is disabled', () => {
     const fenced = replica(2, 'a', { isFenced: true });
     breaks(new FencedBrokersAreNotInSync(false), replicas([1, 2], [], replica(1, 'a'), fenced));
     holds(new FencedBrokersAreNotInSync(false), replicas([2], [], replica(1, 'a'), fenced));
@@ -92,7 +92,7 @@ suite('the checkers of replication', () => {
     holds(new FencedBrokersAreNotInSync(true), replicas([1], [2], replica(1, 'a'), fenced));
   });
 
-  test('notice a reader that goes back, skips, or misses a record in the middle', () => {
+  test('detect a consumer that repeats records, skips ahead or misses a record', () => {
     const read = (first: number, end: number, count = end - first): SimulationEvent => ({
       kind: 'read-on',
       reader: 'r',
@@ -109,7 +109,7 @@ suite('the checkers of replication', () => {
     breaks(new ReadsGoOn(), read(5, 8, 2));
   });
 
-  test('notice a reader that gets what is not on all in-sync replicas yet', () => {
+  test('detect a consumer that reads past the high watermark', () => {
     const read = (end: number): SimulationEvent => {
       const place = { reader: 'r', partition: 't-0', position: 5, first: 5 };
       return { kind: 'read-on', ...place, end, count: end - 5, highWatermark: 8 };
@@ -118,7 +118,7 @@ suite('the checkers of replication', () => {
     breaks(new ReadsEndAtTheHighWatermark(), read(9));
   });
 
-  test('hold records to what is promised of their partition', () => {
+  test('check durability only for partitions that must not lose records', () => {
     const record: RecordIdentity = { producer: 0, number: 0 };
     const facts = { isIdempotent: () => true, areOffsetsPromised: true, hasElr: true };
     const lose = (partition: string): void => {

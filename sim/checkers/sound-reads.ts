@@ -6,7 +6,7 @@ import { type Checker, Violation } from './checker.ts';
  * passed.
  */
 export class SoundReads implements Checker {
-  readonly invariant = 'what is read is sound';
+  readonly invariant = 'fetched batches are valid';
 
   on(event: SimulationEvent): void {
     if (event.kind === 'unsound') throw new Violation(this.invariant, `${event.partition}: ${event.detail}`);

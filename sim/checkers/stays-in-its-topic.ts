@@ -6,7 +6,7 @@ import { type Checker, Violation } from './checker.ts';
  * recreated topic with the same name.
  */
 export class StaysInItsTopic implements Checker {
-  readonly invariant = 'a record stays in its topic';
+  readonly invariant = 'a record appears in only one partition';
   readonly #home = new Map<string, PartitionName>();
 
   on(event: SimulationEvent): void {
@@ -19,6 +19,6 @@ export class StaysInItsTopic implements Checker {
     const home = this.#home.get(key);
     if (home === undefined) this.#home.set(key, partition);
     else if (home !== partition)
-      throw new Violation(this.invariant, `${key} was in ${home} and is in ${partition}`);
+      throw new Violation(this.invariant, `${key} appears in both ${home} and ${partition}`);
   }
 }

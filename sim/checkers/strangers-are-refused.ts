@@ -8,7 +8,7 @@ import { type Checker, Violation } from './checker.ts';
  * A broker restart resets both checks, because membership is only persisted once per generation.
  */
 export class StrangersAreRefused implements Checker {
-  readonly invariant = 'who is not a member is refused';
+  readonly invariant = 'requests from non-members are rejected';
   /** The `seq` at which each membership ended, keyed by group and member ID. */
   readonly #strangers = new Map<string, number>();
   /** The current static member and the `seq` of its join request, keyed by group and instance ID. */
@@ -53,7 +53,7 @@ export class StrangersAreRefused implements Checker {
       if (since !== undefined && since < ask.seq) {
         throw new Violation(
           this.invariant,
-          `${ask.api} #${ask.seq} of ${ask.memberId} was accepted, which was none since #${since}`,
+          `${ask.api} #${ask.seq} from ${ask.memberId} was accepted, but its membership ended at #${since}`,
         );
       }
     } else if (ask.api === 'commit') this.#checkOutsider(event);
@@ -99,7 +99,8 @@ export class StrangersAreRefused implements Checker {
       if (group === ask.group && fromSeq < ask.seq && untilMs > atMs)
         throw new Violation(
           this.invariant,
-          `commit #${ask.seq} from outside of ${group} was accepted, of which ${member} was a member`,
+          `commit #${ask.seq} without a member ID was accepted for group ${group}, although ` +
+            `${member} was a member`,
         );
     }
   }

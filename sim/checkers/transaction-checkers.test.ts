@@ -47,8 +47,8 @@ function breaks(checker: Checker, ...events: readonly SimulationEvent[]): void {
   );
 }
 
-suite('the checkers of transactions', () => {
-  test('notice a record that is read and that nobody has committed', () => {
+suite('transaction checkers', () => {
+  test('detect a read of an uncommitted record', () => {
     const read: SimulationEvent = { kind: 'observed', partition: 'a-0', offset: 0, record: A, durable: true };
     holds(new OnlyCommittedIsRead(), asked(1), read, audit('a-0', A));
     breaks(new OnlyCommittedIsRead(), read);
@@ -56,7 +56,7 @@ suite('the checkers of transactions', () => {
     breaks(new OnlyCommittedIsRead(), asked(1), told(1, false), read);
   });
 
-  test('notice a transaction of which a part is there, or that was committed and is not there', () => {
+  test('detect a partially visible transaction and a committed transaction that is missing', () => {
     const [whole, nothing] = [
       [audit('a-0', A), audit('b-0', B)],
       [audit('a-0'), audit('b-0')],
@@ -67,7 +67,7 @@ suite('the checkers of transactions', () => {
     breaks(new TransactionsAreWhole(), asked(1), told(1, true), ...nothing, offsets());
   });
 
-  test('notice what is consumed twice or never, and offsets without their transaction', () => {
+  test('detect input consumed twice or skipped, and offsets committed without their transaction', () => {
     const [whole, nothing] = [
       [audit('a-0', A), audit('b-0', B)],
       [audit('a-0'), audit('b-0')],

@@ -7,7 +7,7 @@ import { type Checker, Violation } from './checker.ts';
  * commit was acknowledged, all must be visible.
  */
 export class TransactionsAreWhole implements Checker {
-  readonly invariant = 'a transaction is visible whole or not at all';
+  readonly invariant = 'transactions are atomic';
   readonly #transactions = new Map<number, TransactionFacts>();
   readonly #committed = new Set<number>();
   readonly #found = new Set<string>();
@@ -27,10 +27,10 @@ export class TransactionsAreWhole implements Checker {
       if (lost.length === 0) return true;
       if (lost.length === records.length && !this.#committed.has(id)) return false;
       const first = lost[0] as (typeof lost)[number];
-      const what = `${first.partition} lacks ${first.key}`;
+      const what = `${first.partition} does not contain ${first.key}`;
       throw new Violation(
         this.invariant,
-        `of transaction ${id} ${lost.length} of ${records.length} records are not there: ${what}`,
+        `transaction ${id} is missing ${lost.length} of ${records.length} records: ${what}`,
       );
     });
   }
@@ -46,14 +46,15 @@ export class TransactionsAreWhole implements Checker {
         if (from !== position)
           throw new Violation(
             this.invariant,
-            `transaction ${id} has consumed from ${from} on for ${group}, and those before it up to ${position}`,
+            `transaction ${id} consumed from offset ${from} for group ${group}, but the preceding ` +
+              `transactions ended at ${position}`,
           );
         position = to;
       }
       if (position !== end)
         throw new Violation(
           this.invariant,
-          `${group} is at ${end}, and its transactions came to ${position}`,
+          `group ${group} committed offset ${end}, but its transactions consumed up to ${position}`,
         );
     }
   }

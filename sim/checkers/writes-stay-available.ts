@@ -24,7 +24,8 @@ export class WritesStayAvailable implements Checker {
     if (waitedMs <= limitMs || healthy.length < minInsyncReplicas) return;
     throw new Violation(
       this.invariant,
-      `${partition} on ${replicas.join(',')} has taken none for more than ${limitMs} ms during ${fault} on ${unhealthy.join(' and ') || 'no node'}`,
+      `${partition} on brokers ${replicas.join(',')} accepted no writes for more than ${limitMs} ms ` +
+        `during ${fault} on ${unhealthy.join(' and ') || 'no node'}`,
     );
   }
 }

@@ -10,7 +10,7 @@ import { simulate } from '../run.ts';
 export async function runTasks(
   tasks: Iterable<Task>,
   jobs: number,
-  onReport: (report: RunReport) => 'go on' | 'stop',
+  onReport: (report: RunReport) => 'continue' | 'stop',
 ): Promise<void> {
   const left = tasks[Symbol.iterator]();
   let stopped = false;
@@ -46,7 +46,7 @@ function runInChild(next: () => Task | null, take: (report: RunReport) => void):
       give();
     });
     child.on('exit', (code, signal) => {
-      if (running !== null) take(lost(running, `the process ended with ${signal ?? code}`));
+      if (running !== null) take(lost(running, `the worker process exited with ${signal ?? code}`));
       resolve();
     });
     give();
