@@ -15,7 +15,7 @@ const REACHED: Readonly<Record<string, RegExp>> = {
   'voter removed': /appends KRAFT_VOTERS \{(1|2):[^,]*, [23]:[^,]*\}/,
   'disk loss': /loses its disk/,
   'write failure': /a write failed/,
-  'loss of leadership': /leads epoch \d+ no more/,
+  'loss of leadership': /stops leading epoch \d+/,
   'power failure': /loses power/,
 };
 
@@ -42,7 +42,7 @@ test('a static quorum is upgraded to a dynamic one and then receives voter chang
       scenario: 'membership',
       print: (line) => {
         isUpgraded ||= /appends KRAFT_VERSION 1/.test(line);
-        if (isUpgraded && /is asked to (add|remove)/.test(line)) changed++;
+        if (isUpgraded && /receives a request to (add|remove)/.test(line)) changed++;
       },
     });
     if (scenario.cluster.kraftVersion === 0 && isUpgraded) upgraded++;

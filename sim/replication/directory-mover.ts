@@ -43,7 +43,7 @@ export class DirectoryMover {
       .then(
         ({ results }) => {
           const errorCode = results[0]?.partitions[0]?.errorCode;
-          world.note(`${what}: ${errorCode === ErrorCode.NONE ? 'begun' : errorCode}`);
+          world.note(`${what}: ${errorCode === ErrorCode.NONE ? 'started' : errorCode}`);
         },
         (error: Error) => {
           if (error instanceof ClientError) world.note(`${what}: ${error.message}`);
