@@ -11,8 +11,8 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 /**
- * For each argument NAME@BOOTSTRAP: creates the topic NAME with three partitions, aborts one transaction and
- * commits another, prints what a read_committed member of a group reads, and deletes the topic.
+ * For each argument NAME@BOOTSTRAP, creates the topic NAME with three partitions, aborts one transaction and
+ * commits another, prints what a read_committed group member consumes, and deletes the topic.
  */
 public class EveryBroker {
   private static final int PARTITIONS = 3;

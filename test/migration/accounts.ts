@@ -7,7 +7,7 @@ import type { History } from '../chaos/history.ts';
 import { sizedValue, type SizeMix } from '../harness/sized-records.ts';
 import { eventually, PATIENCE, sleep } from '../harness/wait.ts';
 
-/** A compacted topic whose segments are closed soon. */
+/** A compacted topic with segments that roll quickly. */
 export const ACCOUNTS = {
   name: 'accounts',
   partitions: 1,
@@ -20,7 +20,7 @@ export const ACCOUNTS = {
 } as const;
 
 const KEYS = 200;
-/** Share of the records that delete their key. */
+/** Fraction of records that are tombstones. */
 const TOMBSTONES = 0.05;
 const MIX: SizeMix = {
   classes: [
@@ -35,13 +35,16 @@ const REQUEST_TIMEOUT_MS = 5_000;
 const WAIT = { timeoutMs: 60_000, intervalMs: 1_000 };
 const POLL_MS = 500;
 
-/** What was written, by key: a number stands for its value, null for a deletion. */
+/** A produced record. Its value is derived from `number`, which is null for a tombstone. */
 interface Written {
   readonly key: string;
   readonly number: number | null;
 }
 
-/** Balances of accounts: the last one of each counts, and the cleaners remove the others. */
+/**
+ * Continuously updates account balances in a compacted topic and checks that compaction keeps the latest
+ * value of each key.
+ */
 export class AccountLoad {
   readonly #ports: ClientPorts;
   readonly #bootstrap: readonly string[];
@@ -50,12 +53,15 @@ export class AccountLoad {
   readonly #producer: Producer;
   readonly #timer: NodeJS.Timeout;
   readonly #byOffset = new Map<number, Written>();
-  /** Acknowledged as duplicates that the broker no longer remembers. */
+  /**
+   * Records acknowledged without an offset, because they were duplicates of batches that the broker no longer
+   * caches.
+   */
   readonly #placeless: Written[] = [];
   readonly #latest = new Map<string, number | null>();
   #next = 0;
 
-  /** The topic exists. */
+  /** The topic must already exist. */
   constructor(ports: ClientPorts, bootstrap: readonly string[], history: History, random: Random) {
     this.#ports = ports;
     this.#bootstrap = bootstrap;
@@ -70,15 +76,15 @@ export class AccountLoad {
     this.#timer = setInterval(() => this.#give(), EVERY_MS);
   }
 
-  /** Writes nothing new, and compares what is left with what was written. */
+  /** Stops producing and compares the compacted topic with the records written. */
   async finish(): Promise<void> {
     clearInterval(this.#timer);
     await eventually('all accounts are acknowledged', () => this.#producer.outstandingCount === 0, WAIT);
-    // The cleaners may still be at work.
+    // Compaction may still be in progress.
     await eventually('the accounts are compacted', async () => (await this.#read()) < this.#next, WAIT);
   }
 
-  /** Ends it as it is. */
+  /** Stops without verification. */
   close(): void {
     clearInterval(this.#timer);
     this.#producer.close();
@@ -101,7 +107,7 @@ export class AccountLoad {
     }
   }
 
-  /** Reads the whole topic and checks every record. @returns how many there are */
+  /** Reads and checks the entire topic. Returns the number of records. */
   async #read(): Promise<number> {
     const consumer = new Consumer(this.#ports, {
       bootstrap: this.#bootstrap,

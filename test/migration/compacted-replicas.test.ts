@@ -51,7 +51,7 @@ function marker(offset: number, type: 'COMMIT' | 'ABORT'): Buffer {
   return bytes;
 }
 
-/** What is found wrong in two replicas. */
+/** Writes the replicas to disk and returns the violations found by comparing them. */
 function compare(t: TestContext, ...replicas: readonly (readonly Buffer[])[]): string[] {
   const directory = temporaryDirectory('replicas');
   t.after(directory.remove);

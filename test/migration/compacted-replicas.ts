@@ -6,13 +6,13 @@ import { readRecords } from '../../src/records/reader.ts';
 import type { History } from '../chaos/history.ts';
 import { batchesIn, type ReplicaPlaces } from '../chaos/replica-logs.ts';
 
-/** What a key has last, by the key. */
+/** A fingerprint of the latest record of each key. */
 type Latest = ReadonlyMap<string, string>;
 
 /**
- * Compares what the replicas of compacted topics have last for each key: every node cleans its log when it
- * likes. The records are not compressed, and the nodes must have been stopped in good order.
- * @returns the number of keys
+ * Compares the latest record of each key across the replicas of compacted topics. The logs themselves may
+ * differ, because each node compacts independently. Requires uncompressed records and cleanly stopped nodes.
+ * @returns the number of keys.
  */
 export function compareCompacted(
   { ids, dataDirectoryOf }: ReplicaPlaces,
@@ -43,10 +43,10 @@ export function compareCompacted(
   return keyCount;
 }
 
-/** Offset and digest of the last value of each key that is not deleted. */
+/** Returns the offset and hash of the latest committed value of each key, omitting deleted keys. */
 function latestOf(path: string): Latest {
   const latest = new Map<string, { readonly offset: number; readonly value: Buffer | null }>();
-  /** What belongs to transactions that are open, by producer. */
+  /** Records of open transactions, by producer ID. */
   const open = new Map<number, (readonly [key: string, offset: number, value: Buffer | null])[]>();
   const take = (key: string, offset: number, value: Buffer | null): void => {
     if ((latest.get(key)?.offset ?? -1) < offset) latest.set(key, { offset, value });

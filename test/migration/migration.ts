@@ -21,27 +21,29 @@ import { TRANSACTIONS, TransactionLoad } from './transactions.ts';
 
 const NODES = 3;
 const TRANSACTORS = 2;
-/** Cleaners look for work often. */
+/** Makes the log cleaner run frequently. */
 const SETTINGS = { 'log.cleaner.backoff.ms': '1000' };
 const WAIT = { timeoutMs: 60_000, intervalMs: 250 };
 const IN_SYNC_TIMEOUT_MS = 60_000;
 const STOP_TIMEOUT_MS = 10_000;
 
-/** What the clients of a migration do at least between two of its steps. */
+/** Minimum client progress between two migration steps. */
 const PROGRESS = { records: 100, transactions: 5 };
 
-/** What a migration begins with. */
 export interface MigrationPlan {
   readonly program: NodeProgram;
-  /** Further programs that write. */
+  /** Additional third-party producers. */
   readonly clients?: readonly ForeignClient[];
-  /** As of the load. */
+  /** Passed to `Load.start`. */
   readonly pace?: number;
-  /** Runs three other nodes, 4 to 6, which are not started yet; the voters are in the log then. */
+  /** The program of three spare nodes (4 to 6), which are not started initially. Implies a dynamic quorum. */
   readonly successor?: NodeProgram;
 }
 
-/** A cluster of three nodes that change their programs while clients write, read, commit and abort. */
+/**
+ * A three-node cluster whose nodes switch between broker implementations while clients produce, consume and
+ * run transactions.
+ */
 export class Migration {
   readonly arena: Arena;
   readonly #t: TestContext;
@@ -68,7 +70,10 @@ export class Migration {
     });
   }
 
-  /** Starts the cluster and all clients, which are at work then; they are ended with the test. */
+  /**
+   * Starts the cluster and the clients, and waits until the clients make progress. Everything is stopped
+   * after the test.
+   */
   static async start(
     t: TestContext,
     { program, successor, clients = [], pace = 1 }: MigrationPlan,
@@ -107,8 +112,8 @@ export class Migration {
   }
 
   /**
-   * Has another program run each node, one after the other. After each, the first replica of every partition
-   * leads, and all clients go on, before `work` is called.
+   * Switches the nodes to `program` one at a time. After each node, restores the preferred leaders, waits for
+   * client progress, and calls `afterEachNode`.
    */
   async replaceAll(program: NodeProgram, work: () => Promise<void> = () => Promise.resolve()): Promise<void> {
     await replaceOneByOne(this.arena, program, this.#history, async () => {
@@ -119,7 +124,7 @@ export class Migration {
     });
   }
 
-  /** Kills a node, which comes back when others lead. */
+  /** Kills a node and restarts it after the clients have made progress without it. */
   async kill(id: number): Promise<void> {
     const { process } = this.arena.cluster.node(id);
     await process.kill();
@@ -130,7 +135,7 @@ export class Migration {
     this.tell(`node ${id} was killed`);
   }
 
-  /** Has the first replica of every partition lead. */
+  /** Moves leadership of every partition to its preferred replica. */
   async spreadLeaders(): Promise<void> {
     const areSpread = async (admin: Admin): Promise<boolean> => {
       await electLeaders(admin, 'preferred', null);
@@ -142,7 +147,7 @@ export class Migration {
     await eventually('the first replicas lead', () => this.arena.ask(areSpread), WAIT);
   }
 
-  /** Waits until every kind of client has done something more. */
+  /** Waits until the producers, transactional producers and consumers have all made progress. */
   async untilClientsGoOn(): Promise<void> {
     const records = this.#history.acknowledgedCount + PROGRESS.records;
     const transactions = this.#transactions.committedCount + PROGRESS.transactions;
@@ -159,7 +164,7 @@ export class Migration {
     this.#expectNothingWrong();
   }
 
-  /** Ends all clients and compares what they saw with what there is, on all nodes. */
+  /** Stops the clients and the nodes, and verifies the clients' history against all replicas. */
   async finish(): Promise<void> {
     await this.#transactions.finish();
     await this.#accounts.finish();
@@ -168,9 +173,9 @@ export class Migration {
     await this.arena.untilInSync(IN_SYNC_TIMEOUT_MS);
     this.tell('all records are there');
     const nodes = this.arena.cluster.nodes.filter(({ process }) => process.running);
-    // Apache Kafka waits for minutes for a controller to let it go, when the others are gone.
+    // Kafka's controlled shutdown waits for minutes once the quorum is gone, so ignore timeouts.
     await Promise.all(nodes.map(({ process }) => process.stop(STOP_TIMEOUT_MS).catch(() => undefined)));
-    // Apache Kafka renames what it takes for the log of a partition that the node should not have.
+    // Kafka adds this suffix to logs that it believes do not belong on the node.
     const strays = nodes.flatMap(({ id }) =>
       readdirSync(this.arena.dataDirectoryOf(id)).filter((name) => name.endsWith('-stray')),
     );
@@ -201,7 +206,7 @@ export class Migration {
     assert.deepEqual(this.#violations, []);
   }
 
-  /** Tells how far the migration is, for people. */
+  /** Reports the progress of the migration as a test diagnostic. */
   tell(what: string): void {
     const seconds = ((performance.now() - this.#startedMs) / 1000).toFixed(0);
     const programs = this.arena.cluster.nodes

@@ -17,7 +17,7 @@ import { MIXED, numberOfSized } from '../harness/sized-records.ts';
 import { PATIENCE, sleep } from '../harness/wait.ts';
 import { Transactor } from './transactor.ts';
 
-/** Topic that transactions write to. */
+/** The topic that the transactions write to. */
 export const TRANSACTIONS = { name: 'transactions', partitions: 3 } as const;
 
 const POLL_MS = 500;
@@ -29,7 +29,7 @@ interface Found {
   readonly record: RecordIdentity;
 }
 
-/** Producers with transactions, and a reader of what is committed. */
+/** Runs transactional producers and a read_committed consumer, and records their history. */
 export class TransactionLoad {
   readonly history: History;
   readonly #ports: ClientPorts;
@@ -39,7 +39,10 @@ export class TransactionLoad {
   readonly #reading: Promise<void>;
   #isStopped = false;
 
-  /** The topic exists. @param count of producers */
+  /**
+   * The topic must already exist.
+   * @param count the number of producers.
+   */
   constructor(ports: ClientPorts, bootstrap: readonly string[], count: number, random: Random) {
     this.history = new History([
       new OnlyCommittedIsRead(),
@@ -77,13 +80,12 @@ export class TransactionLoad {
     return this.#transactors.reduce((sum, one) => sum + one.committedCount, 0);
   }
 
-  /** For people. */
   get summary(): string {
     const abortedCount = this.#transactors.reduce((sum, one) => sum + one.abortedCount, 0);
     return `${this.committedCount} transactions committed, ${abortedCount} aborted`;
   }
 
-  /** Ends all transactions and checks what is left of them. */
+  /** Completes the open transactions, then audits the partitions and the committed offsets. */
   async finish(): Promise<void> {
     await Promise.all(this.#transactors.map((one) => one.stop()));
     this.#isStopped = true;
@@ -98,7 +100,7 @@ export class TransactionLoad {
     this.history.emit({ kind: 'offsets-audited', groups });
   }
 
-  /** Ends all as it is. */
+  /** Stops without verification. */
   close(): void {
     this.#isStopped = true;
     for (const one of this.#transactors) one.close();
@@ -113,7 +115,7 @@ export class TransactionLoad {
     consumer.close();
   }
 
-  /** Reads a partition up to where a transaction that is written last is read. */
+  /** Reads a partition up to its high watermark and adds the records to the history. */
   async #audit(partition: number): Promise<void> {
     const consumer = this.#consumer([partition]);
     const records: Found[] = [];

@@ -8,30 +8,30 @@ import type { History } from '../chaos/history.ts';
 import { MIXED, sizedValue } from '../harness/sized-records.ts';
 import { sleep } from '../harness/wait.ts';
 
-/** Longer than any run: a record that fails for good is an anomaly. */
+/** Longer than any run, so that a permanently failed record indicates a bug. */
 const DELIVERY_TIMEOUT_MS = 4 * 3600_000;
 const REQUEST_TIMEOUT_MS = 5_000;
-/** As long as brokers allow: a node that is away must not outlast it. */
+/** The brokers' maximum, so that a node outage does not cause a transaction timeout. */
 const TRANSACTION_TIMEOUT_MS = 900_000;
 const MAX_RECORDS = 30;
-/** Share of the transactions that are aborted. */
+/** Fraction of transactions that are aborted. */
 const ABORTED = 0.25;
 const PAUSE_MS = 200;
 const RETRY_MS = 200;
 
-/** Where transactions are written, and what they share. */
+/** State shared by all transactional producers of a load. */
 export interface TransactionPlace {
   readonly ports: ClientPorts;
   readonly bootstrap: readonly string[];
   readonly topic: string;
   readonly partitions: number;
-  /** Of transactions only. */
+  /** A history that contains only transactional events. */
   readonly history: History;
 }
 
 /**
- * Makes one transaction after the other, with records in several partitions and the offset of a group, which
- * goes up by one with each that is committed.
+ * Runs transactions in a loop. Each writes to several partitions and advances a group's committed offset by
+ * one.
  */
 export class Transactor {
   readonly group: string;
@@ -62,13 +62,13 @@ export class Transactor {
     this.#done = this.#run();
   }
 
-  /** Ends after the transaction that is open. */
+  /** Stops after the current transaction. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await this.#done;
   }
 
-  /** Ends it as it is. */
+  /** Stops immediately, abandoning the current transaction. */
   close(): void {
     this.#isStopped = true;
     this.#producer.close();
@@ -126,7 +126,7 @@ export class Transactor {
     this.#offset++;
   }
 
-  /** Asks again after errors that pass by themselves, as programs do. */
+  /** Retries on retriable errors, as an application would. */
   async #patiently(act: () => Promise<void>): Promise<void> {
     for (;;) {
       try {

@@ -6,15 +6,15 @@ import { LineProducer } from './line-producer.ts';
 import { verify } from './verify.ts';
 import type { Victim } from './victim.ts';
 
-/** A million in fifty kills. */
+/** Fifty kills cover a million records. */
 const KCAT_RECORDS_A_KILL = 20_000;
-/** So many that no kcat has sent them when the broker is killed. */
+/** Enough that kcat is still sending when the broker is killed. */
 const MORE_THAN_FITS = 100_000;
-/** To each producer before a kill, and after it. */
+/** Records sent to each producer before a kill, and again while the broker is down. */
 const JAVA_RECORDS_A_KILL = 300;
 /** `batch.size` of each Java producer. */
 const JAVA_BATCH_BYTES = [1_000, 16_384, 262_144, 1_000_000];
-/** Beside the defaults: batches fill, and nothing is given up while the broker is away. */
+/** Overrides that let batches fill up and keep the producer retrying while the broker is down. */
 const JAVA_PROPERTIES = {
   'linger.ms': 20,
   retries: 2_147_483_647,
@@ -23,7 +23,7 @@ const JAVA_PROPERTIES = {
   'max.block.ms': 600_000,
 };
 
-/** A topic of one partition that must hold the records by their numbers, each once and in order. */
+/** A single-partition topic in which every record's number must equal its offset. */
 class NumberedLog {
   readonly topic: string;
   readonly mix: SizeMix;
@@ -34,7 +34,10 @@ class NumberedLog {
     this.mix = mix;
   }
 
-  /** @param leastEnd records that are known to be acknowledged @throws Error that says what is wrong */
+  /**
+   * @param minEndOffset the number of records known to be acknowledged.
+   * @throws Error describing the first violation.
+   */
   async verify(bootstrap: string, leastEnd = 0): Promise<void> {
     const expectation = {
       topic: this.topic,
@@ -56,8 +59,8 @@ class NumberedLog {
 }
 
 /**
- * kcat with its default settings writes and ends, which it does when all is acknowledged; then the broker is
- * killed under another kcat, which ends with it. @returns a sentence with the figures
+ * In each round, one kcat with default settings runs to completion, so all its records are acknowledged. The
+ * broker is then killed while a second kcat is producing. Returns a summary.
  */
 export async function killUnderKcat(victim: Victim, kills: number, random: Random): Promise<string> {
   const kcat = findTool('kcat');
@@ -74,7 +77,7 @@ export async function killUnderKcat(victim: Victim, kills: number, random: Rando
     await producer.feed(KCAT_RECORDS_A_KILL);
     await producer.finish();
     const other = writeTo(interrupted);
-    // It ends in the midst of that, as kcat does without a broker.
+    // kcat exits mid-stream when it loses the broker.
     const fed = other.feed(MORE_THAN_FITS).catch(() => undefined);
     await victim.killAfter(random.between(20, 300));
     other.dispose();
@@ -89,8 +92,8 @@ export async function killUnderKcat(victim: Victim, kills: number, random: Rando
 }
 
 /**
- * Apache Kafka's Java producers with batches of a kilobyte to a megabyte write all the time. @returns a
- * sentence with the figures
+ * Kills the broker while Java producers write continuously with batch sizes from 1 KB to 1 MB. Returns a
+ * summary.
  */
 export async function killUnderJava(victim: Victim, kills: number, random: Random): Promise<string> {
   const tools = await KafkaTools.provide();
@@ -117,7 +120,7 @@ export async function killUnderJava(victim: Victim, kills: number, random: Rando
         Promise.all(producers.map(({ lines }) => lines.feed(JAVA_RECORDS_A_KILL)));
       await feedAll();
       let fed: Promise<unknown> = Promise.resolve();
-      // What comes together while there is no broker makes the largest batches.
+      // Records that accumulate while the broker is down produce the largest batches.
       await victim.killAfter(random.below(random.pick([30, 300, 1000])), () => void (fed = feedAll()));
       await fed;
       for (const { log } of producers) await log.verify(bootstrap);

@@ -3,15 +3,15 @@ import { once } from 'node:events';
 import process from 'node:process';
 import { type SizeMix, sizedValue } from '../harness/sized-records.ts';
 
-/** Bytes that are given to the program at once. */
+/** Approximate size of each write to the program's stdin. */
 const PIECE_BYTES = 256 * 1024;
 const KEPT_OUTPUT = 4_000;
-/** What kcat and Kafka's console producer say of a record that they gave up on; their exit code is 0. */
+/** kcat and Kafka's console producer print this when they give up on a record, but still exit with code 0. */
 const GAVE_UP = /Delivery failed|Error when sending message/;
 
 /**
- * A foreign producer as a process that sends each line of its input as a record, fed with the records
- * `sizedValue` gives by their numbers.
+ * Drives a third-party producer process that sends each input line as a record. The values come from
+ * `sizedValue`.
  */
 export class LineProducer {
   readonly #command: string;
@@ -24,8 +24,8 @@ export class LineProducer {
   #hasGivenUp = false;
 
   /**
-   * @param options `firstNumber` of the first record to be sent, default 0; `keyOf` gives what stands before
-   * the value of a record in its line
+   * @param options `firstNumber` is the number of the first record (default 0). `keyOf` returns the text that
+   * precedes the value on each line.
    */
   constructor(
     command: string,
@@ -45,31 +45,31 @@ export class LineProducer {
         this.#hasGivenUp ||= GAVE_UP.test(this.#output);
         this.#output = this.#output.slice(-KEPT_OUTPUT);
       });
-    // The exit code tells of a program that closed its input early.
+    // Ignore EPIPE; the exit code reports an early exit.
     child.stdin.on('error', () => undefined);
     this.#exit = new Promise((resolve) => {
       child.once('error', () => resolve(null));
       child.once('close', (code) => resolve(code));
     });
-    // A run that dies must not leave it behind.
+    // Do not leave the child running if this process crashes.
     const end = (): void => void child.kill('SIGKILL');
     process.once('exit', end);
     child.once('close', () => process.off('exit', end));
   }
 
-  /** Records given so far, with those before `firstNumber`. */
+  /** The number of the next record, which includes the `firstNumber` offset. */
   get count(): number {
     return this.#next;
   }
 
-  /** True once it has ended, or has given up on a record. */
+  /** Whether the process has exited or failed to deliver a record. */
   get hasFailed(): boolean {
     return this.#hasGivenUp || this.#child.exitCode !== null || this.#child.signalCode !== null;
   }
 
   /**
-   * Gives it `count` more records; resolves once it has taken them, which waits for the broker when its
-   * buffers are full. @throws Error when it has ended
+   * Writes `count` more records to stdin, waiting under backpressure.
+   * @throws Error if the process has exited.
    */
   async feed(count: number): Promise<void> {
     const end = this.#next + count;
@@ -88,14 +88,15 @@ export class LineProducer {
   }
 
   /**
-   * Ends its input and waits until it has sent everything. @throws Error unless it says that all went well
+   * Closes stdin and waits for the process to exit.
+   * @throws Error if it fails or did not deliver a record.
    */
   async finish(): Promise<void> {
     this.#child.stdin?.end();
     if ((await this.#exit) !== 0 || this.#hasGivenUp) throw this.#failed('failed');
   }
 
-  /** Ends it as it is. */
+  /** Kills the process. */
   dispose(): void {
     this.#child.kill('SIGKILL');
   }

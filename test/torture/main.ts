@@ -1,7 +1,7 @@
-// Kills the built broker with SIGKILL again and again while producers write to it on the real disk, and looks
-// each time whether everything acknowledged is there.
+// Repeatedly kills the built broker with SIGKILL while producers write to a real disk, and verifies after
+// each restart that no acknowledged record was lost.
 //
-//     npm run torture -- [--client own|kcat|java] [--kills 200] [--seed N]
+// Usage: npm run torture -- [--client own|kcat|java] [--kills 200] [--seed N]
 import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -13,7 +13,7 @@ import { killUnderJava, killUnderKcat } from './foreign.ts';
 import { killUnderOwnClient } from './own.ts';
 import { Victim } from './victim.ts';
 
-/** Segments roll often; nothing is deleted, so that all of it can be looked at. */
+/** Frequent snapshots and checkpoints, and unlimited retention so that every record can be verified. */
 const BROKER_SETTINGS = {
   'num.partitions': '1',
   'log.index.interval.bytes': '4096',
@@ -23,7 +23,7 @@ const BROKER_SETTINGS = {
   'log.flush.offset.checkpoint.interval.ms': '1000',
 };
 
-/** Who writes, and into segments of how many bytes. */
+/** The scenario and segment size for each value of `--client`. */
 const CLIENTS = {
   own: { kill: killUnderOwnClient, segmentBytes: 4_000_000 },
   kcat: { kill: killUnderKcat, segmentBytes: 16_000_000 },

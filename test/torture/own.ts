@@ -3,7 +3,7 @@ import { createTopics, withClient } from '../harness/node-content.ts';
 import type { Victim } from './victim.ts';
 import { Writer, type WriterPlan } from './writer.ts';
 
-/** Topics by the configs that make their logs different. */
+/** Topic configs by topic name. */
 const TOPICS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   plain: {},
   flushed: { 'flush.messages': '1' },
@@ -36,8 +36,8 @@ const PLANS: readonly WriterPlan[] = [
 ];
 
 /**
- * Producers of the project's own client, which tells of each record when it is acknowledged, write all the
- * time. @returns a sentence with the figures
+ * Kills the broker while built-in producers write continuously and track each acknowledgement. Returns a
+ * summary.
  */
 export async function killUnderOwnClient(victim: Victim, kills: number, random: Random): Promise<string> {
   const { port, bootstrap } = victim.process;

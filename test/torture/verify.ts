@@ -3,25 +3,25 @@ import { realPorts } from '../harness/own-client.ts';
 import { numberOfSized, type SizeMix } from '../harness/sized-records.ts';
 import { PATIENCE } from '../harness/wait.ts';
 
-/** Without any progress. */
+/** Maximum time without progress. */
 const TIMEOUT_MS = 60_000;
-/** Records that are looked at once more: a crash must not change them. */
+/** Number of verified records that are read again, to check that a crash did not change them. */
 const OVERLAP = 50;
 
-/** What a partition must hold. */
+/** The expected content of a partition. */
 export interface Expectation {
   readonly topic: string;
   readonly partition: number;
   readonly mix: SizeMix;
-  /** The number that must stand at an offset where `found` stands. */
+  /** Returns the record number expected at `offset`, given that `found` was read there. */
   readonly wanted: (offset: number, found: number) => number;
 }
 
 /**
- * Reads a partition from a little before `verifiedEnd` to its present end and compares: every record must be
- * whole, at the next offset, and the wanted one.
- * @returns offset up to which all is right
- * @throws Error that says what is wrong
+ * Reads a partition from slightly before `verifiedEnd` to its current end. Every record must be intact, have
+ * the next offset and have the expected number.
+ * @returns the new verified end offset.
+ * @throws Error describing the first violation.
  */
 export async function verify(
   { topic, partition, mix, wanted }: Expectation,

@@ -1,14 +1,14 @@
 import type { Random } from '../../src/base/random.ts';
 import type { BrokerProcess } from '../harness/broker-process.ts';
 
-/** Share of the starts that are killed before they are done. */
+/** Fraction of restarts that are killed during startup. */
 const KILLED_STARTS = 0.15;
 
-/** The broker that is killed with SIGKILL and started again. */
+/** Kills a broker with SIGKILL and restarts it. */
 export class Victim {
   readonly process: BrokerProcess;
   readonly #random: Random;
-  /** Starts that were killed, too. */
+  /** Number of kills during startup so far. */
   killedStarts = 0;
 
   constructor(process: BrokerProcess, random: Random) {
@@ -17,8 +17,8 @@ export class Victim {
   }
 
   /**
-   * Kills it after so many ms, calls `whileDown`, and brings it up again; now and then that start is killed
-   * as well.
+   * Kills the broker after `delayMs`, calls `whileDown`, and restarts it. Occasionally kills it again during
+   * that startup.
    */
   async killAfter(delayMs: number, whileDown: () => void = () => undefined): Promise<void> {
     await pause(delayMs);

@@ -4,28 +4,26 @@ import { realPorts } from '../harness/own-client.ts';
 import { MIXED, sizedValue } from '../harness/sized-records.ts';
 import { verify } from './verify.ts';
 
-/** How one producer writes, alone, to a partition of its own. */
+/** Settings of a producer that is the only writer of its partition. */
 export interface WriterPlan {
   readonly topic: string;
   readonly partition: number;
   readonly acks: -1 | 1;
   readonly idempotent: boolean;
   readonly compression: CompressionCodec;
-  /** Records under way at most. */
+  /** Maximum number of records in flight. */
   readonly window: number;
-  /** Size at which a batch is closed; a larger record is a batch of its own. */
+  /** Size at which a batch is closed. A larger record gets its own batch. */
   readonly batchBytes: number;
 }
 
-/**
- * Writes numbered records through everything that happens to the broker, and remembers what was acknowledged.
- */
+/** Produces numbered records across broker crashes and tracks the acknowledgements. */
 export class Writer {
   readonly plan: WriterPlan;
-  /** Number of the record by the offset that it was acknowledged at; what was verified is taken out. */
+  /** Record numbers by acknowledged offset. Entries are removed once verified. */
   readonly acknowledged = new Map<number, number>();
   acknowledgedCount = 0;
-  /** The first record that failed for good: none may. */
+  /** The first permanent delivery failure, which fails the run. */
   failure: Error | null = null;
   readonly #ports = realPorts();
   readonly #producer: Producer;
@@ -49,7 +47,7 @@ export class Writer {
     });
   }
 
-  /** Writes until `stop`. */
+  /** Starts producing until `stop` is called. */
   start(): void {
     this.#give();
   }
@@ -65,7 +63,7 @@ export class Writer {
           this.failure ??= error;
         } else {
           this.acknowledgedCount++;
-          // A duplicate that the broker no longer remembers has no offset.
+          // A duplicate of a batch that the broker no longer caches is acknowledged without an offset.
           if (offset >= 0) this.acknowledged.set(offset, number);
         }
         if (this.#underWay === 0) this.#drained?.();
@@ -74,7 +72,7 @@ export class Writer {
     }
   }
 
-  /** Writes nothing new, and waits until all that is under way is acknowledged. */
+  /** Stops producing and waits for all in-flight records. */
   async stop(): Promise<void> {
     this.#stopped = true;
     if (this.#underWay > 0) await new Promise<void>((resolve) => (this.#drained = resolve));
@@ -83,10 +81,11 @@ export class Writer {
   }
 
   /**
-   * Looks at what the partition has got since `verifiedEnd`. What was acknowledged before the call must be
-   * there, at its offset; of an idempotent writer the record at each offset is that of the same number: none
-   * is missing, doubled or out of place. @returns offset up to which all is right @throws Error that says
-   * what is wrong
+   * Verifies the records appended since `verifiedEnd`. Every record acknowledged before the call must be at
+   * its offset. For an idempotent writer, each record's number must also equal its offset, which rules out
+   * gaps, duplicates and reordering.
+   * @returns the new verified end offset.
+   * @throws Error describing the first violation.
    */
   async verify(bootstrap: string, verifiedEnd: number): Promise<number> {
     const { topic, partition, idempotent } = this.plan;
