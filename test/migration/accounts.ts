@@ -79,7 +79,11 @@ export class AccountLoad {
   /** Stops producing and compares the compacted topic with the records written. */
   async finish(): Promise<void> {
     clearInterval(this.#timer);
-    await eventually('all accounts are acknowledged', () => this.#producer.outstandingCount === 0, WAIT);
+    await eventually(
+      'all account updates are acknowledged',
+      () => this.#producer.outstandingCount === 0,
+      WAIT,
+    );
     // Compaction may still be in progress.
     await eventually('the accounts are compacted', async () => (await this.#read()) < this.#next, WAIT);
   }
@@ -102,7 +106,7 @@ export class AccountLoad {
         if (error === null && offset < 0) this.#placeless.push(written);
         else if (error === null) this.#byOffset.set(offset, written);
         else if (error.reason !== 'CLOSED')
-          this.#history.report('no record fails for good', `${key} in ${ACCOUNTS.name}: ${error.message}`);
+          this.#history.report('no record fails permanently', `${key} in ${ACCOUNTS.name}: ${error.message}`);
       });
     }
   }
@@ -127,21 +131,23 @@ export class AccountLoad {
     let count = 0;
     const deadlineMs = performance.now() + WAIT.timeoutMs * PATIENCE;
     while (end() < 0 || consumer.position(ACCOUNTS.name, 0) < end()) {
-      if (performance.now() > deadlineMs) throw new Error(`${ACCOUNTS.name} cannot be read to its end`);
+      if (performance.now() > deadlineMs) throw new Error(`timed out reading ${ACCOUNTS.name}`);
       for (const { offset, key, value } of await this.#fetch(consumer)) {
         const name = key?.toString() ?? '';
         const written =
           this.#byOffset.get(offset) ??
           this.#placeless.find((one) => one.key === name && isValueOf(one, value));
         if (written?.key !== name || !isValueOf(written, value))
-          this.#fail(`at ${offset} is another record than was acknowledged there`);
+          this.#fail(`the record at offset ${offset} differs from the acknowledged record`);
         found.set(name, written?.number ?? null);
         count++;
       }
     }
     for (const [key, number] of this.#latest)
       if ((found.get(key) ?? null) !== number)
-        this.#fail(`${key} is ${found.get(key) ?? 'deleted'}, and ${number ?? 'its deletion'} was last`);
+        this.#fail(
+          `${key} is ${found.get(key) ?? 'deleted'}, but the last write was ${number ?? 'a tombstone'}`,
+        );
     return count;
   }
 
@@ -157,7 +163,7 @@ export class AccountLoad {
   }
 
   #fail(detail: string): void {
-    this.#history.report('the last record of a key is kept', `${ACCOUNTS.name}: ${detail}`);
+    this.#history.report('compaction keeps the latest record of each key', `${ACCOUNTS.name}: ${detail}`);
   }
 }
 

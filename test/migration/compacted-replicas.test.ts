@@ -13,7 +13,7 @@ import { compareCompacted } from './compacted-replicas.ts';
 const compute = new FastCompute();
 const PRODUCER = { producerId: 5, producerEpoch: 0 };
 
-test('replicas that were cleaned at different times are equal when each key has the same value last', (t) => {
+test('replicas compacted at different times are equal if each key has the same latest record', (t) => {
   const [old, young, gone] = [record(0, 'a', '1'), record(1, 'a', '2'), record(2, 'b', null)];
   assert.deepEqual(compare(t, [old, young, record(3, 'b', '3')], [young, record(3, 'b', '3')]), []);
   assert.deepEqual(compare(t, [old, young, gone], [young]), []);
@@ -23,7 +23,7 @@ test('replicas that were cleaned at different times are equal when each key has 
   assert.equal(compare(t, [young, gone], [young, record(2, 'b', '3')]).length, 1);
 });
 
-test('what a transaction has written counts once it is committed', (t) => {
+test('transactional records are compared only after they are committed', (t) => {
   const [before, within] = [record(0, 'a', '1'), record(1, 'a', '2', true)];
   assert.deepEqual(compare(t, [before, within, marker(2, 'ABORT')], [before, marker(2, 'ABORT')]), []);
   assert.deepEqual(compare(t, [before, within], [before]), []);

@@ -35,7 +35,7 @@ export function compareCompacted(
       if (key === undefined) continue;
       const what = `"${first.get(key)}" on node ${firstId} and "${other.get(key)}" on node ${id}`;
       history.report(
-        'all replicas have the same of each key',
+        'all replicas have the same latest record for each key',
         `${name} differs in ${differences.length} keys: ${JSON.stringify(key)} is ${what}`,
       );
     }

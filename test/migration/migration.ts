@@ -107,7 +107,7 @@ export class Migration {
     const load = await Load.start(arena, history, { clients, random: random.fork(), pace });
     const migration = new Migration(t, arena, history, load, random);
     await migration.untilClientsGoOn();
-    migration.tell('all clients are at work');
+    migration.tell('all clients are running');
     return migration;
   }
 
@@ -119,7 +119,7 @@ export class Migration {
     await replaceOneByOne(this.arena, program, this.#history, async () => {
       await this.spreadLeaders();
       await this.untilClientsGoOn();
-      this.tell('in sync and used');
+      this.tell('node replaced and in sync');
       await work();
     });
   }
@@ -132,7 +132,7 @@ export class Migration {
     await process.start();
     await this.arena.untilInSync(IN_SYNC_TIMEOUT_MS);
     await this.spreadLeaders();
-    this.tell(`node ${id} was killed`);
+    this.tell(`node ${id} was killed and restarted`);
   }
 
   /** Moves leadership of every partition to its preferred replica. */
@@ -144,7 +144,7 @@ export class Migration {
         partitions.every(({ leader, replicas }) => leader === replicas[0]),
       );
     };
-    await eventually('the first replicas lead', () => this.arena.ask(areSpread), WAIT);
+    await eventually('all preferred replicas are leaders', () => this.arena.ask(areSpread), WAIT);
   }
 
   /** Waits until the producers, transactional producers and consumers have all made progress. */
@@ -153,7 +153,7 @@ export class Migration {
     const transactions = this.#transactions.committedCount + PROGRESS.transactions;
     const commits = this.#history.commitCount;
     await eventually(
-      'all clients go on',
+      'all clients make progress',
       () =>
         this.#violations.length > 0 ||
         (this.#history.acknowledgedCount >= records &&
@@ -171,7 +171,7 @@ export class Migration {
     await this.#load.finish();
     this.#expectNothingWrong();
     await this.arena.untilInSync(IN_SYNC_TIMEOUT_MS);
-    this.tell('all records are there');
+    this.tell('all records verified');
     const nodes = this.arena.cluster.nodes.filter(({ process }) => process.running);
     // Kafka's controlled shutdown waits for minutes once the quorum is gone, so ignore timeouts.
     await Promise.all(nodes.map(({ process }) => process.stop(STOP_TIMEOUT_MS).catch(() => undefined)));

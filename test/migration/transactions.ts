@@ -125,7 +125,10 @@ export class TransactionLoad {
     while (end() < 0 || consumer.position(topic, partition) < end()) {
       if (performance.now() > deadlineMs) {
         const place = `${consumer.position(topic, partition)} of ${end()}`;
-        this.history.report('what is committed can be read', `${topic}-${partition} is read up to ${place}`);
+        this.history.report(
+          'committed records are readable',
+          `${topic}-${partition} was read only up to offset ${place}`,
+        );
         break;
       }
       await this.#poll(consumer, (_, found) => records.push(found));
@@ -153,11 +156,15 @@ export class TransactionLoad {
           if (record !== null && numberOfSized(value, MIXED) === record.number)
             take(name, { offset, record });
           else
-            this.history.emit({ kind: 'unsound', partition: name, detail: `${offset} was never written so` });
+            this.history.emit({
+              kind: 'unsound',
+              partition: name,
+              detail: `the record at offset ${offset} was never written`,
+            });
         }
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
-      if (!error.retriable) this.history.report('clients see only errors that pass', error.message);
+      if (!error.retriable) this.history.report('clients see only retriable errors', error.message);
       await sleep(POLL_MS);
     }
   }

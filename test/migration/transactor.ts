@@ -81,7 +81,7 @@ export class Transactor {
       } catch (error) {
         if (!(error instanceof ClientError)) throw error;
         if (error.reason === 'CLOSED') return;
-        this.#place.history.report('clients see only errors that pass', `${this.group}: ${error.message}`);
+        this.#place.history.report('clients see only retriable errors', `${this.group}: ${error.message}`);
         return;
       }
       await sleep(PAUSE_MS);

@@ -47,14 +47,16 @@ class NumberedLog {
     };
     this.verifiedEnd = await verify(expectation, bootstrap, this.verifiedEnd);
     if (this.verifiedEnd < leastEnd)
-      throw new Error(`${this.topic} ends at ${this.verifiedEnd}, and ${leastEnd} records were acknowledged`);
+      throw new Error(
+        `${this.topic} ends at offset ${this.verifiedEnd}, but ${leastEnd} records were acknowledged`,
+      );
   }
 
   async verifyAll(bootstrap: string, count: number): Promise<void> {
     this.verifiedEnd = 0;
     await this.verify(bootstrap, count);
     if (this.verifiedEnd > count)
-      throw new Error(`${this.topic} holds ${this.verifiedEnd} records, and ${count} were sent`);
+      throw new Error(`${this.topic} has ${this.verifiedEnd} records, but only ${count} were sent`);
   }
 }
 
@@ -84,11 +86,14 @@ export async function killUnderKcat(victim: Victim, kills: number, random: Rando
     await fed;
     await whole.verify(bootstrap, producer.count);
     await interrupted.verify(bootstrap);
-    if (kill % 10 === 0) console.log(`${kill} kills, ${whole.verifiedEnd} records, all there`);
+    if (kill % 10 === 0) console.log(`${kill} kills, ${whole.verifiedEnd} records verified`);
   }
   await whole.verifyAll(bootstrap, kills * KCAT_RECORDS_A_KILL);
   await interrupted.verifyAll(bootstrap, interrupted.verifiedEnd);
-  return `${whole.verifiedEnd} records that kcat wrote with default settings are there, in order, each once, and ${interrupted.verifiedEnd} of those that it was writing`;
+  return (
+    `verified ${whole.verifiedEnd} records from completed kcat runs and ${interrupted.verifiedEnd} from ` +
+    'interrupted runs, in order and without duplicates'
+  );
 }
 
 /**
@@ -125,7 +130,7 @@ export async function killUnderJava(victim: Victim, kills: number, random: Rando
       await fed;
       for (const { log } of producers) await log.verify(bootstrap);
       if (kill % 10 === 0)
-        console.log(`${kill} kills, ${producers[0]?.lines.count} records of each, all there`);
+        console.log(`${kill} kills, ${producers[0]?.lines.count} records verified per producer`);
     }
     await Promise.all(producers.map(({ lines }) => lines.finish()));
     for (const { log, lines } of producers) await log.verifyAll(bootstrap, lines.count);
@@ -133,5 +138,8 @@ export async function killUnderJava(victim: Victim, kills: number, random: Rando
     for (const { lines } of producers) lines.dispose();
   }
   const count = producers.reduce((sum, { lines }) => sum + lines.count, 0);
-  return `${count} records of Java producers with batches of up to ${JAVA_BATCH_BYTES.join(', ')} bytes are there, in order, each once`;
+  return (
+    `verified ${count} records from Java producers with batch sizes of ` +
+    `${JAVA_BATCH_BYTES.join(', ')} bytes, in order and without duplicates`
+  );
 }

@@ -82,7 +82,7 @@ export class LineProducer {
         bytes += value.length;
       }
       const input = this.#child.stdin;
-      if (input === null || this.#child.exitCode !== null) throw this.#failed('ended early');
+      if (input === null || this.#child.exitCode !== null) throw this.#failed('exited early');
       if (!input.write(Buffer.concat(lines))) await Promise.race([once(input, 'drain'), this.#exit]);
     }
   }

@@ -44,7 +44,8 @@ async function torture(client: ClientName, kills: number, random: Random): Promi
     const result = await kill(victim, kills, random);
     const seconds = ((performance.now() - startedMs) / 1000).toFixed(0);
     console.log(
-      `${kills} kills under load and ${victim.killedStarts} during a start, in ${seconds} s: ${result}, and the logs loaded each time`,
+      `${kills} kills under load and ${victim.killedStarts} during startup in ${seconds} s, with ` +
+        `successful log recovery each time: ${result}`,
     );
   } finally {
     await broker.process.dispose();
@@ -67,8 +68,8 @@ const { values } = parseArgs({
 const seed = values.seed === undefined ? randomInt(2 ** 31) : Number(values.seed);
 const kills = Number(values.kills);
 if (!Number.isSafeInteger(kills) || kills < 1 || !Number.isSafeInteger(seed))
-  fail('--kills must be a whole number above 0, --seed a whole number');
+  fail('--kills must be a positive integer and --seed must be an integer');
 const client = (Object.keys(CLIENTS) as ClientName[]).find((name) => name === values.client);
-if (client === undefined) fail(`--client is one of ${Object.keys(CLIENTS).join(', ')}`);
+if (client === undefined) fail(`--client must be one of ${Object.keys(CLIENTS).join(', ')}`);
 console.log(`seed ${seed}`);
 await torture(client, kills, new Random(seed));

@@ -48,7 +48,7 @@ export async function killUnderOwnClient(victim: Victim, kills: number, random: 
   const verifyAll = async (): Promise<void> => {
     for (const writer of writers) {
       if (writer.failure !== null)
-        throw new Error(`a record of ${writer.plan.topic} failed`, { cause: writer.failure });
+        throw new Error(`delivery to ${writer.plan.topic} failed`, { cause: writer.failure });
       verified.set(writer, await writer.verify(bootstrap, verified.get(writer) ?? 0));
     }
   };
@@ -57,11 +57,11 @@ export async function killUnderOwnClient(victim: Victim, kills: number, random: 
   for (let kill = 1; kill <= kills; kill++) {
     await victim.killAfter(random.between(20, random.pick([100, 400, 1500])));
     await verifyAll();
-    if (kill % 20 === 0) console.log(`${kill} kills, ${total()} records acknowledged, all there`);
+    if (kill % 20 === 0) console.log(`${kill} kills, ${total()} acknowledged records verified`);
   }
   await Promise.all(writers.map((writer) => writer.stop()));
   verified.clear();
   await verifyAll();
   const records = [...verified.values()].reduce((sum, end) => sum + end, 0);
-  return `all of ${total()} acknowledged records are there (${records} in all)`;
+  return `verified all ${total()} acknowledged records (${records} in the logs)`;
 }

@@ -36,16 +36,16 @@ export async function verify(
   let deadlineMs = performance.now() + TIMEOUT_MS * PATIENCE;
   try {
     for (let end = -1; end < 0 || next < end; ) {
-      if (performance.now() > deadlineMs) throw new Error(`${name} cannot be read past ${next}`);
+      if (performance.now() > deadlineMs) throw new Error(`${name}: timed out reading at offset ${next}`);
       for (const { records } of await consumer.fetch(500)) {
         if (records.length > 0) deadlineMs = performance.now() + TIMEOUT_MS * PATIENCE;
         for (const { offset, value } of records) {
-          if (offset !== next) throw new Error(`${name}: offset ${offset} came where ${next} was due`);
+          if (offset !== next) throw new Error(`${name}: expected offset ${next}, got ${offset}`);
           const number = numberOfSized(value, mix);
-          if (number === null)
-            throw new Error(`${name}: the record at ${offset} is not one that was written`);
+          if (number === null) throw new Error(`${name}: the record at offset ${offset} is corrupt`);
           const due = wanted(offset, number);
-          if (number !== due) throw new Error(`${name}: record ${number} at ${offset} in place of ${due}`);
+          if (number !== due)
+            throw new Error(`${name}: expected record ${due} at offset ${offset}, got record ${number}`);
           next++;
         }
       }
@@ -56,6 +56,6 @@ export async function verify(
     await close();
   }
   if (next < verifiedEnd)
-    throw new Error(`${name} ends at ${next}, and records up to ${verifiedEnd} were there`);
+    throw new Error(`${name} ends at offset ${next}, but previously reached ${verifiedEnd}`);
   return next;
 }

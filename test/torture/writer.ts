@@ -99,7 +99,8 @@ export class Writer {
     const end = await verify({ topic, partition, mix: MIXED, wanted }, bootstrap, verifiedEnd);
     for (const [offset, number] of due)
       throw new Error(
-        `${topic}-${partition}: record ${number}, acknowledged at ${offset}, is lost (the end is ${end})`,
+        `${topic}-${partition}: record ${number}, acknowledged at offset ${offset}, was lost (end ` +
+          `offset ${end})`,
       );
     return end;
   }
