@@ -1,7 +1,7 @@
 /**
- * A compacted log, cleaned again and again while it is written, cut, and shortened at its start, on a machine
- * that goes down at any operation of its disk. What it holds is compared with all that was ever written to
- * it.
+ * Simulates a compacted log that is cleaned repeatedly while it is appended to, truncated and prefix-deleted,
+ * on a machine that can crash at any disk operation. The log's contents are compared with the full write
+ * history.
  */
 import { assert } from '../src/base/assert.ts';
 import { ErrorCode } from '../src/base/errors.ts';
@@ -33,26 +33,26 @@ import type { World } from './world.ts';
 
 const TOPIC = 'compacted';
 const KEYS = 15;
-/** Producer of batches outside of transactions; those of transactions are below. */
+/** Producer ID for non-transactional batches. Transactional producers use lower IDs. */
 const IDEMPOTENT = 9;
 const TRANSACTIONAL = 3;
 const OPERATIONS_AHEAD = 90;
 const LIMIT_MS = 600_000;
 const AT_REST_MS = 3_000;
 const DELETE_RETENTION_MS = 400;
-/** Timestamps of records that are produced together. */
+/** Maximum timestamp spread within a batch. */
 const TIMES_APART_MS = 30;
 const LARGE_RUN_SHARE = 0.2;
-/** Of the batches in such a run. */
+/** Fraction of batches that are large, in runs that have large batches. */
 const LARGE_BATCH_SHARE = 0.1;
-/** Large values have keys of their own, so that they outlive the records around them. */
+/** Large values use separate keys so that they outlive the surrounding records. */
 const LARGE_KEYS = 4;
-/** Above the scan buffer of recovery. */
+/** Larger than the recovery scan buffer. */
 const MAX_LARGE_BATCH_BYTES = 300_000;
-/** Segments that hold large batches roll by time, or small batches would never fill one. */
+/** Runs with large batches roll segments by time, because the small batches would never fill a segment. */
 const LARGE_SEGMENTS = { segmentBytes: 1_000_000, segmentMs: 100 } as const;
 
-/** A run of one compacted log without a broker around it. */
+/** Drives a single compacted log directly, without a broker. */
 export class CompactionRun {
   readonly #world: World;
   readonly #random: Random;
@@ -67,13 +67,13 @@ export class CompactionRun {
   readonly #sequences = new Map<number, number>();
   #host: HostClock;
   #log: PartitionLog | null = null;
-  /** Counts the starts: what an earlier one has under way is none of the present one's business. */
+  /** Incremented on each restart so that callbacks from an earlier process are ignored. */
   #starts = 0;
   #busy = false;
-  /** No high watermark was above it. */
+  /** The highest high watermark so far. */
   #replicated = 0;
   #deleted = 0;
-  /** Flushes under way that will raise the high watermark. */
+  /** In-flight flushes that will advance the high watermark. */
   #raises = 0;
   #calm = false;
   #checks = 0;
@@ -118,15 +118,12 @@ export class CompactionRun {
     };
   }
 
-  /** Operations that changed the disk, in order. */
+  /** The operations that modified the disk, in order. */
   get operations(): readonly string[] {
     return this.#disk.faults.operations;
   }
 
-  /**
-   * Runs until `events` have happened, then lets the cleaner come to rest. What is broken is in
-   * `world.failure`.
-   */
+  /** Runs the workload, then lets the cleaner finish. A violation is stored in `world.failure`. */
   async run(events: number): Promise<void> {
     const { clock } = this.#world;
     this.#open();
@@ -171,8 +168,8 @@ export class CompactionRun {
   }
 
   /**
-   * The process is killed, and what is left is as Apache Kafka's cleaner leaves a log, in a topic that is
-   * deleted by time from now on, copied without checkpoints: all of it must be served.
+   * Checks that a log compacted by Apache Kafka is fully readable. Kills the process, introduces Kafka's
+   * offset gaps, removes the checkpoints, and reopens the log with `cleanup.policy=delete`.
    */
   async #leaveGaps(): Promise<void> {
     this.#host.stop();
@@ -279,7 +276,7 @@ export class CompactionRun {
     const records = isLarge ? [this.#largeRecord()] : this.#smallRecords();
     const producerId = transactional ? 1 + random.below(TRANSACTIONAL) : random.chance(0.3) ? IDEMPOTENT : -1;
     const sequence = producerId < 0 ? -1 : (this.#sequences.get(producerId) ?? 0);
-    // `collect` reads inline, which a large compressed batch does not allow.
+    // `collectRecords` decodes synchronously, which is not possible for a large compressed batch.
     const codec = isLarge ? 0 : random.pick([0, 0, 0, 1, 2, 3, 4] as CompressionCodec[]);
     const input = {
       records,
@@ -341,7 +338,9 @@ export class CompactionRun {
     this.#append(log, marker, { origin: 'coordinator', transactionVersion: 0 });
   }
 
-  /** The history has it already: what a crash leaves of it is known at the next start. */
+  /**
+   * The batch is already in the history. If a crash loses it, the history is truncated at the next startup.
+   */
   #append(
     log: PartitionLog,
     batch: Buffer,
@@ -368,7 +367,7 @@ export class CompactionRun {
     });
   }
 
-  /** All that is on the device counts as replicated. */
+  /** Flushes the log and treats all flushed records as replicated. */
   #raise(log: PartitionLog): void {
     const start = this.#starts;
     this.#raises++;
@@ -385,7 +384,7 @@ export class CompactionRun {
     if (bases.length === 0 || this.#raises > 0) return;
     const start = this.#starts;
     this.#busy = true;
-    // What is cut may come back in a crash before the next flush: it is left out here.
+    // A crash before the next flush could restore the truncated records, which the history does not model.
     this.#disk.faults.disarm();
     log.truncateTo(this.#random.pick(bases), (error) => {
       if (error !== null) return this.#world.fail(error);
@@ -427,12 +426,12 @@ export class CompactionRun {
 }
 
 /**
- * Only sealed segments are cleaned. @throws Violation if the active one goes on for longer than
- * `max.compaction.lag.ms`
+ * Only sealed segments are compacted, so the active segment must roll in time.
+ * @throws Violation if it spans more than `max.compaction.lag.ms`
  */
 function checkActiveSegment(log: PartitionLog, found: readonly FoundRecord[], lagMs: number): void {
   const { baseOffset } = log.segments.at(-1) ?? { baseOffset: 0 };
-  // A cleaned segment that a truncation has made the active one holds what several held.
+  // After a truncation, the active segment may be a cleaned segment that was merged from several.
   if (baseOffset < log.offsets.cleaned) return;
   const times = found.filter(({ offset }) => offset >= baseOffset).map(({ timestampMs }) => timestampMs);
   const spanMs = Math.max(...times) - Math.min(...times);
@@ -440,7 +439,7 @@ function checkActiveSegment(log: PartitionLog, found: readonly FoundRecord[], la
     throw new Violation('a segment ends in time to be compacted', `it spans ${spanMs} ms, not ${lagMs}`);
 }
 
-/** @throws Violation if the log cannot be read from its start to its end */
+/** @throws Violation if the log cannot be read from start to end */
 function readAll(log: PartitionLog, compute: VirtualCompute): FoundRecord[] {
   const found: FoundRecord[] = [];
   const end = log.logEndOffset;
@@ -449,7 +448,7 @@ function readAll(log: PartitionLog, compute: VirtualCompute): FoundRecord[] {
     const bytes = Buffer.alloc(read.lengthBytes);
     read.range?.read(bytes, 0, 0, bytes.length);
     read.range?.release();
-    // The last segment may be empty, and the one before it end early.
+    // The last segment may be empty and follow an offset gap.
     if (read.range === null && log.segments.at(-1)?.sizeBytes === 0) break;
     const before = next;
     for (let at = 0; at + 12 <= bytes.length && at + bytes.readInt32BE(at + 8) + 12 <= bytes.length; ) {

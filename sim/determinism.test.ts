@@ -9,7 +9,7 @@ import { type AnyScenarioName, simulate } from './run.ts';
 import { SCENARIOS } from './scenario.ts';
 import { TRANSACTION_SCENARIO } from './transactions/transaction-scenario.ts';
 
-/** Their troubles are those of `everything` and `groups-everything`, one at a time. */
+/** Scenarios that each inject a subset of the faults in `everything` or `groups-everything`. */
 const PARTS = /^(groups-)?(kill|power|disk|broken|network|topics|segments|admin)$/;
 const scenarios: AnyScenarioName[] = [
   ...SCENARIOS,

@@ -4,30 +4,27 @@ import type { GroupEvent } from './groups/group-events.ts';
 import type { ReplicationEvent } from './replication/replication-events.ts';
 import type { TransactionEvent } from './transactions/transaction-events.ts';
 
-/** What a simulation's actors report of the outside of the broker: the only thing that checkers look at. */
+/** The externally observable events that actors report. Checkers see nothing else. */
 
-/** A partition, as `topic-partition`. */
+/** Formatted as `topic-partition`. */
 export type PartitionName = string;
 
-/** A record as its producer numbered it; its key on the wire is `recordKey`. */
+/** Identifies a record by its producer and number. `recordKey` encodes it as the record's key. */
 export interface RecordIdentity {
-  /** Number of the producer within the run. */
+  /** Index of the producer within the run. */
   readonly producer: number;
-  /** Counts from 0 within (producer, partition), without gaps. */
+  /** Consecutive from 0 for each producer and partition. */
   readonly number: number;
 }
 
-/** Something that a client saw or that was done to the broker. */
+/** Something that a client observed or that was done to the broker. */
 export type SimulationEvent =
   | GroupEvent
   | ClusterEvent
   | ReplicationEvent
   | AvailabilityEvent
   | TransactionEvent
-  /**
-   * The broker acknowledged a record at an offset. `durable`: what DESIGN §6 promises for it outlives a loss
-   * of power.
-   */
+  /** The broker acknowledged a record. A `durable` record must survive a power loss. */
   | {
       readonly kind: 'acknowledged';
       readonly partition: PartitionName;
@@ -35,7 +32,10 @@ export type SimulationEvent =
       readonly record: RecordIdentity;
       readonly durable: boolean;
     }
-  /** A reader was handed a record. `durable`: the topic hands out only what outlives a loss of power. */
+  /**
+   * A consumer received a record. `durable` means that the topic only serves records that survive a power
+   * loss.
+   */
   | {
       readonly kind: 'observed';
       readonly partition: PartitionName;
@@ -44,25 +44,22 @@ export type SimulationEvent =
       readonly durable: boolean;
     }
   /**
-   * A producer gave up on a record without knowing its fate; it may still turn up, at any place behind those
-   * it sent before.
+   * A producer gave up on a record with an unknown outcome. It may still appear anywhere after the producer's
+   * earlier records.
    */
   | { readonly kind: 'abandoned'; readonly partition: PartitionName; readonly record: RecordIdentity }
-  /** A reader was handed bytes that are no sound batch, or offsets that do not follow. */
+  /** A consumer received an invalid batch or non-contiguous offsets. */
   | { readonly kind: 'unsound'; readonly partition: PartitionName; readonly detail: string }
-  /**
-   * The log now ends at `end`: after a loss of power, or because a follower would have been told to truncate
-   * there.
-   */
+  /** The log now ends at `end`, after a power loss or a follower truncation. */
   | {
       readonly kind: 'cut';
       readonly partition: PartitionName;
       readonly end: number;
       readonly cause: 'power' | 'truncation';
     }
-  /** A client is about to ask that all below `offset` be deleted. */
+  /** A client is about to request deletion of the records below `offset`. */
   | { readonly kind: 'asked-to-delete'; readonly partition: PartitionName; readonly offset: number }
-  /** The broker said that all below `lowWatermark` is deleted. */
+  /** The broker acknowledged deletion of the records below `lowWatermark`. */
   | {
       readonly kind: 'deleted';
       readonly partition: PartitionName;
@@ -70,8 +67,8 @@ export type SimulationEvent =
       readonly atMs: number;
     }
   /**
-   * The broker told where a log begins and ends (its high watermark), to somebody who asked at `askedMs`.
-   * `ends` is null where it told only the beginning.
+   * The broker returned the log start offset in response to a request sent at `requestedMs`. `highWatermark`
+   * is null if the response did not include it.
    */
   | {
       readonly kind: 'told-start';
@@ -80,21 +77,20 @@ export type SimulationEvent =
       readonly ends: number | null;
       readonly askedMs: number;
     }
-  /** The run is over and everything healed: the whole partition as a fresh reader got it. */
+  /** The partition's full contents, as read by a new consumer after all faults were healed. */
   | {
       readonly kind: 'audit';
       readonly partition: PartitionName;
-      /** Where the log begins. */
+      /** The log start offset. */
       readonly start: number;
       readonly records: readonly { readonly offset: number; readonly record: RecordIdentity }[];
     };
 
-/** Text of a record's key. */
 export function recordKey(record: RecordIdentity): string {
   return `p${record.producer}.${record.number}`;
 }
 
-/** Reads a key written by `recordKey`; null for any other text. */
+/** Parses a key produced by `recordKey`. Returns null for any other string. */
 export function parseRecordKey(key: string): RecordIdentity | null {
   const match = /^p(\d+)\.(\d+)$/.exec(key);
   return match === null ? null : { producer: Number(match[1]), number: Number(match[2]) };

@@ -1,15 +1,16 @@
 import type { Task } from './report.ts';
 import { simulate } from './run.ts';
 
-/** What a run does to its disk when nothing goes wrong. */
+/** Summary of the disk operations of a run without crashes. */
 export interface Operations {
   readonly count: number;
-  /** How often each kind of operation comes, the most frequent first. */
+  /** Count per kind of operation, most frequent first. */
   readonly kinds: readonly (readonly [string, number])[];
 }
 
 /**
- * Runs a seed once without any crash and looks at what it does to its disk. @throws the failure of the run
+ * Runs a seed without crashes and counts its disk operations.
+ * @throws the run's failure, if any
  */
 export async function operationsOf(task: Task): Promise<Operations> {
   const { failure, operations } = await simulate({ ...task, crashAt: null });
@@ -19,15 +20,15 @@ export async function operationsOf(task: Task): Promise<Operations> {
   return { count: operations.length, kinds: [...kinds].sort((a, b) => b[1] - a[1]) };
 }
 
-/** One of so many parts of the operations, from 1: every so manieth. */
+/** Selects every `count`-th operation, starting with the one-based `index`. */
 export interface Part {
   readonly index: number;
   readonly of: number;
 }
 
 /**
- * The same run once for each operation of a part, with the machine going down there: the process alone, and
- * with its power.
+ * Yields two tasks per operation in the shard: one kills the process at that operation, the other cuts the
+ * power.
  */
 export function* crashesAtEach(task: Task, count: number, part: Part): Generator<Task> {
   for (let operation = part.index; operation <= count; operation += part.of) {

@@ -1,7 +1,7 @@
 /**
- * A log as a follower has it: its leader makes it append, and now and then cut its end and append something
- * else there, while slow readers hold leases on what is cut. A reader may lose its connection, but what it is
- * given whole is what the log held when the read was made.
+ * Simulates a follower's log, which is appended to and occasionally truncated and overwritten while slow
+ * readers hold leases on the truncated range. A reader may be disconnected, but every complete response must
+ * match the log's contents at the time of the read.
  */
 import { assert } from '../src/base/assert.ts';
 import { ErrorCode } from '../src/base/errors.ts';
@@ -25,14 +25,14 @@ const TOPIC = 'followed';
 const ADDRESS = { host: 'follower', port: 9092 } as const;
 const READERS = 4;
 const MAX_FRAME_BYTES = 1 << 20;
-/** Request: the offset asked for, int64. Answer: the generation of the log, int32, then batches. */
+/** A request is an int64 fetch offset. A response is the int32 log generation followed by batches. */
 const REQUEST_BYTES = 8;
 const LIMIT_MS = 600_000;
 
-/** What the log held, by offset, between two truncations. */
+/** The log's records by offset, between two truncations. */
 type Generation = Map<number, RecordIdentity>;
 
-/** A run of one log without a broker around it. */
+/** Drives a single follower log directly, without a broker. */
 export class FollowerRun {
   readonly #world: World;
   readonly #random: Random;
@@ -49,12 +49,12 @@ export class FollowerRun {
     this.#world = world;
     this.#random = world.random.fork();
     this.#compute = new VirtualCompute(world.clock);
-    // A small window, so that answers wait with their leases.
+    // A small window keeps responses, and their leases, in the send queue.
     const windowBytes = this.#random.pick([300, 1_000, 8_000]);
     this.#internet = new VirtualInternet({ clock: world.clock, random: world.random.fork(), windowBytes });
   }
 
-  /** Runs until `events` have happened. What is broken is in `world.failure`. */
+  /** Runs `events` events. A violation is stored in `world.failure`. */
   async run(events: number): Promise<void> {
     const { clock } = this.#world;
     this.#open();
@@ -106,7 +106,7 @@ export class FollowerRun {
     );
   }
 
-  /** One append, or now and then a truncation, then the next. */
+  /** Appends a batch, or occasionally truncates, and then schedules the next write. */
   #write(): void {
     const { clock } = this.#world;
     const next = (): void =>
@@ -156,7 +156,7 @@ export class FollowerRun {
   }
 
   #truncate(log: PartitionLog, done: () => void): void {
-    // What a leader names is always where a batch starts.
+    // A leader's truncation offset is always a batch boundary.
     const starts = this.#batchStarts.filter((start) => start >= log.logStartOffset);
     if (starts.length === 0) return done();
     const asked = this.#random.pick(starts);
@@ -208,7 +208,7 @@ export class FollowerRun {
     network.setCredits(connection, 1);
   }
 
-  /** A reader that goes round and round; it comes back after it lost its connection. */
+  /** Starts a reader that reads the log in a loop and reconnects when disconnected. */
   #read(reader: number): void {
     const { clock } = this.#world;
     const network = this.#host(`reader-${reader}`);
@@ -239,7 +239,7 @@ export class FollowerRun {
     connect();
   }
 
-  /** @returns the offset to ask for next. */
+  /** @returns the next offset to fetch */
   #check(reader: number, frame: Buffer, askedOffset: number): number {
     const generation = frame.readInt32BE(0);
     const held = this.#generations[generation] as Generation;
@@ -274,7 +274,6 @@ function ask(network: Network, connection: ConnectionId, offset: number): void {
   network.send(connection, [request]);
 }
 
-/** Offset after the last record. */
 function endOf(generation: Generation): number {
   return Math.max(0, ...[...generation.keys()].map((offset) => offset + 1));
 }

@@ -6,10 +6,10 @@ import { NO_BUG, type World } from './world.ts';
 
 const NO_UNEXPLAINED_ERROR = 'a node logs no error that no injected fault explains';
 
-/** Injected faults that give a node a reason to log an error. */
+/** Kinds of injected faults that may cause a node to log an error. */
 export type ErrorCause = 'storage' | 'corruption' | 'lost-writes' | 'no-quorum';
 
-/** The error events that a fault explains, whatever their fields say. */
+/** Error events that each kind of fault explains, regardless of their fields. */
 const EXPLAINED_EVENTS: Readonly<Record<ErrorCause, readonly LogEvent[]>> = {
   storage: [
     'log_dir.failed',
@@ -33,7 +33,7 @@ const EXPLAINED_EVENTS: Readonly<Record<ErrorCause, readonly LogEvent[]>> = {
   'no-quorum': ['quorum.unavailable'],
 };
 
-/** What the fields of any other error line, or the error that ends the process, must mention. */
+/** For any other logged error or fatal error, the pattern that its details must match. */
 const EXPLAINED_DETAILS: Readonly<Record<ErrorCause, RegExp>> = {
   storage: /\b(EIO|ENOSPC|EDQUOT|ENOENT|disk)\b|offline|log director|cannot be written/i,
   corruption: /damaged|corrupt/i,
@@ -41,15 +41,18 @@ const EXPLAINED_DETAILS: Readonly<Record<ErrorCause, RegExp>> = {
   'no-quorum': /quorum is unavailable|register this broker: (NOT_CONTROLLER|REQUEST_TIMED_OUT)/,
 };
 
-/** How the logger prints an exception that is a programming error. */
+/** Matches a logged exception that indicates a programming error. */
 const BUG = /\b(AssertionFailure|TypeError|RangeError|ReferenceError): /;
 
-/** The message, the event code and stack traces in a JSON line: their words say nothing about the cause. */
+/**
+ * Matches the message, event code and stack traces of a JSON log line, which are excluded from pattern
+ * matching.
+ */
 const IGNORED_FIELD = /"(?:message|event|\w+Stack)":"(?:[^"\\]|\\.)*"/g;
 
 /**
- * Fails the run when a node logs a programming error, at any level, or an error that no fault injected on
- * that node explains. Request handlers catch what is thrown in them, so only the log shows it.
+ * Fails the run when a node logs a programming error at any level, or an error that is not explained by a
+ * fault injected on that node. Request handlers catch exceptions, so such errors are only visible in the log.
  */
 export class LogCheck {
   readonly #world: World;
@@ -61,39 +64,45 @@ export class LogCheck {
     this.#host = host;
   }
 
-  /** True if the disk has been faulty at some time since the process started. */
+  /** Whether the disk has been faulty at any time since the process started. */
   get hasStorageFault(): boolean {
     return this.#causes.has('storage');
   }
 
-  /** A storage fault explains errors until the process restarts, the others for the rest of the run. */
+  /**
+   * Records an injected fault. A storage fault explains errors until the process restarts; other faults do so
+   * for the rest of the run.
+   */
   injected(cause: ErrorCause): void {
     this.#causes.add(cause);
   }
 
-  /** A new process starts. */
+  /** Called when a new process starts. */
   restart(isDiskFaulty: boolean): void {
     if (isDiskFaulty) this.#causes.add('storage');
     else this.#causes.delete('storage');
   }
 
-  /** Checks one line of the log, in JSON format. */
+  /** Checks one JSON log line. */
   check(line: string): void {
-    // A summary of repeats of a line that has been checked.
+    // Skip summaries of repeated lines; the original has already been checked.
     if (line.includes('"suppressed":')) return;
     if (BUG.test(line)) this.#fail(NO_BUG, line);
     else if (line.includes('"level":"error"') && !this.#isExplained(line))
       this.#fail(NO_UNEXPLAINED_ERROR, line);
   }
 
-  /** Checks the error that the process would print on its way out. */
+  /** Checks the fatal error that the process would print on exit. */
   exited(error: Error): void {
     const text = describeError(error);
     if (BUG.test(text)) this.#fail(NO_BUG, error.stack ?? text);
     else if (!isOperatingError(error) || !this.#isExplained(text)) this.#fail(NO_UNEXPLAINED_ERROR, text);
   }
 
-  /** For components that are simulated without a node. @param isAlive false while lines do not count */
+  /**
+   * Returns a checked logger for components that are simulated without a node.
+   * @param isAlive lines are ignored while this returns false
+   */
   logger(isAlive: () => boolean = () => true): Logger {
     const sink = (line: string): void => {
       if (isAlive()) this.check(line);
@@ -113,7 +122,7 @@ export class LogCheck {
   }
 }
 
-/** True if a log line in JSON format has one of these event codes. */
+/** Whether a JSON log line has one of the given event codes. */
 export function hasEvent(line: string, ...events: readonly LogEvent[]): boolean {
   return events.some((event) => line.includes(`"event":"${event}"`));
 }

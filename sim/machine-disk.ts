@@ -4,12 +4,10 @@ import { type DiskFault, DiskFaults, type DiskOperation } from './virtual/disk-f
 import { VirtualDisk, type VirtualDiskOptions } from './virtual/disk.ts';
 import { MachineDown } from './virtual/machine-down.ts';
 
-/** How a machine goes down at a disk operation: the process alone, or with its power. */
+/** `kill` ends only the process; `power` also loses unflushed data. */
 export type CrashKind = 'kill' | 'power';
 
-/**
- * Operations that change what is on the disk: the places at which a crash can tell one state from another.
- */
+/** Operations that modify the disk. These are the only points at which a crash yields a distinct state. */
 const CHANGING: ReadonlySet<DiskOperation> = new Set<DiskOperation>([
   'open',
   'append',
@@ -24,21 +22,19 @@ const CHANGING: ReadonlySet<DiskOperation> = new Set<DiskOperation>([
 ]);
 
 /**
- * A virtual disk on which the machine can go down at the n-th operation from now, in the middle of whatever
- * the broker does there.
+ * A virtual disk that can crash the machine at the n-th operation from now, interrupting the broker mid-task.
  */
 export class MachineDisk extends VirtualDisk {
   override readonly faults: CountingFaults;
 
-  /** @param options as of `VirtualDisk`; `random` is needed */
   constructor(options: VirtualDiskOptions & { readonly random: Random }) {
     super(options);
     this.faults = new CountingFaults(options.random.fork());
   }
 
   /**
-   * The disk as one process sees it. Promise jobs of a crashed process may still be queued; they must not
-   * touch the files that the next process finds.
+   * Returns a view of the disk that is valid until the next crash. Microtasks of a crashed process may still
+   * be queued, and must not touch the next process's files.
    */
   forProcess(): Disk {
     const { boot } = this;
@@ -52,22 +48,21 @@ export class MachineDisk extends VirtualDisk {
     });
   }
 
-  /** True while operations may fail, also for lack of space. */
+  /** Whether operations may currently fail, including for lack of space. */
   get isFaulty(): boolean {
     return this.faults.inForce || this.capacityBytes === 0 || this.isFull !== null;
   }
 }
 
-/** Faults that also know when the machine goes down. */
+/** Adds crash injection to `DiskFaults`. */
 class CountingFaults extends DiskFaults {
   #armed: { left: number; readonly kind: CrashKind } | null = null;
-  /** Set once the machine went down at an operation; every later one is refused until `revive`. */
+  /** Set when an armed crash fires. Every later operation throws until `clearCrash`. */
   down: CrashKind | null = null;
   #inForce = 0;
-  /** What was done, in order, as `operation kind-of-file`. */
+  /** The modifying operations so far, in order, formatted as `operation file-kind`. */
   readonly operations: string[] = [];
 
-  /** True while any fault is in force. */
   get inForce(): boolean {
     return this.#inForce > 0;
   }
@@ -83,17 +78,16 @@ class CountingFaults extends DiskFaults {
     };
   }
 
-  /** The machine goes down at the n-th changing operation from now; the last call counts. */
+  /** Schedules a crash at the n-th modifying operation from now, replacing any armed crash. */
   arm(n: number, kind: CrashKind): void {
     this.#armed = { left: n, kind };
   }
 
-  /** Forgets what was armed. */
   disarm(): void {
     this.#armed = null;
   }
 
-  /** The machine is up again. */
+  /** Called when the machine is back up. */
   revive(): void {
     this.down = null;
   }
@@ -112,7 +106,7 @@ class CountingFaults extends DiskFaults {
 }
 
 /**
- * What a path names, without names and numbers: `topic/.log`, `topic-delete/`,
+ * Strips topic names and numbers from a path, giving for example `topic/.log`, `topic-delete/` or
  * `recovery-point-offset-checkpoint.tmp`.
  */
 function kindOf(path: string): string {

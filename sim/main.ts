@@ -1,6 +1,6 @@
-// The simulator as a command: `npm run sim -- --seed 7` replays a seed, `--seeds 200` runs that many from
-// `--seed` on, `--fresh` takes a first seed that nobody chose, `--exhaustive` crashes a short run at every
-// operation of its disk.
+// Command line for the simulator. `npm run sim -- --seed 7` replays a seed, `--seeds 200` runs 200
+// consecutive seeds, `--fresh` picks a random first seed, and `--exhaustive` crashes a short run at every
+// disk operation.
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
 import { AVAILABILITY_SCENARIO } from './availability/availability-scenario.ts';
@@ -56,8 +56,8 @@ const REPLICATED = [...REPLICATED_SCENARIOS, TRANSACTION_SCENARIO] as const;
 const MAX_NODES = 30;
 const EXHAUSTIVE_EVENTS = 400;
 /**
- * Between them they roll, flush, write indexes, snapshots and checkpoints, delete records and segments,
- * delete topics and make them anew.
+ * Together these cover segment rolls, flushes, index, snapshot and checkpoint writes, record and segment
+ * deletion, and topic recreation.
  */
 const EXHAUSTIVE_SCENARIOS: readonly ScenarioName[] = ['segments', 'topics'];
 
@@ -120,7 +120,7 @@ function checkNodes(scenario: AnyScenarioName | undefined, nodes: number | undef
     fail(`--nodes must be at least ${REPLICATION_FACTOR} for ${scenario}, not ${nodes}`);
 }
 
-/** What all tasks have in common; `seed` is that of the first. */
+/** Returns the options shared by all tasks, with `seed` set to the first seed. */
 function commonTask(): Task {
   const { 'crash-at': crashAt, 'crash-kind': kind } = values;
   if (kind !== 'kill' && kind !== 'power') fail('--crash-kind is kill or power');
@@ -139,14 +139,13 @@ function commonTask(): Task {
   };
 }
 
-/** The sum of what was run. */
 class Tally {
   runs = 0;
   failed = 0;
   events = 0;
   acknowledged = 0;
   observed = 0;
-  /** Runs in which nothing was acknowledged, which show little. */
+  /** Runs that neither acknowledged nor read anything, and so provide little coverage. */
   idle = 0;
   readonly #startedMs = performance.now();
 

@@ -18,13 +18,12 @@ import type { VirtualInternet, VirtualNetwork } from './virtual/network.ts';
 import { virtualSecurityPorts } from './virtual/secrets.ts';
 import type { World } from './world.ts';
 
-/** Where the simulated broker listens. */
 export const BROKER_ADDRESS = { host: 'broker', port: 9092 } as const;
 
-/** Its only log directory, or the one that has the metadata, too. */
+/** The broker's first log directory, which also holds the metadata log. */
 export const DATA_DIRECTORY = '/data';
 
-/** The other log directory of a broker that has two. */
+/** Used only by brokers with two log directories. */
 export const SECOND_DIRECTORY = '/more';
 
 const LATENCY: Readonly<Record<DiskPace, DiskLatency>> = {
@@ -32,30 +31,29 @@ const LATENCY: Readonly<Record<DiskPace, DiskLatency>> = {
   busy: { appendMs: [0.1, 5], flushMs: [3, 50], flushDirectoryMs: [1, 20], inlineAppends: 0.5 },
   slow: { appendMs: [1, 60], flushMs: [5, 400], flushDirectoryMs: [1, 100], inlineAppends: 0.1 },
 };
-/** What the broker logs of a log that it does not trust. */
+/** Log events showing that the broker had to recover a log. */
 const RECOVERY_EVENTS = ['log.recovered', 'log.corrupt_after_clean_shutdown', 'log.truncated'] as const;
 
-/** How a node ends. */
 export type StopKind = 'clean' | CrashKind;
 
-/** What a machine and the broker on it are made of. */
+/** Configuration of a simulated machine and its broker. */
 export interface NodePlan {
-  /** Name of the machine; that of `BROKER_ADDRESS` by default. */
+  /** Defaults to the host of `BROKER_ADDRESS`. */
   readonly host?: string;
   readonly faults: Pick<FaultPlan, 'disk' | 'shortWrites'>;
   readonly chores: ChoresPlan;
   readonly settings?: Readonly<Record<string, string>>;
   /** See `BrokerOptions`. */
   readonly groupAssignmentWork?: number | undefined;
-  /** Is shown each image of the metadata that the broker gets. */
+  /** Called with each metadata image that the broker receives. */
   readonly onImage?: (image: MetadataImage) => void;
-  /** Is shown each line of the broker's log, as JSON. */
+  /** Called with each line of the broker's log, in JSON format. */
   readonly onLine?: (line: string) => void;
   /** See `BrokerOptions`. */
   readonly onStorageLost?: (error: BrokerError) => void;
 }
 
-/** One machine with one broker on it: the broker is the real one, the machine is virtual and outlives it. */
+/** A real broker running on a virtual machine. The machine and its disk persist across broker restarts. */
 export class SimulatedNode {
   readonly host: string;
   readonly disk: MachineDisk;
@@ -69,16 +67,16 @@ export class SimulatedNode {
   #clock: HostClock | null = null;
   #network: VirtualNetwork | null = null;
   #broker: Broker | null = null;
-  /** `down`: nothing runs. `changing`: starting or stopping. `up`: serving. */
+  /** `changing` means that the broker is starting up or shutting down. */
   state: 'down' | 'changing' | 'up' = 'down';
   /**
-   * True from the first disk trouble of a broker's life on: it may be offline in part, and its stop may be
-   * unclean. The owner sets it.
+   * Whether the current process has seen a disk fault, so it may be partly offline and its shutdown may be
+   * unclean. Set by the scenario.
    */
   spoiled = false;
   /**
-   * True after a stop in good order: all that was acknowledged is on the device, and the next start has
-   * nothing to recover.
+   * True after a clean shutdown. All acknowledged records are flushed, and the next startup has nothing to
+   * recover.
    */
   leftClean = false;
 
@@ -110,18 +108,18 @@ export class SimulatedNode {
     world.ignoreAssertionsWhile(() => this.fell !== null);
   }
 
-  /** What the broker is started with. */
   get config(): BrokerConfig {
     return developmentConfig(this.#settings, { hostName: this.host, workingDirectory: '/' });
   }
 
-  /** The broker that runs, for assertions on its inside; null when none is up. */
+  /** The running broker, for checking its internal invariants; null unless the node is up. */
   get broker(): Broker | null {
     return this.state === 'up' ? this.#broker : null;
   }
 
   /**
-   * Starts a broker on what the disk holds. @param done gets null when it serves, or why it did not start.
+   * Starts a broker on the existing disk contents.
+   * @param done receives null once the broker is serving, or the startup error
    */
   start(done: (error: Error | null) => void): void {
     this.state = 'changing';
@@ -168,18 +166,18 @@ export class SimulatedNode {
   }
 
   /**
-   * Ends it without warning: a killed process (the page cache stays) or a loss of power, which may also hit a
-   * machine on which nothing runs.
+   * Kills the process, which preserves the page cache, or cuts the power. A power loss may also hit a machine
+   * whose broker is down.
    */
   crash(kind: CrashKind): void {
     this.#world.note(`${this.state === 'down' ? this.#machineName : this.host} ends: ${kind}`);
-    // The marker goes when a start opens the directory.
+    // Startup removes the clean shutdown marker when it opens the directory.
     if (this.state !== 'down') this.leftClean = false;
     if (kind === 'power') this.logCheck.injected('lost-writes');
     this.#end(kind);
   }
 
-  /** Lets it shut down in good order. */
+  /** Shuts the broker down cleanly. */
   stop(done: () => void): void {
     const { broker } = this;
     const clock = this.#clock;
@@ -201,14 +199,13 @@ export class SimulatedNode {
     );
   }
 
-  /** The machine stands still: nothing happens on it until `thaw`. */
+  /** Suspends the machine's timers and network until `thaw`. */
   freeze(): void {
     this.#world.note(`${this.host} stands still`);
     this.#machineClock.freeze();
     this.#internet.freeze(this.host);
   }
 
-  /** See `freeze`. */
   thaw(): void {
     if (!this.#machineClock.isFrozen) return;
     this.#world.note(`${this.host} goes on`);
@@ -216,7 +213,7 @@ export class SimulatedNode {
     this.#internet.thaw(this.host);
   }
 
-  /** True once the machine went down at a disk operation, until `crash`. */
+  /** The kind of crash that fired at a disk operation and has not yet been completed by `crash`, or null. */
   get fell(): CrashKind | null {
     return this.disk.faults.down;
   }
@@ -237,7 +234,7 @@ export class SimulatedNode {
     this.disk.crash(kind === 'power' ? 'power' : 'process');
   }
 
-  /** What becomes of the broker's promises counts only while it lives. */
+  /** Ignores promise callbacks that belong to a crashed or replaced process. */
   #ifCurrent(clock: HostClock, step: () => void): void {
     if (this.#clock === clock && this.fell === null) this.#world.guard(step);
   }
@@ -247,7 +244,7 @@ export class SimulatedNode {
       sink: (line) => {
         this.#world.note(`${this.host}: ${line}`);
         this.#plan.onLine?.(line);
-        // What the broker makes of `MachineDown` is not something that a real process lives to log.
+        // Ignore lines caused by `MachineDown`: a real process would have died before logging them.
         if (this.fell === null) this.logCheck.check(line);
         if (this.leftClean && this.state === 'changing' && isRecovery(line))
           this.#world.fail(new Violation('a clean stop leaves nothing to recover', line));
@@ -258,7 +255,7 @@ export class SimulatedNode {
   }
 }
 
-/** The metadata log is checked at every start. */
+/** Excludes the metadata log, which is recovered at every startup. */
 function isRecovery(line: string): boolean {
   return hasEvent(line, ...RECOVERY_EVENTS) && !line.includes('"__cluster_metadata"');
 }

@@ -7,7 +7,7 @@ import { CLUSTER_SCENARIOS } from './cluster/cluster-scenario.ts';
 import { SCENARIOS } from './scenario.ts';
 import { TRANSACTION_SCENARIO } from './transactions/transaction-scenario.ts';
 
-/** Errors that it found and that no planted one repeats. */
+/** Seeds that exposed bugs for which there is no mutant. */
 const SEEDS: readonly { title: string; seed: number; scenario?: SimulationOptions['scenario'] }[] = [
   { title: 'what recovery cut to nothing is flushed by the next stop in good order', seed: 1079 },
   { title: 'the high watermark is not below the log start after a recovery', seed: 204 },
@@ -34,7 +34,7 @@ const SEEDS: readonly { title: string; seed: number; scenario?: SimulationOption
   },
 ];
 
-/** The same of groups, in a broker or in what its clients claim. */
+/** Seeds that exposed bugs in the group coordinator or in the simulated group clients. */
 const GROUP_SEEDS = [
   {
     title:
@@ -56,7 +56,7 @@ const GROUP_SEEDS = [
   },
 ] as const;
 
-/** The same of clusters. */
+/** Seeds that exposed bugs in multi-node clusters. */
 const CLUSTER_SEEDS = [
   {
     title: 'a broker knows what it answers for, also if another controller leads since',
@@ -91,8 +91,8 @@ const CLUSTER_SEEDS = [
 ] as const;
 
 /**
- * Errors that the simulator found once. Each is kept as a planted one too, whose seed `tools/run-mutants.ts`
- * proves to find it; here the same seed passes.
+ * Bugs found by the simulator that are also kept as mutants. `tools/run-mutants.ts` verifies that the seed
+ * detects the mutant; these tests verify that the same seed passes without it.
  */
 const REGRESSIONS = [
   {

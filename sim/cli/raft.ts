@@ -1,6 +1,5 @@
-// The simulator of the quorum as a command: `npm run sim:raft -- --seed 7` replays a seed, `--seeds 10000
-// --jobs 2` is the soak, `--fresh` takes a first seed that nobody chose, `--shrink` looks for a smaller run
-// that fails as the seed does.
+// Command line for the Raft simulator. `npm run sim:raft -- --seed 7` replays a seed, `--seeds 10000 --jobs
+// 2` is a soak run, `--fresh` picks a random first seed, and `--shrink` minimizes a failing run.
 import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
@@ -45,7 +44,7 @@ const { values } = parseArgs({
   },
 });
 
-/** What a number of seeds came to. */
+/** Totals over a range of seeds. */
 interface Tally {
   seeds: number;
   failed: number;
@@ -140,7 +139,9 @@ function runHere(): Tally {
   return tally;
 }
 
-/** Shares the seeds out among processes of their own; each prints its failures, and last its tally. */
+/**
+ * Splits the seeds across child processes. Each child prints its failures and sends its totals to the parent.
+ */
 async function runInJobs(jobs: number): Promise<Tally> {
   const share = Math.ceil(count / jobs);
   const shares: Promise<Tally>[] = [];

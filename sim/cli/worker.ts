@@ -1,4 +1,4 @@
-// A process that runs what its parent sends it, one after the other; see `jobs.ts`.
+// Worker process that runs the tasks sent by its parent, one at a time; see `jobs.ts`.
 import process from 'node:process';
 import { reportOf, type Task } from '../report.ts';
 import { simulate } from '../run.ts';
