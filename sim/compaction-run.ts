@@ -134,7 +134,9 @@ export class CompactionRun {
     await this.#until(() => clock.monotonicMs() >= endMs && this.#log !== null);
     this.#world.guard(() => this.#check());
     if (this.#world.failure === null) await this.#leaveGaps();
-    this.#world.note(`${this.#starts} starts, ${this.#checks} checks, clean to ${this.#cleaned}`);
+    this.#world.note(
+      `${this.#starts} restarts, ${this.#checks} checks, cleaned up to offset ${this.#cleaned}`,
+    );
   }
 
   async #until(condition: () => boolean): Promise<void> {
@@ -146,7 +148,7 @@ export class CompactionRun {
     };
     for (;;) {
       try {
-        assert(await clock.driveUntilTrue(look, LIMIT_MS), 'a run comes to its end');
+        assert(await clock.driveUntilTrue(look, LIMIT_MS), 'the run did not finish within the time limit');
         return;
       } catch (error) {
         if (!(error instanceof MachineDown)) throw error;
@@ -157,7 +159,7 @@ export class CompactionRun {
   #fall(): void {
     const { faults } = this.#disk;
     const kind = faults.down === 'power' ? 'power' : 'process';
-    this.#world.note(`the machine goes down: ${kind}`);
+    this.#world.note(`machine crashed: ${kind}`);
     this.#host.stop();
     this.#host = this.#world.clock.forHost();
     this.#log = null;
@@ -180,7 +182,7 @@ export class CompactionRun {
     const cut = dropBareEnds(this.#disk, `/data/${TOPIC}-0`);
     for (const name of [RECOVERY_POINT_FILE, HIGH_WATERMARK_FILE, CLEANER_FILE])
       if (this.#disk.exists(`/data/${name}`)) this.#disk.remove(`/data/${name}`);
-    this.#world.note(`${cut} segments end early`);
+    this.#world.note(`${cut} segments now end with an offset gap`);
     this.#policy = ['delete'];
     this.#host.defer(() => this.#open());
     await this.#until(() => this.#log !== null);
@@ -221,13 +223,15 @@ export class CompactionRun {
     this.#world.guard(() => {
       if (log.logEndOffset < this.#replicated)
         throw new Violation(
-          'what is replicated is kept',
-          `${log.logEndOffset} instead of ${this.#replicated}`,
+          'replicated records are not lost',
+          `the log ends at ${log.logEndOffset}, below the high watermark ${this.#replicated}`,
         );
       this.#learnEnd(log);
       this.#check();
     });
-    this.#world.note(`the log ends at ${log.logEndOffset} and is clean to ${log.offsets.cleaned}`);
+    this.#world.note(
+      `log opened with end offset ${log.logEndOffset}, cleaned up to offset ${log.offsets.cleaned}`,
+    );
     this.#next();
   }
 
@@ -363,7 +367,7 @@ export class CompactionRun {
       if (start !== this.#starts) return;
       this.#busy = false;
       if (outcome.errorCode !== ErrorCode.NONE)
-        this.#world.fail(new Error(`an append got ${outcome.errorCode}: ${outcome.errorMessage}`));
+        this.#world.fail(new Error(`append failed with error ${outcome.errorCode}: ${outcome.errorMessage}`));
     });
   }
 
@@ -436,7 +440,10 @@ function checkActiveSegment(log: PartitionLog, found: readonly FoundRecord[], la
   const times = found.filter(({ offset }) => offset >= baseOffset).map(({ timestampMs }) => timestampMs);
   const spanMs = Math.max(...times) - Math.min(...times);
   if (spanMs > lagMs + TIMES_APART_MS)
-    throw new Violation('a segment ends in time to be compacted', `it spans ${spanMs} ms, not ${lagMs}`);
+    throw new Violation(
+      'the active segment rolls within max.compaction.lag.ms',
+      `it spans ${spanMs} ms, but the limit is ${lagMs} ms`,
+    );
 }
 
 /** @throws Violation if the log cannot be read from start to end */
@@ -454,14 +461,20 @@ function readAll(log: PartitionLog, compute: VirtualCompute): FoundRecord[] {
     for (let at = 0; at + 12 <= bytes.length && at + bytes.readInt32BE(at + 8) + 12 <= bytes.length; ) {
       const view = new BatchView().at(bytes, at);
       if (view.endOffset <= next)
-        throw new Violation('batches come in order', `${view.endOffset} at ${next}`);
+        throw new Violation(
+          'batches are in offset order',
+          `a batch ends at ${view.endOffset}, but the read position is ${next}`,
+        );
       const from = Math.max(next, log.logStartOffset);
       next = view.endOffset;
       if (!view.isControl) collect(bytes.subarray(at, at + view.sizeBytes), from, compute, found);
       at += view.sizeBytes;
     }
     if (next === before)
-      throw new Violation('a log is read to its end', `error ${read.errorCode} at ${next} of ${end}`);
+      throw new Violation(
+        'the log is readable to its end',
+        `error ${read.errorCode} at offset ${next}; the log ends at ${end}`,
+      );
   }
   return found;
 }
@@ -469,12 +482,12 @@ function readAll(log: PartitionLog, compute: VirtualCompute): FoundRecord[] {
 function collect(batch: Buffer, from: number, compute: VirtualCompute, found: FoundRecord[]): void {
   let isOpen = false;
   openRecords(batch, 0, compute, (error, records) => {
-    if (error !== null) throw new Violation('what is read is sound', error.message);
+    if (error !== null) throw new Violation('fetched batches are valid', error.message);
     isOpen = true;
     for (const { offset, key, value, timestampMs } of records ?? []) {
       if (offset < from) continue;
       found.push({ offset, key: String(key), value: value?.toString('hex') ?? null, timestampMs });
     }
   });
-  assert(isOpen, 'small batches are opened at once');
+  assert(isOpen, 'small batches must be decoded synchronously');
 }

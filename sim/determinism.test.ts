@@ -20,9 +20,9 @@ const scenarios: AnyScenarioName[] = [
   AVAILABILITY_SCENARIO,
 ].filter((scenario) => IS_FULL || !PARTS.test(scenario));
 
-suite('a simulation', () => {
+suite('simulation determinism', () => {
   for (const scenario of scenarios) {
-    test(`of scenario ${scenario} gives the same trace for the same seed, byte for byte`, async () => {
+    test(`scenario ${scenario} produces an identical trace for the same seed`, async () => {
       const lines: string[][] = [[], []];
       for (const kept of lines) {
         const { failure } = await simulate({
@@ -34,11 +34,11 @@ suite('a simulation', () => {
         assert.equal(failure, null);
       }
       assert.deepEqual(lines[0], lines[1]);
-      assert.ok((lines[0]?.length ?? 0) > 20, 'something happened');
+      assert.ok((lines[0]?.length ?? 0) > 20, 'the trace is unexpectedly short');
     });
   }
 
-  test('gives different traces for different seeds', async () => {
+  test('different seeds produce different traces', async () => {
     const one = await simulate({ seed: 1, scenario: 'kill', events: 300 });
     const other = await simulate({ seed: 2, scenario: 'kill', events: 300 });
     assert.notEqual(one.hash, other.hash);

@@ -59,7 +59,7 @@ export class FollowerRun {
     const { clock } = this.#world;
     this.#open();
     const opened = await clock.driveUntilTrue(() => this.#log !== null || this.#failed, LIMIT_MS);
-    assert(opened, 'a log on an empty disk is opened');
+    assert(opened, 'failed to open a log on an empty disk');
     this.#serve();
     for (let i = 0; i < READERS; i++) this.#read(i);
     this.#write();
@@ -68,7 +68,9 @@ export class FollowerRun {
       return this.#failed || clock.eventsRun >= events;
     };
     await clock.driveUntilTrue(look, LIMIT_MS);
-    this.#world.note(`${this.#generations.length - 1} truncations, ${this.#answersChecked} answers checked`);
+    this.#world.note(
+      `${this.#generations.length - 1} truncations, ${this.#answersChecked} responses checked`,
+    );
   }
 
   get #failed(): boolean {
@@ -146,7 +148,7 @@ export class FollowerRun {
       this.#world.guard(() =>
         assert(
           outcome.errorCode === ErrorCode.NONE,
-          `a follower's append got ${outcome.errorCode}: ${outcome.errorMessage}`,
+          `follower append failed with error ${outcome.errorCode}: ${outcome.errorMessage}`,
         ),
       );
       identities.forEach((identity, i) => this.#content.set(baseOffset + i, identity));
@@ -163,11 +165,11 @@ export class FollowerRun {
     this.#batchStarts = starts.filter((start) => start < asked);
     log.truncateTo(asked, (error) => {
       const end = log.logEndOffset;
-      this.#world.note(`truncated to ${asked}, ends at ${end}`);
+      this.#world.note(`truncated to ${asked}, log end offset ${end}`);
       this.#world.guard(() =>
         assert(
           error === null && end <= asked,
-          `a log is cut where it was told or before: ${error?.message ?? end}`,
+          `truncation failed or ended above the target offset: ${error?.message ?? end}`,
         ),
       );
       this.#generations.push(new Map([...this.#content].filter(([offset]) => offset < end)));
@@ -229,7 +231,7 @@ export class FollowerRun {
             );
           },
           onClose: (_connection, reason) => {
-            this.#world.note(`reader ${reader} lost its connection: ${reason}`);
+            this.#world.note(`reader ${reader} disconnected: ${reason}`);
             clock.schedule(clock.monotonicMs() + 1 + this.#random.below(5), connect);
           },
           onDrain: () => undefined,
@@ -252,12 +254,13 @@ export class FollowerRun {
       const expected = held.get(offset);
       if (expected === undefined || recordKey(expected) !== recordKey(record)) {
         unsound(
-          `offset ${offset} is ${recordKey(record)}, where the log held ${expected === undefined ? 'nothing' : recordKey(expected)} when it was read`,
+          `offset ${offset} contains ${recordKey(record)}, but the log had ` +
+            `${expected === undefined ? 'nothing' : recordKey(expected)} at the time of the read`,
         );
       }
     }
     this.#answersChecked++;
-    this.#world.note(`reader ${reader} got ${parsed.records.length} records at ${fromOffset}`);
+    this.#world.note(`reader ${reader} received ${parsed.records.length} records at offset ${fromOffset}`);
     return parsed.records.length === 0 ? this.#random.between(0, endOf(this.#content)) : parsed.nextOffset;
   }
 

@@ -20,8 +20,8 @@ function failureAfter(act: (check: LogCheck) => void): string {
   return world.failure?.message ?? 'none';
 }
 
-suite('a simulation', () => {
-  test('fails on an assertion that is caught and never logged', async () => {
+suite('LogCheck', () => {
+  test('a run fails on an assertion that is caught and never logged', async () => {
     expectErrors(/swallowed/);
     const world = newWorld();
     await world.run(() =>
@@ -32,15 +32,15 @@ suite('a simulation', () => {
     assert.match(world.failure?.message ?? '', /^no assertion fails: .*swallowed/);
   });
 
-  test('fails on a logged programming error, whatever fault was injected', () => {
+  test('a run fails on a logged programming error, regardless of injected faults', () => {
     const failure = failureAfter((check) => {
       check.injected('storage');
-      check.logger().warn('Writing to the disk failed', { error: new TypeError('not a function') });
+      check.logger().warn('Disk write failed', { error: new TypeError('not a function') });
     });
     assert.match(failure, /^no assertion fails/);
   });
 
-  test('does not let a file name in a stack trace explain an error', () => {
+  test('a file name in a stack trace does not explain an error', () => {
     const error = new Error('unexpected state');
     error.stack = 'Error: unexpected state\n    at complete (sim/virtual/disk.ts:1:1)';
     const failure = failureAfter((check) => {
@@ -50,7 +50,7 @@ suite('a simulation', () => {
     assert.match(failure, /no injected fault explains/);
   });
 
-  test('accepts an error log only if a fault of the same kind was injected on that node', () => {
+  test('a logged error is accepted only if a matching fault was injected on that node', () => {
     const logAfter = (inject: (check: LogCheck) => void): string =>
       failureAfter((check) => {
         inject(check);
@@ -70,7 +70,7 @@ suite('a simulation', () => {
     );
   });
 
-  test('explains an error by its event code, not by its message', () => {
+  test('an error is matched by its event code, not by its message', () => {
     const failureOf = (message: string, event: string): string =>
       failureAfter((check) => {
         check.injected('corruption');
@@ -80,7 +80,7 @@ suite('a simulation', () => {
     assert.match(failureOf('A corrupt batch', 'request.handler_failed'), /no injected fault explains/);
   });
 
-  test('does not let a storage fault explain errors of the next process on a healthy disk', () => {
+  test('a storage fault does not explain errors after a restart on a healthy disk', () => {
     const failure = failureAfter((check) => {
       check.injected('storage');
       check.restart(false);

@@ -4,7 +4,7 @@ import { describeError, isOperatingError } from '../src/base/printable.ts';
 import { Violation } from './checkers/checker.ts';
 import { NO_BUG, type World } from './world.ts';
 
-const NO_UNEXPLAINED_ERROR = 'a node logs no error that no injected fault explains';
+const NO_UNEXPLAINED_ERROR = 'every logged error is explained by an injected fault';
 
 /** Kinds of injected faults that may cause a node to log an error. */
 export type ErrorCause = 'storage' | 'corruption' | 'lost-writes' | 'no-quorum';

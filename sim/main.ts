@@ -85,7 +85,8 @@ const { values } = parseArgs({
 
 function wholeNumber(name: string, text: string): number {
   const value = Number(text);
-  if (!Number.isSafeInteger(value) || value < 0) fail(`--${name} must be a whole number, not "${text}"`);
+  if (!Number.isSafeInteger(value) || value < 0)
+    fail(`--${name} must be a non-negative integer, not "${text}"`);
   return value;
 }
 
@@ -99,7 +100,7 @@ function scenarioNamed(text: string | undefined): AnyScenarioName | undefined {
   const all = [...SCENARIOS, ...GROUP_SCENARIOS, ...CLUSTER_SCENARIOS, ...REPLICATED] as const;
   const known = all.find((name) => name === text);
   if (text !== undefined && known === undefined)
-    fail(`there is no scenario "${text}"; there are ${all.join(', ')}`);
+    fail(`unknown scenario "${text}"; expected one of ${all.join(', ')}`);
   return known;
 }
 
@@ -110,7 +111,8 @@ function fail(message: string): never {
 
 function partOf(text: string): Part {
   const [index, of] = text.split('/').map((number) => wholeNumber('part', number));
-  if (index === undefined || of === undefined || index < 1 || index > of) fail('--part is I/N, as in 2/4');
+  if (index === undefined || of === undefined || index < 1 || index > of)
+    fail('--part must have the form I/N with 1 <= I <= N, for example 2/4');
   return { index, of };
 }
 
@@ -123,7 +125,7 @@ function checkNodes(scenario: AnyScenarioName | undefined, nodes: number | undef
 /** Returns the options shared by all tasks, with `seed` set to the first seed. */
 function commonTask(): Task {
   const { 'crash-at': crashAt, 'crash-kind': kind } = values;
-  if (kind !== 'kill' && kind !== 'power') fail('--crash-kind is kill or power');
+  if (kind !== 'kill' && kind !== 'power') fail('--crash-kind must be kill or power');
   const first = values.fresh ? randomInt(1, 2 ** 31) : wholeNumber('seed', values.seed);
   const scenario = scenarioNamed(values.scenario);
   const nodes = values.nodes === undefined ? undefined : nodeCount(values.nodes);
@@ -169,7 +171,7 @@ async function runAll(tasks: Iterable<Task>, tally: Tally): Promise<void> {
     tally.add(report);
     if (report.failure !== null || !values.quiet) console.log(describe(report));
     const wanted = values.until !== undefined && report.failure?.includes(values.until) === true;
-    return wanted || (values.bail && report.failure !== null) ? 'stop' : 'go on';
+    return wanted || (values.bail && report.failure !== null) ? 'stop' : 'continue';
   });
 }
 

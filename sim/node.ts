@@ -152,12 +152,12 @@ export class SimulatedNode {
           this.#broker = broker;
           this.state = 'up';
           this.leftClean = false;
-          this.#world.note(`${this.host} up`);
+          this.#world.note(`${this.host} started`);
           done(null);
         }),
       (error: Error) =>
         this.#ifCurrent(clock, () => {
-          this.#world.note(`${this.host} did not start: ${error.message}`);
+          this.#world.note(`${this.host} failed to start: ${error.message}`);
           this.logCheck.exited(error);
           this.crash('kill');
           done(error);
@@ -170,7 +170,7 @@ export class SimulatedNode {
    * whose broker is down.
    */
   crash(kind: CrashKind): void {
-    this.#world.note(`${this.state === 'down' ? this.#machineName : this.host} ends: ${kind}`);
+    this.#world.note(`${this.state === 'down' ? this.#machineName : this.host} crashed: ${kind}`);
     // Startup removes the clean shutdown marker when it opens the directory.
     if (this.state !== 'down') this.leftClean = false;
     if (kind === 'power') this.logCheck.injected('lost-writes');
@@ -181,13 +181,13 @@ export class SimulatedNode {
   stop(done: () => void): void {
     const { broker } = this;
     const clock = this.#clock;
-    if (broker === null || clock === null) throw new Error('only a broker that is up can be stopped');
+    if (broker === null || clock === null) throw new Error('cannot stop a broker that is not up');
     this.state = 'changing';
-    this.#world.note(`${this.host} shuts down`);
+    this.#world.note(`${this.host} shutting down`);
     broker.close().then(
       () =>
         this.#ifCurrent(clock, () => {
-          this.#world.note(`${this.host} is shut down`);
+          this.#world.note(`${this.host} shut down`);
           this.#end('kill');
           this.leftClean = !this.spoiled && !this.logCheck.hasStorageFault;
           done();
@@ -201,14 +201,14 @@ export class SimulatedNode {
 
   /** Suspends the machine's timers and network until `thaw`. */
   freeze(): void {
-    this.#world.note(`${this.host} stands still`);
+    this.#world.note(`${this.host} frozen`);
     this.#machineClock.freeze();
     this.#internet.freeze(this.host);
   }
 
   thaw(): void {
     if (!this.#machineClock.isFrozen) return;
-    this.#world.note(`${this.host} goes on`);
+    this.#world.note(`${this.host} thawed`);
     this.#machineClock.thaw();
     this.#internet.thaw(this.host);
   }
@@ -247,7 +247,7 @@ export class SimulatedNode {
         // Ignore lines caused by `MachineDown`: a real process would have died before logging them.
         if (this.fell === null) this.logCheck.check(line);
         if (this.leftClean && this.state === 'changing' && isRecovery(line))
-          this.#world.fail(new Violation('a clean stop leaves nothing to recover', line));
+          this.#world.fail(new Violation('no recovery is needed after a clean shutdown', line));
       },
       wallMs: () => clock.wallMs(),
       format: 'json',

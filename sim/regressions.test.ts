@@ -9,26 +9,28 @@ import { TRANSACTION_SCENARIO } from './transactions/transaction-scenario.ts';
 
 /** Seeds that exposed bugs for which there is no mutant. */
 const SEEDS: readonly { title: string; seed: number; scenario?: SimulationOptions['scenario'] }[] = [
-  { title: 'what recovery cut to nothing is flushed by the next stop in good order', seed: 1079 },
-  { title: 'the high watermark is not below the log start after a recovery', seed: 204 },
-  { title: 'a new log does not begin where a deleted one of its name began', seed: 1134 },
   {
-    title: 'a file that is replaced in a directory that was removed meanwhile is an error of the disk',
+    title: 'a segment that recovery truncated to zero bytes is flushed by the next clean shutdown',
+    seed: 1079,
+  },
+  { title: 'the high watermark is not below the log start offset after recovery', seed: 204 },
+  { title: 'a recreated log does not inherit the log start offset of the deleted log', seed: 1134 },
+  {
+    title: 'replacing a file in a concurrently removed directory fails with a disk error',
     seed: 1078,
   },
   {
-    title: 'a flush of a segment ends before a cleaned one takes its names',
+    title: 'a segment flush completes before a cleaned segment replaces its files',
     seed: 1800061,
     scenario: 'compaction',
   },
   {
-    title:
-      'a coordinator that is loaded before the high watermark is found again finds every committed offset',
+    title: 'a coordinator loaded before the high watermark is restored finds every committed offset',
     seed: 40339,
     scenario: 'groups-kill',
   },
   {
-    title: 'a committed offset is found after a kill under all that may happen to groups',
+    title: 'a committed offset survives a kill with all group faults enabled',
     seed: 41801,
     scenario: 'groups-everything',
   },
@@ -38,19 +40,19 @@ const SEEDS: readonly { title: string; seed: number; scenario?: SimulationOption
 const GROUP_SEEDS = [
   {
     title:
-      'what a member of a consumer group has not let go of stays its own when the group goes to the classic protocol and comes back',
+      'a member keeps its unrevoked partitions when its group is downgraded to the classic protocol ' +
+      'and upgraded again',
     seed: 41071,
     scenario: 'groups-mixed',
   },
   {
     title:
-      'a partition of a topic that goes is told by its name alone to a classic member, and may be another’s when the topic is made anew',
+      'a partition that a classic member knows only by name may be reassigned after its topic is recreated',
     seed: 50191,
     scenario: 'groups-mixed',
   },
   {
-    title:
-      'a topic that was looked up just before it was to go is not known any more, and its successor is another',
+    title: 'a topic looked up just before its deletion is not confused with the recreated topic',
     seed: 130,
     scenario: 'groups-consumer',
   },
@@ -59,7 +61,7 @@ const GROUP_SEEDS = [
 /** Seeds that exposed bugs in multi-node clusters. */
 const CLUSTER_SEEDS = [
   {
-    title: 'a broker knows what it answers for, also if another controller leads since',
+    title: 'a broker applies a change before acknowledging it, even after a controller failover',
     seed: 83,
     scenario: 'cluster-voters',
   },
@@ -69,22 +71,22 @@ const CLUSTER_SEEDS = [
     scenario: 'cluster-voters',
   },
   {
-    title: 'a broker goes on when the log of a coordinator cannot be read from its disk',
+    title: 'a broker keeps running when a coordinator log cannot be read from disk',
     seed: 210,
     scenario: 'directories',
   },
   {
-    title: 'a cancelled reassignment keeps what was acknowledged when an old replica has lost its power',
+    title: 'a canceled reassignment keeps acknowledged records after an original replica loses power',
     seed: 2447,
     scenario: 'reassignments',
   },
   {
-    title: 'a cancelled reassignment puts no broker that is away into the ISR',
+    title: 'a canceled reassignment does not add an offline broker to the ISR',
     seed: 2397,
     scenario: 'reassignments',
   },
   {
-    title: 'a repair takes no answer that was for the leader epoch before',
+    title: 'a repair ignores a response from the previous leader epoch',
     seed: 1626463538,
     scenario: 'damage',
   },
@@ -96,37 +98,37 @@ const CLUSTER_SEEDS = [
  */
 const REGRESSIONS = [
   {
-    title: 'what recovery found is flushed so that the high watermark passes it',
+    title: 'recovered records are flushed so that the high watermark can pass them',
     mutant: 'recovered-tail-is-not-flushed',
   },
   {
-    title: 'a topic that is deleted under a flush does not take its log directory offline',
+    title: 'deleting a topic during a flush does not take its log directory offline',
     mutant: 'deletion-fails-the-directory',
   },
   {
-    title: 'a log of a deleted one’s name takes no records before the checkpoints have forgotten that one',
+    title: 'a recreated log accepts no records until the deleted log is removed from the checkpoints',
     mutant: 'orphans-forgotten-too-early',
   },
   {
-    title: 'a log takes no records before its identity is durable',
+    title: 'a log accepts no records until its topic ID is durable',
     mutant: 'records-before-identity',
   },
   {
-    title: 'the first metadata of a node that fetched a snapshot has all that follows it',
+    title: 'the first image after fetching a snapshot includes the records that follow the snapshot',
     mutant: 'cluster-snapshot-published-alone',
   },
   {
-    title: 'a transaction comes to its end although its coordinator could not write that for a while',
+    title: 'a transaction completes even if its coordinator temporarily cannot write the completion',
     mutant: 'transaction-completion-is-not-repeated',
   },
 ] as const;
 
-suite('what the simulator found stays mended', () => {
+suite('simulator regressions', () => {
   for (const { title, mutant } of REGRESSIONS) {
     test(title, async () => {
       const patch = readFileSync(join(import.meta.dirname, 'mutants', `${mutant}.patch`), 'utf8');
       const seed = /^Seed: (\d+)$/m.exec(patch)?.[1];
-      assert.ok(seed !== undefined, 'the patch names its seed');
+      assert.ok(seed !== undefined, 'the patch has no Seed header');
       const scenario = [...SCENARIOS, ...CLUSTER_SCENARIOS, TRANSACTION_SCENARIO].find((name) =>
         patch.includes(`\nScenario: ${name}\n`),
       );

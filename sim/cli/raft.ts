@@ -62,7 +62,8 @@ function fail(message: string): never {
 
 function wholeNumber(name: string, text: string): number {
   const value = Number(text);
-  if (!Number.isSafeInteger(value) || value < 0) fail(`--${name} must be a whole number, not "${text}"`);
+  if (!Number.isSafeInteger(value) || value < 0)
+    fail(`--${name} must be a non-negative integer, not "${text}"`);
   return value;
 }
 
@@ -74,7 +75,7 @@ function optionalNumber(name: 'nodes' | 'events'): number | undefined {
 function scenarioNamed(text: string | undefined): RaftScenarioName | undefined {
   const known = RAFT_SCENARIOS.find((name) => name === text);
   if (text !== undefined && known === undefined) {
-    fail(`there is no scenario "${text}"; there are ${RAFT_SCENARIOS.join(', ')}`);
+    fail(`unknown scenario "${text}"; expected one of ${RAFT_SCENARIOS.join(', ')}`);
   }
   return known;
 }
@@ -82,7 +83,7 @@ function scenarioNamed(text: string | undefined): RaftScenarioName | undefined {
 function mishapsNamed(text: string | undefined): readonly string[] {
   const names = text?.split(',') ?? [];
   const unknown = names.find((name) => name !== 'weather' && !isMishap(name));
-  if (unknown !== undefined) fail(`there is no mishap "${unknown}"`);
+  if (unknown !== undefined) fail(`unknown fault "${unknown}"`);
   return names;
 }
 
@@ -97,7 +98,7 @@ function report(result: RaftResult, run: RaftRun): void {
   const what = failure instanceof Violation ? failure.message : (failure.stack ?? String(failure));
   const without = run.without?.length ? ` --without ${run.without.join(',')}` : '';
   const again = `npm run sim:raft -- --seed ${seed} --scenario ${scenario.name}${run.nodes === undefined ? '' : ` --nodes ${run.nodes}`}${run.events === undefined ? '' : ` --events ${run.events}`}${without} --trace`;
-  console.log(`FAILED ${facts}\n       ${what}\n       again: ${again}`);
+  console.log(`FAILED ${facts}\n       ${what}\n       replay: ${again}`);
 }
 
 function runHere(): Tally {
@@ -173,7 +174,8 @@ function runJob(from: number, seeds: number): Promise<Tally> {
     });
     child.on('error', reject);
     child.on('exit', (code) => {
-      if (tally === null) reject(new Error(`the process for the seeds from ${from} on ended with ${code}`));
+      if (tally === null)
+        reject(new Error(`the worker process for the seeds starting at ${from} exited with code ${code}`));
       else resolve(tally);
     });
   });
@@ -194,7 +196,10 @@ if (process.send !== undefined && process.env['SIM_RAFT_JOB'] !== undefined) {
   const seconds = (performance.now() - startedMs) / 1000;
   const rate = Math.round(tally.events / seconds);
   console.log(
-    `${tally.seeds} seeds from ${first}: ${tally.failed} failed; ${tally.events} events in ${seconds.toFixed(1)} s (${rate}/s), ${Math.round(tally.virtualMs / 60_000)} virtual min, ${tally.elections} epochs, ${tally.committed} offsets committed, ${tally.stranded} left without a majority of disks`,
+    `${tally.seeds} seeds from ${first}: ${tally.failed} failed; ${tally.events} events in ` +
+      `${seconds.toFixed(1)} s (${rate}/s), ${Math.round(tally.virtualMs / 60_000)} virtual min, ` +
+      `${tally.elections} epochs, ${tally.committed} offsets committed, ${tally.stranded} runs lost a ` +
+      'majority of disks',
   );
 }
 process.exit(tally.failed === 0 ? 0 : 1);
