@@ -1,26 +1,28 @@
 import { Violation } from './checkers/checker.ts';
 import type { SimulationOptions, SimulationResult } from './run.ts';
 
-/** What is to be run, as it may be told to another process. */
+/** Simulation options in a form that can be sent to a worker process. */
 export type Task = Omit<SimulationOptions, 'print'>;
 
-/** What came of it, likewise. */
+/** A simulation result in a form that can be sent back to the parent process. */
 export type RunReport = Omit<SimulationResult, 'failure' | 'operations'> & {
   readonly task: Task;
-  /** Null when every invariant held. */
+  /** Null if every invariant held. */
   readonly failure: string | null;
-  /** How many. */
+  /** Number of operations that modified the disk. */
   readonly operations: number;
 };
 
-/** A result without what another process could not be told. */
 export function reportOf(task: Task, result: SimulationResult): RunReport {
   const { failure, operations, ...rest } = result;
   const text = failure instanceof Violation ? failure.message : (failure?.stack ?? String(failure));
   return { ...rest, task, failure: failure === null ? null : text, operations: operations.length };
 }
 
-/** One line, or for a failed run the end of its trace, what was broken, and how to run it again. */
+/**
+ * Formats a one-line summary. For a failed run, adds the end of the trace, the violation and a replay
+ * command.
+ */
 export function describe(report: RunReport): string {
   const { seed, scenario, events, virtualMs, acknowledged, observed, hash, failure, task } = report;
   const at = task.crashAt === undefined || task.crashAt === null ? null : task.crashAt;

@@ -39,7 +39,6 @@ import { drawTransactionScenario, TRANSACTION_SCENARIO } from './transactions/tr
 import { PRODUCERS_BETWEEN_INCARNATIONS } from './topic-run.ts';
 import { World } from './world.ts';
 
-/** Name of any scenario. */
 export type AnyScenarioName =
   | ScenarioName
   | GroupScenarioName
@@ -47,44 +46,45 @@ export type AnyScenarioName =
   | ReplicatedScenarioName
   | typeof TRANSACTION_SCENARIO;
 
-/** What to run. */
 export interface SimulationOptions {
-  /** Decides everything; 0..2^32-1. */
+  /** Fully determines the run; 0 to 2^32-1. */
   readonly seed: number;
-  /** Left out: the seed picks one. */
+  /** If omitted, the seed selects a scenario. */
   readonly scenario?: AnyScenarioName | undefined;
-  /** Nodes of a cluster, 5 by default. */
+  /** Cluster size; 5 by default. */
   readonly nodes?: number | undefined;
-  /** Events of the troubled part; healing and the audit come on top. Default 2,000; 12,000 of a cluster. */
+  /**
+   * Number of events with fault injection, excluding healing and the audit. The default depends on the
+   * scenario.
+   */
   readonly events?: number | undefined;
   /**
-   * Checks the broker's own invariants, its caught assertions and its error log; true by default. What is
-   * found without it was found from outside.
+   * Whether to check the broker's internal invariants, caught assertions and error log; true by default. If
+   * false, only externally observable violations are detected.
    */
   readonly looksInside?: boolean | undefined;
   /**
-   * The machine goes down at this operation of its disk, and nothing else goes wrong; the same seed with
-   * another operation does the same up to there. `null`: it does not go down at all. Left out: the scenario
-   * has its own troubles.
+   * Crashes the machine at this disk operation and injects no other faults. Runs of the same seed are
+   * identical up to their crash points. Null disables the crash as well. If omitted, the scenario's own
+   * faults apply.
    */
   readonly crashAt?: CrashPoint | null | undefined;
-  /** Gets each line of the trace at once. */
+  /** Receives each trace line as it is produced. */
   readonly print?: ((line: string) => void) | undefined;
 }
 
-/** What came of a run. */
 export interface SimulationResult {
   readonly seed: number;
   readonly scenario: AnyScenarioName;
-  /** Null when every invariant held. */
+  /** Null if every invariant held. */
   readonly failure: Error | null;
-  /** Hash over the whole trace: equal for two runs of a seed. */
+  /** Hash of the entire trace, which is identical for two runs of the same seed. */
   readonly hash: string;
   readonly events: number;
   readonly virtualMs: number;
   readonly acknowledged: number;
   readonly observed: number;
-  /** Operations that changed the broker's disk, in order; empty for runs without a broker. */
+  /** The operations that modified the disk, in order; empty if the scenario does not track them. */
   readonly operations: readonly string[];
   /** The end of the trace, oldest line first. */
   readonly lastLines: readonly string[];
@@ -96,7 +96,7 @@ const DEFAULT_REPLICATION_EVENTS = 8_000;
 const DEFAULT_LONG_EVENTS = 25_000;
 const KEPT_LINES = 60;
 
-/** Runs one seed to its end. Never throws for what the simulated system did: see `failure`. */
+/** Runs one seed to completion. Failures of the simulated system are returned in `failure`, never thrown. */
 export async function simulate(options: SimulationOptions): Promise<SimulationResult> {
   const random = new Random(options.seed);
   const drawn = random.pick(SCENARIOS.filter((one) => !NAMED_SCENARIOS.includes(one)));
@@ -147,7 +147,7 @@ function outcomeOf(world: World, seed: number, scenario: SimulationResult['scena
   };
 }
 
-/** A run of groups: what was accepted counts as acknowledged, offsets that were read as observed. */
+/** In the result, `observed` counts offset fetches and `acknowledged` counts all other accepted requests. */
 async function simulateGroups(
   options: SimulationOptions,
   name: GroupScenarioName,
@@ -173,7 +173,7 @@ async function simulateGroups(
   return { ...outcomeOf(world, options.seed, scenario.name), acknowledged, observed, operations: [] };
 }
 
-/** A run of a cluster: changes of metadata count as acknowledged, images as observed. */
+/** In the result, `acknowledged` counts metadata changes and `observed` counts images. */
 async function simulateCluster(
   options: SimulationOptions,
   name: ClusterScenarioName,
@@ -196,7 +196,6 @@ async function simulateCluster(
   };
 }
 
-/** A run of replicated partitions. */
 async function simulateReplication(
   options: SimulationOptions,
   name: ReplicatedScenarioName,
@@ -237,7 +236,7 @@ async function simulateReplication(
   };
 }
 
-/** A run of transactions: records count as acknowledged once they are committed. */
+/** In the result, `acknowledged` counts the records of committed transactions. */
 async function simulateTransactions(options: SimulationOptions, random: Random): Promise<SimulationResult> {
   const drawn = withNodeFaults(drawTransactionScenario(options.nodes, random.fork()), options.seed);
   const scenario = withVariants(drawn, options.seed);
@@ -266,8 +265,8 @@ function scenarioOf(options: SimulationOptions, name: ScenarioName, random: Rand
 }
 
 /**
- * True if the broker deletes of a partition by itself. Events call partitions `topic-partition` or, of a
- * topic made anew, `topic#incarnation-partition`.
+ * Whether time or size retention applies to a partition. Events name partitions `topic-partition`, or
+ * `topic#incarnation-partition` for a recreated topic.
  */
 function isRetained({ topics }: Scenario, partition: string): boolean {
   const name = partition.replace(/(#\d+)?-\d+$/, '');

@@ -1,25 +1,24 @@
 import type { Random } from '../src/base/random.ts';
 import type { CompressionCodec } from '../src/io/compute.ts';
 
-/** A topic of a run. */
 export interface TopicPlan {
   readonly name: string;
   readonly partitions: number;
-  /** `flush.messages=1`: what is acknowledged or read outlives a loss of power. */
+  /** Sets `flush.messages=1`, so that acknowledged and consumed records survive a power loss. */
   readonly durable: boolean;
   readonly segmentBytes: number;
   readonly indexIntervalBytes: number;
   readonly appendTime: boolean;
   readonly compressionType: string;
-  /** Of the broker's own deletion; -1 is never. */
+  /** -1 disables retention, here and in `retentionMs`. */
   readonly retentionBytes: number;
   readonly retentionMs: number;
   readonly fileDeleteDelayMs: number;
-  /** Mean pause between two deletions by a client in each partition, ms; 0 is never. */
+  /** Mean interval between DeleteRecords requests per partition; 0 disables them. */
   readonly deleteRecordsEveryMs: number;
 }
 
-/** A producer of a run; it writes to one partition. */
+/** A producer that writes to a single partition. */
 export interface ProducerPlan {
   readonly id: number;
   readonly topic: string;
@@ -30,16 +29,16 @@ export interface ProducerPlan {
   readonly batchRecords: number;
   readonly valueBytes: number;
   readonly codec: CompressionCodec;
-  /** Mean pause between two batches, ms. */
+  /** Mean interval between batches. */
   readonly pauseMs: number;
   readonly produceVersion: number;
-  /** Share of its batches that are about as large as one of `BATCH_SIZE_LIMITS`. */
+  /** Fraction of batches whose size is close to one of `BATCH_SIZE_THRESHOLDS`. */
   readonly largeShare: number;
-  /** The largest of them, bytes. */
+  /** Upper bound on the size of those batches. */
   readonly maxBatchBytes: number;
 }
 
-/** A reader of a run; it follows one partition from its start. */
+/** A consumer that reads a single partition from the beginning. */
 export interface ReaderPlan {
   readonly id: number;
   readonly topic: string;
@@ -50,40 +49,35 @@ export interface ReaderPlan {
   readonly fetchVersion: number;
 }
 
-/** What goes wrong in a run. Means are in virtual ms; 0 means never. */
+/** The faults injected into a run. Intervals are means in virtual milliseconds; 0 disables the fault. */
 export interface FaultPlan {
   readonly stopEveryMs: number;
-  /** Of the stops: shares of a loss of power and of a killed process; the rest are clean. */
+  /** Fractions of stops that are power losses and process kills. The rest are clean shutdowns. */
   readonly powerShare: number;
   readonly killShare: number;
-  /** Of the crashes: the share that happens in the middle of what the broker does, at a disk operation. */
+  /** Fraction of crashes that happen at a disk operation, interrupting the broker mid-task. */
   readonly atOperationShare: number;
   readonly shortWrites: number;
-  /** Mean time between periods in which the disk fails. */
   readonly diskTroubleEveryMs: number;
   readonly diskTroubles: readonly DiskTrouble[];
   readonly dropConnectionEveryMs: number;
-  /** Mean time between periods in which somebody is cut off or all is slow. */
+  /** Mean interval between network partitions, connection resets or latency spikes. */
   readonly networkTroubleEveryMs: number;
-  /** Mean time between deletions of a topic; each is made anew under its name. */
+  /** Mean interval at which a topic is deleted and recreated with the same name. */
   readonly remakeTopicEveryMs: number;
-  /**
-   * Of the topics that are made anew: the share that the machine does not live to see through, a few
-   * operations of its disk later.
-   */
+  /** Fraction of topic recreations that are followed by a crash a few disk operations later. */
   readonly remakeCrashShare: number;
   readonly disk: DiskPace;
-  /**
-   * Bytes the network takes before the receiver has read them: with few, what is being sent holds its leases
-   * for long.
-   */
+  /** TCP window size. With a small window, responses hold their file leases for longer. */
   readonly windowBytes: number;
 }
 
-/** How long a disk takes: with a slow one little happens in a run, with a fast one little happens at once. */
+/**
+ * Disk latency profile. A slow disk makes little progress per run; a fast one produces little concurrency.
+ */
 export type DiskPace = 'fast' | 'busy' | 'slow';
 
-/** How often the broker does what it does by itself, ms. */
+/** Intervals of the broker's periodic background tasks. */
 export interface ChoresPlan {
   readonly checkpointMs: number;
   readonly highWatermarkMs: number;
@@ -91,21 +85,18 @@ export interface ChoresPlan {
 }
 
 /**
- * Ways in which a disk fails for a while. After those of `BREAKING` the broker may stay offline in part until
- * it is started anew.
+ * Kinds of temporary disk faults. After one of `FATAL_DISK_FAULTS`, the broker may stay partly offline until
+ * it restarts.
  */
 export type DiskTrouble = (typeof SHORTAGES)[number] | (typeof BREAKING)[number];
 
-/** No room, or writes that fail and are taken back. */
+/** Out-of-space errors and failed appends, which the broker rolls back. */
 export const SHORTAGES = ['full', 'no-room', 'quota', 'append'] as const;
 
-/** What nobody can take back or know the end of. */
+/** Failures that cannot be rolled back or that leave the disk state unknown. */
 export const BREAKING = ['flush', 'cut', 'files', 'small-files', 'metadata', 'reads'] as const;
 
-/**
- * What is left of a plan where the run decides itself where the machine goes down: stops, all in good order,
- * and topics that are remade.
- */
+/** Overrides for runs with an explicit crash point. Only clean shutdowns and topic recreation remain. */
 export const NO_TROUBLE: Partial<FaultPlan> = {
   powerShare: 0,
   killShare: 0,
@@ -116,7 +107,7 @@ export const NO_TROUBLE: Partial<FaultPlan> = {
   remakeCrashShare: 0,
 };
 
-/** Everything about a run that is decided before it starts. */
+/** All parameters of a run that are chosen before it starts. */
 export interface Scenario {
   readonly name: ScenarioName;
   readonly topics: readonly TopicPlan[];
@@ -127,12 +118,17 @@ export interface Scenario {
 }
 
 /**
- * Scenarios by name. `calm` has no faults; in `disk` there is no room now and then, in `broken` the disk
- * fails for good until the next start; `topics` deletes topics that are in use, and goes down when they are
- * made anew; in `segments` they are very small, and records are deleted at the start of logs, by clients and
- * by the broker, with crashes at any operation of the disk; `follower` is a log that is truncated while it is
- * read, without a broker around it; `compaction` is one that is cleaned, with crashes at any operation of the
- * disk; in `sizes` half of the batches are large, with kills and losses of power.
+ * The single-broker scenarios:
+ * - `calm`: no faults.
+ * - `kill`, `power`, `network`: process kills, power losses and network faults, respectively.
+ * - `disk`: the disk intermittently runs out of space.
+ * - `broken`: the disk fails until the next restart.
+ * - `topics`: topics are deleted while in use, with crashes during recreation.
+ * - `segments`: tiny segments with DeleteRecords and retention, and crashes at any disk operation.
+ * - `everything`: the faults above combined.
+ * - `follower`: a standalone log that is truncated while it is read.
+ * - `compaction`: a standalone compacted log with crashes at any disk operation.
+ * - `sizes`: half of the batches are large, with kills and power losses.
  */
 export const SCENARIOS = [
   'calm',
@@ -149,13 +145,14 @@ export const SCENARIOS = [
   'sizes',
 ] as const;
 
-/** Those that are asked for by name only, so that a seed without one goes on to mean what it did. */
+/**
+ * Scenarios that a seed never selects, because including them would change the scenario of existing seeds.
+ */
 export const NAMED_SCENARIOS: readonly string[] = ['compaction', 'sizes'];
 
-/** Name of a scenario. */
 export type ScenarioName = (typeof SCENARIOS)[number];
 
-/** Draws a scenario's details; the same generator state gives the same. */
+/** Generates a scenario's parameters deterministically from `random`. */
 export function drawScenario(name: ScenarioName, random: Random): Scenario {
   const topics: TopicPlan[] = [];
   const count = name === 'topics' ? random.pick([1, 1, 2, 3]) : random.between(1, 3);
@@ -174,21 +171,18 @@ export function drawScenario(name: ScenarioName, random: Random): Scenario {
   const chores = drawChores(name, random);
   const sized = producers.map((producer) => withSizes(producer, topics, name, random));
   const isLarge = sized.some(({ largeShare }) => largeShare > 0);
-  // A megabyte in pieces of a kilobyte would be all that happens.
+  // With a tiny window, transferring one large batch would use up the run's events.
   const windowBytes = isLarge ? Math.max(drawn.windowBytes, LARGE_WINDOW_BYTES) : drawn.windowBytes;
   return { name, topics, producers: sized, readers, faults: { ...drawn, windowBytes }, chores };
 }
 
 const LARGE_WINDOW_BYTES = 128_000;
-/** Segments from this size on get large batches. */
+/** Minimum segment size for topics that receive large batches. */
 const LARGE_SEGMENT_BYTES = 100_000;
-/** `max.message.bytes` by default. */
+/** Default of `max.message.bytes`. */
 const MAX_BATCH_BYTES = 1_048_588;
 
-/**
- * Decides how large the producer's batches are, after everything else: without large ones a run is what it
- * was.
- */
+/** Chooses the producer's batch sizes. Called last so that it does not affect the other random choices. */
 function withSizes(
   producer: ProducerPlan,
   topics: readonly TopicPlan[],
@@ -196,7 +190,7 @@ function withSizes(
   random: Random,
 ): ProducerPlan {
   const segmentBytes = topics.find(({ name }) => name === producer.topic)?.segmentBytes ?? 0;
-  // The simulated client encodes inline, which a large compressed batch does not.
+  // The simulated client encodes synchronously, which is not possible for a large compressed batch.
   const mayBeLarge = segmentBytes >= LARGE_SEGMENT_BYTES && producer.codec === 0;
   const share = scenario === 'sizes' ? 0.5 : random.pick([0, 0, 0.1, 0.3]);
   return {
@@ -206,7 +200,7 @@ function withSizes(
   };
 }
 
-/** The largest batch that a producer with small batches sends fits in. */
+/** Large enough for any batch from a producer with small batches. */
 const MIN_SEGMENT_BYTES = 700;
 
 function drawTopic(name: string, scenario: ScenarioName, random: Random): TopicPlan {

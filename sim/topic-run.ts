@@ -6,14 +6,14 @@ import type { TopicFacts } from './actors/topic-facts.ts';
 import type { Scenario, TopicPlan } from './scenario.ts';
 import type { World } from './world.ts';
 
-/** More than a scenario has producers: numbers of those of later incarnations go on above it. */
+/** Producer numbers reserved per topic incarnation; more than any scenario uses. */
 export const PRODUCERS_BETWEEN_INCARNATIONS = 1_000;
 
 /**
- * One topic of a run with those who use it. It may be deleted and made anew under its name, with new
- * producers and readers.
+ * A topic and the actors that use it. The topic may be deleted and recreated with the same name and new
+ * actors.
  *
- *     making ──the broker names its id──▶ there ──deletion asked for──▶ going ──the broker says it is gone──▶ making …
+ * State transitions: creating ──ID known──▶ active ──deletion requested──▶ deleting ──deleted──▶ creating
  */
 export class TopicRun {
   readonly plan: TopicPlan;
@@ -34,17 +34,17 @@ export class TopicRun {
     this.#portsFor = portsFor;
   }
 
-  /** Its name in events. */
+  /** The topic's name in events. */
   get label(): string {
     return this.#incarnation === 0 ? this.plan.name : `${this.plan.name}#${this.#incarnation}`;
   }
 
-  /** True once all its producers have finished. */
+  /** Whether the topic exists and all its producers have finished. */
   get drained(): boolean {
     return this.state === 'there' && this.producers.every(({ drained }) => drained);
   }
 
-  /** It exists: its producers and readers begin. */
+  /** Starts the actors once the topic exists. */
   made(topicId: string): void {
     this.state = 'there';
     const { name, durable } = this.plan;
@@ -78,7 +78,7 @@ export class TopicRun {
     return [...this.producers, ...this.readers, ...this.deleters];
   }
 
-  /** It is gone; the next `made` is of another topic with the same name. */
+  /** Stops the actors. The next `onCreated` call starts a new incarnation. */
   gone(): void {
     this.leave();
     this.state = 'making';
@@ -86,20 +86,19 @@ export class TopicRun {
     this.#world.note(`${this.plan.name} is gone`);
   }
 
-  /** Nothing new is written, and nothing is deleted, now and in later incarnations. */
+  /** Stops producing new batches and deleting records, in this and all later incarnations. */
   drain(): void {
     this.#draining = true;
     for (const producer of this.producers) producer.drain();
     this.stopDeleting();
   }
 
-  /** No records are deleted any more. */
   stopDeleting(): void {
     for (const deleter of this.deleters) deleter.stop();
     this.deleters = [];
   }
 
-  /** Producers and readers end as they are. */
+  /** Stops all actors without waiting for their pending requests. */
   leave(): void {
     for (const actor of this.#actors) actor.stop();
     this.producers = [];

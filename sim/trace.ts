@@ -1,8 +1,8 @@
 const KEPT_LINES = 200;
 
 /**
- * Everything that happened in a run, one line each: a running hash over all of them (two runs of a seed must
- * agree in it), and the last ones as text for whoever looks at a failure.
+ * The event log of a run. Keeps a running hash of all lines, which must match between runs of the same seed,
+ * and the most recent lines for diagnosing failures.
  */
 export class Trace {
   readonly #last: string[] = [];
@@ -11,22 +11,21 @@ export class Trace {
   #high = 0xcbf29ce4;
   #lines = 0;
 
-  /** @param print gets every line at once where it is given. */
+  /** @param print if set, receives each line as it is added */
   constructor(print: ((line: string) => void) | null = null) {
     this.#print = print;
   }
 
-  /** Lines so far. */
+  /** Number of lines added so far. */
   get lines(): number {
     return this.#lines;
   }
 
-  /** Hash over all lines so far, 16 hex digits. */
+  /** Hash of all lines so far, as 16 hex digits. */
   get hash(): string {
     return (this.#high >>> 0).toString(16).padStart(8, '0') + (this.#low >>> 0).toString(16).padStart(8, '0');
   }
 
-  /** Adds what happened at a virtual time. */
   add(nowMs: number, what: string): void {
     const line = `${nowMs.toFixed(3).padStart(12)}  ${what}`;
     this.#lines++;
@@ -36,12 +35,12 @@ export class Trace {
     this.#print?.(line);
   }
 
-  /** The last `count` lines, oldest first; at most 200 are kept. */
+  /** Returns the last `count` lines, oldest first. At most 200 are retained. */
   last(count: number): readonly string[] {
     return this.#last.slice(-count);
   }
 
-  /** Two FNV-1a lanes with different primes: enough to tell two runs apart. */
+  /** Two FNV-1a lanes with different primes, which is enough to distinguish runs. */
   #mix(line: string): void {
     for (let i = 0; i < line.length; i++) {
       const code = line.charCodeAt(i);

@@ -12,7 +12,9 @@ const SLOW_LATENCY_MS = [1, 400] as const;
 
 const TOPICS = `${DATA_DIRECTORY}/topic-`;
 
-/** What fails in which trouble; `full` is not a matter of faults. */
+/**
+ * The operations that fail for each kind of fault. `full` is simulated through the disk's capacity instead.
+ */
 const FAULTS: Record<Exclude<DiskTrouble, 'full'>, readonly DiskFault[]> = {
   'no-room': [{ operation: 'append', pathPrefix: TOPICS, code: 'ENOSPC' }],
   quota: [{ operation: 'append', pathPrefix: TOPICS, code: 'EDQUOT', probability: 0.3 }],
@@ -38,8 +40,8 @@ const FAULTS: Record<Exclude<DiskTrouble, 'full'>, readonly DiskFault[]> = {
 };
 
 /**
- * Makes the machine's disk fail for a while. @returns true when the broker may stay offline in part
- * afterwards
+ * Injects a temporary disk fault.
+ * @returns whether the broker may stay partly offline afterward
  */
 export function troubleDisk(
   world: World,
@@ -70,7 +72,10 @@ export function troubleDisk(
   return isBreaking;
 }
 
-/** Cuts one host off, one way or both, or makes all ways slow, for a while. */
+/**
+ * Temporarily partitions one client from the broker in one or both directions, resets its connections, or
+ * slows down all links.
+ */
 export function troubleNetwork(
   world: World,
   internet: VirtualInternet,
@@ -101,7 +106,6 @@ export function troubleNetwork(
   clock.schedule(endMs, () => internet.heal(host, broker));
 }
 
-/** Nothing fails any more. */
 export function liftTroubles(node: SimulatedNode, internet: VirtualInternet): void {
   node.disk.faults.clear();
   node.disk.faults.disarm();

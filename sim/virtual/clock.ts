@@ -2,9 +2,9 @@ import { assert } from '../../src/base/assert.ts';
 import type { Clock, TimerHandle } from '../../src/io/clock.ts';
 
 /**
- * Virtual time. Every event of a simulation (timers, disk completions, network arrivals) stands in the one
- * queue of this clock and runs in the order of (time, order of scheduling), so that the same calls give the
- * same run. Nothing moves unless somebody steps the clock.
+ * Virtual time. All simulation events (timers, disk completions, network arrivals) share this clock's queue
+ * and run ordered by time and then by scheduling order, which makes runs deterministic. Time only advances
+ * when the clock is stepped.
  */
 export class VirtualClock implements Clock {
   readonly #startWallMs: number;
@@ -15,18 +15,19 @@ export class VirtualClock implements Clock {
   #running = false;
 
   /**
-   * @param options `startWallMs`: the wall clock at virtual time 0; whole milliseconds since the Unix epoch.
+   * @param options `startWallMs` is the wall clock time at virtual time 0, in integer milliseconds since the
+   * Unix epoch
    */
   constructor(options: { startWallMs?: number } = {}) {
     this.#startWallMs = options.startWallMs ?? 1_767_225_600_000;
   }
 
-  /** Events run so far; equal in two runs of the same seed. */
+  /** Number of events run so far. */
   get eventsRun(): number {
     return this.#eventsRun;
   }
 
-  /** Events waiting, cancelled ones not counted. */
+  /** Number of scheduled events, excluding canceled ones. */
   get pendingEvents(): number {
     return this.#queue.live;
   }
@@ -53,7 +54,7 @@ export class VirtualClock implements Clock {
   }
 
   /**
-   * Runs the next event and moves the time to it; false when none waits. What an event throws comes out here.
+   * Advances to the next event and runs it, propagating any exception. Returns false if no event is pending.
    */
   step(): boolean {
     assert(!this.#running, 'an event must not step the clock');
@@ -71,7 +72,10 @@ export class VirtualClock implements Clock {
     return true;
   }
 
-  /** Runs everything due up to and including `timeMs`, then sets the time to it. @returns events run */
+  /**
+   * Runs all events due up to and including `timeMs`, then advances the time to `timeMs`.
+   * @returns the number of events run
+   */
   runUntil(timeMs: number): number {
     const before = this.#eventsRun;
     for (let next = this.#queue.first(); next !== null && next.atMs <= timeMs; next = this.#queue.first()) {
@@ -81,15 +85,15 @@ export class VirtualClock implements Clock {
     return this.#eventsRun - before;
   }
 
-  /** `runUntil` of a time given from now. */
+  /** Like `runUntil`, relative to the current time. */
   runFor(durationMs: number): number {
     return this.runUntil(this.#nowMs + durationMs);
   }
 
   /**
-   * Steps until `condition` holds, at most `limitMs` of virtual time; the condition is looked at before each
-   * event.
-   * @returns whether it holds
+   * Steps until `condition` holds, for at most `limitMs` of virtual time. The condition is checked before
+   * each event.
+   * @returns whether the condition holds
    */
   runUntilTrue(condition: () => boolean, limitMs = 60_000): boolean {
     const endMs = this.#nowMs + limitMs;
@@ -102,8 +106,8 @@ export class VirtualClock implements Clock {
   }
 
   /**
-   * Steps until no event waits. For parts without periodic timers; a queue that never empties is an
-   * assertion. @returns events run
+   * Steps until no event is pending. Only for components without periodic timers; fails after `maxEvents`.
+   * @returns the number of events run
    */
   runUntilIdle(maxEvents = 1_000_000): number {
     let run = 0;
@@ -112,9 +116,8 @@ export class VirtualClock implements Clock {
   }
 
   /**
-   * Like `runUntilTrue`, for code that also waits on promises: between two events the jobs of resolved
-   * promises get their turn. That order is the language's own, so the run stays deterministic; nothing may
-   * wait on the outside world meanwhile.
+   * Like `runUntilTrue`, but runs promise microtasks between events. Microtask order is defined by the
+   * language, so the run stays deterministic as long as nothing waits for real I/O.
    */
   async driveUntilTrue(condition: () => boolean, limitMs = 60_000): Promise<boolean> {
     const endMs = this.#nowMs + limitMs;
@@ -130,8 +133,8 @@ export class VirtualClock implements Clock {
   }
 
   /**
-   * `driveUntilTrue` of the settling of `promise`. @returns its value; rejects as it does, or when it is not
-   * settled after `limitMs`.
+   * Drives the clock until `promise` settles and returns its result. Rejects if it is still pending after
+   * `limitMs`.
    */
   async drive<T>(promise: Promise<T>, limitMs = 60_000): Promise<T> {
     let settled = false;
@@ -144,21 +147,23 @@ export class VirtualClock implements Clock {
     return promise;
   }
 
-  /** The clock of one host: same time, own wall clock offset, and it can be stopped when the host crashes. */
+  /**
+   * Returns a view of this clock with its own wall clock offset, which can be stopped when the host crashes.
+   */
   forHost(options: { wallOffsetMs?: number } = {}): HostClock {
     return new HostClock(this, options.wallOffsetMs ?? 0);
   }
 }
 
-/** How many links of a chain of promises settle between two events. */
+/** Number of microtask rounds between two events. */
 const PROMISE_ROUNDS = 8;
-/** So often they all get their turn again when no event is left: a long chain may still be settling. */
+/** Number of extra waits once no event is pending, because a long promise chain may still be settling. */
 const IDLE_TURNS = 32;
 
 /**
- * Awaited, it comes back after so many turns of the queue of promise jobs. Each turn resolves the same
- * promise with this object again: a promise for each would cost more than the event itself, above all in
- * Node's test runner, which tracks every one.
+ * A thenable that resolves after `MICROTASK_ROUNDS` microtask rounds. Each round resolves the same promise
+ * with this object again. Allocating a promise per round would cost more than the event itself, especially
+ * under Node's test runner, which tracks every promise.
  */
 class PromiseRounds {
   #left = PROMISE_ROUNDS;
@@ -169,9 +174,7 @@ class PromiseRounds {
   }
 }
 
-/**
- * One host's view of the time. After `stop()` nothing that was scheduled through it runs any more.
- */
+/** One host's view of the clock. After `stop()`, callbacks scheduled through it no longer run. */
 export class HostClock implements Clock {
   readonly #clock: Clock;
   readonly #wallOffsetMs: number;
@@ -206,7 +209,7 @@ export class HostClock implements Clock {
     });
   }
 
-  /** The host is gone: what it scheduled and will schedule is dropped. */
+  /** Drops all current and future callbacks of this host. */
   stop(): void {
     this.#stopped = true;
   }
@@ -219,7 +222,7 @@ interface Event {
   state: 'waiting' | 'cancelled' | 'done';
 }
 
-/** A binary heap by (time, sequence). Cancelled events stay until they come to the top. */
+/** A binary heap ordered by (time, sequence). Canceled events are removed lazily when they reach the top. */
 class EventQueue {
   readonly #heap: Event[] = [];
   live = 0;

@@ -5,15 +5,18 @@ import { loadAddon } from '../../src/io/node/addon/loader.ts';
 import { compressNow, decompressNow } from '../../src/io/node/compression.ts';
 import { PortableCompute } from '../../src/io/node/portable/compute.ts';
 
-/** Inputs up to this are worked on inline, as the real ports do. */
+/** Inputs up to this size are processed inline, as in the real implementations. */
 const INLINE_INPUT_BYTES = 64 * 1024;
-/** What a large one takes in a thread. */
+/** Simulated worker thread time for larger inputs. */
 const MS_PER_MEGABYTE = 4;
 
 const { binding } = loadAddon();
 const addon = binding === null ? null : new AddonCompute(binding);
 
-/** Portable, but for checksums where the addon is there: of large batches they would be most of a run. */
+/**
+ * `PortableCompute` with the addon's CRC-32C if available, because checksums of large batches would otherwise
+ * dominate a run.
+ */
 export class FastCompute extends PortableCompute {
   override crc32c(buffer: Buffer, start: number, end: number, seed?: number): number {
     return addon?.crc32c(buffer, start, end, seed) ?? super.crc32c(buffer, start, end, seed);
@@ -21,9 +24,8 @@ export class FastCompute extends PortableCompute {
 }
 
 /**
- * The compute port of a simulated host. The work itself is done at once and by the same code as outside;
- * large inputs call back after the time they would take, on the host's clock, so that nothing comes back to a
- * host that has crashed.
+ * The compute port of a simulated host. Runs the production code synchronously, but delays large inputs by
+ * their simulated duration. The delay uses the host's clock, so a crashed host receives no callbacks.
  */
 export class VirtualCompute extends FastCompute {
   readonly #clock: Clock;
@@ -41,8 +43,7 @@ export class VirtualCompute extends FastCompute {
     maxOutputBytes: number,
     done: ComputeCallback,
   ): void {
-    // The input is looked at when the work is done: who changes it before has broken the contract, and is
-    // found out.
+    // Reading the input at completion time exposes callers that modify it too early.
     this.#after(end - start, () => decompressNow(codec, buffer.subarray(start, end), maxOutputBytes), done);
   }
 
@@ -65,7 +66,7 @@ export class VirtualCompute extends FastCompute {
   }
 }
 
-/** For those who look at what they were sent: opens batches of any size before the call returns. */
+/** Decompresses batches of any size synchronously, for actors that verify responses. */
 export class InlineCompute extends FastCompute {
   override decompress(
     codec: CompressionCodec,

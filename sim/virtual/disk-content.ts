@@ -1,12 +1,12 @@
 import { assert } from '../../src/base/assert.ts';
 import type { Random } from '../../src/base/random.ts';
 
-/** One change of a file that is in the page cache only, with what is needed to take it back. */
+/** An unflushed change to a file, with the data needed to undo it. */
 interface Change {
-  /** The bytes it touched, `[position, end)`: written ones, or those that a cut took away. */
+  /** The affected range `[position, end)`: the bytes written, or those removed by a truncation. */
   readonly position: number;
   readonly end: number;
-  /** What stood there before, as far as the file reached; zeros after that. */
+  /** Previous contents of the range, up to the old file size. The remainder is implicitly zero. */
   readonly before: Buffer | null;
   readonly sizeBefore: number;
   readonly sizeAfter: number;
@@ -18,33 +18,33 @@ const SECTOR_BYTES = 512;
 const PAGE_BYTES = 4096;
 
 /**
- * The bytes of one file: what a reader sees (the page cache), and a history of the changes that no flush has
- * covered yet. A crash of the machine takes back an arbitrary part of them, each sector or page on its own.
+ * A file's contents as seen through the page cache, plus an undo log of unflushed changes. A power loss
+ * undoes an arbitrary subset of the changes at sector or page granularity.
  */
 export class FileContent {
   #bytes = NO_BYTES;
   #size = 0;
   #changes: Change[] = [];
-  /** Sequence of `#changes[0]`. */
+  /** Sequence number of `#changes[0]`. */
   #firstSequence = 0;
 
   get sizeBytes(): number {
     return this.#size;
   }
 
-  /** True when some change would be at the mercy of a crash. */
+  /** Whether there are changes that a power loss could undo. */
   get unsynced(): boolean {
     return this.#changes.length > 0;
   }
 
-  /** Copies bytes out; returns how many there were. */
+  /** Returns the number of bytes copied. */
   read(position: number, target: Buffer, targetStart: number, lengthBytes: number): number {
     const end = Math.min(this.#size, position + lengthBytes);
     if (end <= position) return 0;
     return this.#bytes.copy(target, targetStart, position, end);
   }
 
-  /** Writes over and past the end. */
+  /** Overwrites existing bytes and extends the file as needed. */
   write(position: number, data: Buffer, atMs: number): void {
     if (data.length === 0) return;
     assert(position <= this.#size, 'a write leaves no hole');
@@ -56,19 +56,19 @@ export class FileContent {
     this.#size = sizeAfter;
   }
 
-  /** Cuts, or grows with zeros. */
+  /** Shrinks the file, or extends it with zeros. */
   truncate(sizeBytes: number, atMs: number): void {
     if (sizeBytes === this.#size) return;
     this.#remember(Math.min(sizeBytes, this.#size), Math.max(sizeBytes, this.#size), sizeBytes, atMs);
     this.#setSize(sizeBytes);
   }
 
-  /** A flush begins: returns the mark to give to `flushed` when it has ended. */
+  /** Called when a flush starts. Pass the returned mark to `completeFlush`. */
   flushMark(): number {
     return this.#firstSequence + this.#changes.length;
   }
 
-  /** The flush that began at `mark` ended well: what was written before it is durable. */
+  /** Marks the changes made before `mark` as durable. */
   flushed(mark: number): void {
     const covered = mark - this.#firstSequence;
     if (covered <= 0) return;
@@ -76,14 +76,14 @@ export class FileContent {
     this.#firstSequence = mark;
   }
 
-  /** The kernel's own write-back: what was changed before `timeMs` is durable without a flush. */
+  /** Simulates kernel writeback: changes made before `timeMs` become durable without a flush. */
   writeBack(timeMs: number): void {
     let covered = 0;
     while (covered < this.#changes.length && (this.#changes[covered] as Change).atMs < timeMs) covered++;
     if (covered > 0) this.flushed(this.#firstSequence + covered);
   }
 
-  /** The machine loses power: takes back what `random` chooses of the changes that were not flushed. */
+  /** Simulates a power loss by undoing a random subset of the unflushed changes. */
   crash(random: Random): void {
     const count = this.#changes.length;
     if (count === 0) return;
@@ -97,7 +97,8 @@ export class FileContent {
   }
 
   /**
-   * The changes before `torn` survive, those after it do not, and of that one the part before some boundary.
+   * Simulates a torn write. Earlier changes survive, later ones are lost, and change `tornIndex` survives up
+   * to a random boundary.
    */
   #tearOne(random: Random, torn: number, granuleBytes: number): void {
     const change = this.#changes[torn] as Change;
@@ -115,7 +116,10 @@ export class FileContent {
     kept.copy(this.#bytes, change.position);
   }
 
-  /** Every sector or page, and the size, is left at a version of its own. */
+  /**
+   * Simulates reordered writes. Each sector or page, and the file size, reverts to an independently chosen
+   * version.
+   */
   #scatter(random: Random, granuleBytes: number): void {
     const versions = new Map<number, number>();
     const versionOf = (granule: number): number => {
@@ -139,7 +143,7 @@ export class FileContent {
     this.#setSize(random.pick(sizes));
   }
 
-  /** Takes back all but the first `version` changes. */
+  /** Undoes all but the first `version` changes. */
   #takeBackTo(version: number): void {
     const sizeNow =
       version === this.#changes.length ? this.#size : (this.#changes[version] as Change).sizeBefore;
@@ -151,7 +155,7 @@ export class FileContent {
     this.#setSize(sizeNow);
   }
 
-  /** Puts back what stood in `[start, end)` before the change. */
+  /** Restores the contents that `[start, end)` had before the change. */
   #restore(change: Change, start: number, end: number): void {
     this.#reserve(end);
     const before = change.before ?? NO_BYTES;
@@ -166,7 +170,7 @@ export class FileContent {
     this.#changes.push({ position, end, before, sizeBefore: this.#size, sizeAfter, atMs });
   }
 
-  /** Bytes past the size are zeros at all times, so that growing needs no filling. */
+  /** Bytes past the file size are always zero, so growing the file needs no fill. */
   #setSize(sizeBytes: number): void {
     this.#reserve(sizeBytes);
     this.#bytes.fill(0, sizeBytes);

@@ -1,6 +1,8 @@
 import type { Random } from '../../src/base/random.ts';
 
-/** The operations of a virtual disk that can be made to fail. `cut` is the taking back of a failed append. */
+/**
+ * The virtual disk operations that can be made to fail. `rollback` is the truncation after a failed append.
+ */
 export type DiskOperation =
   | 'open'
   | 'append'
@@ -15,23 +17,23 @@ export type DiskOperation =
   | 'list'
   | 'makeDirectory';
 
-/** One way in which a virtual disk misbehaves. */
+/** A rule that makes matching disk operations fail. */
 export interface DiskFault {
-  /** What fails; all operations when left out. */
+  /** Defaults to all operations. */
   readonly operation?: DiskOperation | readonly DiskOperation[];
-  /** Paths it concerns: those that begin so. All when left out. */
+  /** Defaults to all paths. */
   readonly pathPrefix?: string;
-  /** Narrows the paths further. */
+  /** Additional filter on paths. */
   readonly matches?: (path: string) => boolean;
-  /** The system error, `EIO` when left out. */
+  /** System error code; `EIO` by default. */
   readonly code?: string;
-  /** How likely one call fails, 1 when left out. */
+  /** Probability that a matching call fails; 1 by default. */
   readonly probability?: number;
-  /** After so many failures the fault is gone; never when left out. */
+  /** Number of failures after which the fault is removed; unlimited by default. */
   readonly times?: number;
 }
 
-/** The faults that are in force. */
+/** The active faults of a virtual disk. */
 export class DiskFaults {
   readonly #random: Random;
   readonly #faults = new Map<number, { readonly fault: DiskFault; left: number }>();
@@ -41,24 +43,23 @@ export class DiskFaults {
     this.#random = random;
   }
 
-  /** Puts a fault in force; the function returned lifts it. */
+  /** Activates a fault and returns a function that removes it. */
   add(fault: DiskFault): () => void {
     const id = this.#nextId++;
     this.#faults.set(id, { fault, left: fault.times ?? Number.POSITIVE_INFINITY });
     return () => void this.#faults.delete(id);
   }
 
-  /** Lifts all. */
   clear(): void {
     this.#faults.clear();
   }
 
-  /** True if a call like this may fail; nothing strikes by asking. */
+  /** Whether any fault matches the operation. Does not trigger the fault. */
   threaten(operation: DiskOperation, path: string): boolean {
     return [...this.#faults.values()].some(({ fault }) => concerns(fault, operation, path));
   }
 
-  /** The code with which this call fails, null when it does not. */
+  /** Returns the error code for this call, or null if it succeeds. */
   strike(operation: DiskOperation, path: string): string | null {
     for (const [id, entry] of this.#faults) {
       const { fault } = entry;

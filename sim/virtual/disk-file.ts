@@ -6,38 +6,38 @@ import type { DiskOperation } from './disk-faults.ts';
 import { type DirectoryTree, type FileNode, pathOf, type TreeNode } from './disk-tree.ts';
 import { MachineDown } from './machine-down.ts';
 
-/** What a file needs of its disk. */
+/** The disk services that a `VirtualFile` depends on. */
 export interface FileOwner {
-  /** Counts the crashes. */
+  /** Incremented on every crash. */
   readonly boot: number;
   readonly nowMs: number;
   readonly wallMs: number;
   readonly leases: LeaseTable;
   readonly tree: DirectoryTree;
-  /** The code with which this call fails, null when it does not. */
+  /** Returns the injected error code for this call, or null if it succeeds. */
   fault(operation: DiskOperation, path: string): string | null;
-  /** The same, thrown. @throws DiskError */
+  /** @throws DiskError if an injected fault fails this call */
   strike(operation: DiskOperation, path: string): void;
-  /** Runs `complete` when the disk has come to it, unless the machine crashes before. */
+  /** Runs `complete` after the operation's latency, unless the machine crashes first. */
   later(operation: 'append' | 'flush', path: string, complete: () => void): void;
   freeBytes(path: string): number;
-  /** @throws DiskError `ENOSPC` when so many more bytes do not fit */
+  /** @throws DiskError `ENOSPC` if `growthBytes` exceeds the free space */
   requireRoom(growthBytes: number, path: string): void;
-  /** How many of so many bytes one write takes. */
+  /** Returns how many of `lengthBytes` a single write accepts, simulating short writes. */
   shortened(lengthBytes: number): number;
   renameNode(node: TreeNode, from: string, to: string): void;
-  /** The kernel writes back what is old enough. */
+  /** Simulates kernel writeback of the file's older changes. */
   writeBack(node: FileNode): void;
-  /** True if a read of the file would have to wait and may not. */
+  /** Whether a read would block on the disk inside `nonBlocking`. */
   isCold(node: FileNode): boolean;
   warm(node: FileNode, done: () => void): void;
-  /** A handle is closed and nothing hangs on it any more. */
+  /** Called once a handle is closed and has no leases or pending operations. */
   forget(file: VirtualFile): void;
 }
 
 /**
- * An open file of a `VirtualDisk`. Dead after a crash: nothing may be asked of it any more, and no callback
- * comes.
+ * An open file on a `VirtualDisk`. A crash invalidates it: further calls throw and pending callbacks are
+ * dropped.
  */
 export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
   readonly node: FileNode;
@@ -144,12 +144,12 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
     this.#writer.whenIdle(() => this.#forgetIfDone());
   }
 
-  /** Calls back when no append or flush of this handle is in flight. */
+  /** Calls back once no append or flush on this handle is in flight. */
   whenIdle(callback: () => void): void {
     this.#writer.whenIdle(callback);
   }
 
-  // What the lease and the writer ask for.
+  // `LeasedFile` and `WriteTarget` implementation.
 
   readLeased(position: number, target: Buffer, targetStart: number, lengthBytes: number): number {
     assert(this.#boot === this.#disk.boot, 'a lease does not outlive its machine');

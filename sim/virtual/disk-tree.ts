@@ -3,18 +3,17 @@ import type { Random } from '../../src/base/random.ts';
 import { DiskError } from '../../src/io/disk.ts';
 import { FileContent } from './disk-content.ts';
 
-/** A file: its content outlives its name for as long as someone holds the node. */
+/** A file's inode. Its contents stay accessible to open handles after it is unlinked. */
 export interface FileNode {
   readonly kind: 'file';
   readonly inode: number;
   readonly content: FileContent;
   modifiedMs: number;
-  /** Where it is named; null once unlinked. */
+  /** Null once the file is unlinked. */
   parent: DirectoryNode | null;
   name: string;
 }
 
-/** A directory and its entries. */
 export interface DirectoryNode {
   readonly kind: 'directory';
   readonly inode: number;
@@ -24,10 +23,9 @@ export interface DirectoryNode {
   name: string;
 }
 
-/** What a name stands for. */
 export type TreeNode = FileNode | DirectoryNode;
 
-/** A change of entries that no flush of its directories has covered yet. */
+/** A directory entry change that has not been flushed yet. */
 interface EntryChange {
   readonly sequence: number;
   readonly directories: readonly DirectoryNode[];
@@ -35,9 +33,9 @@ interface EntryChange {
 }
 
 /**
- * The names of a virtual disk. Creating, renaming and unlinking change directory entries in the page cache;
- * only the flush of the directory makes them durable. A crash takes back a random suffix of each directory's
- * changes; a rename between two directories is there whole or not at all.
+ * The namespace of a virtual disk. Creates, renames and unlinks become durable only when their directory is
+ * flushed. A power loss undoes a random suffix of each directory's changes. A rename between directories is
+ * atomic.
  */
 export class DirectoryTree {
   readonly root: DirectoryNode = newDirectory(1, null, '');
@@ -45,7 +43,7 @@ export class DirectoryTree {
   #nextSequence = 1;
   #changes: EntryChange[] = [];
 
-  /** The node at an absolute path, null when there is none. */
+  /** Returns the node at an absolute path, or null if it does not exist. */
   find(path: string): TreeNode | null {
     assert(path.startsWith('/'), `a path must be absolute: ${path}`);
     let node: TreeNode = this.root;
@@ -58,7 +56,10 @@ export class DirectoryTree {
     return node;
   }
 
-  /** The directory that holds the last name of `path`, and that name. @throws DiskError */
+  /**
+   * Returns the parent directory and base name of `path`.
+   * @throws DiskError
+   */
   place(path: string, operation: string): { directory: DirectoryNode; name: string } {
     const names = namesOf(path);
     const name = names.pop();
@@ -85,7 +86,7 @@ export class DirectoryTree {
     return file;
   }
 
-  /** Makes missing directories on the way too. */
+  /** Also creates missing parent directories. */
   createDirectories(path: string, nowMs: number): void {
     let at = this.root;
     for (const name of namesOf(path)) {
@@ -100,9 +101,7 @@ export class DirectoryTree {
     }
   }
 
-  /**
-   * Takes a file, or a directory with all below it, out of the tree; nodes stay usable for who holds them.
-   */
+  /** Unlinks a file, or a directory recursively. Open handles stay usable. */
   remove(node: TreeNode): void {
     if (node.kind === 'directory') {
       for (const child of node.entries.values()) this.remove(child);
@@ -113,7 +112,10 @@ export class DirectoryTree {
     this.#record([parent], () => attach(node, parent, name));
   }
 
-  /** Moves a node; a file that is in the way is replaced. @throws DiskError */
+  /**
+   * Moves a node, replacing an existing file at the target.
+   * @throws DiskError
+   */
   rename(node: TreeNode, to: string): void {
     const { directory, name } = this.place(to, 'rename to');
     const replaced = directory.entries.get(name) ?? null;
@@ -133,14 +135,14 @@ export class DirectoryTree {
     });
   }
 
-  /** A flush of a directory begins; see `flushed`. */
+  /** Called when a directory flush starts. Pass the returned mark to `completeFlush`. */
   flushMark(): number {
     return this.#nextSequence;
   }
 
   /**
-   * The flush of `directory` that began at `mark` ended well; a rename takes the earlier changes of its other
-   * directory along.
+   * Marks the changes to `directory` made before `mark` as durable. A cross-directory rename also makes the
+   * earlier changes to its other directory durable.
    */
   flushed(directory: DirectoryNode, mark: number): void {
     const durable = new Set([directory]);
@@ -156,8 +158,8 @@ export class DirectoryTree {
   }
 
   /**
-   * The machine loses power. `lossProbability` is asked per change; the first lost one of a directory takes
-   * the later ones with it.
+   * Simulates a power loss. Each change is lost with `lossProbability`, along with all later changes to the
+   * same directory.
    */
   crash(random: Random, lossProbability: number): void {
     const broken = new Set<DirectoryNode>();
@@ -171,7 +173,7 @@ export class DirectoryTree {
     this.#changes = [];
   }
 
-  /** Every file that has a name, depth first in byte order of names. */
+  /** Yields all linked files, depth first, in byte order of their names. */
   *files(directory: DirectoryNode = this.root): Generator<FileNode> {
     for (const name of sortedNames(directory)) {
       const node = directory.entries.get(name) as TreeNode;
@@ -190,14 +192,14 @@ export class DirectoryTree {
   }
 }
 
-/** Absolute path of a node that is in the tree; of one that is not, the last path as far as it is known. */
+/** Returns a node's absolute path. For an unlinked node, returns the part of the path that is still known. */
 export function pathOf(node: TreeNode): string {
   const names: string[] = [];
   for (let at: TreeNode | null = node; at !== null && at.name !== ''; at = at.parent) names.push(at.name);
   return `/${names.reverse().join('/')}`;
 }
 
-/** Names of a directory in byte order. */
+/** Returns the entry names in byte order. */
 export function sortedNames(directory: DirectoryNode): string[] {
   return [...directory.entries.keys()].sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
 }
