@@ -38,6 +38,6 @@ export function describe(report: RunReport): string {
     ...report.lastLines,
     `FAILED ${facts}`,
     `       ${failure}`,
-    `       again: npm run sim -- --seed ${seed} --scenario ${scenario}${more} --trace`,
+    `       replay: npm run sim -- --seed ${seed} --scenario ${scenario}${more} --trace`,
   ].join('\n');
 }

@@ -83,7 +83,7 @@ export class TopicRun {
     this.leave();
     this.state = 'making';
     this.#incarnation++;
-    this.#world.note(`${this.plan.name} is gone`);
+    this.#world.note(`${this.plan.name} deleted`);
   }
 
   /** Stops producing new batches and deleting records, in this and all later incarnations. */

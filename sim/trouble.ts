@@ -52,7 +52,7 @@ export function troubleDisk(
   const { disk } = node;
   const kind = random.pick(kinds);
   const isBreaking = BREAKING.some((breaking) => breaking === kind);
-  world.note(`disk trouble: ${kind}`);
+  world.note(`disk fault: ${kind}`);
   node.spoiled = true;
   node.logCheck.injected('storage');
   if (kind === 'reads') node.logCheck.injected('corruption');
@@ -87,7 +87,7 @@ export function troubleNetwork(
   const kind = random.pick(['slow', 'mute', 'deaf', 'apart', 'reset'] as const);
   const { host: broker } = BROKER_ADDRESS;
   const host = hosts.length === 0 ? null : random.pick(hosts);
-  world.note(`network trouble: ${kind} ${kind === 'slow' ? 'all' : host}`);
+  world.note(`network fault: ${kind} ${kind === 'slow' ? 'all' : host}`);
   if (kind === 'slow') {
     internet.latencyMs = SLOW_LATENCY_MS;
     clock.schedule(endMs, () => {

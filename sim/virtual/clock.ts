@@ -60,7 +60,7 @@ export class VirtualClock implements Clock {
     assert(!this.#running, 'an event must not step the clock');
     const event = this.#queue.take();
     if (event === null) return false;
-    assert(event.atMs >= this.#nowMs, 'virtual time never goes back');
+    assert(event.atMs >= this.#nowMs, 'virtual time must not go backward');
     this.#nowMs = event.atMs;
     this.#eventsRun++;
     this.#running = true;
@@ -111,7 +111,7 @@ export class VirtualClock implements Clock {
    */
   runUntilIdle(maxEvents = 1_000_000): number {
     let run = 0;
-    while (this.step()) assert(++run <= maxEvents, 'the event queue does not become idle');
+    while (this.step()) assert(++run <= maxEvents, 'the event queue did not become idle');
     return run;
   }
 

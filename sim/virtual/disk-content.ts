@@ -47,7 +47,7 @@ export class FileContent {
   /** Overwrites existing bytes and extends the file as needed. */
   write(position: number, data: Buffer, atMs: number): void {
     if (data.length === 0) return;
-    assert(position <= this.#size, 'a write leaves no hole');
+    assert(position <= this.#size, 'a write must not leave a hole');
     const end = position + data.length;
     const sizeAfter = Math.max(this.#size, end);
     this.#remember(position, end, sizeAfter, atMs);

@@ -74,7 +74,7 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
 
   write(position: number, data: Buffer): void {
     this.#check(true);
-    assert(position >= 0 && position + data.length <= this.sizeBytes, 'write lies inside the file');
+    assert(position >= 0 && position + data.length <= this.sizeBytes, 'write extends outside the file');
     this.#strike('write');
     this.node.content.write(position, data, this.#disk.nowMs);
     this.#touch();
@@ -82,7 +82,7 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
 
   read(position: number, target: Buffer, targetStart: number, lengthBytes: number): number {
     this.#check(false);
-    assert(targetStart + lengthBytes <= target.length, 'what is read fits its target');
+    assert(targetStart + lengthBytes <= target.length, 'read does not fit in the target buffer');
     if (this.#disk.isCold(this.node))
       throw new ColdRead(this.path, (done) => this.#disk.warm(this.node, done));
     this.#strike('read');
@@ -91,7 +91,7 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
 
   truncate(sizeBytes: number): void {
     this.#check(true);
-    assert(!this.#writer.appending, 'a file is not truncated with appends in flight');
+    assert(!this.#writer.appending, 'cannot truncate a file with appends in flight');
     for (const lease of this.#leases) {
       if (lease.position + lease.lengthBytes > sizeBytes) lease.revoke();
     }
@@ -104,8 +104,8 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
 
   preallocate(lengthBytes: number): void {
     this.#check(true);
-    assert(!this.#writer.appending, 'a file is not preallocated with appends in flight');
-    assert(lengthBytes >= this.sizeBytes, 'preallocation takes nothing away');
+    assert(!this.#writer.appending, 'cannot preallocate a file with appends in flight');
+    assert(lengthBytes >= this.sizeBytes, 'preallocation must not shrink the file');
     this.#strike('truncate');
     this.#disk.requireRoom(lengthBytes - this.node.content.sizeBytes, this.path);
     this.node.content.truncate(lengthBytes, this.#disk.nowMs);
@@ -119,7 +119,7 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
 
   lease(position: number, lengthBytes: number): Lease {
     this.#check(false);
-    assert(position + lengthBytes <= this.sizeBytes, 'a lease lies inside the file');
+    assert(position + lengthBytes <= this.sizeBytes, 'lease extends past the end of the file');
     const lease = new Lease(this.#disk.leases, this, position, lengthBytes);
     this.#leases.add(lease);
     return lease;
@@ -139,7 +139,7 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
 
   close(): void {
     if (!this.#open) return;
-    assert(!this.#writer.appending, 'a file is not closed with appends in flight');
+    assert(!this.#writer.appending, 'cannot close a file with appends in flight');
     this.#open = false;
     this.#writer.whenIdle(() => this.#forgetIfDone());
   }
@@ -152,7 +152,7 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
   // `LeasedFile` and `WriteTarget` implementation.
 
   readLeased(position: number, target: Buffer, targetStart: number, lengthBytes: number): number {
-    assert(this.#boot === this.#disk.boot, 'a lease does not outlive its machine');
+    assert(this.#boot === this.#disk.boot, 'cannot read a lease after a crash');
     this.#strike('read');
     return this.node.content.read(position, target, targetStart, lengthBytes);
   }
@@ -212,6 +212,6 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
     if (this.#boot !== this.#disk.boot)
       throw new MachineDown(`${this.#lastPath} was opened before the crash`);
     assert(this.#open, `${this.#lastPath} is closed`);
-    assert(!writing || this.#writable, `${this.#lastPath} is open for reading only`);
+    assert(!writing || this.#writable, `${this.#lastPath} is open read-only`);
   }
 }

@@ -63,7 +63,7 @@ export class DirectoryTree {
   place(path: string, operation: string): { directory: DirectoryNode; name: string } {
     const names = namesOf(path);
     const name = names.pop();
-    assert(name !== undefined, 'the root is not an entry');
+    assert(name !== undefined, 'the root has no parent directory');
     const directory = this.find(`/${names.join('/')}`);
     if (directory === null) throw new DiskError('ENOENT', path, operation);
     if (directory.kind !== 'directory') throw new DiskError('ENOTDIR', path, operation);
@@ -96,7 +96,7 @@ export class DirectoryTree {
         next.modifiedMs = nowMs;
         this.#enter(at, name, next);
       }
-      if (next.kind !== 'directory') throw new DiskError('ENOTDIR', path, 'make directory');
+      if (next.kind !== 'directory') throw new DiskError('ENOTDIR', path, 'create directory');
       at = next;
     }
   }
@@ -107,7 +107,7 @@ export class DirectoryTree {
       for (const child of node.entries.values()) this.remove(child);
     }
     const { parent, name } = node;
-    assert(parent !== null, 'the root and what was unlinked cannot be removed');
+    assert(parent !== null, 'cannot remove the root or an unlinked node');
     detach(node);
     this.#record([parent], () => attach(node, parent, name));
   }
@@ -124,7 +124,7 @@ export class DirectoryTree {
       throw new DiskError('EEXIST', to, 'rename to');
     }
     const { parent, name: formerName } = node;
-    assert(parent !== null, 'what was unlinked cannot be renamed');
+    assert(parent !== null, 'cannot rename an unlinked node');
     detach(node);
     if (replaced !== null) detach(replaced);
     attach(node, directory, name);
@@ -213,14 +213,17 @@ function newDirectory(inode: number, parent: DirectoryNode | null, name: string)
 }
 
 function attach(node: TreeNode, directory: DirectoryNode, name: string): void {
-  assert(node.parent === null && !directory.entries.has(name), 'an entry is free before it is taken');
+  assert(
+    node.parent === null && !directory.entries.has(name),
+    'the node is already linked or the name is taken',
+  );
   directory.entries.set(name, node);
   node.parent = directory;
   node.name = name;
 }
 
 function detach(node: TreeNode): void {
-  assert(node.parent?.entries.get(node.name) === node, 'an entry names its node');
+  assert(node.parent?.entries.get(node.name) === node, 'the directory entry does not refer to this node');
   node.parent.entries.delete(node.name);
   node.parent = null;
 }
