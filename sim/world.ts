@@ -19,30 +19,29 @@ import { Trace } from './trace.ts';
 import { describeTransactionEvent } from './transactions/transaction-events.ts';
 import { VirtualClock } from './virtual/clock.ts';
 
-/** The invariant that a failed assertion or another programming error breaks. */
+/** The invariant violated by a failed assertion or any other programming error. */
 export const NO_BUG = 'no assertion fails';
 
-/** What all of a run share: time, chance, the trace and the checkers. */
+/** The state shared by all parts of a run: the clock, the random generator, the trace and the checkers. */
 export class World {
   readonly clock = new VirtualClock();
   readonly random: Random;
   readonly trace: Trace;
   readonly #checkers: readonly Checker[];
-  /** Events seen by the checkers, by kind. */
+  /** Number of emitted events by kind. */
   readonly counts = new Map<SimulationEvent['kind'], number>();
-  /** Set when a checker or an actor found an invariant broken; the run ends then. */
+  /** The first invariant violation. The run ends once this is set. */
   failure: Error | null = null;
 
-  /** Told of each record that is acknowledged, by the name of its partition. */
+  /** Called with the partition name of each acknowledged record. */
   onAcknowledged: ((partition: string) => void) | null = null;
 
   readonly #looksInside: boolean;
   readonly #isUnwinding: (() => boolean)[] = [];
 
   /**
-   * @param options `isIdempotent` says of a producer's number whether it is idempotent, `isRetained` of a
-   * partition whether the broker deletes of it by itself; `groups` is there where groups are,
-   * `checkers` stand in place of those of records; see `SimulationOptions` for `looksInside`
+   * @param options `isIdempotent` and `hasRetention` configure the default record checkers, `groups` adds the
+   * group checkers, and `checkers` replaces both. See `SimulationOptions` for `checkInternals`.
    */
   constructor(
     random: Random,
@@ -72,12 +71,12 @@ export class World {
     ];
   }
 
-  /** Traces what happened outside the checkers' sight. */
+  /** Adds a line to the trace without notifying the checkers. */
   note(what: string): void {
     this.trace.add(this.clock.monotonicMs(), what);
   }
 
-  /** Traces an event and shows it to every checker. The first violation ends the run. */
+  /** Traces an event and passes it to every checker. The first violation ends the run. */
   emit(event: SimulationEvent): void {
     this.note(describe(event));
     this.counts.set(event.kind, (this.counts.get(event.kind) ?? 0) + 1);
@@ -85,10 +84,7 @@ export class World {
     if (event.kind === 'acknowledged') this.onAcknowledged?.(event.partition);
   }
 
-  /**
-   * Runs `check`, which asserts what must hold inside of what is simulated; nothing happens where only the
-   * outside counts.
-   */
+  /** Runs a check of the simulated system's internal invariants, unless `checkInternals` is off. */
   inside(check: () => void): void {
     if (!this.#looksInside) return;
     try {
@@ -98,17 +94,20 @@ export class World {
     }
   }
 
-  /** `fail` for what the simulated system reports about itself; ignored where only the outside counts. */
+  /** Like `fail`, for errors that the simulated system reports itself. Ignored if `checkInternals` is off. */
   failInside(error: Error): void {
     if (this.#looksInside) this.fail(error);
   }
 
-  /** A simulated crash is an exception that unwinds the broker; what that breaks on the way is no bug. */
+  /**
+   * A simulated crash unwinds the broker with an exception, so assertions that fail during unwinding are not
+   * bugs.
+   */
   ignoreAssertionsWhile(isUnwinding: () => boolean): void {
     this.#isUnwinding.push(isUnwinding);
   }
 
-  /** Runs a scenario. What it throws, and any failed assertion, even a caught one, ends up in `failure`. */
+  /** Runs a scenario. Any exception or failed assertion, even a caught one, is stored in `failure`. */
   async run(scenario: () => Promise<void>): Promise<void> {
     const onAssertion = ({ stack = '' }: Error): void => {
       if (!this.#isUnwinding.some((is) => is())) this.failInside(new Violation(NO_BUG, stack));
@@ -120,12 +119,12 @@ export class World {
     }
   }
 
-  /** Ends the run as failed; the first failure counts. */
+  /** Fails the run. Only the first failure is kept. */
   fail(error: Error): void {
     this.failure ??= error;
   }
 
-  /** Runs `step`; what it throws ends the run as its failure. */
+  /** Runs `step` and fails the run if it throws. */
   guard(step: () => void): void {
     try {
       step();

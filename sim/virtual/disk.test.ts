@@ -39,7 +39,7 @@ test('what was flushed survives every crash, and what was not is lost, kept or t
     for (let at = 1024; at < survived.length; at += 512) {
       const sector = survived.subarray(at, at + 512);
       const kept = later.subarray(at - 1000, at - 1000 + sector.length);
-      // The append boundary at byte 6000 lies inside a sector, whose two parts are changes of their own.
+      // One sector spans the append boundary at byte 6000, and its two parts are separate changes.
       const torn = at < 6000 && at + 512 > 6000;
       assert.ok(
         torn || sector.equals(kept) || sector.every((byte) => byte === 0),

@@ -17,24 +17,23 @@ import { DiskFaults, type DiskOperation } from './disk-faults.ts';
 import { type FileOwner, VirtualFile } from './disk-file.ts';
 import { type DirectoryNode, DirectoryTree, type FileNode, sortedNames, type TreeNode } from './disk-tree.ts';
 
-/** How long bringing a file into memory takes. */
+/** Time to load a file into the page cache. */
 const WARM_MS = 1;
 
-/** How long a thread takes to list what is in a directory. */
+/** Time for a worker thread to list a directory and its subdirectories. */
 const LIST_INSIDE_MS = 2;
 
-/** How long a thread takes to make a directory. */
+/** Time for a worker thread to create a directory. */
 const MAKE_DIRECTORY_MS = 0.1;
 
-/** Milliseconds, least and most, both possible. */
+/** An inclusive range in milliseconds. */
 export type Span = readonly [number, number];
 
-/** How long a virtual disk takes. */
 export interface DiskLatency {
   readonly appendMs: Span;
   readonly flushMs: Span;
   readonly flushDirectoryMs: Span;
-  /** How likely an append completes before the call returns. */
+  /** Probability that an append completes synchronously. */
   readonly inlineAppends: number;
 }
 
@@ -46,56 +45,53 @@ export const SSD_LATENCY: DiskLatency = {
   inlineAppends: 0.7,
 };
 
-/** How a virtual disk is made. */
 export interface VirtualDiskOptions {
-  /** Where its completions are scheduled: a clock that outlives what runs on the machine. */
+  /** Schedules I/O completions. Must outlive the processes on the machine. */
   readonly clock?: Clock;
   readonly random?: Random;
-  /** `inline`, the default: everything completes before the call returns. */
+  /** With `inline`, the default, every operation completes synchronously. */
   readonly latency?: DiskLatency | 'inline';
-  /** Bytes that all files may take together; no bound by default. */
+  /** Total size limit for all files; unlimited by default. */
   readonly capacityBytes?: number;
-  /** How likely one write writes less than it was given, 0 by default. */
+  /** Probability of a short write; 0 by default. */
   readonly shortWrites?: number;
-  /** How likely a crash loses a directory change that was not flushed, 0.3 by default. */
+  /** Probability that a power loss undoes an unflushed directory change; 0.3 by default. */
   readonly entryLoss?: number;
-  /** After this time the kernel has written a change back without being asked; never by default. */
+  /** Age at which kernel writeback makes a change durable; never by default. */
   readonly writeBackMs?: number;
-  /** Maximum age of a lease; no bound by default. */
+  /** Unlimited by default. */
   readonly maxLeaseAgeMs?: number;
 }
 
 /**
- * A disk in memory with a page cache: all see what was written, a crash of the machine loses what was not
- * flushed, in part and torn at sectors or pages, and directory changes that were not flushed. The same seed
- * and the same calls give the same losses. The object is the machine's disk: it stays through `crash()`, and
- * what was opened before it is dead.
+ * An in-memory disk with a simulated page cache. Writes are visible immediately, but a power loss drops some
+ * of the unflushed data and directory changes, tearing writes at sector or page boundaries. Losses are
+ * deterministic for a given seed and call sequence. The disk survives `crash()`, but its open handles do not.
  */
 export class VirtualDisk implements Disk, FileOwner {
   readonly tree = new DirectoryTree();
   readonly faults: DiskFaults;
   readonly leases: LeaseTable;
   readonly clock: Clock;
-  /** Bytes that all files may take together; may be changed at any time. */
+  /** Total size limit for all files. May be changed at any time. */
   capacityBytes: number;
-  /** Which paths are on a volume without free space; null if there is none. */
+  /** Selects the paths that are on a full volume; null if no volume is full. */
   isFull: ((path: string) => boolean) | null = null;
-  /** Extra time that an fsync of a path takes; null for none. */
+  /** Extra fsync latency per path; null for none. */
   flushDelayMs: ((path: string) => number) | null = null;
-  /** Files that are not in memory; see `evict`. */
+  /** Files that are not in the page cache; see `evict`. */
   readonly #cold = new Set<FileNode>();
   #waitless = false;
-  /** Reads of files that are not in memory for which the caller was held up. */
+  /** Number of reads that blocked on a file that was not in the page cache. */
   readsWaitedFor = 0;
-  /** Counts the crashes; what belongs to an earlier boot is dropped. */
+  /** Incremented on every crash. Callbacks from an earlier boot are dropped. */
   boot = 0;
-  /** Counts the losses of power. */
   #powerLosses = 0;
   readonly #random: Random;
   readonly #options: VirtualDiskOptions;
   #files = new Set<VirtualFile>();
   #locks = new Map<TreeNode, DiskLock>();
-  /** Replacements and directory flushes, by path. */
+  /** Serializes file replacements and directory flushes per path. */
   readonly #tasks = new KeyedQueue();
 
   constructor(options: VirtualDiskOptions = {}) {
@@ -112,9 +108,9 @@ export class VirtualDisk implements Disk, FileOwner {
   }
 
   /**
-   * The machine goes down and comes up. `power`: what was not flushed is at the mercy of the seed. `process`:
-   * only the process died, the page cache stays. Either way no callback comes any more, locks are free, and
-   * handles and leases are dead.
+   * Simulates a crash and reboot. With `power`, unflushed changes are lost at random; with `process`, the
+   * page cache survives. In both cases pending callbacks are dropped, locks are released, and handles and
+   * leases become invalid.
    */
   crash(kind: 'power' | 'process' = 'power'): void {
     this.boot++;
@@ -132,21 +128,21 @@ export class VirtualDisk implements Disk, FileOwner {
   }
 
   /**
-   * Every file leaves the memory: the next read that may not wait is a `ColdRead`. Without this all is always
-   * there.
+   * Evicts all files from the page cache, so that the next non-blocking read throws `ColdRead`. Files are
+   * never evicted otherwise.
    */
   evict(): void {
     for (const file of this.tree.files()) this.#cold.add(file);
   }
 
-  /** True if a read of the file would have to wait and may not. */
+  /** Whether a read would block on the disk inside `nonBlocking`. */
   isCold(file: FileNode): boolean {
     if (!this.#cold.has(file)) return false;
     if (!this.#waitless) this.readsWaitedFor++;
     return this.#waitless;
   }
 
-  /** Brings a file into memory, in a later turn. */
+  /** Loads a file into the page cache asynchronously. */
   warm(file: FileNode, done: () => void): void {
     const { boot } = this;
     this.clock.schedule(this.clock.monotonicMs() + WARM_MS, () => {
@@ -190,8 +186,8 @@ export class VirtualDisk implements Disk, FileOwner {
   }
 
   /**
-   * Tells what was there at the call, which is as old as it may be. What a fault concerns is not known, so
-   * that the fault strikes whoever lists it then.
+   * Lists the directories as of the call, the stalest result that the contract allows. Directories that match
+   * a fault are omitted, so the fault hits the caller's fallback listing.
    */
   listInside(path: string, done: (found: ListedDirectories) => void): void {
     const known = new Map<string, DirectoryEntry[]>();
@@ -307,12 +303,12 @@ export class VirtualDisk implements Disk, FileOwner {
     this.#tasks.whenIdle(one);
   }
 
-  /** Handles that are open, or closed with live leases; for tests that look for leaks. */
+  /** Number of handles that are open or still have leases, for leak checks in tests. */
   get openFiles(): number {
     return this.#files.size;
   }
 
-  // What the files of this disk ask for.
+  // `FileOwner` implementation.
 
   get nowMs(): number {
     return this.clock.monotonicMs();
@@ -401,7 +397,8 @@ export class VirtualDisk implements Disk, FileOwner {
       file.flush((flushError) => {
         if (flushError !== null) return fail(flushError);
         try {
-          // By name, as on a real machine: the directory may have been renamed or removed meanwhile.
+          // Rename by path, as on a real machine, where the directory may have been renamed or removed in the
+          // meantime.
           this.rename(temporary, path);
         } catch (error) {
           return fail(asDiskError(error));

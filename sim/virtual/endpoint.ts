@@ -12,22 +12,21 @@ import { type ReceiveShared, ReceiveSide, type ReceiveSource } from '../../src/i
 import { SendQueue } from '../../src/io/send-queue.ts';
 import type { Packet, Pipe } from './pipe.ts';
 
-/** What an endpoint needs of its network. */
+/** The network services that an `Endpoint` depends on. */
 export interface EndpointOwner {
   readonly clock: Clock;
   readonly random: Random;
   readonly shared: ReceiveShared;
-  /** Bytes that the system takes from a sender before the receiver has read them. */
+  /** TCP window size: the number of bytes a sender can have outstanding before the receiver reads them. */
   readonly windowBytes: number;
-  /** After this time a silent death of the other end is noticed. */
+  /** Time after which an unresponsive peer is detected. */
   readonly keepAliveMs: number;
-  /** False once the host has crashed: no handler is called any more. */
+  /** False once the host has crashed, after which no handlers are called. */
   readonly alive: boolean;
   gateOf(limits: ConnectionLimits): BudgetGate;
   forget(endpoint: Endpoint): void;
 }
 
-/** The most bytes that travel in one packet. */
 const MAX_PACKET_BYTES = 48 * 1024;
 /** Frame size, API key, API version and correlation id precede the client id. */
 const CLIENT_ID_POSITION = 12;
@@ -52,21 +51,21 @@ export class Endpoint implements ReceiveSource {
   #out: Pipe | null = null;
   #state: 'connecting' | 'open' | 'draining' | 'closed' = 'connecting';
   #told = false;
-  /** Accepted by the system and not by its owner, who is told nothing of it yet. */
+  /** Whether the connection is in the listener's backlog, so its handler has not been notified yet. */
   waits = false;
-  /** True on the side that connected. */
+  /** True on the side that initiated the connection. */
   isInitiator = false;
-  /** From the first request that this end sent; null before that, and on the accepting side. */
+  /** Client ID from the first request sent. Null until then, and always null on the accepting side. */
   clientId: string | null = null;
-  /** A middlebox has forgotten the connection: no packet reaches this end again, and nobody is notified. */
+  /** Simulates a middlebox that dropped the connection: no packets arrive and neither side is notified. */
   isBlackholed = false;
   #drainOwed = false;
   #pumpBooked = false;
-  /** Bytes taken from the queue that the other side has not read. */
+  /** Bytes sent that the peer has not read yet. */
   #windowUsedBytes = 0;
   #reading = false;
   #activeMs: number;
-  /** Arrived and not read: the system's receive buffer. The end of the stream is null. */
+  /** The kernel's receive buffer. A null entry marks the end of the stream. */
   readonly #arrived: (Buffer | null)[] = [];
   #feedBooked = false;
 
@@ -104,25 +103,28 @@ export class Endpoint implements ReceiveSource {
     return this.#queue.unsentBytes;
   }
 
-  /** Joins this end to the other and to the pipe that leads there. */
+  /** Connects this endpoint to its peer through the outbound pipe. */
   join(peer: Endpoint, out: Pipe): void {
     this.#peer = peer;
     this.#out = out;
   }
 
-  /** Drops all packets of this connection from now on, in both directions. @returns its ends */
+  /**
+   * Drops all further packets in both directions.
+   * @returns the connection's endpoints
+   */
   blackhole(): Endpoint[] {
     const ends = this.#peer === null ? [this] : [this, this.#peer];
     for (const end of ends) end.isBlackholed = true;
     return ends;
   }
 
-  /** The way to the other end may be free again. */
+  /** Retries delivery after the link may have been unblocked. */
   unblock(): void {
     this.#out?.unblock();
   }
 
-  /** The connection stands on this side. */
+  /** Called when the connection is established on this side. */
   opened(): void {
     if (this.#state !== 'connecting') return;
     this.#state = 'open';
@@ -159,10 +161,10 @@ export class Endpoint implements ReceiveSource {
     this.#receive.close();
   }
 
-  /** A packet comes out of the pipe from the other end. */
+  /** Called when a packet arrives from the peer. */
   packet(packet: Packet): void {
     if (!this.#owner.alive || this.closed) {
-      // The sender talks to nobody: the system answers for this end.
+      // As in TCP, data sent to a closed socket triggers a reset.
       if (packet.kind === 'data') this.#out?.transmit({ kind: 'reset', detail: 'connection reset by peer' });
       return;
     }
@@ -175,8 +177,8 @@ export class Endpoint implements ReceiveSource {
   }
 
   /**
-   * The host of this end died: no handler hears of it. `silent`: neither does the other end (the machine lost
-   * power).
+   * Closes the endpoint after a host crash without notifying its handler. With `silent` (a power loss), the
+   * peer only notices after the keepalive timeout.
    */
   die(silent: boolean): void {
     if (this.closed) return;
@@ -191,7 +193,7 @@ export class Endpoint implements ReceiveSource {
     clock.schedule(clock.monotonicMs() + keepAliveMs, () => this.#peer?.cut('reset', 'the peer is gone'));
   }
 
-  // What the receiving side asks for.
+  // `ReceiveSource` implementation.
 
   setReading(reading: boolean): void {
     this.#reading = reading;
@@ -211,7 +213,7 @@ export class Endpoint implements ReceiveSource {
 
   cut(reason: CloseReason, detail: string): void {
     if (this.closed) return;
-    // As in TCP, who closes with bytes unread resets the connection.
+    // As in TCP, closing with unread data resets the connection.
     const rude = this.#arrived.some((bytes) => bytes !== null) || reason === 'range';
     this.#state = 'closed';
     this.#receive.close();
@@ -225,12 +227,12 @@ export class Endpoint implements ReceiveSource {
     });
   }
 
-  /** True once `onOpen` was called. */
+  /** Whether `onOpen` has been called. */
   get wasOpened(): boolean {
     return this.#told;
   }
 
-  /** Reads what has arrived, as long as it is wanted. Called from the loop. */
+  /** Passes buffered data to the receiver while reading is enabled. Called from the event loop. */
   #feed(): void {
     while (this.#reading && !this.closed && this.#owner.alive) {
       const bytes = this.#arrived.shift();
@@ -245,7 +247,7 @@ export class Endpoint implements ReceiveSource {
     }
   }
 
-  /** The other side has read so many bytes. */
+  /** Called when the peer has read `bytes` bytes, which reopens the window. */
   windowOpens(bytes: number): void {
     this.#windowUsedBytes -= bytes;
     this.#activeMs = this.#owner.clock.monotonicMs();
@@ -260,7 +262,10 @@ export class Endpoint implements ReceiveSource {
     });
   }
 
-  /** As in TCP: no packets for a sliver of window, else they would become smaller and smaller. */
+  /**
+   * Avoids silly window syndrome, as TCP does: sending into a nearly full window would produce ever smaller
+   * packets.
+   */
   get #worthSending(): boolean {
     return this.#windowUsedBytes <= 0.75 * this.#owner.windowBytes;
   }
@@ -295,7 +300,7 @@ export class Endpoint implements ReceiveSource {
   }
 }
 
-/** Empty if the bytes are not the start of a Kafka request. */
+/** Returns an empty string if `part` is not the start of a Kafka request. */
 function clientIdOf(part: SendPart | undefined): string {
   const start = CLIENT_ID_POSITION + 2;
   if (!Buffer.isBuffer(part) || part.length < start) return '';

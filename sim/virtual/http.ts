@@ -2,7 +2,7 @@ import { BrokerError } from '../../src/base/broker-error.ts';
 import type { Clock } from '../../src/io/clock.ts';
 import type { HttpHandler, HttpListener, HttpResponse, HttpServer } from '../../src/io/http.ts';
 
-/** The HTTP port of a simulated host: requests are calls. */
+/** The HTTP server of a simulated host. Requests are plain function calls. */
 export class VirtualHttpServer implements HttpServer {
   readonly #clock: Clock;
   readonly #handlers = new Map<number, HttpHandler>();
@@ -35,7 +35,7 @@ export class VirtualHttpServer implements HttpServer {
     });
   }
 
-  /** Asks a page; null when nobody listens on the port. The answer comes in a later turn. */
+  /** Sends a request. `done` is called asynchronously, with null if nothing is listening on the port. */
   request(port: number, method: string, path: string, done: (response: HttpResponse | null) => void): void {
     this.#clock.defer(() => {
       const handler = this.#handlers.get(port);

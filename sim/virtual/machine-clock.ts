@@ -7,8 +7,8 @@ interface Timer {
 }
 
 /**
- * The clock of one machine, which can stand still: time goes on, and what is due on the machine meanwhile
- * happens afterwards, in order.
+ * A machine's clock, which can be frozen. Time keeps advancing while it is frozen, and callbacks that become
+ * due run in order after `thaw`.
  */
 export class MachineClock implements Clock {
   readonly #clock: VirtualClock;
@@ -18,7 +18,6 @@ export class MachineClock implements Clock {
     this.#clock = clock;
   }
 
-  /** True between `freeze` and `thaw`. */
   get isFrozen(): boolean {
     return this.#held !== null;
   }
@@ -51,17 +50,16 @@ export class MachineClock implements Clock {
     this.#clock.defer(() => this.#run(callback));
   }
 
-  /** The clock of what runs on the machine until it ends. */
+  /** Returns a clock for one process on the machine. */
   forHost(): HostClock {
     return new HostClock(this, 0);
   }
 
-  /** Holds up everything on the machine. */
+  /** Suspends all callbacks until `thaw`. */
   freeze(): void {
     this.#held ??= [];
   }
 
-  /** See `freeze`. */
   thaw(): void {
     const held = this.#held ?? [];
     this.#held = null;

@@ -1,4 +1,4 @@
-/** Thrown out of a disk operation that the broker did not live to see; nothing of it has happened. */
+/** Thrown by the disk operation at which the machine crashes. The operation has no effect. */
 export class MachineDown extends Error {
   override readonly name = 'MachineDown';
 }

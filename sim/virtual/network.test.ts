@@ -7,7 +7,7 @@ import { VirtualInternet, type VirtualNetwork } from './network.ts';
 
 const LIMITS = { maxFrameBytes: 1_000_000, budget: { maxBytes: 1e9, usedBytes: 0 } };
 
-/** Answers each frame with itself, and notes everything with its time. */
+/** Logs every network event with its time and optionally echoes frames. */
 class Echo implements NetworkHandler {
   readonly log: string[] = [];
   readonly network: VirtualNetwork;
@@ -47,7 +47,7 @@ class Echo implements NetworkHandler {
     this.log.push(`${this.network.clock.monotonicMs()} ${this.#name} ${what}`);
   }
 
-  /** What was noted, without the times. */
+  /** The logged events without their times. */
   get events(): string[] {
     return this.log.map((line) => line.split(' ').slice(2).join(' '));
   }

@@ -18,38 +18,35 @@ import type { VirtualClock } from './clock.ts';
 import { Endpoint, type EndpointOwner } from './endpoint.ts';
 import { Pipe, type PipeSurroundings } from './pipe.ts';
 
-/** How a `VirtualInternet` is made. */
 export interface VirtualInternetOptions {
   readonly clock: VirtualClock;
   readonly random: Random;
-  /** Least and most milliseconds a packet takes, 0.05 and 1.5 by default. */
+  /** Minimum and maximum packet latency; 0.05 and 1.5 ms by default. */
   readonly latencyMs?: readonly [number, number];
-  /** Bytes that the system takes from a sender before the receiver has read them; 128 KiB by default. */
+  /** TCP window size; 128 KiB by default. */
   readonly windowBytes?: number;
-  /** How long a connection is tried for, 10 s by default. */
+  /** 10 s by default. */
   readonly connectTimeoutMs?: number;
-  /** How long a sender that does not get through waits before its connection is reset, 30 s by default. */
+  /** How long a sender can be blocked before its connection is reset; 30 s by default. */
   readonly stallTimeoutMs?: number;
 }
 
-/** All hosts of a simulation and the ways between them, which can be slow and can be blocked. */
+/** The hosts of a simulation and the links between them, which can be slowed down or blocked. */
 export class VirtualInternet implements PipeSurroundings {
   readonly clock: VirtualClock;
   readonly stallTimeoutMs: number;
   readonly connectTimeoutMs: number;
   readonly windowBytes: number;
-  /** Least and most milliseconds a packet takes; may be changed at any time. */
+  /** Minimum and maximum packet latency. May be changed at any time. */
   latencyMs: readonly [number, number];
   readonly #random: Random;
   readonly #hosts = new Map<string, VirtualNetwork>();
   readonly #blocked = new Set<string>();
-  /** Machines without power. */
   readonly #dark = new Set<string>();
-  /** Machines that stand still. */
   readonly #frozen = new Set<string>();
   /** See `stallResponses`. */
   readonly #stalls = new Set<(clientId: string, server: string) => boolean>();
-  /** How long a host's name lookups take, by host; no time by default. */
+  /** DNS lookup delay per host; 0 by default. */
   readonly lookupDelaysMs = new Map<string, number>();
 
   constructor(options: VirtualInternetOptions) {
@@ -62,9 +59,9 @@ export class VirtualInternet implements PipeSurroundings {
   }
 
   /**
-   * Brings a host up: its network, under a name that others connect to. One that is up must be crashed or
-   * shut down before.
-   * @param options `clock`: of a machine that can stand still, see `freeze`
+   * Brings up a host and returns its network port. An existing host with that name must be crashed or shut
+   * down first.
+   * @param options `clock` is the machine's clock if the host can be frozen; see `freeze`
    */
   host(name: string, options: { debugPoison?: boolean; clock?: Clock } = {}): VirtualNetwork {
     assert(!this.#hosts.has(name), `${name} is up already`);
@@ -76,34 +73,35 @@ export class VirtualInternet implements PipeSurroundings {
   }
 
   /**
-   * Nothing gets from one host to the other; with `both`, nor back. Packets wait; senders give up in the end.
+   * Blocks the link from one host to another, in both directions by default. Packets are queued until the
+   * sender times out.
    */
   block(from: string, to: string, direction: 'one-way' | 'both' = 'both'): void {
     this.#blocked.add(wayOf(from, to));
     if (direction === 'both') this.#blocked.add(wayOf(to, from));
   }
 
-  /** The way is free again, both ways; without names, all ways are. */
+  /** Unblocks both directions between two hosts, or all links if no hosts are given. */
   heal(one?: string, other?: string): void {
     if (one === undefined || other === undefined) this.#blocked.clear();
     else for (const way of [wayOf(one, other), wayOf(other, one)]) this.#blocked.delete(way);
     this.#unblockAll();
   }
 
-  /** Nothing reaches or leaves a host until `thaw`; its clock stands still meanwhile. */
+  /** Blocks all traffic to and from a host until `thaw`. The caller must also freeze the host's clock. */
   freeze(name: string): void {
     this.#frozen.add(name);
   }
 
-  /** See `freeze`. */
   thaw(name: string): void {
     this.#frozen.delete(name);
     this.#unblockAll();
   }
 
   /**
-   * Holds back what arrives on the connections opened with this client id, or on those that a predicate
-   * selects by client id and server host. @returns lifts the fault
+   * Stalls incoming packets on the connections with this client ID, or on those that a predicate selects by
+   * client ID and server host.
+   * @returns a function that removes the fault
    */
   stallResponses(selector: string | ((clientId: string, server: string) => boolean)): () => void {
     const matches = (clientId: string, server: string): boolean =>
@@ -115,7 +113,7 @@ export class VirtualInternet implements PipeSurroundings {
     };
   }
 
-  /** Whether a fault of its own connection keeps packets from an endpoint. */
+  /** Whether a per-connection fault is blocking packets to the endpoint. */
   isStalled({ isBlackholed, clientId, remote }: Endpoint): boolean {
     if (isBlackholed) return true;
     if (clientId === null) return false;
@@ -134,18 +132,17 @@ export class VirtualInternet implements PipeSurroundings {
     return leastMs + this.#random.below(Math.round((mostMs - leastMs) * 1000) + 1) / 1000;
   }
 
-  /** The network of a host that is up. */
+  /** Returns a host's network, or null if the host is down. */
   find(name: string): VirtualNetwork | null {
     return this.#hosts.get(name) ?? null;
   }
 
-  /** Whether a packet gets through now. */
   isBlocked(from: string, to: string): boolean {
     if (this.#frozen.size > 0 && (this.#frozen.has(from) || this.#frozen.has(to))) return true;
     return this.#blocked.has(wayOf(from, to)) || this.#dark.has(to);
   }
 
-  /** A host's process is gone, or its power. */
+  /** Removes a host whose process has exited or whose machine has lost power. */
   forget(network: VirtualNetwork, dark: boolean): void {
     if (this.#hosts.get(network.name) !== network) return;
     this.#hosts.delete(network.name);
@@ -162,17 +159,17 @@ interface VirtualListener {
   readonly limits: ConnectionLimits;
   readonly handler: NetworkHandler;
   accepting: boolean;
-  /** The system's queue of connections that wait to be accepted. */
+  /** Connections waiting to be accepted. */
   readonly waiting: Endpoint[];
 }
 
 const FIRST_FREE_PORT = 32_768;
-/** What frames that were given back are overwritten with. */
+/** Fill byte for recycled frames. */
 const RECYCLED = 0xdf;
 
 /**
- * The network of one host. Peers are named by their hosts' names; `localhost`, `127.0.0.1` and `::1` are the
- * host itself.
+ * The network port of one host. Peers are addressed by host name; `localhost`, `127.0.0.1` and `::1` refer to
+ * the host itself.
  */
 export class VirtualNetwork implements Network, EndpointOwner {
   readonly name: string;
@@ -289,7 +286,7 @@ export class VirtualNetwork implements Network, EndpointOwner {
     this.#endpoints.get(connection)?.setLimits(limits);
   }
 
-  /** Overwrites it, so that who still looks at it is found out. */
+  /** Poisons the frame to expose any use after recycling. */
   recycle(frame: Buffer): void {
     frame.fill(RECYCLED);
   }
@@ -298,7 +295,7 @@ export class VirtualNetwork implements Network, EndpointOwner {
     return this.#endpoints.get(connection)?.unsentBytes ?? 0;
   }
 
-  /** Hosts are their own addresses. */
+  /** A host's name is also its address. */
   addressOf(host: string, done: (address: string | null) => void): void {
     const lookupMs = this.#internet.lookupDelaysMs.get(this.name) ?? 0;
     this.clock.schedule(this.clock.monotonicMs() + lookupMs, () => done(isLocal(host) ? this.name : host));
@@ -324,8 +321,9 @@ export class VirtualNetwork implements Network, EndpointOwner {
   }
 
   /**
-   * The host goes down without a word to its handlers. `process`: the system closes its sockets, peers see a
-   * reset. `power`: peers hear nothing until they give up, or the host is up again and resets what they send.
+   * Crashes the host without notifying its handlers. With `process`, the kernel closes the sockets and peers
+   * see a reset. With `power`, peers notice nothing until they time out or the rebooted host resets the
+   * connection.
    */
   crash(kind: 'power' | 'process' = 'power'): void {
     this.#alive = false;
@@ -336,9 +334,9 @@ export class VirtualNetwork implements Network, EndpointOwner {
     this.#internet.forget(this, kind === 'power');
   }
 
-  // What the internet and the endpoints ask for.
+  // Methods called by `VirtualInternet` and `Endpoint`.
 
-  /** A connection comes in. False when nobody listens. */
+  /** Handles an incoming connection. Returns false if nothing is listening on the port. */
   accept(
     port: number,
     client: Endpoint,
@@ -369,7 +367,7 @@ export class VirtualNetwork implements Network, EndpointOwner {
     }
   }
 
-  /** Resets all connections to a host, as seen from this one. */
+  /** Resets this host's side of all connections to `host`. */
   dropConnectionsTo(host: string): void {
     for (const endpoint of this.#endpoints.values()) {
       if (endpoint.remote.host === host) endpoint.cut('reset', 'the connection was dropped');
@@ -377,8 +375,8 @@ export class VirtualNetwork implements Network, EndpointOwner {
   }
 
   /**
-   * Silently drops the connections with these hosts that have been idle for `idleMs`, as a NAT does.
-   * @returns resets those that their owners have not closed by then
+   * Silently drops connections to these hosts that have been idle for `idleMs`, as a NAT does.
+   * @returns a function that resets the dropped connections that are still open
    */
   dropIdleConnections(hosts: readonly string[], idleMs: number): () => void {
     const dropped = [...this.#endpoints.values()].filter(
@@ -390,7 +388,7 @@ export class VirtualNetwork implements Network, EndpointOwner {
     };
   }
 
-  /** The ways from this host may be free again. */
+  /** Retries delivery on all connections after a link may have been unblocked. */
   unblock(): void {
     for (const endpoint of this.#endpoints.values()) endpoint.unblock();
   }
@@ -417,7 +415,7 @@ export class VirtualNetwork implements Network, EndpointOwner {
     return endpoint;
   }
 
-  /** The way from one of this host's ends to the other end. */
+  /** Creates the pipe from a local endpoint to its peer. */
   #pipe(from: Endpoint, to: Endpoint, remote: VirtualNetwork): Pipe {
     return new Pipe(this.#internet, {
       isBlocked: () => this.#internet.isBlocked(this.name, remote.name) || this.#internet.isStalled(to),

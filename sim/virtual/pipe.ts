@@ -1,25 +1,24 @@
 import type { VirtualClock } from './clock.ts';
 
-/** What travels in one direction of a connection. */
 export type Packet =
   | { readonly kind: 'open' }
   | { readonly kind: 'data'; readonly bytes: Buffer }
-  /** No more will be sent; after all data before it. */
+  /** End of stream (FIN), delivered after all earlier data. */
   | { readonly kind: 'end' }
   | { readonly kind: 'reset'; readonly detail: string };
 
-/** What a pipe needs of the internet it is part of. */
+/** The network parameters that a `Pipe` depends on. */
 export interface PipeSurroundings {
   readonly clock: VirtualClock;
-  /** Draws how long the next packet takes. */
+  /** Returns a random latency for the next packet. */
   drawLatencyMs(): number;
-  /** How long a sender tries to get through before it gives up. */
+  /** How long a sender can be blocked before it times out. */
   readonly stallTimeoutMs: number;
 }
 
 /**
- * One direction of a connection: packets arrive in order, each some time after it was sent, and wait while
- * the way is blocked.
+ * One direction of a connection. Packets arrive in order after a random latency, and are queued while the
+ * link is blocked.
  */
 export class Pipe {
   readonly #around: PipeSurroundings;
@@ -41,20 +40,19 @@ export class Pipe {
     this.#gaveUp = ends.gaveUp;
   }
 
-  /** Sends a packet on its way. */
   transmit(packet: Packet): void {
     if (this.#closed) return;
     this.#packets.push({ packet, dueMs: this.#around.clock.monotonicMs() + this.#around.drawLatencyMs() });
     this.#arm();
   }
 
-  /** Drops what is under way: nothing arrives any more. */
+  /** Drops all packets in flight and any sent later. */
   close(): void {
     this.#closed = true;
     this.#packets.length = 0;
   }
 
-  /** The way may be free again. */
+  /** Resumes delivery if the link is no longer blocked. */
   unblock(): void {
     if (this.#blockedSinceMs === null || this.#isBlocked()) return;
     this.#blockedSinceMs = null;

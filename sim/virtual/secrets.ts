@@ -11,8 +11,8 @@ export function virtualSecurityPorts(
   clock: Clock,
   hostName: string,
 ): { secrets: Secrets; resources: Resources } {
-  // Hosts and restarts must not generate the same token ids. Forking the run's generator would shift its
-  // schedule, so the seed comes from the host name and the start time.
+  // Different hosts and restarts must not generate the same token IDs. Forking the run's generator would
+  // change its schedule, so the seed is derived from the host name and start time.
   const hostSeed = Buffer.from(hostName).reduce((hash, byte) => (Math.imul(hash, 31) + byte) | 0, 0);
   return {
     secrets: virtualSecrets(new Random(hostSeed, clock.wallMs())),
@@ -20,7 +20,7 @@ export function virtualSecurityPorts(
   };
 }
 
-/** A simulated host reaches neither an identity provider nor the real file system. */
+/** A simulated host has no access to an identity provider or the real file system. */
 function virtualResources(clock: Clock): Resources {
   const problem = 'URLs are not available in the simulator';
   return {
@@ -29,7 +29,7 @@ function virtualResources(clock: Clock): Resources {
   };
 }
 
-/** Computes real hashes, but synchronously, and takes its random bytes from a seeded generator. */
+/** Computes real hashes synchronously and draws random bytes from a seeded generator. */
 function virtualSecrets(random: Random): Secrets {
   return {
     ...nodeSecrets,
