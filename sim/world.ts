@@ -90,7 +90,7 @@ export class World {
     try {
       check();
     } catch (error) {
-      this.fail(new Violation('the broker keeps its own invariants', (error as Error).message));
+      this.fail(new Violation("the broker's internal invariants hold", (error as Error).message));
     }
   }
 
@@ -165,15 +165,15 @@ function describe(event: SimulationEvent): string {
     case 'abandoned':
       return `abandoned ${event.partition} ${recordKey(event.record)}`;
     case 'unsound':
-      return `unsound ${event.partition}: ${event.detail}`;
+      return `invalid read from ${event.partition}: ${event.detail}`;
     case 'cut':
-      return `cut ${event.partition} at ${event.end} by ${event.cause}`;
+      return `${event.partition} truncated to ${event.end} (${event.cause})`;
     case 'asked-to-delete':
-      return `asked to delete ${event.partition} below ${event.offset}`;
+      return `requested deletion of ${event.partition} below ${event.offset}`;
     case 'deleted':
       return `deleted ${event.partition} below ${event.lowWatermark}`;
     case 'told-start':
-      return `told that ${event.partition} begins at ${event.start}`;
+      return `log start offset of ${event.partition} is ${event.start}`;
     case 'audit':
       return `audit ${event.partition} from ${event.start}: ${event.records.length} records ${event.records.map(({ offset, record }) => `${offset}=${recordKey(record)}`).join(' ')}`;
   }

@@ -3,7 +3,7 @@ import test from 'node:test';
 import fc from 'fast-check';
 import { VirtualClock } from './clock.ts';
 
-test('events run by time, and by order of scheduling within one time', () => {
+test('events run in time order, with ties broken by scheduling order', () => {
   fc.assert(
     fc.property(fc.array(fc.record({ atMs: fc.nat(20), cancelled: fc.boolean() })), (events) => {
       const clock = new VirtualClock();
@@ -24,7 +24,7 @@ test('events run by time, and by order of scheduling within one time', () => {
   );
 });
 
-test('time stands still until it is moved, and the wall clock moves with it', () => {
+test('time advances only when the clock is run, and the wall clock follows it', () => {
   const clock = new VirtualClock({ startWallMs: 1000 });
   assert.equal(clock.wallMs(), 1000);
   clock.runFor(250.75);
@@ -32,7 +32,7 @@ test('time stands still until it is moved, and the wall clock moves with it', ()
   assert.equal(clock.wallMs(), 1250);
 });
 
-test('a stopped host runs nothing more, while the others go on', () => {
+test('a stopped host runs no more callbacks while other hosts continue', () => {
   const clock = new VirtualClock();
   const [a, b] = [clock.forHost(), clock.forHost({ wallOffsetMs: 500 })];
   const ran: string[] = [];
@@ -45,7 +45,7 @@ test('a stopped host runs nothing more, while the others go on', () => {
   assert.equal(b.wallMs() - a.wallMs(), 500);
 });
 
-test('a condition that never holds ends at its limit', () => {
+test('runUntilTrue stops at its time limit if the condition never holds', () => {
   const clock = new VirtualClock();
   const tick = (): void => void clock.schedule(clock.monotonicMs() + 1, tick);
   tick();
@@ -69,7 +69,7 @@ test('promises make progress between events', async () => {
   await assert.rejects(clock.drive(sleep(100), 50), /did not settle/);
 });
 
-test('drive waits for a long chain of promises after the last event', async () => {
+test('drive waits for a long promise chain after the last event', async () => {
   const clock = new VirtualClock();
   const chain = async (links: number): Promise<string> => (links === 0 ? 'end' : await chain(links - 1));
   assert.equal(await clock.drive(chain(100)), 'end');

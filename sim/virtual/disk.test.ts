@@ -16,7 +16,7 @@ function slowDisk(
   };
 }
 
-test('what was flushed survives every crash, and what was not is lost, kept or torn at a sector', () => {
+test('flushed data survives every crash, and unflushed data is lost, kept or torn at a sector boundary', () => {
   const outcomes = new Set<string>();
   for (let seed = 0; seed < 300; seed++) {
     const disk = new VirtualDisk({ random: new Random(seed), entryLoss: 0 });
@@ -50,7 +50,7 @@ test('what was flushed survives every crash, and what was not is lost, kept or t
   assert.deepEqual([...outcomes].sort(), ['all', 'holes', 'nothing', 'prefix']);
 });
 
-test('any history of writes, cuts and flushes ends in a crash that respects the last flush', () => {
+test('a crash preserves the last flush after any sequence of writes, truncations and flushes', () => {
   const step = fc.oneof(
     fc.record({ kind: fc.constant('append' as const), lengthBytes: fc.integer({ min: 1, max: 3000 }) }),
     fc.record({ kind: fc.constant('truncate' as const), lengthBytes: fc.nat(4000) }),
@@ -79,12 +79,12 @@ test('any history of writes, cuts and flushes ends in a crash that respects the 
       for (let i = 1; i < fill; i++) known.add(i);
       assert.ok(after.every((byte) => known.has(byte)));
       disk.crash();
-      assert.deepEqual(disk.readFile('/f'), after, 'what a crash left is durable');
+      assert.deepEqual(disk.readFile('/f'), after, 'data that survived a crash must be durable');
     }),
   );
 });
 
-test('directory changes are lost from some point on unless the directory was flushed', () => {
+test('a crash loses a suffix of the unflushed directory changes', () => {
   const seen = new Set<string>();
   for (let seed = 0; seed < 100; seed++) {
     const disk = new VirtualDisk({ random: new Random(seed) });
@@ -105,7 +105,7 @@ test('directory changes are lost from some point on unless the directory was flu
   assert.deepEqual([...seen].sort(), ['a', 'a,b', 'b,c']);
 });
 
-test('a rename between two directories is there whole or not at all', () => {
+test('a rename between two directories is atomic', () => {
   const seen = new Set<string>();
   for (let seed = 0; seed < 100; seed++) {
     const disk = new VirtualDisk({ random: new Random(seed) });
@@ -119,10 +119,10 @@ test('a rename between two directories is there whole or not at all', () => {
     disk.crash();
     seen.add(`${disk.exists('/x/f')},${disk.exists('/y/f')},${disk.exists('/y/other')}`);
   }
-  assert.deepEqual([...seen], ['false,true,true'], 'the flush of either directory makes it durable');
+  assert.deepEqual([...seen], ['false,true,true'], 'flushing either directory must make the rename durable');
 });
 
-test('a replaced file is the old or the new one, never a mixture', () => {
+test('a replaced file has either the old or the new content after a crash', () => {
   const seen = new Set<string>();
   for (let seed = 0; seed < 200; seed++) {
     const { clock, disk } = slowDisk(seed);
@@ -137,7 +137,7 @@ test('a replaced file is the old or the new one, never a mixture', () => {
     const acknowledged = confirmations.length > 1;
     disk.crash();
     clock.runUntilIdle();
-    assert.equal(confirmations.length, acknowledged ? 2 : 1, 'no callback comes after a crash');
+    assert.equal(confirmations.length, acknowledged ? 2 : 1, 'no callback may run after a crash');
     const content = disk.readFile('/f').toString();
     assert.ok(content === 'the new content' || (content === 'old' && !acknowledged), content);
     seen.add(content);
@@ -145,7 +145,7 @@ test('a replaced file is the old or the new one, never a mixture', () => {
   assert.equal(seen.size, 2);
 });
 
-test('the death of the process alone loses nothing that was written, and frees locks', () => {
+test('a process crash loses no written data and releases locks', () => {
   const disk = new VirtualDisk();
   disk.lock('/.lock');
   assert.throws(() => disk.lock('/.lock'), { code: 'ELOCKED' });
@@ -157,7 +157,7 @@ test('the death of the process alone loses nothing that was written, and frees l
   disk.lock('/.lock').release();
 });
 
-test('the same seed gives the same completions at the same times, and the same losses', () => {
+test('the same seed produces the same completion times and the same data loss', () => {
   const run = (seed: number): unknown[] => {
     const { clock, disk } = slowDisk(seed, { shortWrites: 0.3 });
     const log: unknown[] = [];
@@ -179,7 +179,7 @@ test('the same seed gives the same completions at the same times, and the same l
   assert.notDeepEqual(run(1), run(2));
 });
 
-test('a failed flush leaves everything at the mercy of the crash, and is not tried again', () => {
+test('a failed flush leaves the data unsynced and is not retried', () => {
   const disk = new VirtualDisk();
   const file = disk.open('/f', 'create');
   file.append([Buffer.alloc(100)], () => {});

@@ -97,7 +97,7 @@ export class VirtualDisk implements Disk, FileOwner {
   constructor(options: VirtualDiskOptions = {}) {
     assert(
       options.latency === undefined || options.latency === 'inline' || options.clock,
-      'latency needs a clock',
+      'simulated latency requires a clock',
     );
     this.#options = options;
     this.clock = options.clock ?? new VirtualClock();
@@ -153,7 +153,7 @@ export class VirtualDisk implements Disk, FileOwner {
   }
 
   withoutWaiting<T>(work: () => T): T {
-    assert(!this.#waitless, 'what may not wait does not nest');
+    assert(!this.#waitless, 'nonBlocking calls must not be nested');
     this.#waitless = true;
     try {
       return work();
@@ -215,7 +215,7 @@ export class VirtualDisk implements Disk, FileOwner {
       const code = this.faults.strike('makeDirectory', path);
       const parent = this.tree.find(path.slice(0, Math.max(1, path.lastIndexOf('/'))));
       if (code !== null || parent === null)
-        return done(new DiskError(code ?? 'ENOENT', path, 'make directory'));
+        return done(new DiskError(code ?? 'ENOENT', path, 'create directory'));
       this.tree.createDirectories(path, this.wallMs);
       return done(null);
     };
@@ -266,7 +266,7 @@ export class VirtualDisk implements Disk, FileOwner {
     const node = this.tree.find(path) ?? this.tree.createFile(path, this.wallMs);
     if (this.#locks.has(node)) {
       throw new DiskError('ELOCKED', path, 'lock', {
-        detail: 'another broker on this virtual disk holds it',
+        detail: 'locked by another broker on this virtual disk',
       });
     }
     const lock: DiskLock = {
@@ -372,7 +372,7 @@ export class VirtualDisk implements Disk, FileOwner {
     this.later('flushDirectory', path, () => {
       const code = directory === null ? 'ENOENT' : this.faults.strike('flushDirectory', path);
       if (code !== null) return done(new DiskError(code, path, 'flush directory'));
-      assert(directory?.kind === 'directory', 'a directory is flushed');
+      assert(directory?.kind === 'directory', 'the flushed path is not a directory');
       this.tree.flushed(directory, mark);
       done(null);
     });

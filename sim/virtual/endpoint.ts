@@ -86,7 +86,7 @@ export class Endpoint implements ReceiveSource {
       gate: owner.gateOf(options.limits),
     });
     this.#queue = new SendQueue((range) =>
-      this.cut('range', `${range.path} was truncated or its lease is too old`),
+      this.cut('range', `${range.path} was truncated or its lease expired`),
     );
   }
 
@@ -190,7 +190,7 @@ export class Endpoint implements ReceiveSource {
       return;
     }
     const { clock, keepAliveMs } = this.#owner;
-    clock.schedule(clock.monotonicMs() + keepAliveMs, () => this.#peer?.cut('reset', 'the peer is gone'));
+    clock.schedule(clock.monotonicMs() + keepAliveMs, () => this.#peer?.cut('reset', 'keepalive timed out'));
   }
 
   // `ReceiveSource` implementation.

@@ -74,7 +74,7 @@ function world(seed: number) {
   return { clock, internet, server, client, connect };
 }
 
-test('the same seed gives the same run, another seed another', () => {
+test('a run is determined by its seed', () => {
   const run = (seed: number): string[] => {
     const { clock, server, client, connect } = world(seed);
     for (let i = 0; i < 3; i++) connect();
@@ -87,7 +87,7 @@ test('the same seed gives the same run, another seed another', () => {
   assert.notDeepEqual(run(1), run(2));
 });
 
-test('a blocked way holds packets back, and heals', () => {
+test('a blocked link delays packets until it is healed', () => {
   const { clock, internet, server, client, connect } = world(3);
   connect();
   clock.runFor(10);
@@ -95,13 +95,13 @@ test('a blocked way holds packets back, and heals', () => {
   sendFrame(client.network, 1, Buffer.alloc(10));
   clock.runFor(300);
   assert.deepEqual(server.events, ['open 1', 'frame 10']);
-  assert.deepEqual(client.events, ['open 1'], 'the answer does not get through');
+  assert.deepEqual(client.events, ['open 1'], 'the response must be blocked');
   internet.heal('b1', 'c1');
   clock.runFor(10);
   assert.deepEqual(client.events, ['open 1', 'frame 10']);
 });
 
-test('who cannot get through for long gives up', () => {
+test('a sender times out if its link stays blocked', () => {
   const { clock, internet, client, connect } = world(4);
   connect();
   clock.runFor(10);
@@ -112,7 +112,7 @@ test('who cannot get through for long gives up', () => {
   assert.deepEqual(client.events, ['open 1', 'close 2 connect', 'close 1 reset']);
 });
 
-test('a dead process resets its connections, and refuses new ones until it is back', () => {
+test('a process crash resets connections, and new connections fail until the restart', () => {
   const { clock, internet, server, client, connect } = world(5);
   connect();
   clock.runFor(10);
@@ -121,7 +121,7 @@ test('a dead process resets its connections, and refuses new ones until it is ba
   connect();
   clock.runFor(10);
   assert.deepEqual(client.events, ['open 1', 'close 1 reset', 'close 2 connect']);
-  assert.deepEqual(server.events, ['open 1'], 'the dead hear nothing');
+  assert.deepEqual(server.events, ['open 1'], 'a crashed host must receive no events');
   const again = new Echo(internet.host('b1'), 'server', true);
   again.network.listen({ host: '', port: 9092, limits: LIMITS, handler: again });
   connect();
@@ -129,7 +129,7 @@ test('a dead process resets its connections, and refuses new ones until it is ba
   assert.deepEqual(client.events.at(-1), 'open 3');
 });
 
-test('peers of a machine without power hear nothing until they give up, or it is back', () => {
+test('peers do not notice a power loss until they time out or the host reboots', () => {
   for (const back of [true, false]) {
     const { clock, internet, server, client, connect } = world(6);
     connect();
@@ -144,7 +144,7 @@ test('peers of a machine without power hear nothing until they give up, or it is
   }
 });
 
-test('dropped connections end on both sides, once', () => {
+test('a dropped connection is closed exactly once on each side', () => {
   const { clock, internet, server, client, connect } = world(7);
   connect();
   clock.runFor(10);

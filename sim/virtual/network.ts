@@ -64,7 +64,7 @@ export class VirtualInternet implements PipeSurroundings {
    * @param options `clock` is the machine's clock if the host can be frozen; see `freeze`
    */
   host(name: string, options: { debugPoison?: boolean; clock?: Clock } = {}): VirtualNetwork {
-    assert(!this.#hosts.has(name), `${name} is up already`);
+    assert(!this.#hosts.has(name), `${name} is already up`);
     const network = new VirtualNetwork(this, name, this.#random.fork(), options);
     this.#hosts.set(name, network);
     this.#dark.delete(name);
@@ -220,7 +220,7 @@ export class VirtualNetwork implements Network, EndpointOwner {
       const where = `${options.host || 'all addresses'}, port ${port}`;
       throw new BrokerError(
         'LISTEN_FAILED',
-        `cannot listen on ${where}: EADDRINUSE, another listener is there`,
+        `cannot listen on ${where}: EADDRINUSE, the port is already in use`,
       );
     }
     const { limits, handler } = options;
@@ -420,7 +420,7 @@ export class VirtualNetwork implements Network, EndpointOwner {
     return new Pipe(this.#internet, {
       isBlocked: () => this.#internet.isBlocked(this.name, remote.name) || this.#internet.isStalled(to),
       arrive: (packet) => to.packet(packet),
-      gaveUp: () => from.cut('reset', 'the peer did not answer in time'),
+      gaveUp: () => from.cut('reset', 'the peer did not respond in time'),
     });
   }
 

@@ -5,7 +5,7 @@ import type { SecretHash } from '../../src/io/secrets.ts';
 import { VirtualClock } from './clock.ts';
 import { virtualSecurityPorts } from './secrets.ts';
 
-test('a simulated host salts passwords as a real one, at once, and draws the same bytes in each run', async () => {
+test('a simulated host salts passwords like a real one, but synchronously, and its random bytes are deterministic', async () => {
   const salting = { salt: Buffer.from('salt'), iterations: 100 };
   const clock = new VirtualClock();
   for (const hash of ['sha256', 'sha512'] satisfies SecretHash[]) {
