@@ -9,7 +9,7 @@ const DIRECTORY = 'AQIDBAUGBwgJCgsMDQ4PEA';
 const DAMAGED: DamagedLog = { isWhole: false, mayLackRecords: false };
 const WHOLE: DamagedLog = { isWhole: true, mayLackRecords: false };
 
-/** A partition on brokers 1, 2 and 3; broker 1 is the one with the damaged log. */
+/** Builds a partition on brokers 1, 2 and 3. Broker 1 has the corrupt log. */
 function partition(
   of: Partial<PartitionRegistration> & { readonly isLost?: boolean } = {},
 ): PartitionRegistration {

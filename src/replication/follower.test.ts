@@ -17,7 +17,7 @@ import { expectErrors } from '../../test/harness/error-guard.ts';
 const LEADER_EPOCH = 1000;
 const FETCH = { minOneBatch: true, isolation: 'log-end', currentLeaderEpoch: LEADER_EPOCH } as const;
 
-/** A leader and its follower, each with a log that has a history of its own. */
+/** A leader log and a follower log that can be written independently. */
 class Pair {
   readonly harness = new LogHarness({
     config: { segmentBytes: 71_000, indexIntervalBytes: 200 },
@@ -48,7 +48,7 @@ class Pair {
     return partition;
   }
 
-  /** Fetches until the follower has all that the leader has. @returns the answers it took */
+  /** Fetches until the follower has caught up, and returns the number of fetches. */
   follow(leader: Partition, maxBytes = 700): number {
     const follower = new Follower(this.followerLog, {
       leaderId: 1,
@@ -84,7 +84,7 @@ class Pair {
   }
 }
 
-/** Records with the epochs that they have. */
+/** Returns each record together with its epoch from the leader epoch cache. */
 function contentOf(log: PartitionLog): unknown[] {
   return readAll(log).map((record, i) => [record, log.epochOfOffset(log.logStartOffset + i)]);
 }
@@ -100,9 +100,9 @@ test('whatever two replicas went through, the follower ends with what the leader
       let own = epoch;
       for (const [step, size] of ofLeader) pair.write('leader', (own += step), size);
       own = epoch;
-      // In one epoch only one of them can have led.
+      // Use distinct epochs, because each epoch has only one leader.
       for (const [step, size] of ofFollower) pair.write('follower', (own += step + 20), size);
-      // Without a record.
+      // The follower was the last leader but wrote no records.
       if (ledLast) pair.followerLog.assignEpoch(own + 20, pair.followerLog.logEndOffset);
       pair.follow(pair.lead());
       assert.deepEqual(contentOf(pair.followerLog), contentOf(pair.leaderLog));

@@ -26,7 +26,7 @@ function leader(fields: {
   });
 }
 
-/** A fetch at an offset, by a follower that has what the leader had. */
+/** Simulates a follower fetch at `fetchOffset`. Returns whether the high watermark advanced. */
 function fetched(state: LeaderState, replicaId: number, fetchOffset: number): boolean {
   const fetch = { replicaId, brokerEpoch: 10 + replicaId, fetchOffset, logStartOffset: 0 };
   return state.followerFetched(fetch, state.localEndOffset);
@@ -95,7 +95,7 @@ test('whatever happens, the high watermark never goes back and never passes the 
       let last = 0;
       for (const event of steps) {
         if (event.kind === 'local') state.localEndAdvanced((end += event.by));
-        // A follower cannot have more than the leader.
+        // A follower cannot be ahead of the leader.
         else if (event.kind === 'fetch') fetched(state, event.id, Math.min(event.offset, end));
         else if (event.kind === 'isr') state.assigned(assignment([1, ...event.isr], [1, 2, 3, 4]));
         else state.minInsyncReplicasChanged(event.min);
@@ -157,7 +157,7 @@ test('a follower leaves the ISR when it has had nothing new for longer than repl
     state.shrinkage()?.map(({ brokerId }) => brokerId),
     [1, 2],
   );
-  // It has all that there was at its last fetch: it keeps up, though never at the end.
+  // The follower has reached the leader's end offset as of its previous fetch, so it counts as caught up.
   state.localEndAdvanced(20);
   fetched(state, 3, 10);
   assert.equal(state.shrinkage(), null);

@@ -10,7 +10,7 @@ import { Partition } from './partition.ts';
 import { ProgressLink } from './progress.ts';
 import { TestRules } from './replica-harness.test.ts';
 
-/** A log in the hand of a test: appends wait until `publish`. */
+/** A log stub whose appends stay pending until the test calls `publish`. */
 class FakeLog {
   topic = 't';
   partition = 0;
@@ -31,7 +31,7 @@ class FakeLog {
     this.appends.push({ request, done });
   }
 
-  /** Lets the first append through with one record; `flushed` as well unless told otherwise. */
+  /** Completes the oldest pending append with one record, which is also flushed by default. */
   publish(flushed = true): void {
     const append = this.appends.shift();
     const baseOffset = this.logEndOffset++;

@@ -1,15 +1,15 @@
-/** A replica that has the offset that a consumer wants. */
+/** A replica that can serve a consumer's fetch offset. */
 export interface ReadReplica {
   readonly brokerId: number;
-  /** Everything below is in its log. */
+  /** The replica has all records below this offset. */
   readonly endOffset: number;
-  /** Time since it last had everything that the leader had. */
+  /** Time since the replica was last caught up with the leader. */
   readonly behindMs: number;
 }
 
 /**
- * The follower that a consumer in `rack` reads from: of those there the one with most records, or -1 for the
- * leader, which is chosen where it is in that rack too. Source: KIP-392, RackAwareReplicaSelector.
+ * Selects the most caught-up follower in the consumer's `rack`. Returns -1 to use the leader if the leader is
+ * in that rack or no follower is. Same policy as Kafka's RackAwareReplicaSelector (KIP-392).
  */
 export function replicaInRack(
   rack: string,

@@ -1,7 +1,7 @@
 import type { Follower } from './follower.ts';
 import type { IsrProposal, ReplicaHost } from './replica-host.ts';
 
-/** Brokers 1 to 9 with epochs 11 to 19, and time in the hand of the test. */
+/** A host with a manual clock and brokers 1 to 9, whose epochs are 11 to 19. */
 export class TestRules implements ReplicaHost {
   readonly maxLagMs = 1000;
   timeMs = 0;

@@ -2,12 +2,12 @@ import type { Uuid } from '../base/uuid.ts';
 import type { Follower } from './follower.ts';
 import type { IsrMember, ReplicaRules } from './leader-state.ts';
 
-/** What became of a proposal: the partition as the controller has it now, or that it stays as it was. */
+/** The controller's response to an ISR proposal: the new ISR and partition epoch, or a rejection. */
 export type IsrAnswer =
   | { readonly kind: 'changed'; readonly isr: readonly number[]; readonly partitionEpoch: number }
   | { readonly kind: 'refused' };
 
-/** An ISR that a leader asks the controller for. */
+/** An ISR change that a leader requests with AlterPartition. */
 export interface IsrProposal {
   readonly topicId: Uuid;
   readonly partition: number;
@@ -15,16 +15,16 @@ export interface IsrProposal {
   readonly partitionEpoch: number;
   readonly isr: readonly IsrMember[];
   /**
-   * Called at most once: not where the partition has changed since, or may have, which the metadata tells
-   * sooner or later.
+   * Called at most once. Not called if the partition may have changed in the meantime, because a metadata
+   * update will then supersede the proposal.
    */
   readonly settle: (answer: IsrAnswer) => void;
 }
 
-/** What the partitions of a broker have in common: the ways to the controller and to other brokers. */
+/** The broker services that partitions use to reach the controller and other brokers. */
 export interface ReplicaHost extends ReplicaRules {
-  /** Asks the controller. */
+  /** Sends the proposal to the controller. */
   readonly proposeIsr: (proposal: IsrProposal) => void;
-  /** Begins to fetch for a follower, until it has ended. */
+  /** Fetches from the leader on behalf of `follower` until it ends. */
   readonly follow: (follower: Follower) => void;
 }

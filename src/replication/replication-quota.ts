@@ -1,11 +1,11 @@
 import { SteadyRate } from '../base/sampled-rate.ts';
 
-/** The longest wait until the quota is looked at again: it may have been raised, or be for others now. */
+/** Maximum delay before the quota is checked again, since the limit or the throttled replicas may change. */
 const MAX_WAIT_MS = 500;
 
 /**
- * What the throttled replicas of this broker may use together, as leaders or as followers (KIP-73). All their
- * traffic counts, also that of replicas in sync, which are never held back. Times are monotonic, ms.
+ * The bandwidth limit shared by this broker's throttled leader or follower replicas (KIP-73). Traffic of
+ * in-sync replicas counts toward the limit but is never delayed. Times are monotonic milliseconds.
  */
 export class ReplicationQuota {
   readonly #rate: SteadyRate;
@@ -13,53 +13,51 @@ export class ReplicationQuota {
   #bytesPerSecond = Number.POSITIVE_INFINITY;
   #version = 0;
 
-  /** The rate is that of the last `sampleCount` samples. */
+  /** The rate is measured over the last `sampleCount` samples. */
   constructor(sampleCount: number, sampleMs: number) {
     this.#rate = new SteadyRate(sampleCount, sampleMs);
   }
 
-  /** Another one whenever other replicas are throttled. */
+  /** Incremented whenever the set of throttled replicas is updated. */
   get version(): number {
     return this.#version;
   }
 
-  /** Bytes per second from now on. */
   limit(bytesPerSecond: number): void {
     this.#bytesPerSecond = bytesPerSecond;
   }
 
-  /** Throttles these partitions of a topic from now on, and no others of it. */
+  /** Replaces the set of throttled partitions of `topic`. */
   throttle(topic: string, partitions: ReadonlySet<number> | 'all'): void {
     if (partitions === 'all' || partitions.size > 0) this.#throttled.set(topic, partitions);
     else if (!this.#throttled.delete(topic)) return;
     this.#version++;
   }
 
-  /** True if the quota is for this partition, too. */
   covers(topic: string, partition: number): boolean {
     const partitions = this.#throttled.get(topic);
     return partitions !== undefined && (partitions === 'all' || partitions.has(partition));
   }
 
-  /** Records of partitions that it covers are on their way. */
+  /** Records bytes transferred for throttled partitions. */
   record(bytes: number, nowMs: number): void {
     this.#rate.record(bytes, nowMs);
   }
 
-  /** 0 if something may be copied now, else when to ask again, whole ms. */
+  /** Returns 0 if replication may proceed, or else the whole milliseconds to wait before checking again. */
   waitMs(nowMs: number): number {
     return Math.min(MAX_WAIT_MS, Math.ceil(this.#rate.delayMs(this.#bytesPerSecond, nowMs)));
   }
 
-  /** Bytes per second lately. */
+  /** Returns the recent rate in bytes per second. */
   byteRate(nowMs: number): number {
     return this.#rate.perSecond(nowMs);
   }
 }
 
 /**
- * Partitions of which a broker's replica is throttled.
- * @param text value of `leader.` or `follower.replication.throttled.replicas`, undefined where it is not set
+ * Returns the partitions whose replica on `brokerId` is throttled.
+ * @param text the value of `leader.replication.throttled.replicas` or its follower counterpart, if set
  */
 export function throttledPartitions(text: string | undefined, brokerId: number): ReadonlySet<number> | 'all' {
   const pairs = (text ?? '').split(',').map((pair) => pair.trim());
