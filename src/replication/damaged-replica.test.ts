@@ -30,34 +30,34 @@ function partition(
   };
 }
 
-test('a damaged replica leaves the others the lead, is repaired, and returns once it is in sync', () => {
+test('a corrupt replica gives up leadership, is repaired, and is restored once it is in sync', () => {
   assert.equal(damageStep(DAMAGED, 1, partition()), 'report');
   const away = partition({ isLost: true, leader: 2, isr: [2, 3] });
   assert.equal(damageStep(DAMAGED, 1, away), 'repair');
   assert.equal(damageStep(WHOLE, 1, away), 'wait');
   const inSync = { ...away, isr: [2, 3, 1] };
-  assert.equal(damageStep(DAMAGED, 1, inSync), 'report', 'not in sync while it lacks records');
+  assert.equal(damageStep(DAMAGED, 1, inSync), 'report', 'a corrupt replica must not stay in the ISR');
   assert.equal(damageStep(WHOLE, 1, inSync), 'return');
   assert.equal(damageStep(WHOLE, 1, partition({ leader: 2 })), 'done');
 });
 
-test('a replica that is alone in sync goes on, and is reported once another has caught up', () => {
+test('the only in-sync replica keeps serving, and is reported once another replica has caught up', () => {
   assert.equal(damageStep(DAMAGED, 1, partition({ isr: [1] })), 'alone');
   assert.equal(damageStep(DAMAGED, 1, partition({ isr: [1, 3] })), 'report');
 });
 
-test('without a leader a damaged replica leads again if none is surer to have all records', () => {
+test('without a leader, a corrupt replica becomes electable if no other is more likely to be complete', () => {
   const leaderless = partition({ isLost: true, leader: NO_LEADER, isr: [], elr: [1, 2] });
   const short: DamagedLog = { isWhole: false, mayLackRecords: true };
   assert.equal(damageStep(DAMAGED, 1, leaderless), 'return');
   assert.equal(damageStep(short, 1, leaderless), 'wait');
   assert.equal(damageStep(short, 1, { ...leaderless, elr: [1] }), 'return');
-  assert.equal(damageStep(DAMAGED, 1, { ...leaderless, elr: [2] }), 'wait', 'it would not be elected');
+  assert.equal(damageStep(DAMAGED, 1, { ...leaderless, elr: [2] }), 'wait', 'the replica is not eligible');
   assert.equal(damageStep(DAMAGED, 1, { ...leaderless, elr: [], lastKnownElr: [1] }), 'return');
   assert.equal(damageStep(DAMAGED, 1, { ...leaderless, elr: [], isr: [1] }), 'return');
 });
 
-test('whatever the metadata says, a log that lacks records is not offered while another may have them', () => {
+test('a replica that may lack records never becomes electable while another may have them', () => {
   const ids = fc.uniqueArray(fc.constantFrom(1, 2, 3));
   const cases = fc.record({
     isr: ids,

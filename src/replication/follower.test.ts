@@ -56,7 +56,7 @@ class Pair {
       beganInSync: false,
     });
     for (let fetches = 1; ; fetches++) {
-      assert.ok(fetches < 500, 'a follower comes to an end');
+      assert.ok(fetches < 500, 'the follower catches up');
       const { fetchOffset, lastFetchedEpoch, logStartOffset } = follower.position;
       const found = {} as PartitionRead;
       const said = { replicaId: 2, brokerEpoch: 12, fetchOffset, logStartOffset };
@@ -89,7 +89,7 @@ function contentOf(log: PartitionLog): unknown[] {
   return readAll(log).map((record, i) => [record, log.epochOfOffset(log.logStartOffset + i)]);
 }
 
-test('whatever two replicas went through, the follower ends with what the leader has', () => {
+test("a follower converges on the leader's log from any divergent history", () => {
   const sizes = fc.constantFrom(80, 690, 700, 710, 30_000, 70_000);
   const writes = fc.array(fc.tuple(fc.nat(2), sizes), { maxLength: 6 });
   fc.assert(
@@ -112,7 +112,7 @@ test('whatever two replicas went through, the follower ends with what the leader
   );
 });
 
-test('a replica that lost its records takes over where epochs begin, whatever it noted itself', () => {
+test("an empty follower adopts the leader's epoch start offsets instead of its own", () => {
   const pair = new Pair();
   for (const epoch of [0, 0, 1, 2]) pair.write('leader', epoch, 700);
   pair.followerLog.assignEpoch(1, 0);
@@ -120,7 +120,7 @@ test('a replica that lost its records takes over where epochs begin, whatever it
   assert.deepEqual(contentOf(pair.followerLog), contentOf(pair.leaderLog));
 });
 
-test('records that no in-sync replica lacks are not cut, though the follower has not heard so', () => {
+test('a follower does not truncate matching records above its high watermark', () => {
   const pair = new Pair();
   for (let i = 0; i < 20; i++) pair.write('both', 1, 300);
   assert.equal(pair.followerLog.highWatermark, 0);
@@ -133,7 +133,7 @@ test('records that no in-sync replica lacks are not cut, though the follower has
   assert.equal(pair.followerLog.highWatermark, 20);
 });
 
-test('an empty follower begins where the leader does, also in the middle of a batch', () => {
+test("an empty follower starts at the leader's log start offset, even inside a batch", () => {
   const pair = new Pair();
   for (let i = 0; i < 4; i++)
     pair.harness.produce(pair.leaderLog, pair.harness.batch(10), { leaderEpoch: 3 });
@@ -144,7 +144,7 @@ test('an empty follower begins where the leader does, also in the middle of a ba
   assert.deepEqual(readAll(pair.followerLog), readAll(pair.leaderLog));
 });
 
-test('a follower that has ended takes nothing more, and says when what it began is finished', () => {
+test("ending a follower waits for its in-flight append and ignores the response's high watermark", () => {
   const pair = new Pair();
   const follower = new Follower(pair.followerLog, {
     leaderId: 1,
@@ -160,10 +160,10 @@ test('a follower that has ended takes nothing more, and says when what it began 
   assert.deepEqual(order, []);
   assert.ok(pair.harness.clock.runUntilTrue(() => order.length === 2));
   assert.deepEqual(order, ['appended', 'still']);
-  assert.equal(pair.followerLog.highWatermark, 0, 'that leader’s word counts no longer');
+  assert.equal(pair.followerLog.highWatermark, 0, "the old leader's high watermark is ignored");
 });
 
-test('a leader counts no fetch of a broker without a replica, of a former process or leader epoch, or ahead of it', () => {
+test('a leader rejects fetches from unknown replicas, with wrong broker or leader epochs, or beyond its log end', () => {
   const pair = new Pair();
   pair.write('both', 1, 300);
   const leader = pair.lead();
@@ -189,7 +189,7 @@ test('a leader counts no fetch of a broker without a replica, of a former proces
   );
 });
 
-test('a follower whose disk is full keeps what it has, and goes on once there is room', () => {
+test('a follower with a full disk stays online and resumes once there is space', () => {
   expectErrors('log.append_failed');
   const pair = new Pair();
   for (let i = 0; i < 5; i++) pair.write('leader', 1, 30_000);
@@ -204,7 +204,7 @@ test('a follower whose disk is full keeps what it has, and goes on once there is
   assert.deepEqual(contentOf(pair.followerLog), contentOf(pair.leaderLog));
 });
 
-test('a follower serves consumers up to its own high watermark, and wakes them when it moves', () => {
+test('a follower serves consumers up to its own high watermark and wakes them when it advances', () => {
   const pair = new Pair();
   const partition = new Partition({
     topic: 'follower',
@@ -228,7 +228,7 @@ test('a follower serves consumers up to its own high watermark, and wakes them w
       isDone = true;
     });
     assert.ok(pair.harness.clock.runUntilTrue(() => isDone));
-    assert.ok(woken > before, 'who waits looks again');
+    assert.ok(woken > before, 'watchers are notified');
   };
   const read = (fetchOffset: number, fields: Partial<PartitionReadOptions> = {}): string | number => {
     const found = {} as PartitionRead;
@@ -249,7 +249,7 @@ test('a follower serves consumers up to its own high watermark, and wakes them w
   });
   take({ records: Buffer.concat(batches), highWatermark: 1 });
   assert.equal(read(0), batches[0]?.length);
-  assert.equal(read(1), 0, 'what is not committed is not there yet');
+  assert.equal(read(1), 0, 'uncommitted records are not visible');
   assert.equal(read(4), 'OFFSET_NOT_AVAILABLE');
   assert.equal(read(0, { anyReplica: false }), 'NOT_LEADER_OR_FOLLOWER');
   assert.equal(read(0, { currentLeaderEpoch: 6 }), 'FENCED_LEADER_EPOCH');
@@ -285,7 +285,7 @@ test('an empty batch at the end of a segment is replicated, and skipped for cons
   found.range?.release();
 });
 
-test('an offset reset that changes nothing fails, so that the fetcher backs off', () => {
+test('an offset reset that changes nothing returns an error, so that the fetcher backs off', () => {
   const log = new LogHarness().open().log();
   const results: string[] = [];
   const follower = new Follower(log, { leaderId: 1, leaderEpoch: 0, beganInSync: true });

@@ -32,7 +32,7 @@ function fetched(state: LeaderState, replicaId: number, fetchOffset: number): bo
   return state.followerFetched(fetch, state.localEndOffset);
 }
 
-test('a leader that is in sync alone has its own end as the high watermark', () => {
+test("the high watermark follows the leader's end offset if it is the only in-sync replica", () => {
   const state = leader({ isr: [1], localEndOffset: 7 });
   assert.equal(state.highWatermark, 7);
   assert.equal(state.localEndAdvanced(9), true);
@@ -40,7 +40,7 @@ test('a leader that is in sync alone has its own end as the high watermark', () 
   assert.equal(state.localEndAdvanced(9), false);
 });
 
-test('the high watermark is the least end over the in-sync replicas', () => {
+test('the high watermark is the minimum end offset in the ISR', () => {
   const state = leader({ isr: [1, 2, 3], localEndOffset: 10, highWatermark: 4 });
   assert.equal(state.highWatermark, 4);
   assert.equal(fetched(state, 2, 8), false);
@@ -51,14 +51,14 @@ test('the high watermark is the least end over the in-sync replicas', () => {
   assert.equal(state.highWatermark, 6);
 });
 
-test('a replica that leaves the ISR no longer holds the high watermark back', () => {
+test('a replica that leaves the ISR no longer blocks the high watermark', () => {
   const state = leader({ isr: [1, 2], replicas: [1, 2], localEndOffset: 10 });
   assert.equal(state.highWatermark, 0);
   assert.equal(state.assigned(assignment([1], [1, 2])), true);
   assert.equal(state.highWatermark, 10);
 });
 
-test('the high watermark stands still while too few replicas are in sync', () => {
+test('the high watermark does not advance while the ISR is below min.insync.replicas', () => {
   const state = leader({ isr: [1], replicas: [1, 2], minInsyncReplicas: 2, localEndOffset: 5 });
   assert.equal(state.enoughInSync, false);
   assert.equal(state.localEndAdvanced(8), false);
@@ -67,17 +67,17 @@ test('the high watermark stands still while too few replicas are in sync', () =>
   assert.equal(state.highWatermark, 8);
 });
 
-test('min.insync.replicas counts only as far as there are replicas', () => {
+test('min.insync.replicas is capped at the number of replicas', () => {
   const state = leader({ isr: [1], minInsyncReplicas: 3 });
   assert.equal(state.effectiveMinInsyncReplicas, 1);
   assert.equal(state.enoughInSync, true);
 });
 
-test('a high watermark from a checkpoint beyond the log is cut to the log', () => {
+test('a checkpointed high watermark is capped at the log end offset', () => {
   assert.equal(leader({ isr: [1, 2], localEndOffset: 5, highWatermark: 9 }).highWatermark, 5);
 });
 
-test('whatever happens, the high watermark never goes back and never passes the leader', () => {
+test("the high watermark never decreases or exceeds the leader's end offset", () => {
   const step = fc.oneof(
     fc.record({ kind: fc.constant('local' as const), by: fc.nat(5) }),
     fc.record({
@@ -107,26 +107,26 @@ test('whatever happens, the high watermark never goes back and never passes the 
   );
 });
 
-test('a follower joins the ISR once it has the high watermark and the records of earlier leaders', () => {
+test('a follower joins the ISR once it reaches the high watermark and the epoch start offset', () => {
   const rules = new TestRules();
   const state = leader({ isr: [1], replicas: [1, 2], localEndOffset: 10, rules });
   state.localEndAdvanced(12);
   fetched(state, 2, 9);
-  assert.equal(state.expansion(2), null, 'not yet at the start of the epoch');
+  assert.equal(state.expansion(2), null, 'below the epoch start offset');
   fetched(state, 2, 11);
-  assert.equal(state.expansion(2), null, 'not yet at the high watermark');
+  assert.equal(state.expansion(2), null, 'below the high watermark');
   fetched(state, 2, 12);
   assert.deepEqual(state.expansion(2), [
     { brokerId: 1, brokerEpoch: 11 },
     { brokerId: 2, brokerEpoch: 12 },
   ]);
   rules.epochs.set(2, 99);
-  assert.equal(state.expansion(2), null, 'that was an earlier process of the broker');
+  assert.equal(state.expansion(2), null, 'stale broker epoch');
   rules.epochs.delete(2);
-  assert.equal(state.expansion(2), null, 'a fenced broker');
+  assert.equal(state.expansion(2), null, 'fenced broker');
 });
 
-test('the high watermark waits for who is being added to the ISR, and still for who is being removed', () => {
+test('the high watermark waits for replicas whose addition to or removal from the ISR is pending', () => {
   const state = leader({ isr: [1], replicas: [1, 2, 3], localEndOffset: 5 });
   fetched(state, 2, 5);
   const isr = state.expansion(2);
@@ -141,10 +141,10 @@ test('the high watermark waits for who is being added to the ISR, and still for 
   state.proposed([{ brokerId: 1, brokerEpoch: 11 }]);
   assert.equal(state.localEndAdvanced(9), false);
   state.assigned({ ...assignment([1], [1, 2, 3]), partitionEpoch: 2 });
-  assert.equal(state.highWatermark, 8, 'a replica that has just caught up is about to return');
+  assert.equal(state.highWatermark, 8, 'a recently caught-up replica is about to rejoin');
 });
 
-test('a follower leaves the ISR when it has had nothing new for longer than replica.lag.time.max.ms', () => {
+test('a follower leaves the ISR if it has not caught up within replica.lag.time.max.ms', () => {
   const rules = new TestRules();
   const state = leader({ isr: [1, 2, 3], localEndOffset: 0, rules });
   state.localEndAdvanced(10);
@@ -163,7 +163,7 @@ test('a follower leaves the ISR when it has had nothing new for longer than repl
   assert.equal(state.shrinkage(), null);
 });
 
-test('the high watermark waits no longer for a replica outside the ISR that is fenced', () => {
+test('the high watermark stops waiting for a replica outside the ISR once it is fenced', () => {
   const rules = new TestRules();
   const state = leader({ isr: [1], replicas: [1, 2], rules });
   fetched(state, 2, 0);
@@ -173,10 +173,10 @@ test('the high watermark waits no longer for a replica outside the ISR that is f
   assert.equal(state.highWatermark, 3);
 });
 
-test('consumers may read from followers that are in sync and have the offset', () => {
+test('consumers may read from in-sync followers that have the offset', () => {
   const rules = new TestRules();
   const state = leader({ isr: [1, 2, 3], replicas: [1, 2, 3, 4], localEndOffset: 10, rules });
-  assert.deepEqual(state.readReplicas(0), [], 'nothing is known of them yet');
+  assert.deepEqual(state.readReplicas(0), [], 'no follower has fetched yet');
   fetched(state, 2, 10);
   fetched(state, 3, 6);
   fetched(state, 4, 10);
@@ -187,10 +187,10 @@ test('consumers may read from followers that are in sync and have the offset', (
   assert.deepEqual(idsAt(11), []);
   assert.deepEqual(state.readReplicas(7), [{ brokerId: 2, endOffset: 10, behindMs: 20 }]);
   state.followerFetched({ replicaId: 2, brokerEpoch: 12, fetchOffset: 10, logStartOffset: 8 }, 10);
-  assert.deepEqual(idsAt(7), [], 'one begins later, the other ends before');
+  assert.deepEqual(idsAt(7), [], 'follower 2 starts after the offset and follower 3 ends before it');
 });
 
-test('a follower that asks for the same records again and again is noticed, the more rarely the longer', () => {
+test('repeated fetches of the same records trigger verification with exponential backoff', () => {
   const state = leader({ isr: [1, 2], localEndOffset: 10 });
   const stuckAt: number[] = [];
   for (let fetch = 0; fetch <= 40; fetch++) {

@@ -143,7 +143,7 @@ const readOptions = {
   lastFetchedEpoch: -1,
 };
 
-test('a leader notes its epoch at the log end and stamps it on appends', () => {
+test('a leader starts its epoch at the log end offset and stamps it on appends', () => {
   const { log, partition } = lead();
   assert.deepEqual(log.epochs, [[4, 0]]);
   assert.equal(
@@ -154,7 +154,7 @@ test('a leader notes its epoch at the log end and stamps it on appends', () => {
   partition.checkInvariants();
 });
 
-test('a leader alone acknowledges at publish, or at flush where that is what counts', () => {
+test('a sole replica acknowledges on publish, or on flush if the topic requires it', () => {
   const { log, partition } = lead();
   log.publish();
   assert.equal(wait(partition, 1).result, ErrorCode.NONE);
@@ -168,7 +168,7 @@ test('a leader alone acknowledges at publish, or at flush where that is what cou
   partition.checkInvariants();
 });
 
-test('waiters are told in order of their offsets, retries of older batches included', () => {
+test('waiters complete in offset order, including retries of older batches', () => {
   const { log, partition } = lead();
   log.publish(false);
   log.publish(false);
@@ -187,7 +187,7 @@ test('waiters are told in order of their offsets, retries of older batches inclu
   assert.deepEqual(told, [1, 2, 2]);
 });
 
-test('a waiter that gave up is not told', () => {
+test('a canceled waiter is not completed', () => {
   const { log, partition } = lead();
   log.publish(false);
   const gone = wait(partition, 1);
@@ -198,7 +198,7 @@ test('a waiter that gave up is not told', () => {
   assert.equal(stays.result, ErrorCode.NONE);
 });
 
-test('a change of leader tells those who wait that this broker leads no more', () => {
+test('losing leadership fails waiters with NOT_LEADER_OR_FOLLOWER', () => {
   const { log, partition, assign } = lead();
   log.publish(false);
   const waiter = wait(partition, 1);
@@ -214,7 +214,7 @@ test('a change of leader tells those who wait that this broker leads no more', (
   assert.equal(wait(partition, 1).result, ErrorCode.NOT_LEADER_OR_FOLLOWER);
 });
 
-test('an append of a former epoch is not acknowledged by a later one', () => {
+test('an append from an earlier leader epoch is not acknowledged in a later one', () => {
   const { log, partition, assign } = lead();
   log.publish();
   assign({ leaderEpoch: 5, partitionEpoch: 1 });
@@ -222,7 +222,7 @@ test('an append of a former epoch is not acknowledged by a later one', () => {
   assert.equal(wait(partition, 1, 5).result, ErrorCode.NONE);
 });
 
-test('an older assignment changes nothing', () => {
+test('a stale assignment is ignored', () => {
   const { partition, assign } = lead();
   assign({ leaderEpoch: 5, partitionEpoch: 3 });
   assign({ leaderId: 2, leaderEpoch: 4, partitionEpoch: 2 });
@@ -230,7 +230,7 @@ test('an older assignment changes nothing', () => {
   assert.equal(partition.leaderEpoch, 5);
 });
 
-test('too few replicas in sync refuse acks=all before and after the append, not acks=1', () => {
+test('an ISR below min.insync.replicas rejects acks=all but accepts acks=1', () => {
   const { log, partition, assign } = lead({ isr: [1], replicas: [1, 2], minInsyncReplicas: 2 });
   assert.equal(
     partition.append({ ...append, acks: -1 }, () => {}),
@@ -249,7 +249,7 @@ test('too few replicas in sync refuse acks=all before and after the append, not 
   assert.equal(wait(partition, 1).result, null);
 });
 
-test('epochs of readers are fenced, and nobody reads from a replica that does not lead', () => {
+test('reads are rejected if the leader epoch is wrong or the replica is not the leader', () => {
   const { partition, assign } = lead();
   const read = newRead();
   const code = (currentLeaderEpoch: number) => {
@@ -265,7 +265,7 @@ test('epochs of readers are fenced, and nobody reads from a replica that does no
   assert.equal(code(4), ErrorCode.FENCED_LEADER_EPOCH);
 });
 
-test('a reader whose log parts from this one is told where', () => {
+test('a fetch from a divergent log returns the diverging epoch', () => {
   const { log, partition } = lead();
   const read = newRead();
   const at = (fetchOffset: number, end: EpochEnd | null) => {
@@ -280,7 +280,7 @@ test('a reader whose log parts from this one is told where', () => {
   assert.equal(at(5, null).errorCode, ErrorCode.OFFSET_OUT_OF_RANGE);
 });
 
-test('a partition that is stopped tells everybody, and an offline log answers with a storage error', () => {
+test('an offline log returns a storage error, and stopping a partition fails its waiters', () => {
   const { log, partition } = lead();
   log.publish(false);
   log.offline = true;

@@ -16,7 +16,7 @@ function choose(rack: string, followers: readonly (readonly [number, number, num
   return replicaInRack(rack, 1, replicas, (id) => RACKS.get(id) ?? null);
 }
 
-test('the leader is read in its own rack, without one, and where no replica is', () => {
+test('the leader is selected if it is in the rack, the consumer has no rack, or no follower is in the rack', () => {
   const followers = [[2, 10, 0]] as const;
   for (const rack of ['a', '', 'z']) assert.equal(choose(rack, followers), -1, rack);
   assert.equal(choose('b', []), -1);
@@ -24,7 +24,7 @@ test('the leader is read in its own rack, without one, and where no replica is',
   assert.equal(choose('b', [[9, 10, 0]]), -1, 'a broker without a rack');
 });
 
-test('of several followers in a rack the one with most records is read, then who caught up last', () => {
+test('followers in a rack are ranked by end offset, then by lag, then by broker ID', () => {
   assert.equal(
     choose('b', [
       [2, 10, 0],

@@ -4,7 +4,7 @@ import { ReplicationQuota, throttledPartitions } from './replication-quota.ts';
 
 const MB = 1 << 20;
 
-test('a list names the partitions of which the replica on a broker is throttled', () => {
+test('the throttled replicas config is parsed into the partitions of one broker', () => {
   assert.deepEqual(throttledPartitions('0:1,1:2, 12:1,3:11', 1), new Set([0, 12]));
   assert.deepEqual(throttledPartitions('0:1', 2), new Set());
   assert.deepEqual(throttledPartitions('', 0), new Set());
@@ -12,7 +12,7 @@ test('a list names the partitions of which the replica on a broker is throttled'
   assert.equal(throttledPartitions(' * ', 7), 'all');
 });
 
-test('a quota covers the partitions that were named last', () => {
+test("setting a topic's throttled partitions replaces the previous set", () => {
   const quota = new ReplicationQuota(11, 1000);
   const covered = (): number[] => [0, 1, 2].filter((partition) => quota.covers('orders', partition));
   assert.deepEqual(covered(), []);
@@ -28,7 +28,7 @@ test('a quota covers the partitions that were named last', () => {
   assert.ok(quota.covers('bills', 3));
 });
 
-test('over a minute a quota lets through what its rate says', () => {
+test('the average rate over a minute matches the limit', () => {
   for (const bytesPerSecond of [100_000, MB, 8 * MB]) {
     const quota = new ReplicationQuota(11, 1000);
     quota.limit(bytesPerSecond);
@@ -45,11 +45,11 @@ test('over a minute a quota lets through what its rate says', () => {
     }
     const share = bytes / (bytesPerSecond * 60);
     assert.ok(share > 0.9 && share < 1.25, `${bytesPerSecond} B/s: ${share}`);
-    assert.ok(waits <= 120 + bytes / MB, 'two a second, and one for each fetch, at most');
+    assert.ok(waits <= 120 + bytes / MB, 'at most two waits per second plus one per fetch');
   }
 });
 
-test('without a limit nothing waits, and with a limit of 0 everything until nothing was sent for a window', () => {
+test('without a limit nothing is throttled, and a limit of 0 throttles until a full window is idle', () => {
   const quota = new ReplicationQuota(11, 1000);
   quota.record(1e12, 0);
   assert.equal(quota.waitMs(0), 0);
