@@ -327,11 +327,11 @@ test('closing a connection cancels its pending requests and discards late respon
   const { network, serial, overlapping, connections, open } = set();
   const id = open();
   network.wakeUp([heartbeat(id, 1, 'slow'), produce(id, 2, Buffer.from('x'))]);
-  let cancelled = 0;
+  let canceled = 0;
   const context = serial[0] as RequestContext<{ errorCode: number }>;
-  context.onCancelled = () => cancelled++;
+  context.onCancelled = () => canceled++;
   network.end(id, 'peer');
-  assert.equal(cancelled, 1);
+  assert.equal(canceled, 1);
   context.respond({ errorCode: 0 });
   assert.equal(overlapping.length, 0);
   assert.equal(connections.size, 0);

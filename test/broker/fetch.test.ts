@@ -392,8 +392,8 @@ testInWorlds(
       bench.client.call(DeleteTopics, 6, { topics: [{ name: 't' }], timeoutMs: 1000 }),
     );
     assert.equal(deleted.responses[0]?.errorCode, ErrorCode.NONE);
-    const gone = await ask(sessionId, 1);
-    assert.equal(gone.responses[0]?.partitions[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_ID);
+    const afterDeletion = await ask(sessionId, 1);
+    assert.equal(afterDeletion.responses[0]?.partitions[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_ID);
     const newId = await bench.createTopic('t');
     assert.notEqual(newId, topicId);
     await bench.produce('t', batchOf(['new']));

@@ -388,9 +388,12 @@ testInWorlds('a member that lists a protocol twice can join and rebalance', asyn
   const late = await world.connect(broker);
   const second = join(late, '', { protocols: protocols.slice(1) }, 3);
   await world.pass(20);
-  const again = await world.wait(join(client, first.memberId, { protocols }, 3));
-  assert.deepEqual([again.errorCode, (await world.wait(second)).errorCode], [ErrorCode.NONE, ErrorCode.NONE]);
-  assert.equal(again.members.length, 2);
+  const rejoined = await world.wait(join(client, first.memberId, { protocols }, 3));
+  assert.deepEqual(
+    [rejoined.errorCode, (await world.wait(second)).errorCode],
+    [ErrorCode.NONE, ErrorCode.NONE],
+  );
+  assert.equal(rejoined.members.length, 2);
 });
 
 test('after a kill during a rebalance, the group recovers within a session timeout and keeps its offsets', async () => {
@@ -406,9 +409,9 @@ test('after a kill during a rebalance, the group recovers within a session timeo
     await world.pass(20);
     world.kill();
 
-    const again = await world.start(SETTINGS);
-    const survivor = await world.connect(again);
-    const newcomer = await world.connect(again);
+    const restarted = await world.start(SETTINGS);
+    const survivor = await world.connect(restarted);
+    const newcomer = await world.connect(restarted);
     assert.deepEqual(await committed(world, survivor, 'other'), { 't-0': 9 });
     const first = await world.wait(join(newcomer, ''));
     const startMs = world.nowMs();

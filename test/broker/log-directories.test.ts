@@ -163,7 +163,7 @@ testWithDisk('startup fails if a partition has two logs, and the error names bot
     new Promise((done) => world.disk.replaceFile(`${other}/t-0/partition.metadata`, identity, done)),
   );
   await assert.rejects(world.start(SETTINGS), (error: Error) => {
-    assert.match(error.message, /t-0 and .*t-0 are copies of one log/);
+    assert.match(error.message, /t-0 and .*t-0 are logs of the same partition/);
     return true;
   });
 });
@@ -242,7 +242,7 @@ testWithDisk(
       await bench.produce('t', batchOf(['before']), { partition });
     await world.wait(bench.broker.close());
     const liftAll = world.disk.faults.add({ operation: 'open', pathPrefix: '/data/b/', code: 'EMFILE' });
-    await assert.rejects(world.start(SETTINGS), /EMFILE: no more files can be open/);
+    await assert.rejects(world.start(SETTINGS), /EMFILE: too many open files/);
     liftAll();
     // After the next clean shutdown, the logs are loaded lazily.
     await bench.startAgain(SETTINGS);

@@ -173,14 +173,14 @@ testInProtocols('an abort fails unsent records and leaves the producer usable', 
 
 testInProtocols('after a record is rejected, the transaction can only be aborted', async (stage) => {
   const { world } = stage;
-  const producer = stage.producer('refused');
+  const producer = stage.producer('rejected');
   await world.wait(producer.begin());
   const sent = ['fits', Buffer.alloc(MAX_BATCH_BYTES + 1), 'late'].map((value, partition) =>
     producer.send({ topic: 'a', partition, value }).catch((error: unknown) => error),
   );
   await assert.rejects(world.wait(producer.commit()), {
     reason: 'TRANSACTION_FAILED',
-    message: /^the transaction of refused can only be aborted: produce to a-1: MESSAGE_TOO_LARGE/,
+    message: /^the transaction of rejected must be aborted: produce to a-1: MESSAGE_TOO_LARGE/,
   });
   await Promise.all(sent);
   await assert.rejects(world.wait(producer.send({ topic: 'a', value: 'x' })), {
@@ -198,10 +198,10 @@ testInProtocols('a second producer fences the first and aborts its transaction',
   const { world } = stage;
   const first = stage.producer('one-only');
   await world.wait(first.begin());
-  await world.wait(first.send({ topic: 'a', partition: 0, value: 'of the first' }));
+  await world.wait(first.send({ topic: 'a', partition: 0, value: 'first' }));
   const second = stage.producer('one-only');
   await world.wait(second.begin());
-  await world.wait(second.send({ topic: 'a', partition: 0, value: 'of the second' }));
+  await world.wait(second.send({ topic: 'a', partition: 0, value: 'second' }));
   await assert.rejects(world.wait(first.commit()), {
     reason: 'PRODUCER_FENCED',
     message: /^another producer has taken over transactional id one-only, or /,
@@ -210,7 +210,7 @@ testInProtocols('a second producer fences the first and aborts its transaction',
   for (const call of [send, () => first.abort(), () => first.begin()])
     await assert.rejects(world.wait<unknown>(call()), { reason: 'PRODUCER_FENCED' });
   await world.wait(second.commit());
-  assert.deepEqual(texts(await stage.read('a', 0, 1)), ['of the second']);
+  assert.deepEqual(texts(await stage.read('a', 0, 1)), ['second']);
 });
 
 testInProtocols('group offsets are committed atomically with the transaction', async (stage) => {
@@ -243,7 +243,7 @@ testInWorlds('out-of-order calls and an excessive transaction timeout are reject
   await assert.rejects(world.wait(producer.send({ topic: 'a', value: 'x' })), misuse);
   for (const call of [() => producer.commit(), () => producer.abort()]) await assert.rejects(call(), misuse);
   const long = stage.producer('long', { transactionTimeoutMs: 900_001 });
-  await assert.rejects(world.wait(long.begin()), /900001 ms is more than transaction.max.timeout.ms/);
+  await assert.rejects(world.wait(long.begin()), /900001 ms exceeds the broker's transaction.max.timeout.ms/);
   const plain = new Producer(world.clientPorts, stage.options);
   await assert.rejects(plain.begin(), misuse);
   plain.close();

@@ -183,7 +183,7 @@ testInWorlds("DescribeCluster returns the brokers on the client's listener", asy
     bench.client.call(DescribeCluster, 1, { includeClusterAuthorizedOperations: false, endpointType: 2 }),
   );
   assert.equal(controllers.errorCode, ErrorCode.MISMATCHED_ENDPOINT_TYPE);
-  assert.match(controllers.errorMessage ?? '', /of type BROKER.* of type CONTROLLER/);
+  assert.match(controllers.errorMessage ?? '', /endpoint type CONTROLLER, .* of type BROKER/);
   assert.equal(
     controllers.endpointType,
     1,

@@ -79,7 +79,11 @@ test('an unusable keystore is rejected before the config is stored', async (t) =
   );
   for (const [name, path, reason] of [
     ['ssl.keystore.location', `${write('some', '')}.missing`, /no such file/],
-    ['ssl.keystore.location', write('mismatch.pem', first.key + second.certificate), /does not fit/],
+    [
+      'ssl.keystore.location',
+      write('mismatch.pem', first.key + second.certificate),
+      /does not match its certificate/,
+    ],
     [
       'ssl.keystore.location',
       write('renamed.pem', renamed.key + renamed.certificate),

@@ -163,7 +163,7 @@ test("a cluster's data directory can be reopened only with the same number of no
   await assert.rejects(Broker.startCluster({ dataDirectory }), { code: 'DIRECTORY_LOCKED' });
   await first.close();
   await assert.rejects(Broker.startCluster({ dataDirectory, nodes: 5 }), /a cluster of 3 nodes, not 5/);
-  await assert.rejects(Broker.start({ dataDirectory }), /holds a cluster of several nodes/);
+  await assert.rejects(Broker.start({ dataDirectory }), /contains a multi-node cluster/);
   await using second = await Broker.startCluster({ dataDirectory });
   const found = await second.records('orders');
   assert.equal(found.length, values.length);
@@ -222,12 +222,12 @@ test('consumers read from the node in their rack', async () => {
 });
 
 const REFUSED: readonly (readonly [ClusterOptions, RegExp])[] = [
-  [{ nodes: 0 }, /nodes = 0 is not valid; allowed: whole numbers from 1 to 20/],
-  [{ nodes: 2.5 }, /nodes = 2\.5 is not valid/],
-  [{ settings: { 'node.id': 4 } }, /node\.id = "4" .* values of their own/],
+  [{ nodes: 0 }, /Invalid value 0 for nodes: expected an integer from 1 to 20/],
+  [{ nodes: 2.5 }, /Invalid value 2\.5 for nodes/],
+  [{ settings: { 'node.id': 4 } }, /node\.id = "4" .* assigned per node/],
   [{ settings: { 'num.partition': 4 } }, /did you mean num\.partitions\?/],
   [{ racks: ['a', 'b', 'c', 'd'] }, /there are 4 racks for 3 nodes/],
-  [{ port: 65_535 }, /port 65535 of listeners cannot be counted up for 3 nodes/],
+  [{ port: 65_535 }, /cannot assign ports to 3 nodes starting at listener port 65535/],
 ];
 for (const [options, message] of REFUSED)
   test(`starting a cluster with ${JSON.stringify(options)} fails with a descriptive error`, async () => {

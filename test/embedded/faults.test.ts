@@ -178,9 +178,9 @@ test('close does not wait out an injected delay', async () => {
 });
 
 const REFUSED: readonly (readonly [string, object, RegExp])[] = [
-  ['Produced', { error: 'NOT_CONTROLLER' }, /no API Produced; did you mean Produce\?/],
+  ['Produced', { error: 'NOT_CONTROLLER' }, /unknown API Produced; did you mean Produce\?/],
   ['Produce', { error: 'NOT_LEADER_OR_FOLOWER' }, /did you mean NOT_LEADER_OR_FOLLOWER\?/],
-  ['Produce', {}, /an error, a disconnect or a delayMs/],
+  ['Produce', {}, /at least one of error, disconnect and delayMs/],
   ['Produce', { disconnect: 'now' }, /"before" or "after"/],
   ['Produce', { error: 'INVALID_RECORD', times: 0 }, /1 or more/],
 ];

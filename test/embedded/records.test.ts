@@ -140,15 +140,15 @@ test('produce and records use the bound listener, not the advertised address', a
 
 const REFUSED: readonly (readonly [StartOptions, RegExp])[] = [
   [{ settings: { 'num.partition': 3 } }, /Unknown setting num\.partition; did you mean num\.partitions\?/],
-  [{ settings: { 'num.partitions': 'three' } }, /num\.partitions = "three" .* allowed: a whole number/],
-  [{ settings: { 'num.partitions': 1.5 } }, /num\.partitions = "1\.5" .* allowed: a whole number/],
+  [{ settings: { 'num.partitions': 'three' } }, /num\.partitions = "three" .* allowed: an integer/],
+  [{ settings: { 'num.partitions': 1.5 } }, /num\.partitions = "1\.5" .* allowed: an integer/],
   [{ settings: { 'retention.ms': 5 } }, /did you mean log\.retention\.ms\?/],
   [
     { topics: { a: { configs: { 'cleanup.polic': 'compact' } } } },
     /Topic a: .*did you mean cleanup\.policy\?/,
   ],
   [{ topics: { a: { configs: { 'cleanup.policy': 'none' } } } }, /Topic a: .*allowed: compact, delete/],
-  [{ topics: { a: { partitions: 0 } } }, /Topic a: partitions = 0 is not valid/],
+  [{ topics: { a: { partitions: 0 } } }, /Topic a: Invalid value 0 for partitions/],
   [{ topics: ['no spaces'] }, /Topic no spaces: .*INVALID_TOPIC_EXCEPTION/],
 ];
 for (const [options, message] of REFUSED)

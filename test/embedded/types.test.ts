@@ -23,16 +23,16 @@ export async function use(): Promise<string | undefined> {
   await using cluster = await Broker.startCluster({ ...options, nodes: 3 });
   const nodes: readonly ClusterNode[] = cluster.nodes;
   await nodes[0]?.kill();
-  const given: Producible[] = ['text', new Uint8Array(1), { key: 'a', value: null, headers: { a: 'b' } }];
+  const input: Producible[] = ['text', new Uint8Array(1), { key: 'a', value: null, headers: { a: 'b' } }];
   const { offset } = await broker.produce('orders', 'text');
-  const places = await broker.produce('orders', given);
+  const locations = await broker.produce('orders', input);
   const fault: FaultOptions = { error: 'NOT_LEADER_OR_FOLLOWER', times: 2 };
   const struck: number = other.failNext('Produce', fault).struck;
   const records: TopicRecord[] = await broker.records('orders', { partition: 0, from: offset + struck });
-  // @ts-expect-error no error of Kafka
+  // @ts-expect-error not a Kafka error name
   broker.failNext('Produce', { error: 'NOT_LEADER' });
-  // @ts-expect-error an object is no value
-  await broker.produce('orders', { value: { places } });
+  // @ts-expect-error an object is not a valid value
+  await broker.produce('orders', { value: { locations } });
   return records[0]?.value?.toString();
 }
 `;

@@ -4,8 +4,8 @@
 // - compressed data: test/conformance/compute-hostile.ts and src/records/large-batches.test.ts
 // - nonces and authorization IDs: src/security/sasl/
 // - certificates and handshakes: src/io/node/tls/handshakes.test.ts
-// - unauthorized requests: src/broker/api/access.test.ts
-// - memory use before authentication: src/server/login-limits.test.ts
+// - unauthorized requests: src/broker/api/authorization.test.ts
+// - memory use before authentication: src/server/pre-authentication-limits.test.ts
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
@@ -59,13 +59,13 @@ test('a dynamic config cannot make the broker read a file, fetch a URL or load c
   });
   await bench.createTopic('spools');
   const listener = 'listener.name.plaintext';
-  const login = 'com.sun.security.auth.module.JndiLoginModule required user.provider.url="ldap://h/x";';
+  const jndiModule = 'com.sun.security.auth.module.JndiLoginModule required user.provider.url="ldap://h/x";';
   const refused: readonly (readonly [type: number, resource: string, name: string, value: string])[] = [
     [BROKER, '1', `${listener}.ssl.keystore.location`, '/etc/shadow'],
     [BROKER, '1', `${listener}.ssl.truststore.location`, '/etc/odradek/../passwd'],
     [BROKER, '1', 'ssl.truststore.location', '/etc/odradek/next.pem'],
-    [BROKER, '1', 'sasl.jaas.config', login],
-    [BROKER, '1', `${listener}.plain.sasl.jaas.config`, login],
+    [BROKER, '1', 'sasl.jaas.config', jndiModule],
+    [BROKER, '1', `${listener}.plain.sasl.jaas.config`, jndiModule],
     [BROKER, '1', `${listener}.oauthbearer.sasl.oauthbearer.jwks.endpoint.url`, 'file:///etc/passwd'],
     [BROKER, '1', `${listener}.sasl.oauthbearer.jwks.endpoint.url`, 'file:///etc/passwd'],
     [BROKER, '1', 'sasl.oauthbearer.jwks.endpoint.url', 'http://127.0.0.1/keys'],
@@ -137,8 +137,10 @@ test('a token-authenticated client cannot create a token through a forwarded req
   });
   const node = await world.connect(broker, 'CONTROLLER');
   await world.wait(node.call(SaslHandshake, 1, { mechanism: 'PLAIN' }));
-  const login = await world.wait(node.call(SaslAuthenticate, 2, { authBytes: Buffer.from('\0node\0p') }));
-  assert.equal(login.errorCode, ErrorCode.NONE);
+  const authenticated = await world.wait(
+    node.call(SaslAuthenticate, 2, { authBytes: Buffer.from('\0node\0p') }),
+  );
+  assert.equal(authenticated.errorCode, ErrorCode.NONE);
 
   const create = callOf(CreateDelegationTokenRequest, CreateDelegationTokenResponse);
   const body = { ownerPrincipalType: null, ownerPrincipalName: null, renewers: [], maxLifetimeMs: -1 };
