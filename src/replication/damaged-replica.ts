@@ -4,11 +4,11 @@
  *     directory  partition state          log                step    action
  *     assigned   other replicas in ISR    corrupt            report  report LOST to leave the ISR and resign
  *     assigned   no other replica in ISR  corrupt            alone   keep serving the valid records
- *     LOST       has leader, not in ISR   corrupt            repair  fetch the corrupt batches from the leader
+ *     LOST       has leader, not in ISR   corrupt            repair  fetch valid batches from the leader
  *     LOST       has leader, in ISR       corrupt            report  report LOST again
  *     LOST       has leader, not in ISR   repaired           wait    wait to rejoin the ISR
  *     LOST       has leader, in ISR       repaired           return  report the real directory
- *     LOST       no leader                has all records    return  report the real directory to be electable
+ *     LOST       no leader                has all records    return  report the real directory for election
  *     LOST       no leader                may lack records   wait    wait for a replica that has all records
  *     assigned   any                      repaired           done
  *

@@ -155,11 +155,11 @@ test("ending a follower waits for its in-flight append and ignores the response'
   const fetched = { highWatermark: 1, logStartOffset: 0, divergingEpoch: null, records };
   const order: string[] = [];
   follower.take(fetched, 0, () => order.push('appended'));
-  follower.end(() => order.push('still'));
+  follower.end(() => order.push('ended'));
   assert.equal(follower.ended, true);
   assert.deepEqual(order, []);
   assert.ok(pair.harness.clock.runUntilTrue(() => order.length === 2));
-  assert.deepEqual(order, ['appended', 'still']);
+  assert.deepEqual(order, ['appended', 'ended']);
   assert.equal(pair.followerLog.highWatermark, 0, "the old leader's high watermark is ignored");
 });
 

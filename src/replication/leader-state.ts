@@ -10,9 +10,9 @@
  *     propose                 marks that ISR as pending
  *     onProposalRejected      clears the pending proposal and keeps the ISR
  *
- * While a proposal is pending, the controller may have either ISR, so the high watermark waits for the members
- * of both. It also waits for replicas that are about to join the ISR. It never decreases, never exceeds the
- * leader's end offset, and does not advance while the ISR is smaller than min.insync.replicas.
+ * While a proposal is pending, the controller may have either ISR, so the high watermark waits for the
+ * members of both. It also waits for replicas that are about to join the ISR. It never decreases, never
+ * exceeds the leader's end offset, and does not advance while the ISR is below min.insync.replicas.
  */
 import { assert } from '../base/assert.ts';
 import { ErrorCode } from '../base/errors.ts';
