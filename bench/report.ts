@@ -1,4 +1,4 @@
-/** Tables: on the terminal, and in docs/performance.md. */
+/** Formats result tables for the terminal and for docs/performance.md. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { cpus, release, totalmem } from 'node:os';
@@ -14,7 +14,7 @@ const HEADS: Required<Row> = {
   stall: 'longest stall',
 };
 
-/** Commit, Node, kernel and machine, in one line. */
+/** Describes the commit, Node version, kernel and hardware in one line. */
 export function environmentLine(): string {
   const git = (...args: string[]): string =>
     execFileSync('git', args, { cwd: ROOT, encoding: 'utf8' }).trim();
@@ -24,7 +24,7 @@ export function environmentLine(): string {
   return `commit ${git('rev-parse', '--short', 'HEAD')}${changed} · Node ${process.versions.node} · Linux ${release()} · ${processor} · ${memory}`;
 }
 
-/** Rows as aligned columns. */
+/** Formats rows as space-aligned columns. */
 export function formatTable(rows: readonly Row[]): string {
   const cells = tableCells(rows);
   const widths = (cells[0] as string[]).map((_, column) =>
@@ -40,26 +40,25 @@ export function formatTable(rows: readonly Row[]): string {
     .join('\n');
 }
 
-/** Rows as a table of Markdown. */
 export function markdownTable(rows: readonly Row[]): string {
   const [head = [], ...body] = tableCells(rows);
   return [head, head.map(() => '---'), ...body].map((row) => `| ${row.join(' | ')} |`).join('\n');
 }
 
-/** A benchmark and what it found. */
+/** A benchmark and its results. */
 export interface Table {
   readonly bench: { readonly name: string; readonly title: string };
   readonly rows: readonly Row[];
 }
 
-/** Puts tables into the page, each between the marks of its name; what has no place yet goes to the end. */
+/** Writes each table between its markers in docs/performance.md. Tables without markers are appended. */
 export function writeTables(tables: readonly Table[]): void {
   let page = readFileSync(PAGE, 'utf8');
   for (const { bench, rows } of tables) page = withSection(page, bench.name, section(bench, rows));
   writeFileSync(PAGE, page);
 }
 
-/** The page with the section of that name replaced, or added. */
+/** Returns the page with the named section replaced, or appended if it is missing. */
 export function withSection(page: string, name: string, content: string): string {
   const begin = `<!-- bench ${name} -->`;
   const end = `<!-- /bench ${name} -->`;

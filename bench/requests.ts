@@ -1,4 +1,4 @@
-/** Frames that the load sends: built once, by the project's own codecs. */
+/** Builds the request frames that the load generator sends, using the project's own codecs. */
 import type { Uuid } from '../src/base/uuid.ts';
 import { PortableCompute } from '../src/io/node/portable/compute.ts';
 import { FetchRequest } from '../src/protocol/messages/fetch.ts';
@@ -8,27 +8,27 @@ import { encodeRequest, responseBodyStart } from '../src/protocol/headers.ts';
 import { BATCH_HEADER_BYTES } from '../src/records/batch.ts';
 import { buildBatch } from '../src/records/builder.ts';
 
-/** Versions that clients of Apache Kafka 4 use. */
+/** The versions used by Apache Kafka 4 clients. */
 const PRODUCE_VERSION = 12;
 const FETCH_VERSION = 17;
 const CLIENT_ID = 'bench';
 const NO_SESSION = -1;
-/** Bytes that a record's own framing takes, about. */
+/** Approximate encoding overhead per record. */
 const RECORD_OVERHEAD_BYTES = 11;
 
-/** An ApiVersions v0 request without its size prefix. */
+/** Returns an ApiVersions v0 request without its size prefix. */
 export function apiVersionsFrame(): Buffer {
   return Buffer.from('0012000000000001000562656e6368', 'hex');
 }
 
-/** A frame with its size prefix. */
+/** Prepends the size prefix. */
 export function framed(content: Buffer): Buffer {
   const size = Buffer.alloc(4);
   size.writeInt32BE(content.length);
   return Buffer.concat([size, content]);
 }
 
-/** A batch of just `sizeBytes`, its records about `recordBytes` long. */
+/** Builds a batch of exactly `sizeBytes` from records of about `recordBytes` each. */
 export function batchOfSize(sizeBytes: number, recordBytes: number): { batch: Buffer; records: number } {
   const count = Math.max(1, Math.floor((sizeBytes - BATCH_HEADER_BYTES) / recordBytes));
   const compute = new PortableCompute();
@@ -52,7 +52,7 @@ export function batchOfSize(sizeBytes: number, recordBytes: number): { batch: Bu
   throw new Error(`no batch of ${sizeBytes} bytes has records of ${recordBytes}`);
 }
 
-/** A Produce request with its size prefix. */
+/** Returns a size-prefixed Produce request. */
 export function produceFrame(topic: string, partition: number, batch: Buffer, acks = 1): Buffer {
   const topicData = [{ name: topic, partitionData: [{ index: partition, records: batch }] }];
   const parts = encodeRequest({ request: ProduceRequest }, PRODUCE_VERSION, 1, CLIENT_ID, {
@@ -64,7 +64,7 @@ export function produceFrame(topic: string, partition: number, batch: Buffer, ac
   return Buffer.concat(parts as Buffer[]);
 }
 
-/** Kafka's error code in the answer to a Produce request for one partition; with its size prefix. */
+/** Returns the error code in a size-prefixed Produce response for a single partition. */
 export function produceErrorCode(answer: Buffer): number {
   const api = { response: ProduceResponse };
   const start = responseBodyStart(api, PRODUCE_VERSION, answer, 4, answer.length);
@@ -72,7 +72,6 @@ export function produceErrorCode(answer: Buffer): number {
   return body.responses[0]?.partitionResponses[0]?.errorCode ?? -1;
 }
 
-/** What a fetch asks for. */
 export interface FetchOptions {
   readonly topicId: Uuid;
   readonly partition: number;
@@ -82,7 +81,7 @@ export interface FetchOptions {
   readonly maxWaitMs?: number;
 }
 
-/** A Fetch request with its size prefix, without a session. */
+/** Returns a size-prefixed, sessionless Fetch request. */
 export function fetchFrame(options: FetchOptions): Buffer {
   const { topicId, partition, offset, maxBytes } = options;
   const parts = encodeRequest({ request: FetchRequest }, FETCH_VERSION, 1, CLIENT_ID, {
@@ -99,7 +98,7 @@ export function fetchFrame(options: FetchOptions): Buffer {
   return Buffer.concat(parts as Buffer[]);
 }
 
-/** The request of the bare sendfile server, with its size prefix. */
+/** Returns a size-prefixed request for the bare sendfile server. */
 export function bareFetchFrame(position: number, lengthBytes: number): Buffer {
   const frame = Buffer.alloc(16);
   frame.writeInt32BE(12, 0);

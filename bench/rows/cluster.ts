@@ -1,4 +1,4 @@
-/** A cluster of three nodes, and the loss of its controller, beside Apache Kafka. */
+/** Compares a three-node cluster with Apache Kafka, including controller failover. */
 import { readdirSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import type { TestContext } from 'node:test';
@@ -24,7 +24,7 @@ interface Figures {
   readonly kills: number;
 }
 
-/** Rows: many partitions, the restart of a node, and the gap after the controller was killed. */
+/** Measures partition creation, node restart, and the time without an active controller after a kill. */
 export async function clusterRows(): Promise<Row[]> {
   const own = await figuresOf(ODRADEK_NODE);
   const other = await figuresOf(kafkaProgram(await KafkaTools.provide()));

@@ -1,4 +1,4 @@
-/** Compression as the broker does it, beside the same work by the library alone, where one call does it. */
+/** Compares the broker's compression with a direct library call, for codecs that have a one-shot API. */
 import zlib from 'node:zlib';
 import { median, type Row } from '../harness.ts';
 import { PortableCompute } from '../../src/io/node/portable/compute.ts';
@@ -20,7 +20,7 @@ const CODECS: readonly {
   { id: 4, name: 'zstd', alone: { compress: zlib.zstdCompressSync, decompress: zlib.zstdDecompressSync } },
 ];
 
-/** Rows: for each codec both directions over a block of a megabyte of text-like records. */
+/** Measures compression and decompression of 1 MB of text-like records with each codec. */
 export async function codecRows(): Promise<Row[]> {
   const compute = new PortableCompute();
   const block = textLike(BLOCK_BYTES);
@@ -69,7 +69,7 @@ function once(work: (done: (error: Error | null, output: Buffer | null) => void)
   );
 }
 
-/** Lines that repeat as those of logs do; the same bytes each time. */
+/** Generates deterministic JSON lines that are about as repetitive as application logs. */
 function textLike(sizeBytes: number): Buffer {
   let seed = 12_345;
   const next = (below: number): number => {

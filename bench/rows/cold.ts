@@ -1,15 +1,15 @@
 /**
- * A reader of data that is only on the device beside a producer with a steady pace: how much the producer
- * notices. Beside it the same with two bare programs, of which neither can hold up the other: what
- * processors, device and page cache cost the producer on this machine, whoever serves.
+ * Measures how much a consumer reading cold data from disk affects the latency of a fixed-rate producer. The
+ * baseline is two independent bare programs, which shows the interference caused by the CPUs, device and page
+ * cache alone.
  *
- * Clients live on machines of their own, where they take no processor from the broker and wait for none. So
- * the producer's client, which sleeps but for some microseconds a request, runs before everybody else, where
- * the system allows that, and the reader's only while nobody else wants the processor.
+ * Real clients run on separate machines and do not compete with the broker for CPU. To approximate that, the
+ * producer client, which needs only microseconds per request, runs at real-time priority where permitted, and
+ * the consumer client runs at idle priority.
  *
- * The reader runs at full speed and at a fixed rate. Some hosts limit the CPU time of a virtual machine and
- * suspend it when the limit is reached, so a row reports the steal time. A round with steal time outside the
- * full-speed phase is repeated.
+ * The consumer runs both at full speed and at a fixed rate. Some hosts suspend a virtual machine that reaches
+ * its CPU limit, so one row reports steal time. A round with steal time outside the full-speed phase is
+ * retried.
  */
 import { availableParallelism } from 'node:os';
 import {
@@ -31,28 +31,28 @@ import { createTopic, fillTopic } from '../topics.ts';
 
 const BATCH_BYTES = 64 * 1024;
 const FETCH_BYTES = 1024 * 1024;
-/** In one segment, which the bare reader is given. */
+/** Must fit in one segment, because the bare reader serves a single file. */
 const DATA_BYTES = 1.875 * 2 ** 30;
 const SEGMENT_BYTES = 2 ** 31 - 1;
 const PACED_BATCH_BYTES = 4096;
 const PER_SECOND = 500;
-/** What the reader asks for in a second where it has a pace: fetches, each of `FETCH_BYTES`. */
+/** Fetch rate of the fixed-rate reader. Each fetch reads `FETCH_BYTES`. */
 const READS_PER_SECOND = 400;
-/** Shorter than the reader takes, which does not come round to what it has brought into memory. */
+/** Short enough that the reader never wraps around to data that it has already cached. */
 const SECONDS = 1.5;
 const ROUNDS = 11;
 const WARM_SECONDS = 4;
 const WARM_ROUNDS = 2;
 /**
- * A round is made again, this often at most, when the host took more from this machine's processors while
- * there was no reader, or one with a pace.
+ * A round is retried if steal time exceeds this outside the full-speed phase, up to `MAX_RETRIES` times in
+ * total.
  */
 const MAX_STOLEN_SECONDS = 0.03;
 const MAX_AGAIN = 15;
 
 /**
- * Rows: the producer's p99 alone and beside the readers, the same for the bare programs, how fast the reader
- * is at full speed, and what the host took.
+ * Reports the producer's p99 with and without a reader, for the broker and the bare programs, as well as
+ * reader throughput and steal time.
  */
 export async function coldRows(): Promise<Row[]> {
   return await withDirectory(async (directory) => {
@@ -71,8 +71,7 @@ export async function coldRows(): Promise<Row[]> {
       const theirs = starts.map((i) => bareFetchFrame(i * FETCH_BYTES, FETCH_BYTES));
       const [writer, reader] = [await startBare('ingest', [directory]), await startBare('sendfile', [file])];
       servers.push(writer, reader);
-      // V8 compiles what is called often enough: soon when it is called without pause, else all through the
-      // first minute.
+      // Warm up the JIT at full speed. At the measured rate, V8 would keep compiling for the first minute.
       for (const frames of [[pacedFrame()], ours])
         await loadBeside(broker.port, { frames, connections: 8, seconds: WARM_SECONDS, discard: 1 });
       for (let i = 0; i < WARM_ROUNDS; i++)
@@ -94,27 +93,26 @@ interface Side {
   readonly file: string;
   readonly writer: Server;
   readonly reader: Server;
-  /** What the reader asks for. */
+  /** The reader's fetch requests. */
   readonly frames: readonly Buffer[];
 }
 
-/** The producer beside a reader. */
+/** Results of running the producer and a reader concurrently. */
 interface Beside {
   readonly producer: LoadReport;
   readonly reader: LoadReport;
-  /** The loop's longest stall; 0 for a bare program. */
+  /** Longest event loop stall; 0 for a bare program. */
   readonly stallMs: number;
-  /** What the host took from the processors meanwhile. */
   readonly stolenSeconds: number;
 }
 
 interface Round {
   readonly alone: LoadReport;
   readonly aloneStallMs: number;
-  /** Beside a reader with a pace, and beside one at full speed. */
+  /** Results with the fixed-rate reader; `full` has those with the full-speed reader. */
   readonly paced: Beside;
   readonly full: Beside;
-  /** Alone and beside the reader with a pace. */
+  /** Steal time during the producer-only and fixed-rate phases. */
   readonly stolenSeconds: number;
 }
 
@@ -123,7 +121,7 @@ interface Found {
   readonly bare: Round[];
 }
 
-/** A round that the host did not disturb, or the last one when that took too often. */
+/** Retries a round until its steal time is acceptable or the retries are exhausted. */
 async function undisturbed(again: { left: number }, side: Side): Promise<Round> {
   for (;;) {
     const found = await round(side);
@@ -142,7 +140,7 @@ async function round(side: Side): Promise<Round> {
   return { ...found, full: await besideReader(side, { depth: 2 }) };
 }
 
-/** The loop's longest stall since the last call. */
+/** Returns the longest event loop stall since the previous call. */
 async function stallMs({ writer, reader }: Side): Promise<number> {
   return writer === reader ? (await writer.loop()).longestStallMs : 0;
 }
@@ -226,7 +224,7 @@ function bareRow(rounds: readonly Round[], pace: Pace): Row {
   };
 }
 
-/** By how much the p99 is larger beside the reader: the median of the rounds. */
+/** Returns the median factor by which the reader increases the producer's p99. */
 function growth(rounds: readonly Round[], pace: Pace): number {
   return median(rounds.map((round) => round[pace].producer.p99Us / round.alone.p99Us));
 }
@@ -241,7 +239,7 @@ function rate(rounds: readonly Round[]): number {
   return median(rounds.map(({ full: { reader } }) => reader.receivedBytes / 1e6 / reader.seconds));
 }
 
-/** Part of the time of all processors that the host took, in all rounds together. */
+/** Formats steal time as a percentage of total CPU time across all rounds. */
 function stoppedText(rounds: readonly Round[], pace: Pace): string {
   let stolen = 0;
   for (const round of rounds) stolen += round[pace].stolenSeconds;

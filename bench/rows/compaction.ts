@@ -1,6 +1,5 @@
 /**
- * Committed offsets that are cleaned: how long a pass takes, what it does to the loop, and the start after
- * it.
+ * Measures compaction of `__consumer_offsets`: cleaning time, event loop stalls and the subsequent startup.
  */
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -35,8 +34,8 @@ const SETTINGS = [
 ].flatMap((setting) => ['--set', setting]);
 
 /**
- * Rows: the pass over a million commits to a thousand keys, and starts after a clean stop and a kill until
- * the offsets can be fetched.
+ * Compacts a million commits to a thousand keys, then measures the time until offsets can be fetched after a
+ * clean shutdown and after a kill.
  */
 export async function compactionRows(): Promise<Row[]> {
   return await withDirectory(async (directory) => {
@@ -113,8 +112,8 @@ async function restart(directory: string): Promise<{ readonly server: Server; re
 }
 
 /**
- * Asks until the group's offsets can be fetched; returns that of the last partition. Who looks for a
- * coordinator has its topic made.
+ * Polls until the group's offsets can be fetched and returns the offset of the last partition. The initial
+ * FindCoordinator request creates `__consumer_offsets`.
  */
 async function fetchable(server: Server): Promise<number> {
   return await withClient(server.port, async (client) => {
@@ -141,7 +140,7 @@ function logBytesOf(directory: string): number {
   return logsOf(directory).reduce((sum, path) => sum + statSync(path).size, 0);
 }
 
-/** Waits until all but the active segment is clean. */
+/** Waits until every segment except the active one has been cleaned. */
 async function cleaned(directory: string): Promise<void> {
   const path = join(directory, 'cleaner-offset-checkpoint');
   for (const deadline = performance.now() + DEADLINE_MS; performance.now() < deadline; await sleep(20)) {

@@ -1,4 +1,4 @@
-/** How soon the partitions of a broker that is killed accept writes again, beside Apache Kafka. */
+/** Measures how soon the partitions of a killed broker accept writes again, compared with Apache Kafka. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Producer } from '../../src/client/producer.ts';
@@ -20,7 +20,7 @@ interface Figures {
 }
 
 /**
- * Rows: from the kill, and from the record that fences the broker, until the last partition accepts writes.
+ * Reports the time until every partition accepts writes, measured from the fencing record and from the kill.
  */
 export async function failoverRows(clusters: readonly [BenchCluster, BenchCluster]): Promise<Row[]> {
   const [own, other] = [await loseLeader(clusters[0]), await loseLeader(clusters[1])];
@@ -37,7 +37,9 @@ export async function failoverRows(clusters: readonly [BenchCluster, BenchCluste
   ];
 }
 
-/** The last node leads the partitions; it does not lead the controllers, whose election is another matter. */
+/**
+ * Kills a node that leads all partitions. It is not the active controller, so no quorum election is involved.
+ */
 async function loseLeader(cluster: BenchCluster): Promise<Figures> {
   const { ports, bootstrap, nodes } = cluster;
   const controller = await cluster.controller();
@@ -67,7 +69,7 @@ async function loseLeader(cluster: BenchCluster): Promise<Figures> {
   }
 }
 
-/** When the controller wrote that a broker is fenced, ms since 1970. */
+/** Returns the timestamp of the first metadata record since `sinceMs` that fences the broker. */
 function fencedSince(node: ClusterNode, brokerId: number, sinceMs: number): number {
   const directory = join(node.dataDirectory, METADATA_LOG);
   for (const name of readdirSync(directory).filter((file) => file.endsWith('.log'))) {

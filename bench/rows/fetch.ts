@@ -1,6 +1,6 @@
 /**
- * CPU per byte of a fetch of warm data: the broker beside a bare server that sends the same ranges by
- * `sendfile`, or beside a former broker.
+ * Measures CPU time per byte fetched from the page cache, compared with a bare server that sends the same
+ * ranges with `sendfile`, or with a baseline commit.
  */
 import {
   type LoadReport,
@@ -28,12 +28,12 @@ const SHAPES = [
 ] as const;
 type Shape = (typeof SHAPES)[number];
 const SECONDS = 0.8;
-/** At most this many times the CPU of the bare server. */
+/** Maximum ratio of the broker's CPU time to the bare server's. */
 const BOUND = 1.5;
 
 /**
- * Rows: one for each size and number of connections.
- * @param former checkout of a broker that runs beside, instead of the bare server
+ * Returns one row per combination of fetch size and connection count.
+ * @param baseline checkout to compare against instead of the bare server
  */
 export async function fetchRows(former?: string): Promise<Row[]> {
   return await withDirectory(async (directory) => {
@@ -50,13 +50,13 @@ export async function fetchRows(former?: string): Promise<Row[]> {
   });
 }
 
-/** A server with the data, and how its ranges are asked for. */
+/** A server that has the test data, and a builder for its requests. */
 interface Side {
   readonly server: Server;
-  /** What it is called in the table where it runs beside. */
+  /** Label used in the reference column. */
   readonly name: string;
   readonly isBare: boolean;
-  /** A request for `maxBytes` from the batch of that number on. */
+  /** Builds a request for `maxBytes`, starting at the batch with the given index. */
   readonly frame: (batch: number, maxBytes: number) => Buffer;
 }
 
@@ -72,7 +72,7 @@ async function filled(server: Server): Promise<Side> {
   };
 }
 
-/** The bare server sends from the log of the broker in `directory`. */
+/** Starts a bare server on the broker's segment file in `directory`. */
 async function bareSide(directory: string): Promise<Side> {
   const [file] = logFiles(directory, 'warm-0');
   return {
@@ -84,8 +84,8 @@ async function bareSide(directory: string): Promise<Side> {
 }
 
 /**
- * One connection alone sleeps and wakes with each of its answers, on either side: what that costs hangs on
- * who is faster by a little, and the bare server's own figure differs threefold from run to run.
+ * The limit does not apply to a single connection: both ends sleep and wake on every response, so the cost
+ * depends on small timing differences. Even the bare server varies threefold between runs.
  */
 function isBounded({ kilobytes, connections }: Shape): boolean {
   return kilobytes >= 1024 && connections > 1;
@@ -94,7 +94,7 @@ function isBounded({ kilobytes, connections }: Shape): boolean {
 async function row(broker: Side, other: Side, shape: Shape): Promise<Row> {
   const { kilobytes, connections } = shape;
   const maxBytes = kilobytes * 1024;
-  // Every fetch begins where a batch does, and ends so.
+  // Every fetch starts and ends on a batch boundary.
   const batches = Array.from({ length: DATA_BYTES / maxBytes }, (_, i) => (i * maxBytes) / BATCH_BYTES);
   const units = ({ answers, smallest }: LoadReport): number => {
     if (smallest < maxBytes) throw new Error(`an answer of ${smallest} bytes instead of ${maxBytes}`);

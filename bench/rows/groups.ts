@@ -1,6 +1,6 @@
 /**
- * Groups at size, on a shard in this process: a large consumer group until it is stable, many groups, a
- * million offsets.
+ * Benchmarks an in-process coordinator shard: rebalancing a large consumer group, many groups, and a million
+ * offsets.
  */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
@@ -18,40 +18,34 @@ const PARTITIONS_A_TOPIC = 100;
 const GROUPS = 10_000;
 const OFFSET_GROUPS = 1_000;
 const OFFSETS_A_GROUP = 1_000;
-/** No turn of the loop is to be longer. */
+/** Target maximum duration of an event loop iteration. */
 const TURN_BOUND_MS = 5;
-/**
- * The same members do the same so often: the least time of each turn is what it takes, without what else the
- * machine and the collector did.
- */
+/** Runs are identical, so taking the minimum time of each iteration filters out GC and machine noise. */
 const RUNS = 5;
-/**
- * Turns of the loop after each request, a millisecond apart, in which what is under way beside the heartbeats
- * goes on.
- */
+/** Event loop iterations simulated after each request, 1 ms apart, so that background work makes progress. */
 const TURNS_A_REQUEST = 2;
 
 type Held = NonNullable<NonNullable<ConsumerHeartbeatAnswer['assignment']>['topicPartitions']>;
 
-/** Rows: time and turns of a large group, memory of groups and offsets, and how long they take to load. */
+/**
+ * Reports the rebalance cost of a large group, the memory used by groups and offsets, and offset load time.
+ */
 export function groupsRows(): Promise<Row[]> {
   return Promise.resolve([...largeGroupRows(), manyGroupsRow(), ...offsetRows()]);
 }
 
-/** A member as far as the coordinator sees one. */
+/** The client-side state of a group member. */
 interface Member {
   readonly memberId: string;
   epoch: number;
   held: Held;
 }
 
-/**
- * Members that send their heartbeats in turn, every `group.consumer.heartbeat.interval.ms` of virtual time.
- */
+/** A simulated consumer group whose members heartbeat in round-robin order, in virtual time. */
 class LargeGroup {
   readonly bench = new GroupBench();
   readonly members: Member[] = [];
-  /** How long each turn has taken. */
+  /** Duration of each simulated event loop iteration. */
   readonly turnsMs: number[] = [];
   readonly names = Array.from({ length: TOPICS }, (_, i) => `topic-${i}`);
 
@@ -123,7 +117,7 @@ class LargeGroup {
     }
   }
 
-  /** What was written in a turn leaves at its end. */
+  /** Times one event loop iteration, including the commit of the records that it wrote. */
   #turn(work: () => void): void {
     const startMs = performance.now();
     work();
@@ -131,7 +125,7 @@ class LargeGroup {
     this.turnsMs.push(performance.now() - startMs);
   }
 
-  /** Rounds of heartbeats until all have what they are to have. */
+  /** Sends rounds of heartbeats until the group is stable, and returns the number of rounds. */
   untilStable(): number {
     for (let round = 0; round < 100; round++) {
       if (this.isStable) return round;
@@ -140,13 +134,13 @@ class LargeGroup {
     throw new Error('the group does not become stable');
   }
 
-  /** Turns since the last call. */
+  /** Returns the iteration durations recorded since the previous call. */
   takeTurns(): number[] {
     return this.turnsMs.splice(0);
   }
 }
 
-/** One run of a large group: how long its turns took, and how many rounds of heartbeats it needed. */
+/** Runs the large group scenario once and returns its timings and heartbeat round counts. */
 function largeGroupRun() {
   const group = new LargeGroup();
   const used = cpuMs();
@@ -164,7 +158,7 @@ function largeGroupRun() {
   return { joinedMs, rounds, stableMs, joinTurns, leavingRounds, leaveTurns, idleUs };
 }
 
-/** The longest of the turns that all runs have in common, each by its shortest run. */
+/** Takes the minimum of each iteration across runs and returns the largest of these. */
 function longestMs(runs: readonly (readonly number[])[]): number {
   const [first = [], ...others] = runs;
   return Math.max(...first.map((ms, i) => Math.min(ms, ...others.map((run) => run[i] ?? ms))));
@@ -225,7 +219,7 @@ function manyGroupsRow(): Row {
   );
 }
 
-/** Whatever is to be written is committed; nothing is kept of it. */
+/** Commits all pending batches and discards their contents. */
 function settle({ shard, nowMs, now }: GroupBench): void {
   for (;;) {
     const batch = shard.takeBatch(nowMs);
@@ -282,13 +276,13 @@ function offsetRows(): Row[] {
   ];
 }
 
-/** CPU that this process has used. */
+/** Returns the CPU time used by this process. */
 function cpuMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1_000;
 }
 
-/** Bytes of the heap that are in use after a collection. */
+/** Returns the heap usage after a forced GC. */
 function heapBytes(): number {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as () => void;

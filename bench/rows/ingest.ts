@@ -1,6 +1,6 @@
 /**
- * CPU per byte of a produce with acks=1: the broker beside a bare server that receives, takes the CRC-32C and
- * appends to the page cache, or beside a former broker.
+ * Measures CPU time per byte produced with acks=1, compared with a baseline commit or with a bare server that
+ * computes the CRC-32C and appends to the page cache.
  */
 import {
   loadBeside,
@@ -25,16 +25,16 @@ const SHAPES = [
 ] as const;
 const RECORD_BYTES = 1024;
 const WARM_UP_BATCH_BYTES = 4096;
-/** Bytes that each side takes in one turn; bounded, because they become dirty pages. */
+/** Bytes written per side and round. Limited because they become dirty pages. */
 const TURN_BYTES = 128 * 1024 * 1024;
-/** What all turns of both sides write, and some more. */
+/** Covers all rounds of both sides, with a margin. */
 const TOUCHED_BYTES = 14 * TURN_BYTES;
-/** At most this many times the CPU of the bare server. */
+/** Maximum ratio of the broker's CPU time to the bare server's. */
 const BOUND = 1.5;
 
 /**
- * Rows: one for each size of batch and number of producers, each producer with a partition of its own.
- * @param former checkout of a broker that runs beside, instead of the bare program
+ * Returns one row per combination of batch size and producer count. Each producer has its own partition.
+ * @param baseline checkout to compare against instead of the bare server
  */
 export async function ingestRows(former?: string): Promise<Row[]> {
   const rows: Row[] = [];
@@ -44,8 +44,8 @@ export async function ingestRows(former?: string): Promise<Row[]> {
 }
 
 /**
- * Makes the topics, and has V8 compile what it sees often: that takes more requests than there are large
- * batches in the turns. No segment is rolled within a run: the sealed one would be made durable beside it.
+ * Creates the topics and warms up the JIT, which needs more requests than the measured rounds send. The
+ * segment size prevents rolls, whose fsync would disturb the measurement.
  */
 async function prepare(broker: Server, partitions: number): Promise<void> {
   await createTopic(broker, 'taken', partitions, { 'segment.bytes': '2147483647' });
@@ -69,8 +69,7 @@ async function row(directory: string, shape: (typeof SHAPES)[number], former?: s
       produceFrame('taken', partition, batch),
     );
     const answers = Math.ceil(TURN_BYTES / batchBytes / connections) * connections;
-    // Each connection goes through its own frame only, as often as there are frames: the same bytes for both
-    // sides.
+    // Both sides receive the same frames the same number of times.
     const load = { frames, connections, depth, seconds: 20, answers };
     let taken = 0;
     const units = (report: { answers: number }): number => {

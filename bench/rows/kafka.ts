@@ -1,4 +1,4 @@
-/** One node under librdkafka's own performance client, beside Apache Kafka: both run, and take turns. */
+/** Compares a single node with Apache Kafka under librdkafka's performance client, in alternating rounds. */
 import { join } from 'node:path';
 import { FULL_FLAGS, prepareKafka } from '../../test/harness/kafka-broker.ts';
 import { KafkaTools } from '../../test/harness/kafka-tools.ts';
@@ -8,12 +8,12 @@ import { type Row, withDirectory } from '../harness.ts';
 import { PerformanceClient } from '../performance-client.ts';
 
 const RECORDS = 300_000;
-/** Long enough for a JVM to compile what it runs. */
+/** Enough for the JVM's JIT compiler to warm up. */
 const WARM_UP_TURNS = 4;
-/** What is sealed is made durable, beside what is measured. */
+/** Avoid segment rolls: the fsync of a rolled segment would disturb the measurement. */
 const SETTINGS = { 'log.segment.bytes': '2147483647' };
 
-/** Rows: records of 1 KB written, and read from the page cache, with the client's default settings. */
+/** Produces 1 KB records and consumes them from the page cache, with the client's default settings. */
 export async function kafkaRows(): Promise<Row[]> {
   const [tools, program] = [await KafkaTools.provide(), await performanceClient()];
   return await withDirectory(async (directory) => {

@@ -1,4 +1,4 @@
-/** Ten thousand connections: idle ones, and ones whose fetch waits for records. */
+/** Measures the cost of 10,000 connections, either idle or each with a delayed fetch. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   cpuSeconds,
@@ -20,8 +20,7 @@ const SETTLE_MS = 3000;
 const IDLE_MS = 5000;
 
 /**
- * Rows: memory and CPU of idle connections; of waiting fetches also the time until all have been woken by one
- * record in each partition.
+ * Reports memory and CPU usage, and the time to complete all delayed fetches after one record per partition.
  */
 export async function manyRows(): Promise<Row[]> {
   return [...(await idleRows()), ...(await waitingRows())];
@@ -86,8 +85,8 @@ async function waitingRows(): Promise<Row[]> {
 }
 
 /**
- * Writes one record to each partition; returns how long it took until the last fetch was answered, from the
- * first answer and from the first record.
+ * Produces one record to each partition. Returns the time until the last fetch response, measured from the
+ * first response (`tookMs`) and from the first record (`lastUs`).
  */
 async function wakeAll(
   broker: Server,

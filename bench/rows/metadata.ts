@@ -1,4 +1,4 @@
-/** The metadata of a large cluster: loading it from a snapshot, and writing one. */
+/** Measures loading and writing the metadata snapshot of a large cluster. */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import type { ReplayReport } from '../metadata-replay.ts';
@@ -10,9 +10,7 @@ const SHAPES = [
   { topics: 10_000, partitionsATopic: 100 },
 ] as const;
 
-/**
- * Rows: a cluster of 300 brokers with a hundred thousand and with a million partitions, three replicas each.
- */
+/** Uses a 300-broker cluster with 100,000 and 1,000,000 partitions, at replication factor 3. */
 export async function metadataRows(): Promise<Row[]> {
   const rows: Row[] = [];
   for (const shape of SHAPES) {

@@ -1,6 +1,6 @@
 /**
- * A broker with a million committed offsets that all count, and ten thousand groups: how long a start takes
- * until they are served, and what requests for all of them do to the loop.
+ * Benchmarks a broker with a million live committed offsets and 10,000 groups: the startup time until they
+ * are served, and the event loop stalls caused by bulk requests.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { encodeRequest } from '../../src/protocol/headers.ts';
@@ -22,7 +22,7 @@ import { loadBeside, residentBytes, type Row, type Server, startBroker, withDire
 import { createTopic } from '../topics.ts';
 
 const TOPIC = 'committed';
-/** Groups that have committed every partition of the topic, and such that have committed one. */
+/** Large groups commit every partition of the topic; small groups commit only one. */
 const LARGE_GROUPS = 1_000;
 const SMALL_GROUPS = 9_000;
 const PARTITIONS = 1_000;
@@ -35,7 +35,6 @@ const DELETE = { request: DeleteGroupsRequest, response: DeleteGroupsResponse };
 const FETCH = { request: OffsetFetchRequest, response: OffsetFetchResponse };
 const COUNT = (LARGE_GROUPS * PARTITIONS).toLocaleString('en');
 
-/** Rows: starts, and requests for everything. */
 export async function offsetsRows(): Promise<Row[]> {
   return await withDirectory(async (directory) => {
     const first = await startBroker(directory);
@@ -74,7 +73,7 @@ function startRow(what: string, { ms, stallMs }: Start): Row {
   };
 }
 
-/** Starts a broker; it has come up once it lists all groups. */
+/** Starts a broker and measures the time until it lists all groups. */
 async function started(directory: string, groupCount: number): Promise<Start> {
   const startMs = performance.now();
   const server = await startBroker(directory, { watchLoop: true });
@@ -126,7 +125,7 @@ function commitFrame(groupId: string, count: number): Buffer {
   );
 }
 
-/** Requests that name or mean every group. */
+/** Measures requests that cover many or all groups. */
 async function requestRows(server: Server, groups: readonly string[]): Promise<Row[]> {
   const large = groups.slice(0, 50);
   const all = `${groups.length.toLocaleString('en')} groups`;

@@ -1,4 +1,7 @@
-/** The longest write outage of three nodes with default timeouts during four faults, for both systems. */
+/**
+ * Measures the longest write outage of a three-node cluster with default timeouts under four faults, for
+ * Odradek and Apache Kafka.
+ */
 import { join } from 'node:path';
 import process from 'node:process';
 import { electLeaders } from '../../src/client/elections.ts';
@@ -16,10 +19,14 @@ import { OutageMeter } from '../outage-meter.ts';
 
 const NODE_IDS = [1, 2, 3];
 const TOPIC = { name: 'outages', partitions: 6 };
-/** How long a freeze lasts depends on the time since the last heartbeat, so it is repeated. */
+/**
+ * The outage caused by a freeze depends on the time since the last heartbeat, so it is sampled repeatedly.
+ */
 const FREEZES = Number(process.env['ODRADEK_BENCH_TURNS'] ?? 3);
 const WARM_UP_MS = 5_000;
-/** Before looking for the end of an outage: writes in flight are acknowledged, and the last block fills. */
+/**
+ * Delay before waiting for recovery, so that in-flight writes are acknowledged and the last disk block fills.
+ */
 const ONSET_MS = 1_000;
 const WAIT = { timeoutMs: 60_000, intervalMs: 100 };
 
@@ -37,7 +44,7 @@ interface Scenario {
   readonly target: number;
   readonly turns: number;
   readonly needsRoot?: true;
-  /** @returns the longest outage in ms */
+  /** Returns the longest outage in ms. */
   readonly run: (subject: Subject) => Promise<number>;
 }
 
@@ -49,7 +56,7 @@ const SCENARIOS: readonly Scenario[] = [
   { what: 'data disk of a leader full', target: 1, turns: 1, needsRoot: true, run: fillDisk },
 ];
 
-/** One row per fault. The clusters run one after the other. */
+/** Returns one row per fault. The two clusters run sequentially. */
 export async function outageRows(): Promise<Row[]> {
   const tools = await KafkaTools.provide();
   const isRoot = process.getuid?.() === 0;
@@ -133,7 +140,7 @@ async function rebalance(arena: Arena): Promise<void> {
   await arena.untilQuorumIsInSync(WAIT.timeoutMs);
 }
 
-/** The active controller goes last, so that both systems have exactly one controller failover. */
+/** Restarts the active controller last, so that both systems have exactly one controller failover. */
 async function restartAll({ arena, meter }: Subject): Promise<number> {
   const { leaderId } = await arena.ask(describeQuorum);
   return await meter.measure(async () => {
@@ -146,7 +153,10 @@ async function restartAll({ arena, meter }: Subject): Promise<number> {
   });
 }
 
-/** SIGSTOP until every partition accepts writes again. Each node also leads a third of the partitions. */
+/**
+ * Keeps a node stopped with SIGSTOP until every partition accepts writes again. Each node leads a third of
+ * the partitions.
+ */
 async function freeze({ arena, meter }: Subject, role: 'controller' | 'other'): Promise<number> {
   const node = arena.cluster.node(await nodeWith(arena, role)).process;
   try {
