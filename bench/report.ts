@@ -18,7 +18,8 @@ const HEADS: Required<Row> = {
 export function environmentLine(): string {
   const git = (...args: string[]): string =>
     execFileSync('git', args, { cwd: ROOT, encoding: 'utf8' }).trim();
-  const changed = git('status', '--porcelain', '--', 'src', 'native') === '' ? '' : ' with changes';
+  const changed =
+    git('status', '--porcelain', '--', 'src', 'native') === '' ? '' : ' with uncommitted changes';
   const memory = `${Math.round(totalmem() / 2 ** 30)} GB`;
   const processor = `${cpus().length} × ${cpus()[0]?.model.trim()}`;
   return `commit ${git('rev-parse', '--short', 'HEAD')}${changed} · Node ${process.versions.node} · Linux ${release()} · ${processor} · ${memory}`;

@@ -49,7 +49,7 @@ export function batchOfSize(sizeBytes: number, recordBytes: number): { batch: Bu
     const batch = build(valueBytes);
     if (batch.length === sizeBytes) return { batch, records: count };
   }
-  throw new Error(`no batch of ${sizeBytes} bytes has records of ${recordBytes}`);
+  throw new Error(`cannot build a batch of exactly ${sizeBytes} bytes from ${recordBytes}-byte records`);
 }
 
 /** Returns a size-prefixed Produce request. */

@@ -55,7 +55,7 @@ async function figuresOf(program: NodeProgram): Promise<Figures> {
 
 async function manyPartitions(cluster: NodeCluster) {
   const [first, , last] = cluster.nodes;
-  if (first === undefined || last === undefined) throw new Error('the cluster has three nodes');
+  if (first === undefined || last === undefined) throw new Error('expected a cluster of three nodes');
   return await withClient(first.place.port ?? 0, async (client) => {
     const startedMs = performance.now();
     const names = Array.from({ length: TOPICS }, (_, i) => `topic-${i}`);
@@ -64,7 +64,7 @@ async function manyPartitions(cluster: NodeCluster) {
       cluster.nodes
         .map(({ dataDirectory }) => readdirSync(dataDirectory).filter((name) => /^topic-\d+-\d+$/.test(name)))
         .reduce((count, found) => count + found.length, 0);
-    await eventually('all logs are there', () => logs() === TOPICS * PARTITIONS, WAIT);
+    await eventually('all partition directories exist', () => logs() === TOPICS * PARTITIONS, WAIT);
     const createdMs = performance.now() - startedMs;
 
     await last.process.stop(60_000);

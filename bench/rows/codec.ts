@@ -45,7 +45,7 @@ function row(what: string, ms: number, aloneMs: number | null): Row {
   return {
     what,
     measured: rate(ms),
-    beside: aloneMs === null ? '' : `the library alone ${rate(aloneMs)}`,
+    beside: aloneMs === null ? '' : `direct library call ${rate(aloneMs)}`,
     ratio: aloneMs === null ? '' : `${(ms / aloneMs).toFixed(2)}×`,
   };
 }

@@ -50,7 +50,7 @@ export async function compactionRows(): Promise<Row[]> {
       seconds: 120,
       answers: COMMITS / KEYS,
     });
-    if (answers !== COMMITS / KEYS) throw new Error(`only ${answers} requests were answered`);
+    if (answers !== COMMITS / KEYS) throw new Error(`only ${answers} requests received a response`);
     const commitMs = performance.now() - started;
     await first.loop();
     const cleaning = performance.now();
@@ -107,7 +107,7 @@ async function restart(directory: string): Promise<{ readonly server: Server; re
   const started = performance.now();
   const server = await startBroker(directory, SETTINGS);
   const offset = await fetchable(server);
-  if (offset !== 42) throw new Error(`the committed offset is ${offset}`);
+  if (offset !== 42) throw new Error(`unexpected committed offset ${offset} after the restart`);
   return { server, ms: performance.now() - started };
 }
 
@@ -125,7 +125,7 @@ async function fetchable(server: Server): Promise<number> {
       });
       if (answer.errorCode === 0) return answer.topics[0]?.partitions[0]?.committedOffset ?? -1;
     }
-    throw new Error('the coordinator does not come up');
+    throw new Error('timed out waiting for the group coordinator');
   });
 }
 
@@ -148,5 +148,5 @@ async function cleaned(directory: string): Promise<void> {
     const entries = existsSync(path) ? parseOffsetCheckpoint(readFileSync(path, 'utf8')) : [];
     if (entries.some(({ offset }) => offset >= lastBase && lastBase > 0)) return;
   }
-  throw new Error('the log is not cleaned');
+  throw new Error('timed out waiting for the log cleaner');
 }

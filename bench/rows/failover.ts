@@ -85,5 +85,5 @@ function fencedSince(node: ClusterNode, brokerId: number, sinceMs: number): numb
       }
     }
   }
-  throw new Error(`the metadata log of node ${node.id} does not fence broker ${brokerId}`);
+  throw new Error(`the metadata log of node ${node.id} has no record that fences broker ${brokerId}`);
 }

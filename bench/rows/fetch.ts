@@ -97,7 +97,8 @@ async function row(broker: Side, other: Side, shape: Shape): Promise<Row> {
   // Every fetch starts and ends on a batch boundary.
   const batches = Array.from({ length: DATA_BYTES / maxBytes }, (_, i) => (i * maxBytes) / BATCH_BYTES);
   const units = ({ answers, smallest }: LoadReport): number => {
-    if (smallest < maxBytes) throw new Error(`an answer of ${smallest} bytes instead of ${maxBytes}`);
+    if (smallest < maxBytes)
+      throw new Error(`received a ${smallest}-byte response, expected at least ${maxBytes} bytes`);
     return (answers * maxBytes) / 1e9;
   };
   const load = { connections, seconds: SECONDS, depth: 1 };

@@ -131,7 +131,7 @@ class LargeGroup {
       if (this.isStable) return round;
       for (const member of this.members) this.beat(member);
     }
-    throw new Error('the group does not become stable');
+    throw new Error('the group did not become stable');
   }
 
   /** Returns the iteration durations recorded since the previous call. */
@@ -215,7 +215,7 @@ function manyGroupsRow(): Row {
   const each = (heapBytes() - before) / GROUPS;
   return row(
     `${GROUPS.toLocaleString('en')} consumer groups of one member`,
-    `${(each / 1_024).toFixed(1)} KiB a group`,
+    `${(each / 1_024).toFixed(1)} KiB per group`,
   );
 }
 
@@ -272,7 +272,7 @@ function offsetRows(): Row[] {
       `${(loadMs / 1_000).toFixed(2)} s CPU`,
       `${((loadMs * 1_000) / count).toFixed(2)} µs each`,
     ),
-    row(`${what}: memory`, `${(bytes / count).toFixed(0)} bytes an offset`),
+    row(`${what}: memory`, `${(bytes / count).toFixed(0)} bytes per offset`),
   ];
 }
 

@@ -74,7 +74,7 @@ async function row(directory: string, shape: (typeof SHAPES)[number], former?: s
     let taken = 0;
     const units = (report: { answers: number }): number => {
       if (report.answers !== answers)
-        throw new Error(`only ${report.answers} of ${answers} batches were taken`);
+        throw new Error(`only ${report.answers} of ${answers} batches were acknowledged`);
       taken += answers;
       return (report.answers * batchBytes) / 1e9;
     };
@@ -83,7 +83,7 @@ async function row(directory: string, shape: (typeof SHAPES)[number], former?: s
     for (let partition = 0; partition < connections; partition++)
       bytes += logBytes(directory, `taken-${partition}`);
     if (bytes < (taken / 2) * batchBytes)
-      throw new Error(`the logs hold ${bytes} bytes of ${(taken / 2) * batchBytes}`);
+      throw new Error(`the logs contain ${bytes} bytes, expected at least ${(taken / 2) * batchBytes}`);
     return {
       what: `produce ${kilobytes} KB batches, ${connections} producer${connections === 1 ? '' : 's'}`,
       measured: `${found.broker.cost.toFixed(3)} cpu-s/GB (${found.broker.rate.toFixed(2)} GB/s)`,

@@ -40,7 +40,7 @@ async function idleRows(): Promise<Row[]> {
     return [
       {
         what: '10,000 idle connections, resident',
-        measured: `${(bytes / 1e6).toFixed(0)} MB (${(before / 1e6).toFixed(0)} MB without)`,
+        measured: `${(bytes / 1e6).toFixed(0)} MB (${(before / 1e6).toFixed(0)} MB before connecting)`,
         beside: `at most ${IDLE_BYTES / 1e6} MB`,
         ratio: bytes <= IDLE_BYTES ? 'holds' : 'MISSED',
       },
@@ -68,7 +68,7 @@ async function waitingRows(): Promise<Row[]> {
     return [
       {
         what: '10,000 waiting fetches, resident',
-        measured: `${(bytes / 1e6).toFixed(0)} MB (${(before / 1e6).toFixed(0)} MB without)`,
+        measured: `${(bytes / 1e6).toFixed(0)} MB (${(before / 1e6).toFixed(0)} MB before connecting)`,
         beside: '',
         ratio: '',
       },

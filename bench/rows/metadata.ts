@@ -24,14 +24,17 @@ export async function metadataRows(): Promise<Row[]> {
     rows.push({
       what: `load ${count} partitions from a snapshot of ${megabytes(fileBytes)}`,
       measured: `${seconds(loaded.ms)}, ${megabytes(loaded.heapBytes)} of heap`,
-      beside: `longest step ${longestStepMs.toFixed(1)} ms, collector ${loaded.longestPauseMs.toFixed(1)} ms (all: ${seconds(loaded.pausesMs)}); writing it ${seconds(snapshotMs)}`,
+      beside:
+        `longest step ${longestStepMs.toFixed(1)} ms, longest GC pause ` +
+        `${loaded.longestPauseMs.toFixed(1)} ms (total ${seconds(loaded.pausesMs)}); snapshot write ` +
+        `${seconds(snapshotMs)}`,
       ratio: '',
       stall: `${loaded.longestTurnMs.toFixed(0)} ms`,
     });
     rows.push({
       what: `start a node in a cluster of ${count} partitions`,
       measured: `${seconds(started.ms)}, ${megabytes(started.heapBytes)} of heap`,
-      beside: `collector ${started.longestPauseMs.toFixed(1)} ms (all: ${seconds(started.pausesMs)})`,
+      beside: `longest GC pause ${started.longestPauseMs.toFixed(1)} ms (total ${seconds(started.pausesMs)})`,
       ratio: '',
       stall: `${started.longestTurnMs.toFixed(0)} ms`,
     });
@@ -47,6 +50,6 @@ function replay(path: string, shape: (typeof SHAPES)[number]): ReplayReport {
     encoding: 'utf8',
     timeout: 300_000,
   });
-  if (status !== 0) throw new Error(`the replay ended with ${status}: ${stderr}`);
+  if (status !== 0) throw new Error(`the metadata replay exited with code ${status}: ${stderr}`);
   return JSON.parse(stdout) as ReplayReport;
 }

@@ -89,7 +89,7 @@ async function served(server: Server, groupCount: number): Promise<void> {
       const { errorCode, groups } = await client.call(LIST, 5, {});
       if (errorCode === 0 && groups.length >= groupCount && (await isCoordinated(client))) return;
     }
-    throw new Error('the groups do not come up');
+    throw new Error('timed out waiting for the groups to load');
   });
 }
 
@@ -110,7 +110,7 @@ async function commitAll(server: Server, groups: readonly string[]): Promise<voi
     seconds: 120,
     answers: groups.length,
   });
-  if (answers !== groups.length) throw new Error(`only ${answers} requests were answered`);
+  if (answers !== groups.length) throw new Error(`only ${answers} requests received a response`);
 }
 
 function commitFrame(groupId: string, count: number): Buffer {

@@ -136,7 +136,7 @@ async function rebalance(arena: Arena): Promise<void> {
       return topic?.partitions.every(({ leader, replicas }) => leader === replicas[0]) ?? false;
     });
   await arena.untilInSync(WAIT.timeoutMs);
-  await eventually('the preferred replicas lead', isBalanced, WAIT);
+  await eventually('the preferred replicas are the leaders', isBalanced, WAIT);
   await arena.untilQuorumIsInSync(WAIT.timeoutMs);
 }
 
