@@ -306,7 +306,7 @@ export async function hold(
 }
 
 /** Runs a load and returns its report together with the server's CPU time. */
-export async function measured(
+export async function measureLoad(
   target: Server,
   options: LoadOptions,
 ): Promise<LoadReport & { readonly cpuSeconds: number }> {

@@ -2,7 +2,7 @@
  * Compares the broker with a bare program or a baseline commit under the same load. The two run in
  * alternating rounds so that background noise affects both equally.
  */
-import { type LoadOptions, type LoadReport, measured, median, type Server } from './harness.ts';
+import { type LoadOptions, type LoadReport, measureLoad, median, type Server } from './harness.ts';
 
 /** Results of one side. `cost` is CPU seconds per unit of work. */
 export interface Side {
@@ -35,7 +35,7 @@ const WARM_UP_SECONDS = 1;
 /** Measures both sides once per round, alternating which one runs first. */
 export async function compare(broker: Contender, other: Contender): Promise<Comparison> {
   for (const { server, load } of [broker, other])
-    await measured(server, { ...load, seconds: WARM_UP_SECONDS });
+    await measureLoad(server, { ...load, seconds: WARM_UP_SECONDS });
   const ours: Side[] = [];
   const theirs: Side[] = [];
   const ratios: number[] = [];
@@ -51,7 +51,7 @@ export async function compare(broker: Contender, other: Contender): Promise<Comp
 }
 
 async function side({ server, load, units }: Contender): Promise<Side> {
-  const report = await measured(server, load);
+  const report = await measureLoad(server, load);
   const count = units(report);
   return {
     cost: report.cpuSeconds / count,

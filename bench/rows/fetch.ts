@@ -65,7 +65,7 @@ async function filled(server: Server): Promise<Side> {
   const recordsPerBatch = await fillTopic(server, 'warm', BATCH_BYTES, DATA_BYTES);
   return {
     server,
-    name: 'former',
+    name: 'baseline',
     isBare: false,
     frame: (batch, maxBytes) =>
       fetchFrame({ topicId, partition: 0, offset: batch * recordsPerBatch, maxBytes }),

@@ -87,7 +87,7 @@ async function row(directory: string, shape: (typeof SHAPES)[number], former?: s
     return {
       what: `produce ${kilobytes} KB batches, ${connections} producer${connections === 1 ? '' : 's'}`,
       measured: `${found.broker.cost.toFixed(3)} cpu-s/GB (${found.broker.rate.toFixed(2)} GB/s)`,
-      beside: `${former === undefined ? 'bare receive + CRC-32C + append' : 'former'} ${found.other.cost.toFixed(3)} cpu-s/GB (${found.other.rate.toFixed(2)} GB/s)`,
+      beside: `${former === undefined ? 'bare receive + CRC-32C + append' : 'baseline'} ${found.other.cost.toFixed(3)} cpu-s/GB (${found.other.rate.toFixed(2)} GB/s)`,
       ratio: `${found.ratio.toFixed(2)}×${former === undefined && kilobytes >= 1000 && found.ratio > BOUND ? ' MISSED' : ''}`,
     };
   } finally {
