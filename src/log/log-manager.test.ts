@@ -165,8 +165,8 @@ suite('log manager', () => {
     harness.manager?.delete('t', 0);
     assert.equal(harness.manager?.get('t', 0), null);
     assert.equal(harness.append(log, harness.batch(1)).errorCode, 56);
-    const again = harness.log();
-    assert.equal(again.logEndOffset, 0);
+    const recreated = harness.log();
+    assert.equal(recreated.logEndOffset, 0);
     const deleted = (): number =>
       harness.disk.list('/data').filter((entry) => /^t-0\.[0-9a-f]{32}-delete$/.test(entry.name)).length;
     assert.equal(deleted(), 1);

@@ -92,8 +92,8 @@ test('truncation discards producer state above the offset and keeps the state be
       harness.open();
     }
     const now = harness.log();
-    const again = harness.produce(now, batches[8] as Buffer);
-    assert.deepEqual([again.duplicate, again.baseOffset], [true, 16]);
+    const retry = harness.produce(now, batches[8] as Buffer);
+    assert.deepEqual([retry.duplicate, retry.baseOffset], [true, 16]);
     assert.equal(
       errorName(harness.append(now, batches[10] as Buffer).errorCode),
       'OUT_OF_ORDER_SEQUENCE_NUMBER',
