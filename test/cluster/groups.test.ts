@@ -1,5 +1,5 @@
-// Groups go on while each node in turn dies and comes back; what they have committed is the same before and
-// after.
+// Tests that consumer groups keep making progress and keep their committed offsets while each node in turn is
+// killed and restarted.
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { Kafka, logLevel } from 'kafkajs';
@@ -15,15 +15,17 @@ const PARTITIONS = 6;
 const RECORDS_A_ROUND = 1_200;
 const GO_ON = { timeoutMs: 40_000, intervalMs: 100 };
 
-/** A group whose members print or keep the numbers that they read. */
+/** A consumer group that collects the numbers its members consume. */
 interface Readers {
   readonly groupId: string;
   readonly numbers: () => readonly number[];
-  /** To be called while the cluster is there: some clients insist on taking leave. */
+  /**
+   * Must be called while the cluster is still up, because some clients block until they have left the group.
+   */
   readonly close: () => Promise<void>;
 }
 
-/** `odradek consume`, twice. */
+/** Starts a group of two `odradek consume` processes. */
 function ownReaders(t: TestContext, cluster: NodeCluster): Readers {
   const words = ['consume', 'numbers', '--group', 'own', '--follow', '--session-timeout', '10s'];
   const members = [1, 2].map(() => MemberProcess.odradek(t, bootstrapOf(cluster), words));
@@ -70,7 +72,7 @@ function bootstrapOf({ nodes }: NodeCluster): string {
   return nodes.map(({ process }) => process.bootstrap).join(',');
 }
 
-/** Committed offsets by partition, as a node's clients are told. */
+/** Returns the group's committed offset for each partition, queried through the given node. */
 async function committed(cluster: NodeCluster, from: number, groupId: string): Promise<number[]> {
   const [group] = (await cliOf(cluster, from).json(['groups', 'describe', groupId])) as {
     readonly offsets: readonly { readonly partition: number; readonly committedOffset: number }[];
@@ -80,12 +82,12 @@ async function committed(cluster: NodeCluster, from: number, groupId: string): P
   return offsets;
 }
 
-/** Writes numbers, and waits until every group has read them all and committed that. */
+/** Produces sequential numbers and waits until every group has consumed and committed them. */
 class Traffic {
   readonly #cluster: NodeCluster;
   readonly #producer: Producer;
   readonly #groups: readonly Readers[];
-  /** Log ends by partition. */
+  /** Log end offset of each partition. */
   readonly ends = Array.from({ length: PARTITIONS }, () => 0);
   written = 0;
 
@@ -95,7 +97,7 @@ class Traffic {
     this.#groups = groups;
   }
 
-  /** @param from a node that lives */
+  /** @param nodeId a running node through which to query committed offsets */
   async goOn(from: number): Promise<void> {
     await Promise.all(Array.from({ length: RECORDS_A_ROUND }, () => this.#write(this.written++)));
     for (const { groupId, numbers } of this.#groups) {
@@ -107,7 +109,7 @@ class Traffic {
     }
   }
 
-  /** What the groups have committed is all there is, as a node tells. */
+  /** Asserts through the given node that every group has committed the log end offsets. */
   async check(from: number): Promise<void> {
     for (const { groupId } of this.#groups)
       assert.deepEqual(

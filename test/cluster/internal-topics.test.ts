@@ -1,4 +1,5 @@
-// Internal topics with fewer replicas than configured are reported, and raised by one command.
+// Tests that internal topics with fewer replicas than configured are reported and can be fixed with one
+// command.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isEvent } from '../harness/logged-events.ts';

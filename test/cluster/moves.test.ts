@@ -1,5 +1,5 @@
-// Replicas of a cluster move between the directories of their brokers while they are written to, while other
-// brokers take over the lead, and while their broker is killed.
+// Tests moving replicas between a broker's log directories under produce load, across leadership changes and
+// broker crashes.
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';
@@ -16,7 +16,7 @@ import { SOON } from './own-cluster.ts';
 const IDS = [1, 2, 3];
 const PARTITIONS = 4;
 
-/** Has a broker move its replicas of some partitions to a directory. */
+/** Asks a broker to move its replicas of the given partitions to a directory. */
 async function move(
   cluster: DirectoryCluster,
   id: number,
@@ -82,7 +82,7 @@ test('leaders and followers move between directories while they are written to a
   t.diagnostic(`${await load.finish()} records`);
 });
 
-/** What is seen in the directories of a node at the steps of a move. */
+/** The directory name that identifies each step of a move. */
 const STEPS: readonly (readonly [what: string, RegExp])[] = [
   ['the copy is begun', /^orders-\d+\.[0-9a-f]+-future$/],
   ['the original is on its way out', /^orders-\d+\.[0-9a-f]+-delete$/],

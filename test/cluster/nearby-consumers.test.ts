@@ -1,4 +1,5 @@
-// The project's own client reads from the replica in its rack, and from the leaders when that one is gone.
+// Tests that the built-in consumer fetches from the replica in its rack and falls back to the leaders when
+// that replica is down.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Consumer } from '../../src/client/consumer.ts';
@@ -13,7 +14,7 @@ const TOPIC = 'orders';
 const PARTITIONS = 3;
 const RECORDS = 600;
 
-/** Bytes of records that a node has given to consumers. */
+/** Returns the record bytes that a node has served to consumers. */
 async function givenBytes(cluster: NodeCluster, id: number): Promise<number> {
   return Number(
     (await metricsOf(cluster, id, /^odradek_fetched_record_bytes_total /)).fetched_record_bytes_total,
@@ -27,7 +28,7 @@ test('a consumer reads from its rack, goes on when the node there dies, and retu
   const { ports, close } = realPorts();
   const bootstrap = cluster.nodes.map(({ process }) => process.bootstrap);
   const producer = new Producer(ports, { bootstrap });
-  // Short, so that the leader is often asked again.
+  // Keep this short so that the consumer returns to the leader often for a new preferred replica.
   const consumer = new Consumer(ports, { bootstrap, rack: 'b', metadataMaxAgeMs: 300 });
   t.after(async () => {
     producer.close();

@@ -1,4 +1,4 @@
-// The project's own client writes and reads on while each node in turn is killed under it.
+// Tests that the built-in producer and consumer keep working while each node in turn is killed.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Consumer } from '../../src/client/consumer.ts';
@@ -7,16 +7,22 @@ import { realPorts } from '../harness/own-client.ts';
 import { cliOf, killEach, prepareOwn, REPLICATED } from './own-cluster.ts';
 
 const PARTITIONS = 6;
-/** Records that are under way at once: several batches of each partition. */
+/** Maximum number of records in flight, which amounts to several batches per partition. */
 const WINDOW = 600;
 const TOPIC = 'lines';
 
-/** The record at an offset; from a few bytes to more than a batch of the producer. */
+/**
+ * Returns the expected value at an offset. Sizes range from a few bytes to more than the producer's batch
+ * size.
+ */
 function valueAt(partition: number, offset: number): string {
   return `${partition}/${offset} ${'x'.repeat(offset % 97 === 0 ? 20_000 : offset % 300)}`;
 }
 
-/** Writes until it is stopped, and enough; every record must get the next offset of its partition. */
+/**
+ * Produces until stopped and at least ten windows have been sent. Every record must get the next offset of
+ * its partition.
+ */
 async function write(producer: Producer, isStopped: () => boolean): Promise<number> {
   const sent: Promise<void>[] = [];
   while (!isStopped() || sent.length < 10 * WINDOW) {
@@ -30,7 +36,7 @@ async function write(producer: Producer, isStopped: () => boolean): Promise<numb
   return sent.length;
 }
 
-/** Reads until it has come to `end()`; every record must be the next of its partition. */
+/** Consumes until `end()` records have been read, checking that each partition is in order. */
 async function read(consumer: Consumer, end: () => number | null): Promise<void> {
   const next = Array.from({ length: PARTITIONS }, () => 0);
   consumer.assign(next.map((_, partition) => ({ topic: TOPIC, partition, offset: 'earliest' as const })));

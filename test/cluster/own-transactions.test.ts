@@ -1,5 +1,5 @@
-// The project's own producer makes transactions on while each node in turn is killed: the coordinator and the
-// leaders of the partitions move under it.
+// Tests that the built-in producer keeps running transactions while each node in turn is killed, which moves
+// the coordinator and the partition leaders.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ClientError } from '../../src/client/client-error.ts';
@@ -16,7 +16,10 @@ const SETTINGS = {
   'transaction.state.log.min.isr': '2',
 };
 
-/** Every fifth transaction is aborted. @returns the rounds that are committed, which are some. */
+/**
+ * Runs transactions, aborting every fifth, until stopped and more than ten have committed. Returns the
+ * committed rounds and the number of failures.
+ */
 async function write(producer: Producer, isStopped: () => boolean) {
   const committed: number[] = [];
   let failed = 0;
@@ -57,7 +60,7 @@ test('transactions are whole while nodes die under their producer', async (t) =>
     t.diagnostic(`${committed.length} transactions committed, ${failed} failed`);
     for (let partition = 0; partition < PARTITIONS; partition++) {
       const words = ['consume', TOPIC, '-p', String(partition), '--isolation', 'read_committed'];
-      // The answer to a commit comes before the markers are in all partitions.
+      // The EndTxn response is sent before the markers have reached all partitions.
       await untilHolds(async () => {
         const values = (await cliOf(cluster, 1).text(words)).split('\n').slice(0, -1);
         assert.deepEqual(values.map(Number), committed);

@@ -1,4 +1,4 @@
-// Several nodes as processes: controllers elect a leader, brokers follow the metadata.
+// Tests multi-process clusters in which controllers elect a leader and brokers follow the metadata log.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -11,7 +11,7 @@ interface ClusterAnswer {
   readonly controllerId: number;
 }
 
-/** Waits until a broker, which may hear of a topic later than another, tells of these and no others. */
+/** Waits until the broker lists exactly these topics. Its metadata may lag behind that of other brokers. */
 async function sees(cluster: NodeCluster, id: number, expected: readonly string[]): Promise<void> {
   await untilHolds(async () => {
     const topics = (await cliOf(cluster, id).json(['topics', 'list'])) as { readonly name: string }[];

@@ -1,4 +1,4 @@
-// What is acknowledged by all replicas survives the loss of any one of them.
+// Tests that records acknowledged by all replicas survive the loss of any one replica.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NodeCluster } from '../harness/cluster/node-cluster.ts';
@@ -8,7 +8,7 @@ import { allInSync, cliOf, metricsOf, partitionsOf, prepareOwn, REPLICATED, SOON
 test('a node whose process dies is not waited for until its session ends, the active controller neither', async (t) => {
   const cluster = await prepareOwn(t, ['broker,controller', 'broker,controller', 'broker,controller'], {
     ...REPLICATED,
-    // Longer than any wait here.
+    // Longer than any timeout in this test.
     'broker.session.timeout.ms': '600000',
   });
   await cluster.format();
@@ -44,7 +44,7 @@ test('records that all replicas have are read after each node in turn was killed
   for (const { replicas } of await partitionsOf(cluster, 1, 'orders')) assert.equal(replicas.length, 3);
   const written: string[] = [];
   for (const [round, id] of [1, 2, 3].entries()) {
-    // From one record a batch to nearly a megabyte.
+    // Record sizes range from a few bytes to almost a megabyte.
     const lines = Array.from(
       { length: 300 },
       (_, i) => `${round}-${i} ${'x'.repeat(i === 7 ? 900_000 : i * 10)}`,
@@ -63,7 +63,7 @@ test('records that all replicas have are read after each node in turn was killed
 const COUNTED =
   /_(under_replicated_partitions|(under|at)_min_isr_partition_count|leader_partitions|isr_\w+_total|replica_fetcher_max_lag|\w*leader_elections_total|failed_replica_fetches_total|replication_bytes_in_total) /;
 
-/** Sums over nodes, by the names of the metrics. */
+/** Sums each replication metric over the given nodes. */
 async function metricsOver(cluster: NodeCluster, ids: readonly number[]): Promise<Record<string, number>> {
   const sums: Record<string, number> = {};
   for (const id of ids)
@@ -105,7 +105,7 @@ test('metrics tell which partitions lack replicas, and count what was copied and
     async () => {
       const metrics = await metricsOver(cluster, [1, 2]);
       const { under_replicated_partitions: lacking, leader_elections_total: elections } = metrics;
-      // Each node counts elections for itself; node 3 led a third.
+      // Node 3 led three of the nine partitions, and each of the two remaining nodes counts those elections.
       return lacking === 9 && elections === 2 * 3 ? metrics : null;
     },
     SOON,

@@ -1,4 +1,4 @@
-// A broker that was away for so long that the metadata it has not seen is only in a snapshot.
+// Tests a broker that was offline for so long that the metadata it missed is available only in a snapshot.
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ const SMALL_LOG = {
   'metadata.max.retention.bytes': '20000',
 };
 
-/** Offset of the first record in the metadata log of a node. */
+/** Returns the log start offset of a node's metadata log. */
 function metadataStart(cluster: NodeCluster, id: number): number {
   const files = readdirSync(join(cluster.node(id).dataDirectory, '__cluster_metadata-0'));
   return Math.min(...files.filter((name) => name.endsWith('.log')).map((name) => Number.parseInt(name, 10)));

@@ -1,4 +1,5 @@
-// Replicas that are throttled are copied as fast as their quota says, and nothing else is held up by it.
+// Tests that throttled replicas are replicated at the configured rate and that the throttle delays nothing
+// else.
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { Cli } from '../harness/cli.ts';
@@ -9,7 +10,10 @@ import { cliOf, metricsOf, partitionsOf, prepareOwn } from './own-cluster.ts';
 const WAIT = { timeoutMs: 120_000, intervalMs: 100 };
 const MB = 1_000_000;
 
-/** Who is throttled, and the broker whose metrics show it: 1 leads, 3 is to follow. */
+/**
+ * The throttled side and the broker whose metrics show it. Broker 1 is the leader and broker 3 is the new
+ * follower.
+ */
 const ROLES = [
   { role: 'leader', broker: 1 },
   { role: 'follower', broker: 3 },
@@ -27,7 +31,7 @@ async function startCluster(t: TestContext): Promise<NodeCluster> {
   return cluster;
 }
 
-/** Writes values of up to 900 KB, so many bytes in all, each acknowledged by all replicas in sync. */
+/** Produces `bytes` in total with acks=all, in values of up to 900 KB. */
 async function write(cli: Cli, topic: string, bytes: number): Promise<string[]> {
   const lines: string[] = [];
   for (let left = bytes, i = 0; left > 0; i++) {
@@ -39,7 +43,7 @@ async function write(cli: Cli, topic: string, bytes: number): Promise<string[]> 
   return lines;
 }
 
-/** A topic that broker 1 leads. */
+/** Creates a topic on the given brokers with broker 1 as its leader. */
 async function createOn(cli: Cli, topic: string, brokers: string): Promise<void> {
   await eventually('three brokers are there', () => cli.text(['topics', 'create', topic, '-r', '3']), WAIT);
   await cli.text(['topics', 'reassign', topic, '--brokers', '1', '-r', '1']);
@@ -66,7 +70,7 @@ async function setRate(cli: Cli, role: Role, rate: number): Promise<void> {
   ]);
 }
 
-/** Fetches that broker 1 got so far. */
+/** Returns the number of Fetch requests that broker 1 has received. */
 async function fetches(cluster: NodeCluster): Promise<number> {
   const name = 'requests_total{api="Fetch"}';
   return Number((await metricsOf(cluster, 1, /_requests_total\{api="Fetch"\}/))[name]);

@@ -1,4 +1,4 @@
-// Controllers that join and leave a quorum whose voters are in the metadata log.
+// Tests controllers joining and leaving a dynamic quorum (KIP-853).
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -38,7 +38,7 @@ test('controllers join by themselves, and one that is removed while it runs stay
   await cluster.start();
   await votersBecome(cluster, [1, 2, 3]);
   await cliOf(cluster, 1).text(['cluster', 'remove-controller', '3', '--force']);
-  // It would ask to join within two seconds.
+  // An auto-join request would be sent within two seconds.
   await sleep(3_000);
   assert.deepEqual(await votersOf(cluster), [1, 2]);
   const voterEvents = cluster

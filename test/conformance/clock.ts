@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { World } from './world.ts';
 
-/** What every `Clock` does. */
+/** Conformance tests for `Clock` implementations. */
 export function clockSuite(name: string, makeWorld: () => World): void {
   test(`${name} clock: a scheduled call comes once, not before its deadline, and not inside the call`, async () => {
     const world = makeWorld();

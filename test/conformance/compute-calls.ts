@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import type { Compute, CompressionCodec, ComputeError } from '../../src/io/compute.ts';
 import type { World } from './world.ts';
 
-/** A compute port under test. */
+/** A `Compute` implementation under test. */
 export interface ComputeWorld extends World {
   readonly compute: Compute;
 }
 
-/** Half repetitive, half not. */
+/** Returns bytes whose first half is repetitive and whose second half is pseudorandom. */
 export function mixture(lengthBytes: number): Buffer {
   const bytes = Buffer.alloc(lengthBytes, 'the quick brown fox ');
   let state = 1;
@@ -18,7 +18,7 @@ export function mixture(lengthBytes: number): Buffer {
   return bytes;
 }
 
-/** Compresses, which must succeed. `level` null is the codec's default. */
+/** Compresses `input` and asserts success. A null `level` selects the codec's default. */
 export async function compressed(
   world: ComputeWorld,
   codec: CompressionCodec,
@@ -30,7 +30,7 @@ export async function compressed(
   return result;
 }
 
-/** Decompresses `input`, which lies among other bytes. */
+/** Decompresses `input` from the middle of a larger buffer, to check that the range is respected. */
 export function decompressed(
   world: ComputeWorld,
   codec: CompressionCodec,

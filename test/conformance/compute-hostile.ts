@@ -3,14 +3,14 @@ import test from 'node:test';
 import type { CompressionCodec } from '../../src/io/compute.ts';
 import { compressed, type ComputeWorld, decompressed, mixture } from './compute-calls.ts';
 
-/** What every `Compute` does with levels, and with input that was made to hurt. */
+/** Conformance tests for compression levels, decompression bombs and malformed frames. */
 export function hostileSuite(name: string, makeWorld: () => ComputeWorld): void {
   levelSuite(name, makeWorld);
   bombSuite(name, makeWorld);
   framingSuite(name, makeWorld);
 }
 
-/** All levels that Kafka lets be configured, or samples where there are too many (formats §8). */
+/** Every level that Kafka accepts, or a sample where the range is too large. */
 const LEVELS: readonly (readonly [CompressionCodec, string, readonly number[]])[] = [
   [1, 'gzip', [-1, 1, 2, 3, 4, 5, 6, 7, 8, 9]],
   [3, 'lz4', Array.from({ length: 17 }, (_, i) => i + 1)],
@@ -61,7 +61,7 @@ function bombSuite(name: string, makeWorld: () => ComputeWorld): void {
   };
 
   test(`${name} compute: very many blocks without content cost no object each`, async () => {
-    // A million bytes of LZ4 blocks that are stored and empty, and of snappy blocks that hold nothing.
+    // One megabyte each of empty stored LZ4 blocks and of empty snappy blocks.
     const lz4 = Buffer.concat([LZ4_HEAD, Buffer.alloc(1_000_000, '00000080', 'hex'), Buffer.alloc(4)]);
     assert.equal(await refusedAs(3, lz4, 1000), '0 bytes');
     const snappy = Buffer.concat([SNAPPY_HEAD, Buffer.alloc(1_000_000, '0000000100', 'hex')]);
@@ -93,21 +93,21 @@ function framingSuite(name: string, makeWorld: () => ComputeWorld): void {
   };
 
   test(`${name} compute: a zstd window beyond 128 MiB is refused, one within it allocates only what comes`, async () => {
-    // Frame header: magic, descriptor 0, window 2^(10 + n / 8); then one raw block of 5 bytes, the last.
+    // Frame header (magic, descriptor 0, window size 2^(10 + n / 8)), then a final raw block of 5 bytes.
     assert.equal(await outcome(4, '28b52ffd 00 88 290000 68656c6c6f'), '"hello"');
     assert.equal(await outcome(4, '28b52ffd 00 90 290000 68656c6c6f'), 'corrupt');
     assert.equal(await outcome(4, '28b52ffd 00 f8 290000 68656c6c6f'), 'corrupt');
   });
 
   test(`${name} compute: a zstd frame that lies about its content is corrupt`, async () => {
-    // Single segment, content size in one byte: says 5 and has 5, says 6, says 4.
+    // Single-segment frames with 5 bytes of content that declare 5, 6 and 4 bytes.
     assert.equal(await outcome(4, '28b52ffd 20 05 290000 68656c6c6f'), '"hello"');
     assert.equal(await outcome(4, '28b52ffd 20 06 290000 68656c6c6f'), 'corrupt');
     assert.equal(await outcome(4, '28b52ffd 20 04 290000 68656c6c6f'), 'corrupt');
   });
 
   test(`${name} compute: the content size in an LZ4 frame is believed by nobody`, async () => {
-    // Both say more than there is, the second 2^62 bytes; the checksum of the head fits.
+    // Both frames have a valid header checksum and overstate their size.
     assert.equal(await outcome(3, lz4WithSize(6n)), '"hello"');
     assert.equal(await outcome(3, lz4WithSize(2n ** 62n)), '"hello"');
   });
@@ -118,7 +118,7 @@ function framingSuite(name: string, makeWorld: () => ComputeWorld): void {
     for (const length of ['00000008', '7fffffff', 'ffffffff', '80000000', '00000006', '00000000']) {
       assert.equal(await outcome(2, `${head} ${length} 05 10 68656c6c6f`), 'corrupt', length);
     }
-    // What a block claims to hold, and what it holds.
+    // The declared uncompressed length differs from the actual length.
     assert.equal(await outcome(2, `${head} 00000007 04 10 68656c6c6f`), 'corrupt');
     assert.equal(await outcome(2, `${head} 00000007 06 10 68656c6c6f`), 'corrupt');
     assert.equal(await outcome(2, `${head} 0000000b ffffffff0f 10 68656c6c6f`), 'corrupt');
@@ -129,7 +129,7 @@ function framingSuite(name: string, makeWorld: () => ComputeWorld): void {
 const LZ4_HEAD = Buffer.from('04224d18604082', 'hex');
 const SNAPPY_HEAD = Buffer.from('82534e41505059000000000100000001', 'hex');
 
-/** Checksums of heads with these sizes, by `lz4`. */
+/** Header checksums by declared content size, computed with the `lz4` command. */
 const HEAD_CHECKSUMS: Readonly<Record<string, string>> = { '6': '59', '4611686018427387904': '0a' };
 
 function lz4WithSize(sizeBytes: bigint): string {
@@ -138,7 +138,7 @@ function lz4WithSize(sizeBytes: bigint): string {
   return `04224d18 6840 ${size.toString('hex')} ${HEAD_CHECKSUMS[String(sizeBytes)]} 05000080 68656c6c6f 00000000`;
 }
 
-/** Text with many repetitions near and far. */
+/** Returns text with many short-range and long-range repetitions. */
 function sentences(lengthBytes: number): Buffer {
   const words = [
     'spool',

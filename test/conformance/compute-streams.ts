@@ -4,12 +4,12 @@ import { gzipSync, zstdCompressSync } from 'node:zlib';
 import type { ComputeError } from '../../src/io/compute.ts';
 import { compressed, type ComputeWorld, decompressed, mixture } from './compute-calls.ts';
 
-/** What a codec makes of several streams and of bytes behind them. */
+/** Conformance tests for concatenated streams and trailing bytes. */
 export function streamsSuite(name: string, makeWorld: () => ComputeWorld): void {
   test(`${name} compute: bytes behind the end of a stream are passed over where Kafka's readers do so`, async () => {
     const world = makeWorld();
     const junk = Buffer.from('junk, longer than the smallest member of a gzip stream');
-    // Small streams are read at once, large ones in a thread or in steps.
+    // Small streams are decompressed synchronously, large streams on a worker thread or incrementally.
     for (const lengthBytes of [100, 70_000, 900_000]) {
       const plain = mixture(lengthBytes);
       for (const [codec, behind] of [

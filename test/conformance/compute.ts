@@ -7,7 +7,7 @@ import { hostileSuite } from './compute-hostile.ts';
 import { streamsSuite } from './compute-streams.ts';
 import { pattern } from './world.ts';
 
-/** What every `Compute` does. */
+/** Conformance tests for `Compute` implementations. */
 export function computeSuite(name: string, makeWorld: () => ComputeWorld): void {
   crcSuite(name, makeWorld);
   codecSuite(name, makeWorld);
@@ -147,7 +147,8 @@ function foreignSuite(name: string, makeWorld: () => ComputeWorld): void {
   });
 
   test(`${name} compute: LZ4 frames with content size, checksums and stored blocks`, async () => {
-    // Frames of the lz4 command: stored blocks, then a compressed one with a block checksum.
+    // Frames written by the `lz4` command. The last has a compressed block with a checksum, the others a
+    // stored block.
     await expectText(3, '04224d18 604082 05000080 68656c6c6f 00000000', 'hello');
     await expectText(3, '04224d18 6440a7 05000080 68656c6c6f 00000000 f97700fb', 'hello');
     await expectText(3, '04224d18 6c400500000000000000 2c 05000080 68656c6c6f 00000000 f97700fb', 'hello');
