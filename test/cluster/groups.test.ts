@@ -122,12 +122,12 @@ class Traffic {
   async #write(number: number): Promise<void> {
     const partition = number % PARTITIONS;
     const { offset } = await this.#producer.send({ topic: 'numbers', partition, value: String(number) });
-    assert.equal(offset, Math.floor(number / PARTITIONS), `record ${number} is in its place`);
+    assert.equal(offset, Math.floor(number / PARTITIONS), `record ${number} has the expected offset`);
     this.ends[partition] = Math.max(this.ends[partition] ?? 0, offset + 1);
   }
 }
 
-test('groups go on, and keep their offsets, while nodes are killed and started again', async (t) => {
+test('groups keep consuming and keep their offsets while nodes are killed and restarted', async (t) => {
   const cluster = await prepareOwn(
     t,
     ['broker,controller', 'broker,controller', 'broker,controller'],
@@ -149,7 +149,7 @@ test('groups go on, and keep their offsets, while nodes are killed and started a
       await traffic.check(other);
       await traffic.goOn(other);
       const tookMs = Math.round(performance.now() - killedMs);
-      t.diagnostic(`node ${id}: read and committed ${tookMs} ms after its end`);
+      t.diagnostic(`node ${id}: consumed and committed ${tookMs} ms after it was killed`);
       await cluster.start([id]);
       await allInSync(cluster, other, 'numbers');
       await allInSync(cluster, other, '__consumer_offsets');
@@ -162,6 +162,6 @@ test('groups go on, and keep their offsets, while nodes are killed and started a
   }
   for (const { groupId, numbers } of groups)
     t.diagnostic(
-      `${groupId}: ${numbers().length - traffic.written} of ${traffic.written} records came twice`,
+      `${groupId}: ${numbers().length - traffic.written} of ${traffic.written} records were redelivered`,
     );
 });

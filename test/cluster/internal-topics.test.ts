@@ -7,9 +7,9 @@ import { eventually } from '../harness/wait.ts';
 import { cliOf, partitionsOf, prepareOwn, REPLICATED, SOON } from './own-cluster.ts';
 
 const OFFSETS = '__consumer_offsets';
-const REPORT = `${OFFSETS} has 1 replica, and offsets.topic.replication.factor is 3`;
+const REPORT = `${OFFSETS} has 1 replica, but offsets.topic.replication.factor is 3.`;
 
-test('an internal topic with too few replicas is reported by a command and once in the log, and raised', async (t) => {
+test('an internal topic with too few replicas is reported by the CLI, logged once, and fixed by --internal', async (t) => {
   const cluster = await prepareOwn(
     t,
     ['broker,controller', 'broker,controller', 'broker,controller'],
@@ -22,7 +22,7 @@ test('an internal topic with too few replicas is reported by a command and once 
   await cli.text(['produce', 'orders'], { input: 'one\ntwo\n' });
   await cli.text(['consume', 'orders', '--group', 'billing', '-n', '1']);
   assert.ok(!(await cli.text(['cluster'])).includes(OFFSETS));
-  assert.equal(await cli.text(['topics', 'reassign', '--internal']), '', 'nothing is missing');
+  assert.equal(await cli.text(['topics', 'reassign', '--internal']), '', 'no replicas are missing');
 
   const lower = async (): Promise<void> => {
     await cli.text(['topics', 'reassign', OFFSETS, '--brokers', '2', '-r', '1']);
@@ -34,14 +34,14 @@ test('an internal topic with too few replicas is reported by a command and once 
   assert.deepEqual(lackingTopics, [{ topic: OFFSETS, replicas: 1, configured: 3, setting }]);
   const warnings = (): readonly string[] =>
     cluster.node(2).process.lines.filter(isEvent('topic.internal_under_replicated'));
-  await eventually('the leader warns', () => warnings().length === 1, SOON);
+  await eventually('the leader logs a warning', () => warnings().length === 1, SOON);
 
   await cli.text(['topics', 'reassign', '--internal']);
   for (const { replicas, isr } of await partitionsOf(cluster, 1, OFFSETS))
     assert.deepEqual([replicas.length, isr.length], [3, 3]);
   assert.ok(!(await cli.text(['cluster'])).includes(REPORT));
   await lower();
-  assert.equal(warnings().length, 1, 'it warns once');
+  assert.equal(warnings().length, 1, 'the warning is logged only once');
   assert.match(await cli.text(['groups', 'describe', 'billing']), / orders /);
 
   const refused = await cli.failure(['topics', 'reassign', '--internal', '--brokers', '1,2']);

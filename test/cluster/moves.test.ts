@@ -59,7 +59,7 @@ async function loaded(t: TestContext): Promise<{ cluster: DirectoryCluster; load
   return { cluster, load };
 }
 
-test('leaders and followers move between directories while they are written to and the lead changes', async (t) => {
+test('leaders and followers move between directories under load and across leadership changes', async (t) => {
   const { cluster, load } = await loaded(t);
   for (let round = 0; round < 3; round++) {
     const moves = IDS.flatMap((id) =>
@@ -84,11 +84,11 @@ test('leaders and followers move between directories while they are written to a
 
 /** The directory name that identifies each step of a move. */
 const STEPS: readonly (readonly [what: string, RegExp])[] = [
-  ['the copy is begun', /^orders-\d+\.[0-9a-f]+-future$/],
-  ['the original is on its way out', /^orders-\d+\.[0-9a-f]+-delete$/],
+  ['the future replica is created', /^orders-\d+\.[0-9a-f]+-future$/],
+  ['the original replica is marked for deletion', /^orders-\d+\.[0-9a-f]+-delete$/],
 ];
 
-test('a broker that is killed at a step of a move has the whole replica in one directory afterwards', async (t) => {
+test('a broker killed at any step of a move ends up with the complete replica in one directory', async (t) => {
   const { cluster, load } = await loaded(t);
   for (const [what, pattern] of STEPS) {
     const [first] = await cluster.partitions('orders');
@@ -99,7 +99,7 @@ test('a broker that is killed at a step of a move has the whole replica in one d
         (['a', 'b'] as const).some((name) =>
           readdirSync(cluster.pathOf(id, name)).some((entry) => pattern.test(entry)),
         );
-      await eventually('nothing is left of the last move', () => !isThere(), SOON);
+      await eventually('the previous move is cleaned up', () => !isThere(), SOON);
       const { process } = cluster.nodes.node(id);
       const moving = move(cluster, id, [0], to).catch(() => undefined);
       const deadlineMs = performance.now() + SOON.timeoutMs;
@@ -119,7 +119,7 @@ test('a broker that is killed at a step of a move has the whole replica in one d
   t.diagnostic(`${await load.finish()} records`);
 });
 
-test('a replica that is reassigned to another broker while it moves leaves nothing behind', async (t) => {
+test('reassigning a replica to another broker during a move leaves no directories behind', async (t) => {
   const { cluster, load } = await loaded(t);
   const reassign = (brokers: string) =>
     cluster.cli(1).text(['topics', 'reassign', 'orders', '--brokers', brokers, '-r', '2']);
@@ -138,7 +138,7 @@ test('a replica that is reassigned to another broker while it moves leaves nothi
       return move(cluster, from, [partition], to);
     });
     await Promise.all([...moves, reassign(brokers)]);
-    await eventually(`node ${from} has nothing of the topic`, () => left(from).length === 0, SOON);
+    await eventually(`node ${from} has deleted its replicas`, () => left(from).length === 0, SOON);
     await cluster.untilKnown('orders', brokers.split(',').map(Number));
   }
   t.diagnostic(`${await load.finish()} records`);

@@ -21,7 +21,7 @@ async function givenBytes(cluster: NodeCluster, id: number): Promise<number> {
   );
 }
 
-test('a consumer reads from its rack, goes on when the node there dies, and returns to it', async (t) => {
+test('a consumer fetches from its rack, fails over when that node is killed, and switches back', async (t) => {
   const cluster = await startInRacks(t, { 'odradek.admin.port': '0' });
   await cliOf(cluster, 1).text(['topics', 'create', TOPIC, '--partitions', String(PARTITIONS)]);
   await allInSync(cluster, 1, TOPIC);
@@ -57,7 +57,7 @@ test('a consumer reads from its rack, goes on when the node there dies, and retu
   await write();
   await read();
   assert.ok((await givenBytes(cluster, 2)) > RECORDS * 100);
-  for (const id of [1, 3]) assert.equal(await givenBytes(cluster, id), 0, `node ${id} gives nothing`);
+  for (const id of [1, 3]) assert.equal(await givenBytes(cluster, id), 0, `node ${id} serves no records`);
   await cliOf(cluster, 1).text(['consume', TOPIC, '--rack', 'c']);
   assert.ok((await givenBytes(cluster, 3)) > RECORDS * 100);
   assert.equal(await givenBytes(cluster, 1), 0);
@@ -71,7 +71,7 @@ test('a consumer reads from its rack, goes on when the node there dies, and retu
   await cluster.start([2]);
   await allInSync(cluster, 1, TOPIC);
   await eventually(
-    'the node that has come back is read again',
+    'the restarted node serves the consumer again',
     async () => {
       await write();
       await read();

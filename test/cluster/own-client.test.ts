@@ -29,7 +29,9 @@ async function write(producer: Producer, isStopped: () => boolean): Promise<numb
     const partition = sent.length % PARTITIONS;
     const expected = Math.floor(sent.length / PARTITIONS);
     const record = producer.send({ topic: TOPIC, partition, value: valueAt(partition, expected) });
-    sent.push(record.then(({ offset }) => assert.equal(offset, expected, `place in ${partition}`)));
+    sent.push(
+      record.then(({ offset }) => assert.equal(offset, expected, `offset in partition ${partition}`)),
+    );
     await sent[sent.length - WINDOW];
   }
   await Promise.all(sent);
@@ -44,7 +46,7 @@ async function read(consumer: Consumer, end: () => number | null): Promise<void>
     for (const { partition, records } of await consumer.fetch(500)) {
       for (const { offset, value } of records) {
         const expected = next[partition] ?? 0;
-        assert.equal(offset, expected, `offset in ${partition}`);
+        assert.equal(offset, expected, `offset in partition ${partition}`);
         assert.equal(String(value), valueAt(partition, expected));
         next[partition] = expected + 1;
         count++;
@@ -53,7 +55,7 @@ async function read(consumer: Consumer, end: () => number | null): Promise<void>
   }
 }
 
-test('no record is lost, repeated or out of order while nodes die under a producer and a consumer', async (t) => {
+test('no record is lost, duplicated or reordered while nodes are killed under a producer and a consumer', async (t) => {
   const cluster = await prepareOwn(
     t,
     ['broker,controller', 'broker,controller', 'broker,controller'],

@@ -42,7 +42,7 @@ async function write(producer: Producer, isStopped: () => boolean) {
   return { committed, failed };
 }
 
-test('transactions are whole while nodes die under their producer', async (t) => {
+test('transactions stay atomic while nodes are killed', async (t) => {
   const roles = ['broker,controller', 'broker,controller', 'broker,controller'] as const;
   const cluster = await prepareOwn(t, roles, SETTINGS);
   await cluster.format();

@@ -19,7 +19,7 @@ async function sees(cluster: NodeCluster, id: number, expected: readonly string[
   });
 }
 
-test('three nodes of which one is dead form a cluster, which outlives its controller and takes it back', async (t) => {
+test('two of three nodes form a cluster, which survives the loss and return of its active controller', async (t) => {
   const cluster = await prepareOwn(t, ['broker,controller', 'broker,controller', 'broker,controller']);
   await cluster.format();
   await cluster.start([1, 2]);
@@ -40,7 +40,7 @@ test('three nodes of which one is dead form a cluster, which outlives its contro
   for (const { process: node } of cluster.nodes) assert.equal((await node.stop()).code, 0);
 });
 
-test('brokers without a controller follow a controller without a broker', async (t) => {
+test('broker-only nodes follow a controller-only node', async (t) => {
   const settings = { 'odradek.admin.port': '0' };
   const cluster = await prepareOwn(t, ['controller', 'broker', 'broker'], settings);
   await cluster.format();
@@ -90,7 +90,7 @@ test('brokers without a controller follow a controller without a broker', async 
   for (const id of [2, 1]) assert.equal((await cluster.node(id).process.stop()).code, 0);
 });
 
-test('a node that waits for the other controllers stops when it is asked to', async (t) => {
+test('a node that is waiting for the other controllers shuts down on request', async (t) => {
   const cluster = await prepareOwn(t, ['broker,controller', 'controller', 'controller']);
   await cluster.format();
   const { process: node } = cluster.node(1);

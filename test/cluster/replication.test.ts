@@ -5,7 +5,7 @@ import type { NodeCluster } from '../harness/cluster/node-cluster.ts';
 import { eventually, untilHolds } from '../harness/wait.ts';
 import { allInSync, cliOf, metricsOf, partitionsOf, prepareOwn, REPLICATED, SOON } from './own-cluster.ts';
 
-test('a node whose process dies is not waited for until its session ends, the active controller neither', async (t) => {
+test('a killed node, even the active controller, is failed over before its session expires', async (t) => {
   const cluster = await prepareOwn(t, ['broker,controller', 'broker,controller', 'broker,controller'], {
     ...REPLICATED,
     // Longer than any timeout in this test.
@@ -20,7 +20,7 @@ test('a node whose process dies is not waited for until its session ends, the ac
     const other = [1, 2, 3].find((one) => one !== id) ?? 0;
     await cluster.node(id).process.kill();
     await eventually(
-      `others lead the partitions of node ${id}`,
+      `leadership has moved away from node ${id}`,
       async () =>
         (await partitionsOf(cluster, other, 'orders')).every(
           ({ leader, isr }) => leader !== null && leader !== id && isr.length === 2,
@@ -32,7 +32,7 @@ test('a node whose process dies is not waited for until its session ends, the ac
   }
 });
 
-test('records that all replicas have are read after each node in turn was killed', async (t) => {
+test('acknowledged records remain readable after each node in turn is killed', async (t) => {
   const cluster = await prepareOwn(
     t,
     ['broker,controller', 'broker,controller', 'broker,controller'],
@@ -72,7 +72,7 @@ async function metricsOver(cluster: NodeCluster, ids: readonly number[]): Promis
   return sums;
 }
 
-test('metrics tell which partitions lack replicas, and count what was copied and elected', async (t) => {
+test('metrics report under-replicated partitions, replicated bytes and leader elections', async (t) => {
   const cluster = await prepareOwn(t, ['broker,controller', 'broker,controller', 'broker,controller'], {
     ...REPLICATED,
     'odradek.admin.port': '0',
@@ -97,11 +97,11 @@ test('metrics tell which partitions lack replicas, and count what was copied and
   assert.equal(whole.leader_elections_total, 0);
   const bytes = lines.join('').length;
   const { replication_bytes_in_total: copied = 0 } = whole;
-  assert.ok(copied > 2 * bytes && copied < 3 * bytes, `${copied} bytes were copied to two followers`);
+  assert.ok(copied > 2 * bytes && copied < 3 * bytes, `${copied} bytes were replicated to two followers`);
 
   await cluster.node(3).process.kill();
   const lacking = await eventually(
-    'all partitions lack a replica',
+    'all partitions are under-replicated',
     async () => {
       const metrics = await metricsOver(cluster, [1, 2]);
       const { under_replicated_partitions: lacking, leader_elections_total: elections } = metrics;

@@ -24,7 +24,7 @@ function logsOf(cluster: NodeCluster, id: number): string[] {
   return readdirSync(cluster.node(id).dataDirectory).filter((name) => /^(gone|again|kept)-\d+$/.test(name));
 }
 
-test('a broker comes back to topics that were deleted, and to new ones with their names on other brokers', async (t) => {
+test('a returning broker handles topics that were deleted or recreated on other brokers while it was offline', async (t) => {
   const cluster = await prepareOwn(t, ['controller', 'broker', 'broker'], SMALL_LOG);
   await cluster.format();
   await cluster.start();
@@ -34,7 +34,9 @@ test('a broker comes back to topics that were deleted, and to new ones with thei
     await cli.text(['topics', 'create', topic, '--partitions', '6']);
     await cli.text(['produce', topic], { input: `${old.join('\n')}\n` });
   }
-  await eventually('node 3 has its logs', () => logsOf(cluster, 3).length === 9, { timeoutMs: 15_000 });
+  await eventually('node 3 has created its logs', () => logsOf(cluster, 3).length === 9, {
+    timeoutMs: 15_000,
+  });
   await cluster.node(3).process.kill();
   const known = metadataStart(cluster, 1);
 
@@ -48,7 +50,7 @@ test('a broker comes back to topics that were deleted, and to new ones with thei
     );
     await createTopics(client, ['again']);
     for (let i = 0; metadataStart(cluster, 1) <= known + 100; i++) {
-      assert.ok(i < 100, 'the metadata log is cut');
+      assert.ok(i < 100, 'the metadata log start offset advances');
       await createTopics(client, [`filler-${i}`], { 'retention.ms': '3600000', 'segment.ms': '3600000' });
       await deleteTopic(client, `filler-${i}`);
     }
@@ -60,7 +62,7 @@ test('a broker comes back to topics that were deleted, and to new ones with thei
   assert.equal(await back.text(['consume', 'again']), 'new\n');
   assert.deepEqual((await back.text(['consume', 'kept'])).trimEnd().split('\n').sort(), [...old].sort());
   assert.match((await back.failure(['consume', 'gone'])).stderr, /gone/);
-  await eventually('logs of topics that are not its own are gone', () => logsOf(cluster, 3).length === 3, {
+  await eventually('the logs of deleted topics are removed', () => logsOf(cluster, 3).length === 3, {
     timeoutMs: 10_000,
   });
   assert.ok(logsOf(cluster, 3).every((name) => name.startsWith('kept-')));

@@ -45,7 +45,11 @@ async function write(cli: Cli, topic: string, bytes: number): Promise<string[]> 
 
 /** Creates a topic on the given brokers with broker 1 as its leader. */
 async function createOn(cli: Cli, topic: string, brokers: string): Promise<void> {
-  await eventually('three brokers are there', () => cli.text(['topics', 'create', topic, '-r', '3']), WAIT);
+  await eventually(
+    'three brokers are registered',
+    () => cli.text(['topics', 'create', topic, '-r', '3']),
+    WAIT,
+  );
   await cli.text(['topics', 'reassign', topic, '--brokers', '1', '-r', '1']);
   if (brokers !== '1')
     await cli.text([
@@ -81,7 +85,7 @@ async function isOn(cluster: NodeCluster, topic: string, count: number): Promise
   return partition?.isr.length === count && partition.replicas.length === count;
 }
 
-test('while the quota is used up replicas in sync and consumers go on, and a higher one ends the wait', async (t) => {
+test('an exhausted quota does not block in-sync replicas or consumers, and raising it resumes replication', async (t) => {
   const cluster = await startCluster(t);
   const cli = cliOf(cluster, 1);
   await createOn(cli, 'live', '1,3');
@@ -96,19 +100,19 @@ test('while the quota is used up replicas in sync and consumers go on, and a hig
     const written = await write(cli, 'live', 8 * MB);
     const read = (await cli.text(['consume', 'live', '-n', String(written.length)])).trimEnd().split('\n');
     assert.equal(read.length, written.length);
-    assert.ok(await isOn(cluster, 'live', 2), 'replicas in sync stay so');
-    assert.ok(!(await isOn(cluster, topic, 2)), `the ${role} holds back what is to be copied`);
+    assert.ok(await isOn(cluster, 'live', 2), 'in-sync replicas stay in sync');
+    assert.ok(!(await isOn(cluster, topic, 2)), `the ${role} throttles the new replica`);
     const before = await fetches(cluster);
     await sleep(3000);
     const count = (await fetches(cluster)) - before;
-    assert.ok(count < 100, `${count} fetches in 3 s: those that wait do not ask all the time`);
+    assert.ok(count < 100, `${count} fetches in 3 s; throttled fetchers must not busy-poll`);
     await setRate(cli, role, 1000 * MB);
-    await eventually('a higher quota lets the replica come in sync', () => isOn(cluster, topic, 2), WAIT);
+    await eventually('the replica catches up after the quota is raised', () => isOn(cluster, topic, 2), WAIT);
     await cli.text(['topics', 'alter', 'live', '-d', `${role}.replication.throttled.replicas`]);
   }
 });
 
-test('throttled replicas are copied at the rate of their quota', async (t) => {
+test('throttled replicas are replicated at the configured rate', async (t) => {
   const cluster = await startCluster(t);
   const cli = cliOf(cluster, 1);
   const bytes = 24 * MB;
@@ -130,7 +134,7 @@ test('throttled replicas are copied at the rate of their quota', async (t) => {
     await cli.text(['topics', 'alter', 'orders', '-c', `${role}.replication.throttled.replicas=0:${broker}`]);
     const rate = await copyRate();
     t.diagnostic(
-      `${role}: ${(rate / MB).toFixed(1)} of ${quota / MB} MB/s, ${(free / MB).toFixed(1)} without`,
+      `${role}: ${(rate / MB).toFixed(1)} of ${quota / MB} MB/s, ${(free / MB).toFixed(1)} MB/s unthrottled`,
     );
     assert.ok(rate < 1.3 * quota, `${rate} B/s is more than ${quota}`);
     assert.ok(rate > 0.2 * quota, `${rate} B/s is far below ${quota}`);

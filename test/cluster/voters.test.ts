@@ -31,7 +31,7 @@ function votersBecome(cluster: NodeCluster, expected: readonly number[]): Promis
   );
 }
 
-test('controllers join by themselves, and one that is removed while it runs stays away until its next start', async (t) => {
+test('controllers join automatically, and a removed controller does not rejoin until it restarts', async (t) => {
   const settings = { 'controller.quorum.auto.join.enable': 'true' };
   const cluster = await prepareOwn(t, THREE, settings, 'standalone');
   await cluster.format();
@@ -51,7 +51,7 @@ test('controllers join by themselves, and one that is removed while it runs stay
   await votersBecome(cluster, [1, 2, 3]);
 });
 
-test('a development node becomes a cluster of three, with its records', async (t) => {
+test('a development node can grow into a three-node cluster and keep its records', async (t) => {
   const cluster = await prepareOwn(t, THREE, {}, 'standalone');
   const { dataDirectory } = cluster.node(1);
   const { process: alone } = await prepareOdradek(dataDirectory);
@@ -76,7 +76,7 @@ test('a development node becomes a cluster of three, with its records', async (t
   await cliOf(cluster, 2).text(['topics', 'create', 'later', '--partitions', '4']);
 });
 
-test('the only controller of a cluster cannot become a mere broker, and says what to write', async (t) => {
+test('the only controller refuses to start as a broker-only node and explains how to fix the config', async (t) => {
   for (const voters of ['standalone', 'configured'] as const) {
     const cluster = await prepareOwn(t, ['broker,controller'], {}, voters);
     const node = cluster.node(1);
@@ -103,7 +103,7 @@ test('the only controller of a cluster cannot become a mere broker, and says wha
   }
 });
 
-test('controllers whose settings or directories do not fit together say so', async (t) => {
+test('controllers log mismatched voter sets and cluster IDs', async (t) => {
   const cluster = await prepareOwn(t, ['controller', 'controller', 'controller', 'broker']);
   await cluster.format();
   const other = cluster.node(3);
@@ -112,7 +112,7 @@ test('controllers whose settings or directories do not fit together say so', asy
   other.configure(alone);
   await cluster.start();
   await eventually(
-    'somebody notices that the voters are not the same',
+    'a node logs the voter set mismatch',
     () => cluster.nodes.some(({ process: { lines } }) => lines.some(isEvent('raft.voter_set_mismatch'))),
     { timeoutMs: 15_000 },
   );
@@ -122,7 +122,7 @@ test('controllers whose settings or directories do not fit together say so', asy
   await other.format('AAAAAAAAAAAAAAAAAAAAAQ', { voters: 'configured' });
   other.process.launch();
   await eventually(
-    'the controller of another cluster says so',
+    'the controller logs the cluster ID mismatch',
     () =>
       other.process.lines
         .filter(isEvent('raft.cluster_id_mismatch'))

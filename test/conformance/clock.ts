@@ -4,7 +4,7 @@ import type { World } from './world.ts';
 
 /** Conformance tests for `Clock` implementations. */
 export function clockSuite(name: string, makeWorld: () => World): void {
-  test(`${name} clock: a scheduled call comes once, not before its deadline, and not inside the call`, async () => {
+  test(`${name} clock: a timer fires once, asynchronously, and not before its deadline`, async () => {
     const world = makeWorld();
     const { clock } = world;
     const startMs = clock.monotonicMs();
@@ -18,7 +18,7 @@ export function clockSuite(name: string, makeWorld: () => World): void {
     assert.equal(ranMs.length, 2);
   });
 
-  test(`${name} clock: a cancelled call does not come, and cancelling one that ran is nothing`, async () => {
+  test(`${name} clock: a canceled timer does not fire, and canceling a fired timer is a no-op`, async () => {
     const world = makeWorld();
     const { clock } = world;
     const ran: string[] = [];
@@ -31,7 +31,7 @@ export function clockSuite(name: string, makeWorld: () => World): void {
     assert.deepEqual(ran, ['first', 'third']);
   });
 
-  test(`${name} clock: a deadline past every system timer's range does not come at once`, async () => {
+  test(`${name} clock: a deadline beyond the range of system timers does not fire immediately`, async () => {
     const world = makeWorld();
     const { clock } = world;
     let ran = false;
@@ -41,7 +41,7 @@ export function clockSuite(name: string, makeWorld: () => World): void {
     assert.equal(ran, false);
   });
 
-  test(`${name} clock: deferred calls keep their order and run in a later turn`, async () => {
+  test(`${name} clock: deferred callbacks run in order in a later event loop iteration`, async () => {
     const world = makeWorld();
     const { clock } = world;
     const ran: number[] = [];
@@ -51,7 +51,7 @@ export function clockSuite(name: string, makeWorld: () => World): void {
     assert.deepEqual(ran, [0, 1, 2, 3, 4]);
   });
 
-  test(`${name} clock: the wall clock gives whole milliseconds, the monotonic one never goes back`, async () => {
+  test(`${name} clock: wall time is in integer milliseconds and monotonic time never decreases`, async () => {
     const world = makeWorld();
     const { clock } = world;
     assert.ok(Number.isSafeInteger(clock.wallMs()));

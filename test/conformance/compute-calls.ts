@@ -48,10 +48,10 @@ async function settled(
 ): Promise<Buffer | ComputeError> {
   const results: (Buffer | ComputeError)[] = [];
   start((error, output) => {
-    assert.equal(results.length, 0, 'a callback is called once');
-    assert.ok((error === null) !== (output === null), 'there is an error or an output');
+    assert.equal(results.length, 0, 'the callback is called once');
+    assert.ok((error === null) !== (output === null), 'exactly one of error and output is set');
     results.push((error ?? output) as Buffer | ComputeError);
   });
-  await world.until(() => results.length > 0, 'a codec');
+  await world.until(() => results.length > 0, 'the codec callback');
   return results[0] as Buffer | ComputeError;
 }

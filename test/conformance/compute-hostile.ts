@@ -19,7 +19,7 @@ const LEVELS: readonly (readonly [CompressionCodec, string, readonly number[]])[
 
 function levelSuite(name: string, makeWorld: () => ComputeWorld): void {
   for (const [codec, codecName, levels] of LEVELS) {
-    test(`${name} compute: every level of ${codecName} gives what comes back`, async () => {
+    test(`${name} compute: ${codecName} round-trips at every level`, async () => {
       const world = makeWorld();
       for (const level of levels) {
         for (const input of [
@@ -38,14 +38,17 @@ function levelSuite(name: string, makeWorld: () => ComputeWorld): void {
     });
   }
 
-  test(`${name} compute: higher levels are denser`, async () => {
+  test(`${name} compute: higher levels compress better`, async () => {
     const world = makeWorld();
     const input = sentences(120_000);
     const size = async (codec: CompressionCodec, level: number): Promise<number> =>
       (await compressed(world, codec, input, level)).length;
     assert.ok((await size(1, 9)) < (await size(1, 1)));
     assert.ok((await size(3, 12)) < (await size(3, 3)));
-    assert.ok((await size(3, 3)) < (await size(3, 9)), 'the default, 9, is the fast one, as in Kafka');
+    assert.ok(
+      (await size(3, 3)) < (await size(3, 9)),
+      'the default level 9 selects the fast compressor, as in Kafka',
+    );
     assert.ok((await size(4, 19)) < (await size(4, 1)));
   });
 }
@@ -60,7 +63,7 @@ function bombSuite(name: string, makeWorld: () => ComputeWorld): void {
     return Buffer.isBuffer(result) ? `${result.length} bytes` : result.reason;
   };
 
-  test(`${name} compute: very many blocks without content cost no object each`, async () => {
+  test(`${name} compute: handles a very large number of empty blocks without per-block allocations`, async () => {
     // One megabyte each of empty stored LZ4 blocks and of empty snappy blocks.
     const lz4 = Buffer.concat([LZ4_HEAD, Buffer.alloc(1_000_000, '00000080', 'hex'), Buffer.alloc(4)]);
     assert.equal(await refusedAs(3, lz4, 1000), '0 bytes');
@@ -71,14 +74,14 @@ function bombSuite(name: string, makeWorld: () => ComputeWorld): void {
     assert.equal(await refusedAs(3, ones, 199_999), 'bounded');
   });
 
-  test(`${name} compute: gzip members that follow each other by the thousand are bounded together`, async () => {
+  test(`${name} compute: the output limit applies across thousands of concatenated gzip members`, async () => {
     const member = await compressed(makeWorld(), 1, Buffer.alloc(1000, 'a'), null);
     const input = Buffer.concat(Array.from({ length: 5000 }, () => member));
     assert.equal(await refusedAs(1, input, 4_999_999), 'bounded');
     assert.equal(await refusedAs(1, input, 5_000_000), '5000000 bytes');
   });
 
-  test(`${name} compute: LZ4 frames that expand 255 times are bounded`, async () => {
+  test(`${name} compute: the output limit applies to LZ4 frames that expand 255-fold`, async () => {
     const input = await compressed(makeWorld(), 3, Buffer.alloc(30_000_000), null);
     assert.ok(input.length < 200_000);
     assert.equal(await refusedAs(3, input, 29_999_999), 'bounded');
@@ -92,27 +95,27 @@ function framingSuite(name: string, makeWorld: () => ComputeWorld): void {
     return Buffer.isBuffer(result) ? `"${String(result)}"` : result.reason;
   };
 
-  test(`${name} compute: a zstd window beyond 128 MiB is refused, one within it allocates only what comes`, async () => {
+  test(`${name} compute: a zstd window above 128 MiB is rejected, and a smaller window is not preallocated`, async () => {
     // Frame header (magic, descriptor 0, window size 2^(10 + n / 8)), then a final raw block of 5 bytes.
     assert.equal(await outcome(4, '28b52ffd 00 88 290000 68656c6c6f'), '"hello"');
     assert.equal(await outcome(4, '28b52ffd 00 90 290000 68656c6c6f'), 'corrupt');
     assert.equal(await outcome(4, '28b52ffd 00 f8 290000 68656c6c6f'), 'corrupt');
   });
 
-  test(`${name} compute: a zstd frame that lies about its content is corrupt`, async () => {
+  test(`${name} compute: a zstd frame with the wrong content size is corrupt`, async () => {
     // Single-segment frames with 5 bytes of content that declare 5, 6 and 4 bytes.
     assert.equal(await outcome(4, '28b52ffd 20 05 290000 68656c6c6f'), '"hello"');
     assert.equal(await outcome(4, '28b52ffd 20 06 290000 68656c6c6f'), 'corrupt');
     assert.equal(await outcome(4, '28b52ffd 20 04 290000 68656c6c6f'), 'corrupt');
   });
 
-  test(`${name} compute: the content size in an LZ4 frame is believed by nobody`, async () => {
+  test(`${name} compute: the declared content size of an LZ4 frame is ignored`, async () => {
     // Both frames have a valid header checksum and overstate their size.
     assert.equal(await outcome(3, lz4WithSize(6n)), '"hello"');
     assert.equal(await outcome(3, lz4WithSize(2n ** 62n)), '"hello"');
   });
 
-  test(`${name} compute: snappy blocks that lie about their lengths are corrupt`, async () => {
+  test(`${name} compute: snappy blocks with wrong lengths are corrupt`, async () => {
     const head = SNAPPY_HEAD.toString('hex');
     assert.equal(await outcome(2, `${head} 00000007 05 10 68656c6c6f`), '"hello"');
     for (const length of ['00000008', '7fffffff', 'ffffffff', '80000000', '00000006', '00000000']) {

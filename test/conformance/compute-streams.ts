@@ -6,7 +6,7 @@ import { compressed, type ComputeWorld, decompressed, mixture } from './compute-
 
 /** Conformance tests for concatenated streams and trailing bytes. */
 export function streamsSuite(name: string, makeWorld: () => ComputeWorld): void {
-  test(`${name} compute: bytes behind the end of a stream are passed over where Kafka's readers do so`, async () => {
+  test(`${name} compute: trailing bytes after a stream are ignored wherever Kafka ignores them`, async () => {
     const world = makeWorld();
     const junk = Buffer.from('junk, longer than the smallest member of a gzip stream');
     // Small streams are decompressed synchronously, large streams on a worker thread or incrementally.
@@ -38,7 +38,7 @@ export function streamsSuite(name: string, makeWorld: () => ComputeWorld): void 
     }
   });
 
-  test(`${name} compute: a zstd stream may have many frames, and skippable ones anywhere`, async () => {
+  test(`${name} compute: a zstd stream may contain many frames, with skippable frames anywhere`, async () => {
     const world = makeWorld();
     const skippable = Buffer.from('502a4d18' + '05000000' + '0102030405', 'hex');
     const plain = mixture(100_000);

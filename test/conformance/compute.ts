@@ -21,7 +21,7 @@ const CODECS: readonly CompressionCodec[] = [0, 1, 2, 3, 4];
 const NAMES = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const;
 
 function crcSuite(name: string, makeWorld: () => ComputeWorld): void {
-  test(`${name} compute: CRC-32C of known inputs`, () => {
+  test(`${name} compute: CRC-32C matches known test vectors`, () => {
     const { compute } = makeWorld();
     const crc = (bytes: Buffer): string => compute.crc32c(bytes, 0, bytes.length).toString(16);
     // RFC 3720, appendix B.4.
@@ -32,7 +32,7 @@ function crcSuite(name: string, makeWorld: () => ComputeWorld): void {
     assert.equal(crc(Buffer.alloc(0)), '0');
   });
 
-  test(`${name} compute: CRC-32C of any range is that of its bytes, in one go or continued`, () => {
+  test(`${name} compute: CRC-32C of any range matches the reference, in one call or incrementally`, () => {
     const { compute } = makeWorld();
     const bytes = fc.uint8Array({ maxLength: 600 }).map((array) => Buffer.from(array));
     fc.assert(
@@ -51,7 +51,7 @@ function crcSuite(name: string, makeWorld: () => ComputeWorld): void {
 
 function codecSuite(name: string, makeWorld: () => ComputeWorld): void {
   for (const codec of CODECS) {
-    test(`${name} compute: what ${NAMES[codec]} compressed comes back, small and large`, async () => {
+    test(`${name} compute: ${NAMES[codec]} round-trips small and large inputs`, async () => {
       const world = makeWorld();
       const inputs = [0, 1, 100, 32_768, 65_536, 65_537, 2_000_000].map((lengthBytes) =>
         mixture(lengthBytes),
@@ -65,7 +65,7 @@ function codecSuite(name: string, makeWorld: () => ComputeWorld): void {
     });
   }
 
-  test(`${name} compute: callbacks of inputs of all sizes come once each`, async () => {
+  test(`${name} compute: concurrent jobs of all sizes each call back exactly once`, async () => {
     const world = makeWorld();
     const jobs = [10, 1_000_000, 10, 300_000, 50_000].flatMap((lengthBytes) =>
       CODECS.map(async (codec) => {
@@ -81,7 +81,7 @@ function codecSuite(name: string, makeWorld: () => ComputeWorld): void {
 
 function boundSuite(name: string, makeWorld: () => ComputeWorld): void {
   for (const codec of CODECS) {
-    test(`${name} compute: ${NAMES[codec]} gives no more than it is allowed to, and says so`, async () => {
+    test(`${name} compute: ${NAMES[codec]} fails if the output exceeds the limit`, async () => {
       const world = makeWorld();
       for (const lengthBytes of [1000, 2_000_000, 8_000_000]) {
         const packed = await compressed(world, codec, Buffer.alloc(lengthBytes, 'abcd'), null);
@@ -91,7 +91,7 @@ function boundSuite(name: string, makeWorld: () => ComputeWorld): void {
     });
 
     if (codec === 0) continue;
-    test(`${name} compute: ${NAMES[codec]} input that is cut or wrong is an error and nothing else`, async () => {
+    test(`${name} compute: truncated or corrupt ${NAMES[codec]} input never crashes or exceeds the limit`, async () => {
       const world = makeWorld();
       const input = mixture(3000);
       const packed = await compressed(world, codec, input, null);
@@ -109,7 +109,7 @@ function boundSuite(name: string, makeWorld: () => ComputeWorld): void {
     });
   }
 
-  test(`${name} compute: an input of very many empty frames is refused`, async () => {
+  test(`${name} compute: an input with too many tiny frames is rejected`, async () => {
     const world = makeWorld();
     const one = await compressed(world, 4, Buffer.from('x'), null);
     const many = Buffer.concat(Array.from({ length: 5000 }, () => one));
@@ -133,20 +133,20 @@ function foreignSuite(name: string, makeWorld: () => ComputeWorld): void {
     assert.equal(String(output), text);
   };
 
-  test(`${name} compute: snappy without the stream around it, and streams that were joined`, async () => {
+  test(`${name} compute: decompresses raw snappy blocks and concatenated snappy streams`, async () => {
     await expectText(2, '05 10 68656c6c6f', 'hello');
     const head = '82534e4150505900 00000001 00000001';
     const block = '00000007 05 10 68656c6c6f';
     await expectText(2, `${head} ${block} ${head} ${block}`, 'hellohello');
   });
 
-  test(`${name} compute: a snappy block that claims gigabytes is refused before anything is allocated`, async () => {
+  test(`${name} compute: a snappy block that declares gigabytes is rejected before any allocation`, async () => {
     const input = Buffer.from('ffffffff0f00', 'hex');
     const result = await decompressed(makeWorld(), 2, input, 2 ** 31);
     assert.equal((result as ComputeError).reason, 'corrupt');
   });
 
-  test(`${name} compute: LZ4 frames with content size, checksums and stored blocks`, async () => {
+  test(`${name} compute: decompresses LZ4 frames with a content size, checksums and stored blocks`, async () => {
     // Frames written by the `lz4` command. The last has a compressed block with a checksum, the others a
     // stored block.
     await expectText(3, '04224d18 604082 05000080 68656c6c6f 00000000', 'hello');
@@ -158,7 +158,7 @@ function foreignSuite(name: string, makeWorld: () => ComputeWorld): void {
     await expectText(3, repeated, 'hello hello\n'.repeat(4).slice(0, 40));
   });
 
-  test(`${name} compute: LZ4 frames with a wrong header, or dependent blocks, are refused`, async () => {
+  test(`${name} compute: LZ4 frames with an invalid header or dependent blocks are rejected`, async () => {
     const reasonOf = async (hex: string): Promise<string> => {
       const input = Buffer.from(hex.replaceAll(' ', ''), 'hex');
       return ((await decompressed(makeWorld(), 3, input, 100)) as ComputeError).reason;
@@ -172,7 +172,7 @@ function foreignSuite(name: string, makeWorld: () => ComputeWorld): void {
     assert.equal(await reasonOf('04224d18 7440bd 05000080 68656c6c6f f97700fc 00000000'), 'corrupt');
   });
 
-  test(`${name} compute: zstd and gzip of several frames are one output`, async () => {
+  test(`${name} compute: multiple zstd or gzip frames decompress to a single output`, async () => {
     for (const codec of [1, 4] as const) {
       const world = makeWorld();
       for (const lengthBytes of [100, 900_000]) {
