@@ -4,7 +4,7 @@ import type { DiskError, ListedDirectories } from '../../src/io/disk.ts';
 import { append, contentOf, type DiskFactory, withDisk } from './disk.ts';
 import { called, pattern } from './world.ts';
 
-/** Directories: list, rename, remove, replace, lock. */
+/** Conformance tests for directory operations: list, rename, remove, replace and lock. */
 export function diskDirectoriesSuite(name: string, factory: DiskFactory): void {
   namesSuite(name, factory);
   insideSuite(name, factory);

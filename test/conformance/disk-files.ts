@@ -4,7 +4,9 @@ import { ColdRead, type DiskCallback, type DiskError } from '../../src/io/disk.t
 import { append, contentOf, type DiskFactory, withDisk } from './disk.ts';
 import { called, pattern } from './world.ts';
 
-/** Files: open, append, read, write, truncate, flush, failures. */
+/**
+ * Conformance tests for file operations (open, append, read, write, truncate and flush) and their failures.
+ */
 export function diskFilesSuite(name: string, factory: DiskFactory): void {
   openSuite(name, factory);
   coldSuite(name, factory);
@@ -45,7 +47,7 @@ function coldSuite(name: string, factory: DiskFactory): void {
         return;
       }
       let cold: ColdRead | null = null;
-      // The system may keep pages that another processor has just looked at.
+      // The kernel may keep pages that another CPU has just touched, so retry the eviction.
       for (let tries = 0; cold === null && tries < 100; tries++) {
         try {
           world.evict(path);
@@ -64,7 +66,7 @@ function coldSuite(name: string, factory: DiskFactory): void {
     }));
 }
 
-/** What an implementation may omit. */
+/** Tests methods that an implementation may omit. */
 function optionalSuite(name: string, factory: DiskFactory): void {
   test(`${name} disk: a lease is read without waiting, at the latest once it was loaded`, (context) =>
     withDisk(context, factory, {}, async (world) => {
@@ -84,7 +86,7 @@ function optionalSuite(name: string, factory: DiskFactory): void {
       } catch (error) {
         assert.ok(error instanceof ColdRead, String(error));
         await called<null>(world, (done) => error.warm(() => done(null)));
-        // A miss loads the rest of the lease too.
+        // A cache miss also prefetches the rest of the lease.
         read(292_000);
         read(50_000);
       }

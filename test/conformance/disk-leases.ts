@@ -4,7 +4,7 @@ import type { DiskFile, FileRange } from '../../src/io/disk.ts';
 import { append, type DiskFactory, type DiskWorld, withDisk } from './disk.ts';
 import { pattern } from './world.ts';
 
-/** Leases: what they keep readable, what revokes them. */
+/** Conformance tests for the lifetime and revocation of file leases. */
 export function diskLeasesSuite(name: string, factory: DiskFactory): void {
   lifeSuite(name, factory);
   revocationSuite(name, factory);

@@ -3,40 +3,45 @@ import type test from 'node:test';
 import type { Disk, DiskError, DiskFile } from '../../src/io/disk.ts';
 import { called, type World } from './world.ts';
 
-/** One disk under test. */
+/** A `Disk` implementation under test. */
 export interface DiskWorld extends World {
   readonly disk: Disk;
-  /** An empty directory of its own. */
+  /** An empty directory for this test. */
   readonly root: string;
   /**
-   * A second `Disk` on the same files, as a second broker in this process has. The virtual disk is its own
-   * second.
+   * A second `Disk` on the same files, as another broker in this process would have. For the virtual disk,
+   * this is `disk` itself.
    */
   readonly otherDisk: Disk;
-  /** The next calls of this kind fail with the code; `cut` is the cutting back of a failed append. */
+  /**
+   * Makes the next `times` calls of an operation fail with `code`. `cut` is the truncation that rolls back a
+   * failed append.
+   */
   fail(operation: 'append' | 'cut' | 'flush', code: string, times: number): void;
-  /** Drops a durable file from memory; false where that cannot be done or does not show. */
+  /**
+   * Evicts a flushed file from the page cache. Returns false if eviction is unsupported or cannot be
+   * observed.
+   */
   evict(path: string): boolean;
-  /** Descriptors that are open now; null where there are none. */
+  /** Returns the number of open file descriptors, or null if the implementation does not use any. */
   openDescriptors(): number | null;
   /** Closes the disk and removes its files. */
   end(): Promise<void>;
 }
 
-/** How a disk under test is to be made. */
 export interface DiskWorldOptions {
   readonly maxDescriptors?: number;
   readonly maxLeaseAgeMs?: number;
-  /** Most writes are short. */
+  /** Makes most writes complete only partially. */
   readonly shortWrites?: boolean;
-  /** The file system has room for so many bytes. */
+  /** Capacity of the file system. */
   readonly capacityBytes?: number;
 }
 
-/** Makes a disk under test; a text says why that cannot be done here. */
+/** Creates a disk under test, or returns the reason why it is unavailable on this machine. */
 export type DiskFactory = (options?: DiskWorldOptions) => DiskWorld | string;
 
-/** Runs a test body in a disk world, or skips it with the reason. */
+/** Runs `body` against a new disk, or skips the test if the disk is unavailable. */
 export async function withDisk(
   context: test.TestContext,
   factory: DiskFactory,
@@ -55,13 +60,13 @@ export async function withDisk(
   }
 }
 
-/** Appends and waits; returns the code of the failure, null when there is none. */
+/** Appends and waits for completion. Returns the error code, or null on success. */
 export async function append(world: DiskWorld, file: DiskFile, ...parts: Buffer[]): Promise<string | null> {
   const error = await called<DiskError | null>(world, (done) => file.append(parts, done));
   return error?.code ?? null;
 }
 
-/** Whole content of an open file. */
+/** Reads the entire content of an open file. */
 export function contentOf(file: DiskFile): Buffer {
   const content = Buffer.alloc(file.sizeBytes);
   let at = 0;

@@ -1,5 +1,4 @@
-// A process that holds the lock of its second argument by the implementation of its first, until its input
-// ends.
+// Usage: hold-lock.ts IMPLEMENTATION PATH. Holds the lock on PATH until stdin is closed.
 import process from 'node:process';
 import { createPorts } from '../../src/io/node/ports.ts';
 

@@ -4,15 +4,15 @@ import type { BrokerError } from '../../src/base/broker-error.ts';
 import type { HttpHandler, HttpListener, HttpResponse, HttpServer } from '../../src/io/http.ts';
 import type { World } from './world.ts';
 
-/** An HTTP port under test, and a way to ask it. */
+/** An `HttpServer` implementation under test, with a matching client. */
 export interface HttpWorld extends World {
   readonly http: HttpServer;
   readonly host: string;
-  /** Null when the server cannot be reached. */
+  /** Returns null if the server is unreachable. */
   ask(port: number, method: string, path: string): Promise<HttpResponse | null>;
 }
 
-/** What every `HttpServer` does. */
+/** Conformance tests for `HttpServer` implementations. */
 export function httpSuite(name: string, makeWorld: () => HttpWorld): void {
   test(`${name} http: a request reaches the handler, and its answer comes back`, async () => {
     const world = makeWorld();

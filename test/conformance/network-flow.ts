@@ -4,7 +4,7 @@ import type { ConnectionId } from '../../src/io/network.ts';
 import { connectPair, framed, limits, type NetworkFactory, type Recorder, withNetwork } from './network.ts';
 import { pattern } from './world.ts';
 
-/** Flow control of what is received: credits, budgets, frames that do not get on. */
+/** Conformance tests for receive flow control: credits, memory budgets and stalled frames. */
 export function networkFlowSuite(name: string, factory: NetworkFactory): void {
   creditSuite(name, factory);
   progressSuite(name, factory);
@@ -142,7 +142,8 @@ function budgetSuite(name: string, factory: NetworkFactory): void {
       }
       for (const id of ids) world.client.send(id, [frame.subarray(300_000)]);
       await world.until(() => server.frames.length === 8, 'all frames');
-      // One connection may go past it by a frame; each may have taken one read's worth when it was reached.
+      // One connection may exceed the budget by a frame, and each may have completed one more read when it
+      // was reached.
       assert.ok(most <= budget.maxBytes + 1_500_000 + 8 * 128 * 1024, `${most} bytes were held`);
       await world.until(() => budget.usedBytes === 0, 'the budget to be free');
       for (const bytes of server.received) assert.ok(bytes.equals(pattern(700_000)));
@@ -194,7 +195,7 @@ function crowdSuite(name: string, factory: NetworkFactory): void {
       }
       await world.until(() => large.sizes === count, 'all large frames');
       assert.equal(server.closed.size, 0);
-      // The start of each frame is received in any case.
+      // The start of each frame is received regardless of the budget.
       const boundBytes = budget.maxBytes + count * 2 * (64 << 10) + (2 << 20);
       assert.ok(large.mostHeldBytes <= boundBytes, `${large.mostHeldBytes} bytes were held`);
       await world.until(() => budget.usedBytes === 0, 'the budget to be free');

@@ -4,7 +4,10 @@ import { Random } from '../../src/base/random.ts';
 import { connectPair, framed, limits, type NetworkFactory, sizePrefix, withNetwork } from './network.ts';
 import { pattern } from './world.ts';
 
-/** Frames: however their bytes arrive, they come whole, in order and within their bounds. */
+/**
+ * Conformance tests for framing. However the bytes arrive, frames are delivered complete, in order and within
+ * the size limit.
+ */
 export function networkFramesSuite(name: string, factory: NetworkFactory): void {
   splitSuite(name, factory);
   viewSuite(name, factory);

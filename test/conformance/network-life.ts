@@ -3,7 +3,7 @@ import test from 'node:test';
 import { connectPair, framed, limits, type NetworkFactory, Recorder, withNetwork } from './network.ts';
 import { called, pattern } from './world.ts';
 
-/** Listening, connecting, closing. */
+/** Conformance tests for listening, connecting and closing. */
 export function networkLifeSuite(name: string, factory: NetworkFactory): void {
   listenSuite(name, factory);
   connectSuite(name, factory);
