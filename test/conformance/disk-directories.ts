@@ -14,7 +14,7 @@ export function diskDirectoriesSuite(name: string, factory: DiskFactory): void {
 }
 
 function namesSuite(name: string, factory: DiskFactory): void {
-  test(`${name} disk: a listing has kinds and sizes, in byte order of the names`, (context) =>
+  test(`${name} disk: a listing reports kinds and sizes, sorted by the bytes of the names`, (context) =>
     withDisk(context, factory, {}, async (world) => {
       const { disk, root } = world;
       disk.makeDirectory(`${root}/b/c`);
@@ -36,13 +36,13 @@ function namesSuite(name: string, factory: DiskFactory): void {
       assert.throws(() => disk.makeDirectory(`${root}/a/x`), { code: 'ENOTDIR' });
     }));
 
-  test(`${name} disk: a directory is made off the thread in one that is there`, (context) =>
+  test(`${name} disk: asynchronous directory creation is idempotent and requires the parent to exist`, (context) =>
     withDisk(context, factory, {}, async (world) => {
       const { disk, root } = world;
       const codes: string[] = [];
       for (const path of [`${root}/d`, `${root}/d`, `${root}/none/d`])
         disk.makeDirectoryLater(path, (error) => codes.push(error?.code ?? 'made'));
-      await world.until(() => codes.length === 3, 'three answers');
+      await world.until(() => codes.length === 3, 'three callbacks');
       assert.deepEqual([codes.filter((code) => code === 'made').length, codes.includes('ENOENT')], [2, true]);
       assert.deepEqual(
         disk.list(root).map((entry) => [entry.name, entry.kind]),
@@ -50,7 +50,7 @@ function namesSuite(name: string, factory: DiskFactory): void {
       );
     }));
 
-  test(`${name} disk: open files follow the rename of their directory and their own`, (context) =>
+  test(`${name} disk: an open file stays usable after it or its directory is renamed`, (context) =>
     withDisk(context, factory, { maxDescriptors: 1 }, async (world) => {
       const { disk, root } = world;
       disk.makeDirectory(`${root}/t-0`);
@@ -72,7 +72,7 @@ function namesSuite(name: string, factory: DiskFactory): void {
 }
 
 function insideSuite(name: string, factory: DiskFactory): void {
-  test(`${name} disk: what is in the directories of a directory is told at once, as listings of each would`, (context) =>
+  test(`${name} disk: listing all subdirectories in one call matches listing each separately`, (context) =>
     withDisk(context, factory, {}, async (world) => {
       const { disk, root } = world;
       const inside = (path: string) =>
@@ -106,7 +106,7 @@ function removeSuite(name: string, factory: DiskFactory): void {
       assert.equal(disk.exists(`${root}/new`), false);
     }));
 
-  test(`${name} disk: what is removed is gone, alone or with all below it`, (context) =>
+  test(`${name} disk: removes a single file or a whole tree`, (context) =>
     withDisk(context, factory, {}, ({ disk, root }) => {
       disk.makeDirectory(`${root}/d/e`);
       for (const path of ['f', 'd/f', 'd/e/f']) disk.open(`${root}/${path}`, 'create').close();
@@ -124,7 +124,7 @@ function removeSuite(name: string, factory: DiskFactory): void {
 }
 
 function replaceSuite(name: string, factory: DiskFactory): void {
-  test(`${name} disk: a replaced file has the new content, also when replacements overlap`, (context) =>
+  test(`${name} disk: overlapping replacements of a file apply in order`, (context) =>
     withDisk(context, factory, {}, async (world) => {
       const { disk, root } = world;
       const ended: string[] = [];
@@ -143,7 +143,7 @@ function replaceSuite(name: string, factory: DiskFactory): void {
       );
     }));
 
-  test(`${name} disk: a replacement that fails says so and leaves the old file`, (context) =>
+  test(`${name} disk: a failed replacement reports the error and keeps the old file`, (context) =>
     withDisk(context, factory, {}, async (world) => {
       const { disk, root } = world;
       const replace = (content: string) =>
@@ -160,7 +160,7 @@ function replaceSuite(name: string, factory: DiskFactory): void {
       assert.equal(missing?.code, 'ENOENT');
     }));
 
-  test(`${name} disk: a directory is flushed, one that is not there is an error`, (context) =>
+  test(`${name} disk: flushing a directory succeeds only if it exists`, (context) =>
     withDisk(context, factory, {}, async (world) => {
       const flush = (path: string) =>
         called<DiskError | null>(world, (done) => world.disk.flushDirectory(path, done));
@@ -170,7 +170,7 @@ function replaceSuite(name: string, factory: DiskFactory): void {
 }
 
 function lockSuite(name: string, factory: DiskFactory): void {
-  test(`${name} disk: a second lock in this process is refused until the first is released`, (context) =>
+  test(`${name} disk: a second lock in the same process is rejected until the first is released`, (context) =>
     withDisk(context, factory, {}, ({ disk, otherDisk, root }) => {
       const lock = disk.lock(`${root}/.lock`);
       assert.equal(disk.readFile(`${root}/.lock`).length, 0);

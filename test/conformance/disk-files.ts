@@ -17,7 +17,7 @@ export function diskFilesSuite(name: string, factory: DiskFactory): void {
 }
 
 function coldSuite(name: string, factory: DiskFactory): void {
-  test(`${name} disk: what was just written is read without waiting`, (context) =>
+  test(`${name} disk: recently written data is read without blocking`, (context) =>
     withDisk(context, factory, {}, async (world) => {
       const file = world.disk.open(`${world.root}/f`, 'create');
       await append(world, file, pattern(100_000));
@@ -30,11 +30,11 @@ function coldSuite(name: string, factory: DiskFactory): void {
       assert.equal(
         world.disk.withoutWaiting(() => file.read(100_000, target, 0, 10)),
         0,
-        'the end is no reason to wait',
+        'a read at the end of the file does not block',
       );
     }));
 
-  test(`${name} disk: what is not in memory is told, brought there and read`, (context) =>
+  test(`${name} disk: a non-blocking read of uncached data throws ColdRead and succeeds after a prefetch`, (context) =>
     withDisk(context, factory, {}, async (world) => {
       const path = `${world.root}/f`;
       const file = world.disk.open(path, 'create');
@@ -43,7 +43,7 @@ function coldSuite(name: string, factory: DiskFactory): void {
       const target = Buffer.alloc(8000);
       const read = (): number => world.disk.withoutWaiting(() => file.read(300_000, target, 0, 8000));
       if (!world.evict(path)) {
-        assert.equal(read(), 8000, 'an implementation that cannot tell reads');
+        assert.equal(read(), 8000, 'an implementation that cannot detect cache misses just reads');
         return;
       }
       let cold: ColdRead | null = null;
@@ -57,18 +57,18 @@ function coldSuite(name: string, factory: DiskFactory): void {
           cold = error;
         }
       }
-      assert.ok(cold !== null, 'the read would have waited');
+      assert.ok(cold !== null, 'the read would have blocked');
       await called<null>(world, (done) => cold.warm(() => done(null)));
       assert.equal(read(), 8000);
       assert.deepEqual(target, pattern(500_000).subarray(300_000, 308_000));
       world.evict(path);
-      assert.equal(file.read(0, target, 0, 8000), 8000, 'outside of it reads wait');
+      assert.equal(file.read(0, target, 0, 8000), 8000, 'an ordinary read blocks instead of throwing');
     }));
 }
 
 /** Tests methods that an implementation may omit. */
 function optionalSuite(name: string, factory: DiskFactory): void {
-  test(`${name} disk: a lease is read without waiting, at the latest once it was loaded`, (context) =>
+  test(`${name} disk: a non-blocking read of a lease succeeds once its data is prefetched`, (context) =>
     withDisk(context, factory, {}, async (world) => {
       const path = `${world.root}/f`;
       const file = world.disk.open(path, 'create');
@@ -122,7 +122,7 @@ function optionalSuite(name: string, factory: DiskFactory): void {
 }
 
 function openSuite(name: string, factory: DiskFactory): void {
-  test(`${name} disk: each open mode creates, or insists, as it says`, (context) =>
+  test(`${name} disk: each open mode creates the file or requires it to exist, as specified`, (context) =>
     withDisk(context, factory, {}, ({ disk, root }) => {
       const path = `${root}/f`;
       assert.throws(() => disk.open(path, 'read'), { name: 'DiskError', code: 'ENOENT', path });
@@ -137,7 +137,7 @@ function openSuite(name: string, factory: DiskFactory): void {
       assert.throws(() => reader.append([Buffer.from('x')], () => {}), /reading only/);
     }));
 
-  test(`${name} disk: a file opened again has its bytes and its size`, (context) =>
+  test(`${name} disk: a reopened file keeps its content and size`, (context) =>
     withDisk(context, factory, {}, async (world) => {
       const { disk, root } = world;
       const first = disk.open(`${root}/f`, 'create');
@@ -151,7 +151,7 @@ function openSuite(name: string, factory: DiskFactory): void {
       assert.deepEqual(contentOf(second), Buffer.concat([pattern(1000), pattern(10, 1)]));
     }));
 
-  test(`${name} disk: reads are positional, stop at the end, and keep to their target`, (context) =>
+  test(`${name} disk: reads are positional, stop at the end of the file, and fill only the target range`, (context) =>
     withDisk(context, factory, {}, async (world) => {
       const file = world.disk.open(`${world.root}/f`, 'create');
       await append(world, file, pattern(100));
@@ -164,7 +164,7 @@ function openSuite(name: string, factory: DiskFactory): void {
       assert.equal(file.read(1000, target, 0, 10), 0);
     }));
 
-  test(`${name} disk: bytes inside a file are overwritten in place, and only there`, (context) =>
+  test(`${name} disk: a write overwrites bytes in place and cannot extend the file`, (context) =>
     withDisk(context, factory, {}, async (world) => {
       const file = world.disk.open(`${world.root}/f`, 'create');
       await append(world, file, Buffer.alloc(10));
@@ -174,7 +174,7 @@ function openSuite(name: string, factory: DiskFactory): void {
       assert.throws(() => file.write(8, Buffer.from('abc')), /inside the file/);
     }));
 
-  test(`${name} disk: truncating cuts, or grows with zeros, and appends go on from there`, (context) =>
+  test(`${name} disk: truncate shrinks or zero-extends a file, and appends continue at the new end`, (context) =>
     withDisk(context, factory, {}, async (world) => {
       const file = world.disk.open(`${world.root}/f`, 'create');
       await append(world, file, Buffer.from('abcdef'));
@@ -189,8 +189,8 @@ function openSuite(name: string, factory: DiskFactory): void {
 
 function appendSuite(name: string, factory: DiskFactory): void {
   for (const shortWrites of [false, true]) {
-    const how = shortWrites ? ', though every write is short' : '';
-    test(`${name} disk: appends complete in the order they were asked for${how}`, (context) =>
+    const how = shortWrites ? ', even with short writes' : '';
+    test(`${name} disk: appends complete in submission order${how}`, (context) =>
       withDisk(context, factory, { shortWrites }, async (world) => {
         const file = world.disk.open(`${world.root}/f`, 'create');
         const order: number[] = [];
@@ -204,7 +204,7 @@ function appendSuite(name: string, factory: DiskFactory): void {
           file.append(parts, (error) => {
             assert.equal(error, null);
             order.push(i);
-            assert.equal(file.sizeBytes, endBytes, 'the size counts completed appends only');
+            assert.equal(file.sizeBytes, endBytes, 'the size includes only completed appends');
           });
         }
         await world.until(() => order.length === 40, 'appends');
@@ -215,7 +215,7 @@ function appendSuite(name: string, factory: DiskFactory): void {
 }
 
 function flushSuite(name: string, factory: DiskFactory): void {
-  test(`${name} disk: an append of nothing, and one of very many parts, are appends`, (context) =>
+  test(`${name} disk: an append may have no buffers or thousands of buffers`, (context) =>
     withDisk(context, factory, {}, async (world) => {
       const file = world.disk.open(`${world.root}/f`, 'create');
       assert.equal(await append(world, file), null);
@@ -226,7 +226,7 @@ function flushSuite(name: string, factory: DiskFactory): void {
       assert.deepEqual(contentOf(file), Buffer.concat(parts));
     }));
 
-  test(`${name} disk: an append asked for inside the callback of another follows it`, (context) =>
+  test(`${name} disk: an append submitted from the callback of another is ordered after it`, (context) =>
     withDisk(context, factory, {}, async (world) => {
       const file = world.disk.open(`${world.root}/f`, 'create');
       let ended = 0;
@@ -240,7 +240,7 @@ function flushSuite(name: string, factory: DiskFactory): void {
       assert.equal(contentOf(file).toString(), '0123456789');
     }));
 
-  test(`${name} disk: a flush covers the appends before it and ends after them`, (context) =>
+  test(`${name} disk: a flush covers earlier appends and completes after them`, (context) =>
     withDisk(context, factory, {}, async (world) => {
       const file = world.disk.open(`${world.root}/f`, 'create');
       const order: string[] = [];
@@ -259,7 +259,7 @@ function flushSuite(name: string, factory: DiskFactory): void {
       );
     }));
 
-  test(`${name} disk: closing the disk waits for what was asked for`, (context) =>
+  test(`${name} disk: closing the disk waits for pending operations`, (context) =>
     withDisk(context, factory, {}, async (world) => {
       const { disk, root } = world;
       const file = disk.open(`${root}/f`, 'create');
@@ -273,7 +273,7 @@ function flushSuite(name: string, factory: DiskFactory): void {
 }
 
 function failureSuite(name: string, factory: DiskFactory): void {
-  test(`${name} disk: a failed append is cut back, those behind it are cancelled, and the next one works`, (context) =>
+  test(`${name} disk: a failed append is rolled back, and the next append succeeds`, (context) =>
     withDisk(context, factory, { shortWrites: true }, async (world) => {
       const file = world.disk.open(`${world.root}/f`, 'create');
       await append(world, file, pattern(100));
@@ -288,7 +288,7 @@ function failureSuite(name: string, factory: DiskFactory): void {
       assert.equal(world.disk.readFile(`${world.root}/f`).length, 107);
     }));
 
-  test(`${name} disk: what cannot be cut back is broken for good`, (context) =>
+  test(`${name} disk: if rolling back a failed append fails, all later appends fail`, (context) =>
     withDisk(context, factory, {}, async (world) => {
       const file = world.disk.open(`${world.root}/f`, 'create');
       await append(world, file, pattern(100));
@@ -310,7 +310,7 @@ function failureSuite(name: string, factory: DiskFactory): void {
       }
     }));
 
-  test(`${name} disk: a full disk refuses an append whole, stays readable, and recovers when there is room`, (context) =>
+  test(`${name} disk: a full disk rejects the entire append, stays readable, and recovers when space is freed`, (context) =>
     withDisk(context, factory, { capacityBytes: 256 * 1024 }, async (world) => {
       const { disk, root } = world;
       const ballast = disk.open(`${root}/ballast`, 'create');

@@ -12,7 +12,7 @@ export function diskLeasesSuite(name: string, factory: DiskFactory): void {
 }
 
 function lifeSuite(name: string, factory: DiskFactory): void {
-  test(`${name} disk: a lease reads its own range and no more`, (context) =>
+  test(`${name} disk: a lease can read only its own range`, (context) =>
     withDisk(context, factory, {}, async (world) => {
       const file = await filled(world, 'f', 1000);
       const range = file.lease(100, 50);
@@ -27,7 +27,7 @@ function lifeSuite(name: string, factory: DiskFactory): void {
       range.release();
     }));
 
-  test(`${name} disk: a lease ends with its last reference, and one release more is a bug`, (context) =>
+  test(`${name} disk: a lease ends with its last reference, and any later use fails an assertion`, (context) =>
     withDisk(context, factory, {}, async (world) => {
       const file = await filled(world, 'f', 100);
       const range = file.lease(0, 100);
@@ -40,7 +40,7 @@ function lifeSuite(name: string, factory: DiskFactory): void {
       assert.throws(() => bytesOf(range), { name: 'AssertionFailure' });
     }));
 
-  test(`${name} disk: leases outlive unlinking, closing, renaming and the removal of the directory`, (context) =>
+  test(`${name} disk: a lease stays readable after unlink, close, rename or removal of the directory`, (context) =>
     withDisk(context, factory, { maxDescriptors: 2 }, async (world) => {
       const { disk, root } = world;
       disk.makeDirectory(`${root}/d`);
@@ -61,7 +61,7 @@ function lifeSuite(name: string, factory: DiskFactory): void {
 }
 
 function revocationSuite(name: string, factory: DiskFactory): void {
-  test(`${name} disk: truncation revokes the leases that reach past the new size, before the bytes go`, (context) =>
+  test(`${name} disk: truncation first revokes the leases that extend past the new size`, (context) =>
     withDisk(context, factory, {}, async (world) => {
       const file = await filled(world, 'f', 1000);
       const [before, across, behind] = [file.lease(0, 400), file.lease(300, 200), file.lease(600, 100)];
@@ -69,25 +69,25 @@ function revocationSuite(name: string, factory: DiskFactory): void {
       before.onRevoked(() => revoked.push('before'));
       across.onRevoked(() => {
         revoked.push('across');
-        assert.equal(file.sizeBytes, 1000, 'the callback comes before the file shrinks');
+        assert.equal(file.sizeBytes, 1000, 'the callback runs before the file shrinks');
         assert.equal(file.read(450, Buffer.alloc(10), 0, 10), 10);
         assert.equal(across.revoked, true);
         across.release();
       });
-      behind.onRevoked(() => assert.fail('a removed callback is not called'));
+      behind.onRevoked(() => assert.fail('a removed callback must not be called'));
       behind.onRevoked(null);
       file.truncate(400);
       assert.deepEqual(revoked, ['across']);
       assert.deepEqual([before.revoked, behind.revoked], [false, true]);
       assert.deepEqual(bytesOf(before), pattern(400));
       assert.throws(() => bytesOf(behind), { name: 'DiskError' });
-      behind.onRevoked(() => revoked.push('behind, at once'));
-      assert.deepEqual(revoked, ['across', 'behind, at once']);
+      behind.onRevoked(() => revoked.push('after, immediately'));
+      assert.deepEqual(revoked, ['across', 'after, immediately']);
       await append(world, file, pattern(600, 5));
       assert.throws(
         () => bytesOf(behind),
         { name: 'DiskError' },
-        'other bytes in the same place are not its bytes',
+        'a revoked lease does not read new bytes at the same position',
       );
       before.release();
       behind.release();
@@ -103,7 +103,7 @@ function revocationSuite(name: string, factory: DiskFactory): void {
       range.release();
     }));
 
-  test(`${name} disk: a lease past its maximum age is revoked, younger ones are not`, (context) =>
+  test(`${name} disk: a lease is revoked when it reaches the maximum age`, (context) =>
     withDisk(context, factory, { maxLeaseAgeMs: 200 }, async (world) => {
       const file = await filled(world, 'f', 100);
       const old = file.lease(0, 10);
@@ -122,7 +122,7 @@ function revocationSuite(name: string, factory: DiskFactory): void {
 }
 
 function descriptorSuite(name: string, factory: DiskFactory): void {
-  test(`${name} disk: a thousand files are served through 64 descriptors while slow readers hold leases`, (context) =>
+  test(`${name} disk: 64 descriptors serve a thousand files while slow readers hold leases`, (context) =>
     withDisk(context, factory, { maxDescriptors: 64 }, async (world) => {
       const files: DiskFile[] = [];
       for (let i = 0; i < 1000; i++) files.push(await filled(world, `segment-${i}`, 64, i));
@@ -148,7 +148,7 @@ function descriptorSuite(name: string, factory: DiskFactory): void {
       });
     }));
 
-  test(`${name} disk: more leased files than descriptors stay readable, and the number comes down after`, (context) =>
+  test(`${name} disk: leases may exceed the descriptor limit, which is restored once they are released`, (context) =>
     withDisk(context, factory, { maxDescriptors: 8 }, async (world) => {
       const files: DiskFile[] = [];
       for (let i = 0; i < 50; i++) files.push(await filled(world, `segment-${i}`, 64, i));
@@ -160,7 +160,7 @@ function descriptorSuite(name: string, factory: DiskFactory): void {
       if (open !== null) assert.ok(open <= 8, `${open} descriptors`);
     }));
 
-  test(`${name} disk: appends go on through eviction of the file's descriptor`, (context) =>
+  test(`${name} disk: appends continue after the file's descriptor is evicted`, (context) =>
     withDisk(context, factory, { maxDescriptors: 3 }, async (world) => {
       const files = await Promise.all(Array.from({ length: 12 }, (_, i) => filled(world, `f-${i}`, 10, i)));
       let ended = 0;

@@ -72,7 +72,7 @@ export function contentOf(file: DiskFile): Buffer {
   let at = 0;
   while (at < content.length) {
     const read = file.read(at, content, at, content.length - at);
-    assert.ok(read > 0, 'a file has the bytes its size tells');
+    assert.ok(read > 0, 'the file is shorter than its reported size');
     at += read;
   }
   return content;

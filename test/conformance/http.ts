@@ -14,7 +14,7 @@ export interface HttpWorld extends World {
 
 /** Conformance tests for `HttpServer` implementations. */
 export function httpSuite(name: string, makeWorld: () => HttpWorld): void {
-  test(`${name} http: a request reaches the handler, and its answer comes back`, async () => {
+  test(`${name} http: a request reaches the handler, and the client receives its response`, async () => {
     const world = makeWorld();
     const seen: unknown[] = [];
     const listener = await listen(world, 0, (request, respond) => {
@@ -39,7 +39,7 @@ export function httpSuite(name: string, makeWorld: () => HttpWorld): void {
     assert.equal(await world.ask(listener.port, 'GET', '/'), null);
   });
 
-  test(`${name} http: a port in use is an error`, async () => {
+  test(`${name} http: listening on a port in use fails`, async () => {
     const world = makeWorld();
     const listener = await listen(world, 0, () => {});
     await assert.rejects(
@@ -55,7 +55,7 @@ async function listen(world: HttpWorld, port: number, handler: HttpHandler): Pro
   world.http.listen({ host: world.host, port, handler }, (error, listener) =>
     results.push([error, listener]),
   );
-  assert.equal(results.length, 0, 'the callback comes in a later turn');
+  assert.equal(results.length, 0, 'the callback is asynchronous');
   await world.until(() => results.length > 0, 'the listener');
   const [error, listener] = results[0] as [BrokerError | null, HttpListener | null];
   if (error !== null) throw error;
@@ -65,5 +65,5 @@ async function listen(world: HttpWorld, port: number, handler: HttpHandler): Pro
 async function close(world: HttpWorld, listener: HttpListener): Promise<void> {
   let closed = false;
   listener.close(() => (closed = true));
-  await world.until(() => closed, 'the close');
+  await world.until(() => closed, 'the listener to close');
 }

@@ -13,7 +13,7 @@ export function networkFlowSuite(name: string, factory: NetworkFactory): void {
 }
 
 function creditSuite(name: string, factory: NetworkFactory): void {
-  test(`${name} network: without credits nothing is handed over, with n of them n frames`, (context) =>
+  test(`${name} network: exactly one frame is delivered per credit`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, serverId, clientId } = await connectPair(world, { serverCredits: 0 });
       const frames = Array.from({ length: 10 }, (_, i) => pattern(50, i));
@@ -29,11 +29,11 @@ function creditSuite(name: string, factory: NetworkFactory): void {
         assert.equal(server.frames.length, expected);
       }
       server.give(serverId, 100);
-      await world.until(() => server.frames.length === 10, 'the rest');
+      await world.until(() => server.frames.length === 10, 'the remaining frames');
       assert.deepEqual(server.received, frames);
     }));
 
-  test(`${name} network: credits set inside onFrames count from there`, (context) =>
+  test(`${name} network: credits granted inside onFrames apply to subsequent frames`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, serverId, clientId } = await connectPair(world, { serverCredits: 1 });
       server.onTable = (table) => {
@@ -46,7 +46,7 @@ function creditSuite(name: string, factory: NetworkFactory): void {
       assert.equal(server.frames.length, 6);
     }));
 
-  test(`${name} network: a muted connection does not hold up the others`, (context) =>
+  test(`${name} network: a muted connection does not block other connections`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, client, serverId, clientId, listener } = await connectPair(world, { serverCredits: 0 });
       world.client.send(clientId, [framed(pattern(1_000_000))]);
@@ -59,7 +59,7 @@ function creditSuite(name: string, factory: NetworkFactory): void {
       await world.until(() => server.frames.length === 2, 'the muted frame');
     }));
 
-  test(`${name} network: what a peer sent before it closed is handed over, as credits allow`, (context) =>
+  test(`${name} network: frames sent before the peer closed are still delivered as credits allow`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, serverId, clientId } = await connectPair(world, { serverCredits: 0 });
       const frames = Array.from({ length: 20 }, (_, i) => pattern(5000, i));
@@ -73,14 +73,14 @@ function creditSuite(name: string, factory: NetworkFactory): void {
         await world.until(() => server.frames.length === next, `${next} frames`);
       }
       server.give(serverId, 1);
-      await world.until(() => server.closed.size === 1, 'the end');
+      await world.until(() => server.closed.size === 1, 'the connection to close');
       assert.equal(server.closed.get(serverId)?.reason, 'peer');
       assert.deepEqual(server.received, frames);
     }));
 }
 
 function progressSuite(name: string, factory: NetworkFactory): void {
-  test(`${name} network: a frame may take as long as it likes, and each of its bytes counts as activity`, (context) =>
+  test(`${name} network: a slow frame does not time out, and every byte resets the idle time`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, serverId, clientId } = await connectPair(world);
       const stream = framed(pattern(60));
@@ -95,7 +95,7 @@ function progressSuite(name: string, factory: NetworkFactory): void {
       assert.equal(server.closed.size, 0);
     }));
 
-  test(`${name} network: a large frame that does not get on is closed when others wait for its memory`, (context) =>
+  test(`${name} network: a stalled large frame closes its connection only when others are waiting for memory`, (context) =>
     withNetwork(context, factory, async (world) => {
       const budget = { maxBytes: 500_000, usedBytes: 0, stallMs: 300 };
       const { server, client, serverId, clientId, listener } = await connectPair(world, {
@@ -103,9 +103,9 @@ function progressSuite(name: string, factory: NetworkFactory): void {
       });
       const frame = framed(pattern(1_000_000));
       world.client.send(clientId, [frame.subarray(0, 600_000)]);
-      await world.until(() => budget.usedBytes > budget.maxBytes, 'the budget to be used up');
+      await world.until(() => budget.usedBytes > budget.maxBytes, 'the budget to be exhausted');
       await world.pass(600);
-      assert.equal(server.closed.size, 0, 'nobody waits');
+      assert.equal(server.closed.size, 0, 'no other connection is waiting');
       const others = [
         await another(world, server, client, listener.port),
         await another(world, server, client, listener.port),
@@ -117,7 +117,7 @@ function progressSuite(name: string, factory: NetworkFactory): void {
       world.client.send(others[0].clientId, [frame.subarray(200_000, 300_000)]);
       await world.pass(30);
       world.client.send(others[1].clientId, [frame.subarray(200_000)]);
-      await world.until(() => server.frames.length === 1, 'the frame of the one that got on');
+      await world.until(() => server.frames.length === 1, 'the frame from the connection that made progress');
       assert.equal(server.frames[0]?.connection, others[1].serverId);
       assert.equal(server.closed.get(serverId)?.reason, 'frame-timeout');
       assert.ok(!server.closed.has(others[1].serverId));
@@ -125,7 +125,7 @@ function progressSuite(name: string, factory: NetworkFactory): void {
 }
 
 function budgetSuite(name: string, factory: NetworkFactory): void {
-  test(`${name} network: connections over the shared budget wait for each other, and all get through`, (context) =>
+  test(`${name} network: connections that exceed the shared budget take turns, and all frames are delivered`, (context) =>
     withNetwork(context, factory, async (world) => {
       const budget = { maxBytes: 1024 * 1024, usedBytes: 0 };
       const first = await connectPair(world, { serverLimits: limits({ budget }) });
@@ -145,11 +145,11 @@ function budgetSuite(name: string, factory: NetworkFactory): void {
       // One connection may exceed the budget by a frame, and each may have completed one more read when it
       // was reached.
       assert.ok(most <= budget.maxBytes + 1_500_000 + 8 * 128 * 1024, `${most} bytes were held`);
-      await world.until(() => budget.usedBytes === 0, 'the budget to be free');
+      await world.until(() => budget.usedBytes === 0, 'the budget to be released');
       for (const bytes of server.received) assert.ok(bytes.equals(pattern(700_000)));
     }));
 
-  test(`${name} network: a frame larger than the budget gets through, and connections that die give it back`, (context) =>
+  test(`${name} network: a frame larger than the budget is delivered, and closed connections release their memory`, (context) =>
     withNetwork(context, factory, async (world) => {
       const budget = { maxBytes: 100_000, usedBytes: 0 };
       const { server, client, clientId, listener } = await connectPair(world, {
@@ -164,12 +164,12 @@ function budgetSuite(name: string, factory: NetworkFactory): void {
       world.client.close(clientId, 'now');
       await world.until(() => server.frames.length === 1, 'the other frame');
       assert.equal(server.frames[0]?.connection, second.serverId);
-      await world.until(() => budget.usedBytes === 0, 'the budget to be free');
+      await world.until(() => budget.usedBytes === 0, 'the budget to be released');
     }));
 }
 
 function crowdSuite(name: string, factory: NetworkFactory): void {
-  test(`${name} network: hundreds of slow connections with large frames all get through, beside quick ones`, (context) =>
+  test(`${name} network: hundreds of slow connections deliver large frames without starving a fast connection`, (context) =>
     withNetwork(context, factory, async (world) => {
       const budget = { maxBytes: 12 << 20, usedBytes: 0 };
       const { server, client, clientId, serverId, listener } = await connectPair(world, {
@@ -198,7 +198,7 @@ function crowdSuite(name: string, factory: NetworkFactory): void {
       // The start of each frame is received regardless of the budget.
       const boundBytes = budget.maxBytes + count * 2 * (64 << 10) + (2 << 20);
       assert.ok(large.mostHeldBytes <= boundBytes, `${large.mostHeldBytes} bytes were held`);
-      await world.until(() => budget.usedBytes === 0, 'the budget to be free');
+      await world.until(() => budget.usedBytes === 0, 'the budget to be released');
     }));
 }
 

@@ -16,7 +16,7 @@ export function networkFramesSuite(name: string, factory: NetworkFactory): void 
 }
 
 function splitSuite(name: string, factory: NetworkFactory): void {
-  test(`${name} network: frames split at every byte come whole`, (context) =>
+  test(`${name} network: frames split at any byte are reassembled`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, clientId } = await connectPair(world);
       const frames = [pattern(9), Buffer.alloc(0), pattern(1, 1), pattern(13, 2)];
@@ -27,12 +27,12 @@ function splitSuite(name: string, factory: NetworkFactory): void {
         await world.pass(0.5);
         world.client.send(clientId, [stream.subarray(cut)]);
         expected += frames.length;
-        await world.until(() => server.frames.length === expected, `frames cut at ${cut}`);
+        await world.until(() => server.frames.length === expected, `frames split at ${cut}`);
       }
       server.received.forEach((bytes, i) => assert.deepEqual(bytes, frames[i % frames.length]));
     }));
 
-  test(`${name} network: frames that come byte by byte come whole`, (context) =>
+  test(`${name} network: frames sent one byte at a time are reassembled`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, clientId } = await connectPair(world);
       const frames = [pattern(3), Buffer.alloc(0), pattern(20, 1)];
@@ -44,7 +44,7 @@ function splitSuite(name: string, factory: NetworkFactory): void {
       assert.deepEqual(server.received, frames);
     }));
 
-  test(`${name} network: frames of all sizes, sent in random pieces with random credits, come equal and in order`, (context) =>
+  test(`${name} network: frames of all sizes arrive intact and in order with random chunking and credits`, (context) =>
     withNetwork(context, factory, async (world) => {
       const random = new Random(4);
       const { server, client, serverId, clientId } = await connectPair(world, { serverCredits: 0 });
@@ -64,7 +64,7 @@ function splitSuite(name: string, factory: NetworkFactory): void {
       server.received.forEach((bytes, i) => assert.ok(bytes.equals(frames[i] as Buffer), `frame ${i}`));
     }));
 
-  test(`${name} network: many small frames at once come as few tables, in order per connection`, (context) =>
+  test(`${name} network: a burst of small frames is delivered in order in few callbacks`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, clientId } = await connectPair(world);
       let tables = 0;
@@ -78,7 +78,7 @@ function splitSuite(name: string, factory: NetworkFactory): void {
 }
 
 function viewSuite(name: string, factory: NetworkFactory): void {
-  test(`${name} network: retained frames last, views that were kept do not`, (context) =>
+  test(`${name} network: retained frames stay valid after the callback, but views do not`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, clientId } = await connectPair(world);
       const frames = [pattern(50, 1), pattern(60, 2), pattern(400_000, 3), pattern(70, 4), pattern(80, 5)];
@@ -93,7 +93,11 @@ function viewSuite(name: string, factory: NetworkFactory): void {
           }
           const own = table.retain(i);
           kept.push(own);
-          assert.deepEqual(table.buffer(i).subarray(table.start(i), table.end(i)), own, 'fetched anew');
+          assert.deepEqual(
+            table.buffer(i).subarray(table.start(i), table.end(i)),
+            own,
+            'the table is still readable after retain',
+          );
         }
       };
       for (const frame of frames) world.client.send(clientId, [framed(frame)]);
@@ -106,7 +110,7 @@ function viewSuite(name: string, factory: NetworkFactory): void {
       assert.deepEqual(server.received.slice(0, 5), frames);
     }));
 
-  test(`${name} network: a retained large frame may be kept and changed`, (context) =>
+  test(`${name} network: the caller owns a retained large frame and may modify it`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, clientId } = await connectPair(world);
       const kept: Buffer[] = [];
@@ -127,7 +131,7 @@ function viewSuite(name: string, factory: NetworkFactory): void {
 }
 
 function recycleSuite(name: string, factory: NetworkFactory): void {
-  test(`${name} network: what is given back takes later frames, what is kept stays`, (context) =>
+  test(`${name} network: recycling buffers does not affect frames that are still retained`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, clientId } = await connectPair(world);
       const kept: { readonly bytes: Buffer; readonly expected: Buffer }[] = [];
@@ -137,7 +141,7 @@ function recycleSuite(name: string, factory: NetworkFactory): void {
         for (let i = 0; i < table.count; i++, seen++) {
           const expected = pattern(sizes[seen % sizes.length] as number, seen);
           const bytes = table.retain(i);
-          assert.ok(bytes.equals(expected), `frame ${seen} as it was sent`);
+          assert.ok(bytes.equals(expected), `frame ${seen} is intact`);
           if (seen % 5 === 0) kept.push({ bytes, expected });
           else world.server.recycle(bytes);
         }
@@ -147,13 +151,13 @@ function recycleSuite(name: string, factory: NetworkFactory): void {
         await world.until(() => seen === round + 1, 'a frame');
       }
       for (const { bytes, expected } of kept)
-        assert.ok(bytes.equals(expected), 'nobody else was given its memory');
+        assert.ok(bytes.equals(expected), 'the memory of a retained frame was not reused');
     }));
 }
 
 function boundSuite(name: string, factory: NetworkFactory): void {
   for (const sizeBytes of [-1, -(2 ** 31), 1001, 2 ** 31 - 1]) {
-    test(`${name} network: a frame of ${sizeBytes} bytes ends its connection and no other`, (context) =>
+    test(`${name} network: a frame size of ${sizeBytes} closes only the offending connection`, (context) =>
       withNetwork(context, factory, async (world) => {
         const serverLimits = limits({ maxFrameBytes: 1000 });
         const { server, client, serverId, clientId, listener } = await connectPair(world, { serverLimits });
@@ -165,7 +169,10 @@ function boundSuite(name: string, factory: NetworkFactory): void {
         });
         await world.until(() => server.opened.size === 2, 'the other connection');
         world.client.send(clientId, [framed(pattern(1000)), sizePrefix(sizeBytes), framed(pattern(5))]);
-        await world.until(() => server.closed.size === 1 && client.closed.size === 1, 'the end');
+        await world.until(
+          () => server.closed.size === 1 && client.closed.size === 1,
+          'the connection to close',
+        );
         assert.equal(server.closed.get(serverId)?.reason, 'frame-size');
         assert.match(server.closed.get(serverId)?.detail ?? '', new RegExp(String(sizeBytes)));
         assert.ok(client.closed.has(clientId));
@@ -174,32 +181,32 @@ function boundSuite(name: string, factory: NetworkFactory): void {
         assert.deepEqual(
           server.received,
           [pattern(1000), pattern(7)],
-          'the good frame before it was handed over',
+          'the preceding valid frame was delivered',
         );
       }));
   }
 
-  test(`${name} network: a bad size is found when it came in pieces`, (context) =>
+  test(`${name} network: an invalid size prefix is detected when it arrives byte by byte`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, serverId, clientId } = await connectPair(world);
       for (const byte of [0xff, 0xff, 0xff, 0xfe]) {
         world.client.send(clientId, [Buffer.from([byte])]);
         await world.pass(0.5);
       }
-      await world.until(() => server.closed.size === 1, 'the end');
+      await world.until(() => server.closed.size === 1, 'the connection to close');
       assert.equal(server.closed.get(serverId)?.reason, 'frame-size');
     }));
 
-  test(`${name} network: a size prefix takes no memory that has not arrived, but for a bound`, (context) =>
+  test(`${name} network: a large size prefix allocates only the received bytes plus a constant`, (context) =>
     withNetwork(context, factory, async (world) => {
       const serverLimits = limits({ maxFrameBytes: 2 ** 30, budget: { maxBytes: 2 ** 31, usedBytes: 0 } });
       const { server, clientId } = await connectPair(world, { serverLimits });
       const before = process.memoryUsage().arrayBuffers;
       world.client.send(clientId, [sizePrefix(2 ** 30), pattern(100_000)]);
-      await world.until(() => serverLimits.budget.usedBytes >= 100_000, 'the bytes');
+      await world.until(() => serverLimits.budget.usedBytes >= 100_000, 'the bytes to arrive');
       await world.pass(5);
       const { usedBytes } = serverLimits.budget;
-      assert.ok(usedBytes <= 100_000 + 2 * 1024 * 1024, `${usedBytes} bytes are counted`);
+      assert.ok(usedBytes <= 100_000 + 2 * 1024 * 1024, `${usedBytes} bytes are charged to the budget`);
       const grown = process.memoryUsage().arrayBuffers - before;
       assert.ok(grown < 8 * 1024 * 1024, `${grown} bytes were allocated`);
       assert.equal(server.frames.length, 0);

@@ -12,7 +12,7 @@ export function networkLifeSuite(name: string, factory: NetworkFactory): void {
 }
 
 function listenSuite(name: string, factory: NetworkFactory): void {
-  test(`${name} network: a port in use is refused at once, with what the user can do`, (context) =>
+  test(`${name} network: listening on a port in use throws an error that names the address`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { listener } = await connectPair(world);
       assert.ok(listener.port > 0);
@@ -32,7 +32,7 @@ function listenSuite(name: string, factory: NetworkFactory): void {
       );
     }));
 
-  test(`${name} network: a closed listener takes no more connections and leaves those it has`, (context) =>
+  test(`${name} network: a closed listener refuses new connections and keeps existing connections open`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { listener, server, client, clientId } = await connectPair(world);
       listener.close();
@@ -44,7 +44,7 @@ function listenSuite(name: string, factory: NetworkFactory): void {
         limits: limits(),
         handler: client,
       });
-      await world.until(() => client.closed.has(refused), 'the refusal');
+      await world.until(() => client.closed.has(refused), 'the connection to be refused');
       assert.equal(client.closed.get(refused)?.reason, 'connect');
       world.client.send(clientId, [framed(pattern(5))]);
       await world.until(() => server.frames.length === 1, 'a frame');
@@ -52,7 +52,7 @@ function listenSuite(name: string, factory: NetworkFactory): void {
       assert.equal(world.server.listen(again).port, listener.port, 'the port is free again');
     }));
 
-  test(`${name} network: a listener that does not accept closes connections or leaves them waiting`, (context) =>
+  test(`${name} network: a paused listener closes or queues new connections`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { listener, server, client, clientId } = await connectPair(world);
       const connect = () =>
@@ -62,7 +62,7 @@ function listenSuite(name: string, factory: NetworkFactory): void {
       await world.pass(20);
       assert.equal(server.opened.size, 1);
       world.client.send(clientId, [framed(pattern(5))]);
-      await world.until(() => server.frames.length === 1, 'a frame of the connection that is there');
+      await world.until(() => server.frames.length === 1, 'a frame on the existing connection');
       server.outside(() => listener.setAccepting(true));
       if (client.closed.has(second)) connect();
       await world.until(() => server.opened.size === 2, 'another connection');
@@ -70,7 +70,7 @@ function listenSuite(name: string, factory: NetworkFactory): void {
 }
 
 function connectSuite(name: string, factory: NetworkFactory): void {
-  test(`${name} network: both ends are told of each other, and ids are never used again`, (context) =>
+  test(`${name} network: both ends learn the peer's address, and connection IDs are never reused`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, client, clientId, serverId, listener } = await connectPair(world);
       assert.equal(client.opened.get(clientId)?.port, listener.port);
@@ -88,11 +88,11 @@ function connectSuite(name: string, factory: NetworkFactory): void {
         seen.add(id);
         await world.until(() => client.opened.has(id), 'a connection');
         world.client.close(id, 'now');
-        await world.until(() => client.closed.has(id), 'its end');
+        await world.until(() => client.closed.has(id), 'the connection to close');
       }
     }));
 
-  test(`${name} network: an outgoing connection that cannot be made is closed in a later turn, without an open`, (context) =>
+  test(`${name} network: a failed connect is reported asynchronously as a close without an open`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { listener, client } = await connectPair(world);
       listener.close();
@@ -107,7 +107,7 @@ function connectSuite(name: string, factory: NetworkFactory): void {
       assert.ok(!client.opened.has(id));
     }));
 
-  test(`${name} network: closing before an outgoing connection stands is heard of once`, (context) =>
+  test(`${name} network: closing a connection before it is established reports a single close`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { listener, client } = await connectPair(world);
       const id = world.client.connect({
@@ -117,7 +117,7 @@ function connectSuite(name: string, factory: NetworkFactory): void {
         handler: client,
       });
       client.outside(() => world.client.close(id, 'now'));
-      await world.until(() => client.closed.has(id), 'the end');
+      await world.until(() => client.closed.has(id), 'the connection to close');
       await world.pass(5);
       assert.equal(client.closed.get(id)?.reason, 'local');
       assert.ok(!client.opened.has(id));
@@ -125,7 +125,7 @@ function connectSuite(name: string, factory: NetworkFactory): void {
 }
 
 function closeSuite(name: string, factory: NetworkFactory): void {
-  test(`${name} network: closing at once ends both sides, once and in a later turn`, (context) =>
+  test(`${name} network: an immediate close is reported once, asynchronously, at both ends`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, client, serverId, clientId } = await connectPair(world);
       server.outside(() => {
@@ -133,7 +133,7 @@ function closeSuite(name: string, factory: NetworkFactory): void {
         world.server.close(serverId, 'now');
       });
       assert.equal(server.closed.size, 0);
-      await world.until(() => server.closed.size === 1 && client.closed.size === 1, 'both ends');
+      await world.until(() => server.closed.size === 1 && client.closed.size === 1, 'both ends to close');
       assert.equal(server.closed.get(serverId)?.reason, 'local');
       assert.ok(['peer', 'reset'].includes(client.closed.get(clientId)?.reason ?? ''));
       world.server.setCredits(serverId, 5);
@@ -141,7 +141,7 @@ function closeSuite(name: string, factory: NetworkFactory): void {
       await world.pass(3);
     }));
 
-  test(`${name} network: closing after a drain sends everything first`, (context) =>
+  test(`${name} network: a draining close sends all queued data first`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, client, serverId, clientId } = await connectPair(world, { clientCredits: 0 });
       const frames = Array.from({ length: 12 }, (_, i) => pattern(1_000_000, i));
@@ -149,19 +149,19 @@ function closeSuite(name: string, factory: NetworkFactory): void {
       server.outside(() => world.server.close(serverId, 'drain'));
       await world.pass(5);
       client.give(clientId, 100);
-      await world.until(() => client.closed.size === 1 && server.closed.size === 1, 'both ends');
+      await world.until(() => client.closed.size === 1 && server.closed.size === 1, 'both ends to close');
       assert.equal(client.frames.length, 12);
       client.received.forEach((bytes, i) => assert.ok(bytes.equals(frames[i] as Buffer)));
       assert.equal(server.closed.get(serverId)?.reason, 'local');
       assert.equal(client.closed.get(clientId)?.reason, 'peer');
     }));
 
-  test(`${name} network: after it was closed a connection hands over nothing`, (context) =>
+  test(`${name} network: a closed connection delivers no more frames`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, serverId, clientId } = await connectPair(world);
       server.onTable = () => world.server.close(serverId, 'now');
       world.client.send(clientId, [framed(pattern(10)), framed(pattern(20))]);
-      await world.until(() => server.closed.size === 1, 'the end');
+      await world.until(() => server.closed.size === 1, 'the connection to close');
       await world.pass(3);
       assert.ok(server.frames.length <= 2);
       const before = server.frames.length;
@@ -170,19 +170,19 @@ function closeSuite(name: string, factory: NetworkFactory): void {
       assert.equal(server.frames.length, before);
     }));
 
-  test(`${name} network: shutting down ends listeners and connections, and says when`, (context) =>
+  test(`${name} network: shutdown closes listeners and connections before it calls back`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, client, serverId, clientId } = await connectPair(world);
       await called<null>(world, (done) => world.server.shutdown(() => done(null)));
       assert.equal(server.closed.get(serverId)?.reason, 'local');
       if (world.client !== world.server) {
-        await world.until(() => client.closed.has(clientId), 'the other end');
+        await world.until(() => client.closed.has(clientId), 'the peer to close');
       }
     }));
 }
 
 function idleSuite(name: string, factory: NetworkFactory): void {
-  test(`${name} network: whoever takes nothing of what is sent is idle, and can be cut while it drains`, (context) =>
+  test(`${name} network: a connection whose peer does not read is idle and can be closed while draining`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, client, serverId, clientId } = await connectPair(world, { clientCredits: 0 });
       for (let i = 0; i < 24; i++) world.server.send(serverId, [framed(pattern(1 << 20, i))]);
@@ -193,9 +193,9 @@ function idleSuite(name: string, factory: NetworkFactory): void {
       assert.equal(server.closed.size, 0);
       client.give(clientId, 12);
       await world.until(() => client.frames.length === 12, 'half of the frames');
-      await world.until(() => world.server.idleMs(serverId) < 200, 'it took something');
+      await world.until(() => world.server.idleMs(serverId) < 200, 'the peer to read some data');
       server.outside(() => world.server.close(serverId, 'now'));
-      await world.until(() => server.closed.size === 1, 'the end');
+      await world.until(() => server.closed.size === 1, 'the connection to close');
       assert.equal(server.closed.get(serverId)?.reason, 'local');
       assert.equal(world.server.idleMs(serverId), 0);
     }));
