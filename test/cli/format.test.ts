@@ -73,7 +73,7 @@ test('a node starts from directories formatted with --standalone', async (t) => 
   const before = readFileSync(join(data, 'a', 'meta.properties'), 'utf8');
   const again = await format('-t', CLUSTER_ID, '-s');
   assert.deepEqual([again.code, again.stdout], [1, '']);
-  assert.match(again.stderr, /^odradek: .*data\/a is formatted already: .* --ignore-formatted\n$/);
+  assert.match(again.stderr, /^odradek: .*data\/a is already formatted: .* --ignore-formatted to skip .*\n$/);
   const ignored = await format('-t', CLUSTER_ID, '-s', '-g');
   assert.match(
     ignored.stdout,
@@ -82,7 +82,10 @@ test('a node starts from directories formatted with --standalone', async (t) => 
   assert.equal(readFileSync(join(data, 'a', 'meta.properties'), 'utf8'), before);
   const other = await format('-t', 'another', '-s', '-g');
   assert.equal(other.code, 1);
-  assert.match(other.stderr, /belongs to cluster 4L6g3nShT-eMCtK--X86sw by its meta.properties, not another/);
+  assert.match(
+    other.stderr,
+    /belongs to cluster 4L6g3nShT-eMCtK--X86sw according to its meta.properties, not another/,
+  );
 });
 
 test('an invalid command line or config exits with status 2 and writes nothing', async (t) => {

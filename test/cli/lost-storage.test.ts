@@ -10,7 +10,7 @@ import { temporaryDirectory } from '../harness/temporary.ts';
 
 const END_TIMEOUT_MS = 20_000;
 
-expectErrors(/look for \S+: ENOENT/);
+expectErrors(/(?:find|access) \S+: ENOENT/);
 
 test('the process logs the reason and exits with status 1 when its data directory is removed', async (t) => {
   const directory = temporaryDirectory('lost');

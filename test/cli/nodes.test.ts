@@ -173,7 +173,7 @@ test('one signal shuts down all nodes cleanly, and a restart keeps their data', 
   assert.deepEqual(await cluster.process.waitEnd(10_000), { code: 0, signal: null });
   assert.deepEqual(await start('--nodes', '5', '--port', '0'), [
     1,
-    'odradek: DIR holds a cluster of 3 nodes, not 5: start 3 nodes, or choose another data directory',
+    'odradek: DIR contains a cluster of 3 nodes, not 5: start 3 nodes, or choose another data directory',
   ]);
   assert.deepEqual(await start('--port', '0'), [
     1,

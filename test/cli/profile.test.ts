@@ -104,7 +104,7 @@ test("the current profile's security settings apply only to its own bootstrap se
   const { bootstrap } = target.process;
   await call(['profile', 'create', 'secure', '-b', bootstrap, '-c', 'security.protocol=SSL']);
   const list = ['topics', 'list'];
-  const refused = /^1 odradek: cannot connect to .* in the TLS handshake; is this a PLAINTEXT listener\?/;
+  const refused = /^1 odradek: cannot connect to .* during the TLS handshake; is this a PLAINTEXT listener\?/;
   assert.match(await call(list), refused);
   assert.match(await call([...list, '--profile', 'secure', '-b', bootstrap]), refused);
   assert.match(await call([...list, '-b', bootstrap]), /^0 /);

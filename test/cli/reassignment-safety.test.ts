@@ -31,7 +31,7 @@ test('reassign cancels nothing in a dry run, waits for an earlier reassignment, 
   await untilHolds(async () => assert.equal(await throttleOf(cli, 'broker', '3'), 'leader 70000000'));
   assert.match(
     (await cli.call(['topics', 'reassign', '--status'])).stderr,
-    /set elsewhere; --remove-throttle/,
+    /this command did not set\. Use --remove-throttle/,
   );
   assert.equal(await throttleOf(cli, 'broker', '3'), 'leader 70000000');
 
@@ -75,6 +75,6 @@ test('reassign fails if the reassignment it is waiting for is canceled', async (
   await untilHolds(async () => assert.match(await cli.text(['topics', 'reassign', '--status']), /^orders/m));
   await cli.text(['topics', 'reassign', '--cancel']);
   const { code, stderr } = await waiting;
-  assert.match(stderr, /the reassignment of orders:0 was cancelled or replaced/);
+  assert.match(stderr, /the reassignment of orders:0 was canceled or replaced/);
   assert.equal(code, 1);
 });

@@ -52,7 +52,7 @@ async function check(
   });
   // Drop the expected warnings. These configs have open listeners and unformatted directories.
   const stderr = result.stderr.replaceAll(
-    /^odradek: \S+ (lets everyone in|is not formatted: run) .*\n/gm,
+    /^odradek: \S+ (accepts unauthenticated connections|is not formatted: run) .*\n/gm,
     '',
   );
   return { ...result, stderr, directory: directory.path };
@@ -146,7 +146,7 @@ test('--check reports everything that would prevent startup', async (t) => {
   assert.deepEqual([code, stdout], [2, '']);
   for (const problem of [
     /belongs to node 7/,
-    /missing\.p12 cannot be read/,
+    /Cannot read \S*missing\.p12/,
     /unclosed group/,
     /JAAS file missing\.conf/,
     /policy would not be enforced/,

@@ -21,7 +21,7 @@ test('deleting a topic on a terminal proceeds only if the user confirms', async 
   for (const answer of ['n\n', '\n', 'yesterday\n']) {
     assert.match(
       await type(answer),
-      /Delete topic asked with all its records\? \[y\/N\] [^]*Nothing was done\./,
+      /Delete topic asked and all its records\? \[y\/N\] [^]*Canceled\. No changes were made\./,
     );
     assert.match(await cli.text(['topics', 'list']), /^asked/m);
   }

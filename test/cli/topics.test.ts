@@ -23,7 +23,7 @@ test('an unreachable broker is reported immediately, with a hint', async () => {
   assert.equal(code, 1);
   assert.match(
     stderr,
-    /^odradek: no connection to 127\.0\.0\.1:\d+: .*ECONNREFUSED; .*--bootstrap-server\n$/,
+    /^odradek: cannot connect to 127\.0\.0\.1:\d+: .*ECONNREFUSED; .*--bootstrap-server to connect to .*\n$/,
   );
 });
 

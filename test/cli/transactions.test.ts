@@ -43,10 +43,10 @@ test('odradek transactions lists and describes transactions, and finds and abort
   assert.equal(((await cli.json(['transactions', 'list', '--match', 'lo.*'])) as object[]).length, 1);
   const [wrong, unknown] = [
     await cli.call(['transactions', 'list', '--state', 'Asleep']),
-    await cli.call(['transactions', 'describe', 'nobody']),
+    await cli.call(['transactions', 'describe', 'unknown-id']),
   ];
   assert.deepEqual([wrong.code, unknown.code], [2, 1]);
-  assert.match(unknown.stderr, /nobody/);
+  assert.match(unknown.stderr, /unknown-id/);
 
   const { body: metrics } = await world.http(bench.broker, '/metrics');
   assert.match(metrics, /^odradek_transactional_ids 2$/m);
@@ -65,7 +65,10 @@ test('odradek transactions lists and describes transactions, and finds and abort
   ]);
   assert.equal(hanging.length, 1, 'the other transaction is known to its coordinator');
   const nowhere = await cli.call(['transactions', 'abort', 'bills:0', '7', '--yes']);
-  assert.match(nowhere.stderr, /no open transaction begins at offset 7 of bills:0: open ones begin at 0/);
+  assert.match(
+    nowhere.stderr,
+    /no open transaction starts at offset 7 of bills:0; open transactions start at 0/,
+  );
   assert.match(
     await cli.text(['transactions', 'abort', 'bills:0', '0', '--yes']),
     /^Aborted the transaction of producer \d+ in bills:0\.\n$/,

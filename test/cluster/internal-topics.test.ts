@@ -45,5 +45,5 @@ test('an internal topic with too few replicas is reported by the CLI, logged onc
   assert.match(await cli.text(['groups', 'describe', 'billing']), / orders /);
 
   const refused = await cli.failure(['topics', 'reassign', '--internal', '--brokers', '1,2']);
-  assert.match(refused.stderr, /3 replicas of a partition cannot be on 2 brokers/);
+  assert.match(refused.stderr, /cannot place 3 replicas per partition on 2 brokers/);
 });

@@ -134,7 +134,7 @@ function openSuite(name: string, factory: DiskFactory): void {
       disk.open(path, 'read-write').close();
       assert.throws(() => disk.open(`${root}/missing/f`, 'create'), { code: 'ENOENT' });
       const reader = disk.open(path, 'read');
-      assert.throws(() => reader.append([Buffer.from('x')], () => {}), /reading only/);
+      assert.throws(() => reader.append([Buffer.from('x')], () => {}), /read-only/);
     }));
 
   test(`${name} disk: a reopened file keeps its content and size`, (context) =>
@@ -171,7 +171,7 @@ function openSuite(name: string, factory: DiskFactory): void {
       file.write(4, Buffer.from('abc'));
       assert.equal(contentOf(file).toString('latin1'), '\0\0\0\0abc\0\0\0');
       assert.equal(file.sizeBytes, 10);
-      assert.throws(() => file.write(8, Buffer.from('abc')), /inside the file/);
+      assert.throws(() => file.write(8, Buffer.from('abc')), /outside the file/);
     }));
 
   test(`${name} disk: truncate shrinks or zero-extends a file, and appends continue at the new end`, (context) =>

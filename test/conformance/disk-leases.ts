@@ -23,7 +23,7 @@ function lifeSuite(name: string, factory: DiskFactory): void {
       assert.deepEqual(target.subarray(2, 7), pattern(1000).subarray(140, 145));
       assert.equal(target[7], 0xee);
       assert.throws(() => range.read(target, 0, 45, 6), /past the end/);
-      assert.throws(() => file.lease(990, 11), /inside the file/);
+      assert.throws(() => file.lease(990, 11), /past the end of the file/);
       range.release();
     }));
 
