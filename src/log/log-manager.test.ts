@@ -62,7 +62,10 @@ suite('log directories', () => {
     const [held] = openDirectories(harness, { paths: ['/b'] }).directories;
     const refused = openDirectories(harness);
     assert.equal(refused.error?.code, 'DIRECTORY_LOCKED');
-    assert.match(refused.error?.message ?? '', /\/b is in use by another broker \(.*holds it/);
+    assert.match(
+      refused.error?.message ?? '',
+      /\/b is in use by another broker \(.*locked by another broker/,
+    );
     held?.release();
     assert.equal(openDirectories(harness).error, null);
   });
