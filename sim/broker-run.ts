@@ -93,7 +93,7 @@ export class BrokerRun {
     // Most runs delay faults until there is data to lose. Runs with a crash point always do, and count events
     // from there.
     if (crashAt !== undefined || this.#random.chance(CALM_BEGINNING))
-      await this.#drive(() => this.#topics.every(({ state }) => state === 'there'));
+      await this.#drive(() => this.#topics.every(({ state }) => state === 'active'));
     this.#planFaults();
     const end = clock.eventsRun + events;
     await this.#drive(() => clock.eventsRun >= end);
@@ -157,8 +157,8 @@ export class BrokerRun {
 
   #remakeTopic(): void {
     const topic = this.#random.pick(this.#topics);
-    if (topic.state !== 'there' || this.#surveying) return;
-    topic.state = 'going';
+    if (topic.state !== 'active' || this.#surveying) return;
+    topic.state = 'deleting';
     this.#world.note(`deleting ${topic.plan.name}`);
     const { clock } = this.#world;
     const remove = (): void => {
@@ -302,9 +302,9 @@ export class BrokerRun {
   #surveyAll(): void {
     const survey = ++this.#survey;
     // Topics that were being deleted are no longer checked.
-    for (const topic of this.#topics) if (topic.state === 'going') topic.leave();
+    for (const topic of this.#topics) if (topic.state === 'deleting') topic.leave();
     const left = this.#topics
-      .filter(({ state }) => state === 'there')
+      .filter(({ state }) => state === 'active')
       .flatMap((topic) =>
         Array.from({ length: topic.plan.partitions }, (_, partition) => ({ topic, partition })),
       );
@@ -317,7 +317,12 @@ export class BrokerRun {
       const { topic, partition } = at;
       this.#admin.endOffset(topic.plan.name, partition, (end) => {
         if (survey !== this.#survey) return;
-        this.#world.emit({ kind: 'cut', partition: `${topic.label}-${partition}`, end, cause: 'power' });
+        this.#world.emit({
+          kind: 'truncated',
+          partition: `${topic.label}-${partition}`,
+          end,
+          cause: 'power',
+        });
         for (const reader of topic.readers) if (reader.plan.partition === partition) reader.rewind(end);
         next();
       });

@@ -52,13 +52,13 @@ export type SimulationEvent =
   | { readonly kind: 'unsound'; readonly partition: PartitionName; readonly detail: string }
   /** The log now ends at `end`, after a power loss or a follower truncation. */
   | {
-      readonly kind: 'cut';
+      readonly kind: 'truncated';
       readonly partition: PartitionName;
       readonly end: number;
       readonly cause: 'power' | 'truncation';
     }
   /** A client is about to request deletion of the records below `offset`. */
-  | { readonly kind: 'asked-to-delete'; readonly partition: PartitionName; readonly offset: number }
+  | { readonly kind: 'delete-requested'; readonly partition: PartitionName; readonly offset: number }
   /** The broker acknowledged deletion of the records below `lowWatermark`. */
   | {
       readonly kind: 'deleted';
@@ -71,7 +71,7 @@ export type SimulationEvent =
    * is null if the response did not include it.
    */
   | {
-      readonly kind: 'told-start';
+      readonly kind: 'log-start';
       readonly partition: PartitionName;
       readonly start: number;
       readonly ends: number | null;

@@ -47,7 +47,7 @@ suite('LogCheck', () => {
       check.injected('storage');
       check.logger().error('A request handler failed', { error });
     });
-    assert.match(failure, /no injected fault explains/);
+    assert.match(failure, /explained by an injected fault/);
   });
 
   test('a logged error is accepted only if a matching fault was injected on that node', () => {
@@ -62,11 +62,11 @@ suite('LogCheck', () => {
     );
     assert.match(
       logAfter(() => undefined),
-      /no injected fault explains/,
+      /explained by an injected fault/,
     );
     assert.match(
       logAfter((check) => check.injected('corruption')),
-      /no injected fault explains/,
+      /explained by an injected fault/,
     );
   });
 
@@ -77,7 +77,7 @@ suite('LogCheck', () => {
         check.logger().error(message, { event });
       });
     assert.equal(failureOf('Any text', 'replica.unrepairable'), 'none');
-    assert.match(failureOf('A corrupt batch', 'request.handler_failed'), /no injected fault explains/);
+    assert.match(failureOf('A corrupt batch', 'request.handler_failed'), /explained by an injected fault/);
   });
 
   test('a storage fault does not explain errors after a restart on a healthy disk', () => {
@@ -86,6 +86,6 @@ suite('LogCheck', () => {
       check.restart(false);
       check.logger().error('Write failed', EIO);
     });
-    assert.match(failure, /no injected fault explains/);
+    assert.match(failure, /explained by an injected fault/);
   });
 });

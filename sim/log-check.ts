@@ -35,10 +35,12 @@ const EXPLAINED_EVENTS: Readonly<Record<ErrorCause, readonly LogEvent[]>> = {
 
 /** For any other logged error or fatal error, the pattern that its details must match. */
 const EXPLAINED_DETAILS: Readonly<Record<ErrorCause, RegExp>> = {
-  storage: /\b(EIO|ENOSPC|EDQUOT|ENOENT|disk)\b|offline|log director|cannot be written/i,
+  storage:
+    /\b(EIO|ENOSPC|EDQUOT|ENOENT|disk)\b|offline|log director|cannot be written|cannot write the metadata log/i,
   corruption: /damaged|corrupt/i,
   'lost-writes': /records are missing|missing records/i,
-  'no-quorum': /quorum is unavailable|register this broker: (NOT_CONTROLLER|REQUEST_TIMED_OUT)/,
+  'no-quorum':
+    /quorum is unavailable|rejected this broker's registration: (NOT_CONTROLLER|REQUEST_TIMED_OUT)/,
 };
 
 /** Matches a logged exception that indicates a programming error. */

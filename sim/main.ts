@@ -22,33 +22,33 @@ import { REPLICATED_SCENARIOS } from './replication/replicated-scenarios.ts';
 import { SCENARIOS, type ScenarioName } from './scenario.ts';
 import { TRANSACTION_SCENARIO } from './transactions/transaction-scenario.ts';
 
-const HELP = `npm run sim -- [options]        (the quorum has its own: npm run sim:raft -- --help)
+const HELP = `npm run sim -- [options]        (for the Raft simulator, see npm run sim:raft -- --help)
 
-  --seed N        the seed to run, or the first of --seeds (default 1)
-  --seeds K       run K seeds (default 1)
-  --fresh         draw the first seed at random
-  --scenario S    ${SCENARIOS.join(', ')} (default: the seed picks one of these);
-                  ${GROUP_SCENARIOS.join(', ')} (groups: any of these);
-                  ${CLUSTER_SCENARIOS.join(', ')}: nodes that form a cluster;
-                  ${REPLICATION_SCENARIO}: clients of replicated partitions;
-                  ${REASSIGNMENT_SCENARIO}: the same while these move between brokers;
-                  ${DIRECTORY_SCENARIO}: the same on brokers with two log directories, of which one may fail;
-                  ${DAMAGE_SCENARIO}: the same while disks change bytes of records;
-                  ${TRANSACTION_SCENARIO}: transactions of such clients;
-                  ${AVAILABILITY_SCENARIO}: minutes with default timeouts and one fault at a time, with bounds on outages;
-                  ${DEFAULT_TIMEOUTS_SCENARIO}: minutes with default timeouts and overlapping faults
-  --nodes N       nodes of the cluster (default 5); brokers of these last seven, at least ${REPLICATION_FACTOR} (default: the seed picks)
-  --events N      events before everything heals (default 2000; 12000 of a cluster; 8000 with replicated partitions; 25000 with default timeouts; 400 with --exhaustive)
-  --jobs N        processes that share the seeds (default 1)
-  --exhaustive    run each seed again and again, with a crash at every operation of its disk (default scenarios: segments and topics)
-  --part I/N      with --exhaustive, every N-th of the operations, from the I-th on (default 1/1)
-  --crash-at N    with a crash at the N-th operation of its disk, and no other trouble
+  --seed N        seed to run, or the first seed with --seeds (default 1)
+  --seeds K       run K consecutive seeds (default 1)
+  --fresh         pick the first seed at random
+  --scenario S    ${SCENARIOS.join(', ')}: a single broker (default: chosen by the seed);
+                  ${GROUP_SCENARIOS.join(', ')}: consumer groups ("groups" picks one of the others);
+                  ${CLUSTER_SCENARIOS.join(', ')}: cluster metadata;
+                  ${REPLICATION_SCENARIO}: producers and consumers on replicated partitions;
+                  ${REASSIGNMENT_SCENARIO}: replication with partition reassignments;
+                  ${DIRECTORY_SCENARIO}: replication with two log directories per broker, one of which may fail;
+                  ${DAMAGE_SCENARIO}: replication with on-disk record corruption;
+                  ${TRANSACTION_SCENARIO}: transactions on replicated partitions;
+                  ${AVAILABILITY_SCENARIO}: long runs with default timeouts, one fault at a time and bounded outages;
+                  ${DEFAULT_TIMEOUTS_SCENARIO}: long runs with default timeouts and overlapping faults
+  --nodes N       cluster size (default 5); in the last seven scenarios, the number of brokers (at least ${REPLICATION_FACTOR}; default: chosen by the seed)
+  --events N      events to run before healing all faults (default 2000; 12000 for clusters; 8000 with replicated partitions; 25000 with default timeouts; 400 with --exhaustive)
+  --jobs N        spread the seeds over N processes (default 1)
+  --exhaustive    rerun each seed with a crash at every disk operation (default scenarios: segments and topics)
+  --part I/N      with --exhaustive, crash only at every N-th operation, starting with the I-th (default 1/1)
+  --crash-at N    crash at the N-th disk operation and inject no other faults
   --crash-kind K  kill (default) or power
-  --outside       ignore the broker's own invariants, caught assertions and error log
-  --trace         print every line of the trace; one seed only
-  --quiet         print failures and the end only
-  --bail          end at the first failing seed
-  --until TEXT    end at the first seed whose failure has TEXT in it
+  --outside       ignore the broker's internal invariants, caught assertions and error log
+  --trace         print the full trace (single seed only)
+  --quiet         print only failures and the summary
+  --bail          stop at the first failing seed
+  --until TEXT    stop at the first seed whose failure message contains TEXT
 `;
 
 /** Scenarios whose nodes are brokers with replicated partitions. */

@@ -67,8 +67,8 @@ export class SimulatedNode {
   #clock: HostClock | null = null;
   #network: VirtualNetwork | null = null;
   #broker: Broker | null = null;
-  /** `changing` means that the broker is starting up or shutting down. */
-  state: 'down' | 'changing' | 'up' = 'down';
+  /** `transitioning` means that the broker is starting up or shutting down. */
+  state: 'down' | 'transitioning' | 'up' = 'down';
   /**
    * Whether the current process has seen a disk fault, so it may be partly offline and its shutdown may be
    * unclean. Set by the scenario.
@@ -122,7 +122,7 @@ export class SimulatedNode {
    * @param done receives null once the broker is serving, or the startup error
    */
   start(done: (error: Error | null) => void): void {
-    this.state = 'changing';
+    this.state = 'transitioning';
     const clock = this.#machineClock.forHost();
     this.#clock = clock;
     this.#network = this.#internet.host(this.host, { clock: this.#machineClock });
@@ -182,7 +182,7 @@ export class SimulatedNode {
     const { broker } = this;
     const clock = this.#clock;
     if (broker === null || clock === null) throw new Error('cannot stop a broker that is not up');
-    this.state = 'changing';
+    this.state = 'transitioning';
     this.#world.note(`${this.host} shutting down`);
     broker.close().then(
       () =>
@@ -246,7 +246,7 @@ export class SimulatedNode {
         this.#plan.onLine?.(line);
         // Ignore lines caused by `MachineDown`: a real process would have died before logging them.
         if (this.fell === null) this.logCheck.check(line);
-        if (this.leftClean && this.state === 'changing' && isRecovery(line))
+        if (this.leftClean && this.state === 'transitioning' && isRecovery(line))
           this.#world.fail(new Violation('no recovery is needed after a clean shutdown', line));
       },
       wallMs: () => clock.wallMs(),

@@ -91,10 +91,10 @@ export interface ChoresPlan {
 export type DiskTrouble = (typeof SHORTAGES)[number] | (typeof BREAKING)[number];
 
 /** Out-of-space errors and failed appends, which the broker rolls back. */
-export const SHORTAGES = ['full', 'no-room', 'quota', 'append'] as const;
+export const SHORTAGES = ['full', 'no-space', 'quota', 'append'] as const;
 
 /** Failures that cannot be rolled back or that leave the disk state unknown. */
-export const BREAKING = ['flush', 'cut', 'files', 'small-files', 'metadata', 'reads'] as const;
+export const BREAKING = ['flush', 'rollback', 'files', 'file-replace', 'metadata', 'reads'] as const;
 
 /** Overrides for runs with an explicit crash point. Only clean shutdowns and topic recreation remain. */
 export const NO_TROUBLE: Partial<FaultPlan> = {

@@ -17,7 +17,7 @@ export const PRODUCERS_BETWEEN_INCARNATIONS = 1_000;
  */
 export class TopicRun {
   readonly plan: TopicPlan;
-  state: 'making' | 'there' | 'going' = 'making';
+  state: 'creating' | 'active' | 'deleting' = 'creating';
   producers: ProducerActor[] = [];
   readers: ReaderActor[] = [];
   deleters: DeleterActor[] = [];
@@ -41,12 +41,12 @@ export class TopicRun {
 
   /** Whether the topic exists and all its producers have finished. */
   get drained(): boolean {
-    return this.state === 'there' && this.producers.every(({ drained }) => drained);
+    return this.state === 'active' && this.producers.every(({ drained }) => drained);
   }
 
   /** Starts the actors once the topic exists. */
   made(topicId: string): void {
-    this.state = 'there';
+    this.state = 'active';
     const { name, durable } = this.plan;
     const facts = { durable, topicId, label: this.label };
     const before = this.#incarnation * PRODUCERS_BETWEEN_INCARNATIONS;
@@ -81,7 +81,7 @@ export class TopicRun {
   /** Stops the actors. The next `onCreated` call starts a new incarnation. */
   gone(): void {
     this.leave();
-    this.state = 'making';
+    this.state = 'creating';
     this.#incarnation++;
     this.#world.note(`${this.plan.name} deleted`);
   }

@@ -16,18 +16,18 @@ const TOPICS = `${DATA_DIRECTORY}/topic-`;
  * The operations that fail for each kind of fault. `full` is simulated through the disk's capacity instead.
  */
 const FAULTS: Record<Exclude<DiskTrouble, 'full'>, readonly DiskFault[]> = {
-  'no-room': [{ operation: 'append', pathPrefix: TOPICS, code: 'ENOSPC' }],
+  'no-space': [{ operation: 'append', pathPrefix: TOPICS, code: 'ENOSPC' }],
   quota: [{ operation: 'append', pathPrefix: TOPICS, code: 'EDQUOT', probability: 0.3 }],
   append: [{ operation: 'append', pathPrefix: TOPICS, probability: 0.5 }],
   flush: [{ operation: 'flush', pathPrefix: TOPICS, probability: 0.5, times: 1 }],
-  cut: [
+  rollback: [
     { operation: 'append', pathPrefix: TOPICS, probability: 0.3 },
     { operation: 'cut', pathPrefix: TOPICS },
   ],
   files: [
     { operation: ['open', 'rename', 'remove', 'truncate', 'write'], pathPrefix: TOPICS, probability: 0.3 },
   ],
-  'small-files': [{ operation: ['rename', 'flushDirectory'], pathPrefix: DATA_DIRECTORY, probability: 0.3 }],
+  'file-replace': [{ operation: ['rename', 'flushDirectory'], pathPrefix: DATA_DIRECTORY, probability: 0.3 }],
   metadata: [
     {
       operation: ['append', 'flush'],
@@ -84,7 +84,7 @@ export function troubleNetwork(
 ): void {
   const { clock } = world;
   const endMs = clock.monotonicMs() + random.below(NETWORK_TROUBLE_MS);
-  const kind = random.pick(['slow', 'mute', 'deaf', 'apart', 'reset'] as const);
+  const kind = random.pick(['slow', 'block-requests', 'block-responses', 'partition', 'reset'] as const);
   const { host: broker } = BROKER_ADDRESS;
   const host = hosts.length === 0 ? null : random.pick(hosts);
   world.note(`network fault: ${kind} ${kind === 'slow' ? 'all' : host}`);
@@ -100,8 +100,8 @@ export function troubleNetwork(
     internet.dropConnections(host, broker);
     return;
   }
-  if (kind === 'mute') internet.block(host, broker, 'one-way');
-  else if (kind === 'deaf') internet.block(broker, host, 'one-way');
+  if (kind === 'block-requests') internet.block(host, broker, 'one-way');
+  else if (kind === 'block-responses') internet.block(broker, host, 'one-way');
   else internet.block(host, broker);
   clock.schedule(endMs, () => internet.heal(host, broker));
 }

@@ -166,13 +166,13 @@ function describe(event: SimulationEvent): string {
       return `abandoned ${event.partition} ${recordKey(event.record)}`;
     case 'unsound':
       return `invalid read from ${event.partition}: ${event.detail}`;
-    case 'cut':
+    case 'truncated':
       return `${event.partition} truncated to ${event.end} (${event.cause})`;
-    case 'asked-to-delete':
+    case 'delete-requested':
       return `requested deletion of ${event.partition} below ${event.offset}`;
     case 'deleted':
       return `deleted ${event.partition} below ${event.lowWatermark}`;
-    case 'told-start':
+    case 'log-start':
       return `log start offset of ${event.partition} is ${event.start}`;
     case 'audit':
       return `audit ${event.partition} from ${event.start}: ${event.records.length} records ${event.records.map(({ offset, record }) => `${offset}=${recordKey(record)}`).join(' ')}`;

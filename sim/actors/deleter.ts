@@ -82,7 +82,7 @@ export class DeleterActor {
 
   #delete(offset: number, end: number): void {
     const partition = `${this.#topic.label}-${this.#plan.partition}`;
-    this.#world.emit({ kind: 'asked-to-delete', partition, offset });
+    this.#world.emit({ kind: 'delete-requested', partition, offset });
     const request = {
       timeoutMs: 1_000,
       topics: [{ name: this.#plan.topic, partitions: [{ partitionIndex: this.#plan.partition, offset }] }],

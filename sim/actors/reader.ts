@@ -98,7 +98,7 @@ export class ReaderActor {
     const found = response.responses[0]?.partitions[0];
     if (found === undefined || found.errorCode !== ErrorCode.NONE || found.logStartOffset < 0) return;
     this.#world.emit({
-      kind: 'told-start',
+      kind: 'log-start',
       partition: this.#name,
       start: found.logStartOffset,
       ends: found.highWatermark,
@@ -124,7 +124,7 @@ export class ReaderActor {
         const found = response?.topics[0]?.partitions[0];
         if (found?.errorCode === ErrorCode.NONE) {
           this.#world.emit({
-            kind: 'told-start',
+            kind: 'log-start',
             partition: this.#name,
             start: found.offset,
             ends: null,

@@ -17,7 +17,7 @@ export class AcknowledgedIsKept implements Checker {
 
   on(event: SimulationEvent): void {
     if (event.kind === 'acknowledged') this.#of(event.partition).set(event.offset, event);
-    if (event.kind === 'cut') this.#cut(event.partition, event.end, event.cause);
+    if (event.kind === 'truncated') this.#cut(event.partition, event.end, event.cause);
     if (event.kind === 'audit') {
       const there = new Map(event.records.map(({ offset, record }) => [offset, recordKey(record)]));
       for (const [offset, { record }] of this.#of(event.partition)) {

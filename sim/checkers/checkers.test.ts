@@ -28,7 +28,7 @@ const observed = (offset: number, number: number, durable = false): SimulationEv
   durable,
 });
 const cut = (end: number, cause: 'power' | 'truncation' = 'power'): SimulationEvent => ({
-  kind: 'cut',
+  kind: 'truncated',
   partition,
   end,
   cause,
@@ -94,7 +94,7 @@ suite('record checkers', () => {
   });
 
   test('detect a log start offset that was not requested or is below an acknowledged deletion', () => {
-    const asked = (offset: number): SimulationEvent => ({ kind: 'asked-to-delete', partition, offset });
+    const asked = (offset: number): SimulationEvent => ({ kind: 'delete-requested', partition, offset });
     const deleted = (lowWatermark: number): SimulationEvent => ({
       kind: 'deleted',
       partition,
@@ -102,7 +102,7 @@ suite('record checkers', () => {
       atMs: 5,
     });
     const told = (start: number, ends: number | null = null, askedMs = 9): SimulationEvent => ({
-      kind: 'told-start',
+      kind: 'log-start',
       partition,
       start,
       ends,

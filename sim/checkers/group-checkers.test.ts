@@ -57,14 +57,14 @@ suite('partition ownership checker', () => {
     story.synced('b', 1, ['t-2']);
     assert.equal(story.broken, null);
     story.synced('c', 1, ['t-1']);
-    assert.match(story.broken ?? '', /has one owner/);
+    assert.match(story.broken ?? '', /has at most one owner/);
   });
 
   test('detects a new owner while the previous owner is guaranteed to be a member', () => {
     const story = new Story();
     story.synced('a', 1, ['t-0']);
     story.synced('b', 2, ['t-0']);
-    assert.match(story.broken ?? '', /has one owner/);
+    assert.match(story.broken ?? '', /has at most one owner/);
   });
 
   test('allows a new owner only after the previous owner revokes the partition or times out', () => {
@@ -75,7 +75,7 @@ suite('partition ownership checker', () => {
     story.synced('c', 3, ['t-0']);
     assert.equal(story.broken, null);
     story.synced('d', 4, ['t-1']);
-    assert.match(story.broken ?? '', /has one owner/);
+    assert.match(story.broken ?? '', /has at most one owner/);
   });
 
   test('allows a member whose session may have expired to lose its partitions before rejoining', () => {
@@ -95,10 +95,10 @@ suite('partition ownership checker', () => {
       story.world.clock.runFor(2_000);
       story.synced('b', 1, ['t-0']);
     }
-    assert.match(kept.broken ?? '', /has one owner/);
+    assert.match(kept.broken ?? '', /has at most one owner/);
     assert.equal(vanishing.broken, null);
     vanishing.synced('c', 1, ['t-0']);
-    assert.match(vanishing.broken ?? '', /has one owner/);
+    assert.match(vanishing.broken ?? '', /has at most one owner/);
   });
 
   test('ignores an assignment to a static member that was removed while the response was in flight', () => {
@@ -114,7 +114,7 @@ suite('partition ownership checker', () => {
     story.ledger.revoked('g', 'b', null);
     isTold(story.asks('a', 'sync', { instanceId: 'i', generation: 3 }), 3);
     isTold(story.asks('b', 'sync', { generation: 4 }), 4);
-    assert.match(story.broken ?? '', /has one owner/);
+    assert.match(story.broken ?? '', /has at most one owner/);
   });
 });
 
@@ -126,7 +126,7 @@ suite('group generation checker', () => {
     story.ledger.told(early, ErrorCode.NONE, { generation: 1 });
     assert.equal(story.broken, null);
     story.commits('1:x', ErrorCode.NONE, 1);
-    assert.match(story.broken ?? '', /never go back/);
+    assert.match(story.broken ?? '', /generations never decrease/);
   });
 
   test('allows the generation to reset when the group is deleted', () => {
@@ -136,7 +136,7 @@ suite('group generation checker', () => {
     story.synced('a', 1, []);
     assert.equal(story.broken, null);
     story.synced('a', 0, []);
-    assert.match(story.broken ?? '', /never go back/);
+    assert.match(story.broken ?? '', /generations never decrease/);
   });
 });
 
@@ -154,7 +154,7 @@ suite('member epoch checks', () => {
     beats(story, 'a', 1, 2);
     assert.equal(story.broken, null);
     beats(story, 'a', 2, 1);
-    assert.match(story.broken ?? '', /never go back/);
+    assert.match(story.broken ?? '', /generations never decrease/);
   });
 
   test('detect a joining member with an old epoch, unless the group had classic members', () => {
@@ -166,7 +166,7 @@ suite('member epoch checks', () => {
     const story = new Story();
     beats(story, 'a', 0, 5);
     beats(story, 'b', 0, 1);
-    assert.match(story.broken ?? '', /never go back/);
+    assert.match(story.broken ?? '', /generations never decrease/);
   });
 });
 
@@ -179,14 +179,14 @@ suite('committed offsets checker', () => {
     story.commits('2:x');
     assert.equal(story.broken, null);
     story.reads('1:x');
-    assert.match(story.broken ?? '', /is kept/);
+    assert.match(story.broken ?? '', /committed offsets are not lost/);
   });
 
   test('detects a lost commit', () => {
     const story = new Story();
     story.commits('1:x');
     story.reads(null);
-    assert.match(story.broken ?? '', /is kept/);
+    assert.match(story.broken ?? '', /committed offsets are not lost/);
   });
 
   test('treats a commit with an unknown outcome as applied once it has been read', () => {
@@ -197,17 +197,17 @@ suite('committed offsets checker', () => {
     story.reads('2:x');
     assert.equal(story.broken, null);
     story.reads('1:x');
-    assert.match(story.broken ?? '', /is kept/);
+    assert.match(story.broken ?? '', /committed offsets are not lost/);
   });
 
   test('detects a read of an offset that was rejected or never committed', () => {
     const refused = new Story();
     refused.commits('1:x', ErrorCode.ILLEGAL_GENERATION);
     refused.reads('1:x');
-    assert.match(refused.broken ?? '', /refused/);
+    assert.match(refused.broken ?? '', /that commit was rejected/);
     const invented = new Story();
     invented.reads('7:x');
-    assert.match(invented.broken ?? '', /nobody committed/);
+    assert.match(invented.broken ?? '', /was never committed/);
   });
 
   test('allows an offset to be deleted or to expire', () => {
@@ -219,7 +219,7 @@ suite('committed offsets checker', () => {
     deleted.reads(null);
     assert.equal(deleted.broken, null);
     deleted.reads('1:x');
-    assert.match(deleted.broken ?? '', /is kept/);
+    assert.match(deleted.broken ?? '', /committed offsets are not lost/);
     const expired = new Story(0);
     expired.commits('1:x');
     expired.reads(null);
@@ -235,7 +235,7 @@ suite('group membership checker', () => {
     story.ledger.told(early, ErrorCode.NONE);
     assert.equal(story.broken, null);
     story.ledger.told(story.asks('a', 'heartbeat'), ErrorCode.NONE);
-    assert.match(story.broken ?? '', /is refused/);
+    assert.match(story.broken ?? '', /non-members are rejected/);
   });
 
   test('detects an accepted request from a replaced static member', () => {
@@ -249,7 +249,7 @@ suite('group membership checker', () => {
     story.ledger.told(story.asks('b', 'sync', { memberId: 'i-2' }), ErrorCode.NONE, { generation: 1 });
     assert.equal(story.broken, null);
     story.ledger.told(story.asks('a', 'sync', { memberId: 'i-1' }), ErrorCode.NONE, { generation: 1 });
-    assert.match(story.broken ?? '', /is refused/);
+    assert.match(story.broken ?? '', /non-members are rejected/);
   });
 
   test('detects an accepted non-member commit while the group has members', () => {
@@ -257,7 +257,7 @@ suite('group membership checker', () => {
     story.synced('a', 1, []);
     const ask = story.asks('x', 'commit', { memberId: '', values: new Map([['t-0', '1:x']]) });
     story.ledger.told(ask, ErrorCode.NONE);
-    assert.match(story.broken ?? '', /is refused/);
+    assert.match(story.broken ?? '', /non-members are rejected/);
   });
 
   test('allows a non-member commit after the only member was replaced and its replacement left', () => {

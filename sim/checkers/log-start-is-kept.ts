@@ -24,12 +24,12 @@ export class LogStartIsKept implements Checker {
   }
 
   on(event: SimulationEvent): void {
-    if (event.kind === 'asked-to-delete') this.#of(event.partition).asked.add(event.offset);
+    if (event.kind === 'delete-requested') this.#of(event.partition).asked.add(event.offset);
     if (event.kind === 'deleted') {
       this.#check(event.partition, event.lowWatermark, event.atMs);
       this.#of(event.partition).deleted.push({ atMs: event.atMs, below: event.lowWatermark });
     }
-    if (event.kind === 'told-start') {
+    if (event.kind === 'log-start') {
       this.#check(event.partition, event.start, event.askedMs);
       if (event.ends !== null && event.start > event.ends)
         this.#fail(`${event.partition} starts at ${event.start}, above its high watermark ${event.ends}`);

@@ -20,7 +20,7 @@ export class NoDuplicates implements Checker {
       this.#see(event.partition, event.offset, event.record);
     if (event.kind === 'audit')
       for (const { offset, record } of event.records) this.#see(event.partition, offset, record);
-    if (event.kind === 'cut') {
+    if (event.kind === 'truncated') {
       const places = this.#of(event.partition);
       for (const [key, offset] of places) if (offset >= event.end) places.delete(key);
     }

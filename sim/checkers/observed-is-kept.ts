@@ -11,7 +11,7 @@ export class ObservedIsKept implements Checker {
 
   on(event: SimulationEvent): void {
     if (event.kind === 'observed') this.#of(event.partition).set(event.offset, event.record);
-    if (event.kind === 'cut') {
+    if (event.kind === 'truncated') {
       const seen = this.#of(event.partition);
       for (const offset of seen.keys()) if (offset >= event.end) seen.delete(offset);
     }

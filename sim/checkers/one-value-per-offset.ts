@@ -14,7 +14,7 @@ export class OneValuePerOffset implements Checker {
       this.#see(event.partition, event.offset, event.record, event.durable);
     if (event.kind === 'audit')
       for (const { offset, record } of event.records) this.#see(event.partition, offset, record, false);
-    if (event.kind === 'cut') {
+    if (event.kind === 'truncated') {
       const seen = this.#of(event.partition);
       for (const [offset, { key, durable }] of seen) {
         if (offset < event.end) continue;

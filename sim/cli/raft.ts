@@ -12,18 +12,18 @@ import { shrink } from '../raft/shrink.ts';
 
 const HELP = `npm run sim:raft -- [options]
 
-  --seed N        the seed to run, or the first of --seeds (default 1)
-  --seeds K       run K seeds, one after the other (default 1)
-  --fresh         draw the first seed at random
+  --seed N        seed to run, or the first seed with --seeds (default 1)
+  --seeds K       run K consecutive seeds (default 1)
+  --fresh         pick the first seed at random
   --jobs J        spread the seeds over J processes (default 1)
-  --scenario S    ${RAFT_SCENARIOS.join(', ')} (default: the seed picks one)
-  --nodes K       voters at first (default: the seed picks 3 or 5)
-  --events N      events before everything heals (default ${DEFAULT_EVENTS})
-  --without A,B   leave these mishaps out; "weather" is the network's
-  --trace         print every line of the trace
-  --bail          end at the first failing seed
-  --until TEXT    end at the first seed whose failure has TEXT in it
-  --shrink        look for a smaller run that fails in the same way
+  --scenario S    ${RAFT_SCENARIOS.join(', ')} (default: chosen by the seed)
+  --nodes K       initial number of voters (default: 3 or 5, chosen by the seed)
+  --events N      events to run before healing all faults (default ${DEFAULT_EVENTS})
+  --without A,B   disable these faults; "weather" disables the background network faults
+  --trace         print the full trace
+  --bail          stop at the first failing seed
+  --until TEXT    stop at the first seed whose failure message contains TEXT
+  --shrink        search for a smaller run with the same failure
 `;
 
 const { values } = parseArgs({

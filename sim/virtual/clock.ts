@@ -219,7 +219,7 @@ interface Event {
   readonly atMs: number;
   readonly sequence: number;
   readonly callback: () => void;
-  state: 'waiting' | 'cancelled' | 'done';
+  state: 'waiting' | 'canceled' | 'done';
 }
 
 /** A binary heap ordered by (time, sequence). Canceled events are removed lazily when they reach the top. */
@@ -237,7 +237,7 @@ class EventQueue {
 
   cancel(event: Event): void {
     if (event.state !== 'waiting') return;
-    event.state = 'cancelled';
+    event.state = 'canceled';
     this.live--;
   }
 

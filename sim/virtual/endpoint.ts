@@ -28,17 +28,17 @@ export interface EndpointOwner {
 }
 
 const MAX_PACKET_BYTES = 48 * 1024;
-/** Frame size, API key, API version and correlation id precede the client id. */
+/** Frame size, API key, API version and correlation ID precede the client ID. */
 const CLIENT_ID_POSITION = 12;
 
 /**
  * One end of a virtual connection.
  *
- *     connecting ── open arrives ──> open ── close('drain') ──> draining
- *         └──────── cut ───────────────┴────────── cut ────────────┴──> closed (onClose in a later turn)
+ *     connecting ── open packet ──> open ── close('drain') ──> draining
+ *         └─────── abort ─────────────┴───────── abort ───────────┴──> closed (onClose is deferred)
  *
- * Bytes leave the send queue (ranges are read at that moment) when the window has room, travel in packets of
- * random size, and wait on the other side until that is read; reading opens the window again.
+ * Bytes leave the send queue while the window is open; file ranges are read at that point. They travel in
+ * packets of random size and are buffered at the peer until it reads them, which reopens the window.
  */
 export class Endpoint implements ReceiveSource {
   readonly id: ConnectionId;
@@ -162,7 +162,7 @@ export class Endpoint implements ReceiveSource {
   }
 
   /** Called when a packet arrives from the peer. */
-  packet(packet: Packet): void {
+  onPacket(packet: Packet): void {
     if (!this.#owner.alive || this.closed) {
       // As in TCP, data sent to a closed socket triggers a reset.
       if (packet.kind === 'data') this.#out?.transmit({ kind: 'reset', detail: 'connection reset by peer' });

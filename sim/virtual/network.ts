@@ -419,7 +419,7 @@ export class VirtualNetwork implements Network, EndpointOwner {
   #pipe(from: Endpoint, to: Endpoint, remote: VirtualNetwork): Pipe {
     return new Pipe(this.#internet, {
       isBlocked: () => this.#internet.isBlocked(this.name, remote.name) || this.#internet.isStalled(to),
-      arrive: (packet) => to.packet(packet),
+      arrive: (packet) => to.onPacket(packet),
       gaveUp: () => from.cut('reset', 'the peer did not respond in time'),
     });
   }

@@ -10,12 +10,12 @@ test('a simulated host salts passwords like a real one, but synchronously, and i
   const clock = new VirtualClock();
   for (const hash of ['sha256', 'sha512'] satisfies SecretHash[]) {
     const expected = await new Promise((resolve) => {
-      nodeSecrets.saltPassword(hash, 'geheim', salting, resolve);
+      nodeSecrets.saltPassword(hash, 'password', salting, resolve);
     });
     const found: Buffer[] = [];
     const draws = [1, 2].map(() => {
       const { secrets } = virtualSecurityPorts(clock, 'n1');
-      secrets.saltPassword(hash, 'geheim', salting, (salted) => found.push(salted));
+      secrets.saltPassword(hash, 'password', salting, (salted) => found.push(salted));
       return secrets.random(20).toString('hex');
     });
     assert.deepEqual(found, [expected, expected]);
