@@ -1,11 +1,11 @@
-/** Topics for benchmarks: made by the project's client, filled by the load program. */
+/** Creates benchmark topics with the built-in client and fills them with the load generator. */
 import { Admin } from '../src/client/admin.ts';
 import { createPorts } from '../src/io/node/ports.ts';
 import type { Uuid } from '../src/base/uuid.ts';
 import { loadBeside, type Server } from './harness.ts';
 import { batchOfSize, produceFrame } from './requests.ts';
 
-/** Makes a topic and returns its id. */
+/** Creates a topic and returns its id. */
 export async function createTopic(
   broker: Server,
   name: string,
@@ -26,8 +26,7 @@ export async function createTopic(
 }
 
 /**
- * Fills partition 0 of a topic with `totalBytes` of batches of `batchBytes`; returns how many records each
- * has.
+ * Fills partition 0 with `totalBytes` in batches of `batchBytes`. Returns the number of records per batch.
  */
 export async function fillTopic(
   broker: Server,

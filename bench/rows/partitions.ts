@@ -1,6 +1,6 @@
 /**
- * Many partitions: making, starting after both kinds of stop, stopping; and recovery of a large log beside a
- * bare program that checks the same files.
+ * Measures creation, shutdown and startup (clean and unclean) with many partitions, and compares recovery of
+ * a large log with a bare program that verifies the same files.
  */
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -21,7 +21,7 @@ import {
 import { batchOfSize, produceErrorCode, produceFrame } from '../requests.ts';
 import { createTopic, fillTopic } from '../topics.ts';
 
-/** Bound of the first answer with a thousand partitions after a clean stop. */
+/** Target time to the first response with 1,000 partitions after a clean shutdown. */
 const FIRST_ANSWER_MS = 300;
 const PARTITIONS_PER_TOPIC = 1000;
 const RUNS = 3;
@@ -29,10 +29,9 @@ const RECORD_BYTES = 200;
 const LOG_BYTES = 800e6;
 const BATCH_BYTES = 16_384;
 const SETTLE_MS = 300;
-/** CPU seconds in one look below which a broker has settled. */
+/** The broker is considered idle if it uses less CPU time than this within `SETTLE_MS`. */
 const SETTLED_SECONDS = 0.02;
 
-/** Rows for 1,000 and 10,000 partitions, and for recovery. */
 export async function partitionRows(): Promise<Row[]> {
   return [...(await countRows(1000)), ...(await countRows(10_000)), ...(await recoveryRows())];
 }
@@ -80,8 +79,8 @@ async function countRows(partitions: number): Promise<Row[]> {
 }
 
 /**
- * Loading a log that must be checked, by the broker's own word, beside the bare program; both read from the
- * page cache.
+ * Compares the recovery time that the broker logs with that of the bare program. Both read from the page
+ * cache.
  */
 async function recoveryRows(): Promise<Row[]> {
   return await withDirectory(async (directory) => {
@@ -94,8 +93,8 @@ async function recoveryRows(): Promise<Row[]> {
     for (let run = 0; run < RUNS; run++) {
       await kill(await startBroker(directory));
       const bytes = logBytes(directory, 'large-0');
-      // What was flushed by the stop is durable and only its headers are looked at: the checkpoint must say
-      // nothing for all to be checked.
+      // Only batch headers are checked below the recovery point. Remove the checkpoint to force full
+      // validation.
       spawnSync('rm', [`${directory}/recovery-point-offset-checkpoint`]);
       const logFile = `${directory}/bench-log`;
       const recovered = await startBroker(directory, { logFile });
@@ -119,7 +118,7 @@ async function recoveryRows(): Promise<Row[]> {
   });
 }
 
-/** Writes a record into the last partition of the first topic. */
+/** Produces one record to the last partition of the first topic. */
 async function writeOne({ port }: Server): Promise<void> {
   const { batch } = batchOfSize(RECORD_BYTES, RECORD_BYTES);
   const answer = await ask(port, produceFrame('topic0', PARTITIONS_PER_TOPIC - 1, batch, -1));
@@ -141,7 +140,7 @@ async function timed(act: () => Promise<unknown>): Promise<number> {
   return performance.now() - started;
 }
 
-/** Waits until the broker does nothing more. */
+/** Waits until the broker is idle. */
 async function settled(broker: Server): Promise<void> {
   for (let before = cpuSeconds(broker.pid); ; ) {
     await sleep(SETTLE_MS);

@@ -1,6 +1,6 @@
 /**
- * Commits of the metadata log: one voter on this machine's disk, and three whose disks, network and clock are
- * simulated.
+ * Measures metadata log commits with a single voter on a real disk, and with three voters on a simulated
+ * disk, network and clock.
  */
 import { performance } from 'node:perf_hooks';
 import { nullLogger } from '../../src/base/logger.ts';
@@ -15,15 +15,15 @@ import { median, type Row, withDirectory } from '../harness.ts';
 
 const ONE_BY_ONE = 300;
 const TOGETHER = 5_000;
-/** Requests under way at a time. */
+/** Maximum requests in flight. */
 const WINDOW = 64;
 
-/** Rows: latency of requests one by one, and commits per second with many under way. */
+/** Reports the latency of sequential requests and the throughput of concurrent ones. */
 export async function quorumRows(): Promise<Row[]> {
   return [...(await singleVoterRows()), ...simulatedRows()];
 }
 
-/** A request that commits one record. */
+/** Builds a request that commits one record. */
 function change(number: number): ControllerApis[typeof ApiKey.INCREMENTAL_ALTER_CONFIGS]['request'] {
   const configs = [{ name: 'log.retention.ms', configOperation: 0, value: String(1_000_000 + number) }];
   return { resources: [{ resourceType: 4, resourceName: '', configs }], validateOnly: false };

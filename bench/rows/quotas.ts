@@ -1,6 +1,6 @@
 /**
- * What a client that takes all it can get costs the others, while a quota holds it back: latency of small
- * produce requests with it and without it, turn by turn.
+ * Measures how much a throttled client that produces as fast as it can affects the latency of other clients'
+ * small Produce requests.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Admin } from '../../src/client/admin.ts';
@@ -29,12 +29,14 @@ const SMALL_RATE = 1000;
 const SMALL_CONNECTIONS = 16;
 const TURNS = Number(process.env.ODRADEK_BENCH_TURNS ?? 5);
 const SECONDS = 5;
-/** Longer than the broker looks back (`quota.window.num`), so that the greedy client begins anew. */
+/**
+ * Longer than the quota window (`quota.window.num`), so that the greedy client starts each round unthrottled.
+ */
 const REST_MS = 12_000;
-/** The others may wait so much longer. */
+/** Maximum factor by which the other clients' p99 may increase. */
 const MAX_RATIO = 1.2;
 
-/** One row: p99 of the others beside the greedy client, and without it. */
+/** Reports the other clients' p99 with and without the greedy client. */
 export async function quotasRows(): Promise<Row[]> {
   return await withDirectory(async (directory) => {
     const broker = await startBroker(directory);

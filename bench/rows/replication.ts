@@ -1,4 +1,4 @@
-/** Replication over three nodes, beside three of Apache Kafka, and a follower beside a bare program. */
+/** Compares three-node replication with Apache Kafka, and a follower's CPU time with a bare program. */
 import { performance } from 'node:perf_hooks';
 import { Consumer } from '../../src/client/consumer.ts';
 import { Producer } from '../../src/client/producer.ts';
@@ -20,24 +20,24 @@ const ALL = -1;
 const TURNS = Number(process.env['ODRADEK_BENCH_TURNS'] ?? 5);
 const PARTITIONS = 6;
 const MEGABYTE = 1024 * 1024;
-/** Three times as many bytes become dirty pages, and some more are touched. */
+/** Each byte is written to three replicas; the fourth share is a margin. */
 const TOUCHED_PER_BYTE = 4;
-/** Turns before the first that counts: long enough for both to compile what they run. */
+/** Unmeasured rounds that let the JIT compilers of both systems warm up. */
 const WARM_UP_TURNS = 3;
-/** Large batches are few: only many bytes of them make a turn long enough. */
+/** Large batches need more bytes per round for the round to last long enough. */
 const SHAPES = [
   { recordBytes: 1024, batchBytes: 16_384, turnBytes: 64 * MEGABYTE },
   { recordBytes: 100, batchBytes: 16_384, turnBytes: 64 * MEGABYTE },
   { recordBytes: 1024, batchBytes: 1_024_000, turnBytes: 256 * MEGABYTE },
 ] as const;
 
-/** What of a topic is sent where, in one turn. */
+/** The Produce requests for the partitions led by one broker. */
 interface Stream {
   readonly port: number;
   readonly frames: readonly Buffer[];
 }
 
-/** Rows: what replicated records cost and how soon they are read, and what a follower alone costs. */
+/** Reports replication CPU time, end-to-end latency, follower CPU time and failover time. */
 export async function replicationRows(): Promise<Row[]> {
   return await withClusters(async (own, other) => {
     const rows: Row[] = [];
@@ -77,9 +77,9 @@ async function costRow(
 }
 
 interface Figures {
-  /** CPU seconds a GB. */
+  /** CPU seconds per GB. */
   readonly cost: number;
-  /** GB a second. */
+  /** GB per second. */
   readonly rate: number;
 }
 
@@ -96,7 +96,7 @@ async function streamsOf(cluster: BenchCluster, topic: string, batch: Buffer): P
     }));
 }
 
-/** Has a cluster take so many bytes over all streams, a connection for each partition. */
+/** Produces `bytes` across all streams, using one connection per partition. */
 async function take(
   cluster: BenchCluster,
   streams: readonly Stream[],
@@ -127,7 +127,7 @@ async function take(
 const PACE_PER_MS = 1;
 const PACED_MS = 5_000;
 
-/** From `send` until a consumer has the record. */
+/** Measures end-to-end latency, from `send` until a consumer receives the record. */
 async function latencyRow(clusters: readonly [BenchCluster, BenchCluster]): Promise<Row> {
   const figures: number[][] = [[], []];
   for (const cluster of clusters) {
@@ -145,7 +145,7 @@ async function latencyRow(clusters: readonly [BenchCluster, BenchCluster]): Prom
   };
 }
 
-/** The 99th percentile, ms. */
+/** Returns the 99th percentile of end-to-end latency, in ms. */
 async function latencies({ ports, bootstrap }: BenchCluster): Promise<number> {
   const producer = new Producer(ports, { bootstrap, lingerMs: 0 });
   const consumer = new Consumer(ports, { bootstrap });
@@ -163,7 +163,7 @@ async function latencies({ ports, bootstrap }: BenchCluster): Promise<number> {
           }
     })();
     await first;
-    // The position is found by now.
+    // Give the consumer time to resolve its starting offset.
     await new Promise((done) => setTimeout(done, 500));
     const sent: Promise<unknown>[] = [];
     const startMs = performance.now();
@@ -186,7 +186,7 @@ async function latencies({ ports, bootstrap }: BenchCluster): Promise<number> {
 const FOLLOWED_BATCH_BYTES = 1_024_000;
 const FOLLOWED_TURN_BYTES = 256 * MEGABYTE;
 
-/** One that follows and leads nothing, beside the least that a program can do with the same bytes. */
+/** Compares a node that only follows with a bare program that ingests the same bytes. */
 async function followerRow(cluster: BenchCluster): Promise<Row> {
   const [leader, follower] = cluster.nodes;
   if (leader === undefined || follower === undefined) throw new Error('the cluster has three nodes');

@@ -1,6 +1,6 @@
 /**
- * What TLS costs, beside Apache Kafka with the same keys and clients, and what access rights and quotas cost,
- * beside a node without them.
+ * Compares the cost of TLS with Apache Kafka, using the same keys and clients, and measures the overhead of
+ * ACLs and quotas.
  */
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -35,12 +35,12 @@ const HOST = '127.0.0.1';
 const RECORDS = 200_000;
 const SMALL_RECORDS = 50_000;
 const WARM_UP_TURNS = 3;
-/** CPU over TLS, as a part of that of Apache Kafka. */
+/** Maximum ratio of Odradek's CPU time to Apache Kafka's over TLS. */
 const MAX_TLS_COST = 0.8;
 const HANDSHAKE_TURNS = 3;
 const HANDSHAKE_SECONDS = 2;
 const HANDSHAKE_CLIENTS = 4;
-/** What clients begin with: the settings of a machine may have OpenSSL begin with a slow key exchange. */
+/** Pins the client's key exchange groups, because the system OpenSSL config may prefer a slow one. */
 const OPENSSL_SETTINGS = `openssl_conf = all
 [all]
 ssl_conf = ssl
@@ -49,15 +49,14 @@ system_default = groups
 [groups]
 Groups = X25519:P-256
 `;
-/** Access rights and quotas may cost so much more. */
+/** Maximum ratio of CPU time with ACLs and quotas to CPU time without them. */
 const MAX_RULES_COST = 1.05;
 
-/** All rows. */
 export async function securityRows(): Promise<Row[]> {
   return [...(await withDirectory(tlsRows)), ...(await withDirectory(rulesRows))];
 }
 
-/** A broker with a listener for clients without certificates, and one that asks for them. */
+/** A broker with one TLS listener that does not require client certificates and one that does. */
 interface Secured {
   readonly process: BrokerProcess;
   readonly port: number;
@@ -79,7 +78,7 @@ async function tlsRows(directory: string): Promise<Row[]> {
       settings: [
         'security.protocol=ssl',
         `ssl.ca.location=${join(directory, 'authority.pem')}`,
-        // The client encrypts each record for itself, and would wait for acknowledgements between them.
+        // The client encrypts each record separately, so Nagle's algorithm would stall it between records.
         'socket.nagle.disable=true',
       ],
       records: RECORDS,
@@ -99,7 +98,7 @@ async function tlsRows(directory: string): Promise<Row[]> {
   }
 }
 
-/** Writes keys and certificates; the settings that name them. */
+/** Writes the keys and certificates, and returns the broker settings that refer to them. */
 function tlsSettings(directory: string): Record<string, string> {
   const [node, client] = [certificateFor('node'), certificateFor('client')];
   writeFileSync(join(directory, 'authority.pem'), authority.certificate);
@@ -113,7 +112,7 @@ function tlsSettings(directory: string): Record<string, string> {
     'ssl.truststore.location': join(directory, 'authority.pem'),
     'listener.name.certified.ssl.client.auth': 'required',
     'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL,CERTIFIED:SSL',
-    // What is sealed is made durable, beside what is measured.
+    // Avoid segment rolls: the fsync of a rolled segment would disturb the measurement.
     'log.segment.bytes': '2147483647',
   };
 }
@@ -134,7 +133,7 @@ async function securedKafka(tools: KafkaTools, directory: string): Promise<Secur
   const settings = tlsSettings(directory);
   const kafka = await prepareKafka(tools, directory, settings, { flags: FULL_FLAGS });
   const all = listeners(kafka.process.port, port, certifiedPort);
-  // The last line of a name counts.
+  // In a properties file the last value of a key wins.
   appendFileSync(
     kafka.propertiesFile,
     `listeners=${all},CONTROLLER://${HOST}:${kafka.controllerPort}\nadvertised.listeners=${all}\n`,
@@ -142,7 +141,7 @@ async function securedKafka(tools: KafkaTools, directory: string): Promise<Secur
   return { process: kafka.process, port, certifiedPort };
 }
 
-/** Full handshakes a second, by some clients of OpenSSL that do nothing else. */
+/** Measures full handshakes per second with several `openssl s_time` clients. */
 async function handshakeRow(
   openssl: string,
   directory: string,
@@ -192,13 +191,13 @@ const RULES = [
   '--set',
   'allow.everyone.if.no.acl.found=true',
 ];
-/** Two equal nodes may differ by 7 %: two of each kind take turns. */
+/** Identical nodes can differ by 7%, so the rounds alternate between two nodes of each kind. */
 const RULES_TURNS = 12;
 const SHAPE = { connections: 64, depth: 5 };
-/** Access rights of others, and quotas of others: of each so many. */
+/** Number of unrelated clients that each get an ACL and a quota. */
 const OTHERS = 100;
 
-/** Small produce requests of a client that needs an access right, and that no quota is for. */
+/** Measures small Produce requests from a client that is subject to an ACL but to no quota. */
 async function rulesRows(directory: string): Promise<Row[]> {
   const start = async (name: string, settings: readonly string[]): Promise<Server> =>
     await startBroker(join(directory, name), settings);
@@ -238,8 +237,8 @@ async function rulesRows(directory: string): Promise<Row[]> {
 }
 
 /**
- * Adds access rights and quotas. With false they are refused or removed again: V8 compiles the same code for
- * both nodes only if these have seen the same kinds of requests.
+ * Adds ACLs and quotas. If `areKept` is false, the ACLs are rejected and the quotas removed again: V8
+ * optimizes both nodes alike only if they have handled the same request types.
  */
 async function addRules(broker: Server, areKept: boolean): Promise<void> {
   const ports = createPorts();

@@ -1,6 +1,6 @@
 /**
- * CPU per small request: ApiVersions and a produce of one record on the broker, beside a bare C program that
- * echoes the same frame, or beside a former broker.
+ * Measures CPU time per small request (ApiVersions and a one-record Produce), compared with a bare echo
+ * server or a baseline commit.
  */
 import { type Row, type Server, startBare, startBroker, startFormer, withDirectory } from '../harness.ts';
 import { compare } from '../pairs.ts';
@@ -15,8 +15,8 @@ const SHAPES = [
 ] as const;
 
 /**
- * Rows: CPU per answer and latency for each kind of request and shape of load.
- * @param former checkout of a broker that runs beside, instead of the bare program
+ * Reports CPU time per request and latency for each request type and load shape.
+ * @param baseline checkout to compare against instead of the bare server
  */
 export async function smallRows(former?: string): Promise<Row[]> {
   return await withDirectory(async (directory) => {
@@ -43,7 +43,7 @@ export async function smallRows(former?: string): Promise<Row[]> {
 interface Servers {
   readonly broker: Server;
   readonly other: Server;
-  /** What the other one is called in the table. */
+  /** Label of `other` in the table. */
   readonly name: string;
 }
 

@@ -1,4 +1,4 @@
-/** How long the broker takes to answer first, and what it keeps in memory when idle. */
+/** Measures startup time and idle memory usage. */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -9,7 +9,10 @@ const HELP_MS = 100;
 const IDLE_BYTES = 80e6;
 const RUNS = 7;
 
-/** Rows: first answer on a fresh directory, first answer after a clean stop, `--help`, idle memory. */
+/**
+ * Reports the time to the first response on a fresh directory and after a clean shutdown, the run time of
+ * `--help`, and idle memory.
+ */
 export async function startRows(): Promise<Row[]> {
   const fresh: number[] = [];
   const again: number[] = [];

@@ -1,4 +1,4 @@
-/** Transactions on one node, beside Apache Kafka: both run, and are given the same load in turns. */
+/** Compares single-node transactions with Apache Kafka under the same load, in alternating rounds. */
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { Admin } from '../../src/client/admin.ts';
@@ -14,12 +14,12 @@ import { cpuSeconds, median, type Row, withDirectory } from '../harness.ts';
 const TOPIC = 'orders';
 const PARTITIONS = 8;
 const DEFAULT_TURNS = 5;
-/** Long enough for a JVM to compile what it runs. */
+/** Enough for the JVM's JIT compiler to warm up. */
 const WARM_UP_MS = 15_000;
 const TURN_MS = 4_000;
 const RECORD = Buffer.alloc(1_000, 'odradek ');
 
-/** What clients do, again and again. */
+/** The operation that each producer repeats. */
 interface Load {
   readonly what: string;
   readonly producers: number;
@@ -38,13 +38,13 @@ const LARGE: Load = { ...ONE, what: 'one producer, 1,000 records of 1 KB each', 
 const PLAIN: Load = { ...LARGE, what: '1,000 records of 1 KB without a transaction', isTransactional: false };
 
 interface Figures {
-  /** Rounds a second. */
+  /** Operations per second. */
   readonly rate: number;
-  /** Of the broker, a round. */
+  /** Broker CPU time per operation. */
   readonly cpuMs: number;
 }
 
-/** Rows: what transactions cost, small and large, and what a large one costs beyond its records. */
+/** Reports the cost of small and large transactions, and the overhead of a large one over plain writes. */
 export async function transactionRows(): Promise<Row[]> {
   const tools = await KafkaTools.provide();
   return await withDirectory(async (directory) => {
@@ -98,7 +98,7 @@ function middle(figures: readonly Figures[]): Figures {
   };
 }
 
-/** The producers of a load, at one broker. */
+/** The producers that run a load against one broker. */
 class Clients {
   readonly #load: Load;
   readonly #broker: BrokerProcess;

@@ -13,15 +13,15 @@ import { NodeDisk } from './node-disk.ts';
 import { NodeNetwork } from './node-network.ts';
 import { LOG_DIRECTORY } from './sandbox.ts';
 
-/** Kafka's nodes take batches of a megabyte from several producers. */
+/** Large enough for Kafka nodes to receive 1 MB batches from several producers. */
 const KAFKA_HEAP_MEGABYTES = 400;
-/** Of one question about topics. */
+/** Timeout of a single admin operation. */
 const ADMIN_TIMEOUT_MS = 10_000;
 const STOP_TIMEOUT_MS = 5_000;
 /** The leader may append a few records while the quorum is described. */
 const MAX_QUORUM_LAG = 2;
 
-/** Dead nodes are noticed within seconds, and logs have several segments. */
+/** Short timeouts detect dead nodes within seconds, and small segments make logs roll. */
 const SETTINGS = {
   'broker.heartbeat.interval.ms': '500',
   'broker.session.timeout.ms': '3000',
@@ -32,33 +32,35 @@ const SETTINGS = {
   'offsets.topic.num.partitions': '3',
 };
 
-/** The cluster that a run is about. */
+/** Describes the cluster of a chaos run. */
 export interface ArenaPlan {
-  /** Brokers; they are the controllers too unless there are dedicated ones. */
+  /** Number of brokers. They are also the controllers unless `controllers` is set. */
   readonly nodes: number;
-  /** Dedicated controllers, whose ids come last. */
+  /** Number of dedicated controllers. They get the highest ids. */
   readonly controllers?: number;
   /** Nodes authenticate to each other, and brokers have a second listener with SASL and ACLs. */
   readonly sasl?: boolean;
-  /** Isolated nodes know each other by name instead of by address. */
+  /** Isolated nodes address each other by host name instead of by IP address. */
   readonly usesHostNames?: boolean;
   readonly target: 'odradek' | 'kafka';
-  /** What runs the nodes at first; that of the target where it is not given. */
+  /** Program that the nodes initially run. Defaults to that of `target`. */
   readonly program?: NodeProgram;
   readonly replicationFactor: number;
   readonly minInsyncReplicas: number;
   readonly directory: string;
-  /** In namespaces of its own: with a network that can be cut, and disks that can be full. */
+  /** Runs nodes in separate namespaces, so that the network can be partitioned and disks filled. */
   readonly isolated: boolean;
-  /** Lines over the settings of every node, by name. */
+  /** Setting overrides for every node. */
   readonly settings?: Readonly<Record<string, string>>;
-  /** Where the quorum is known from; the settings where it is not given. */
+  /** How the voters are defined. Defaults to the static config. */
   readonly voters?: Voters;
-  /** What runs nodes that are formatted and not started; their ids come after those of the others. */
+  /**
+   * Programs of spare nodes, which are formatted but not started. Their ids follow the other brokers' ids.
+   */
   readonly spares?: readonly NodeProgram[];
 }
 
-/** Nodes with all that can be done to them, and what they say of their replicas. */
+/** The cluster under test, with handles for injecting faults and for checking replica state. */
 export class Arena {
   readonly plan: ArenaPlan;
   readonly cluster: NodeCluster;
@@ -83,7 +85,7 @@ export class Arena {
     this.#end = end;
   }
 
-  /** Starts all nodes and waits until they are one cluster. */
+  /** Starts all nodes and waits until every broker is registered. */
   static async start(plan: ArenaPlan): Promise<Arena> {
     const { spares = [], voters = 'configured', controllers = 0 } = plan;
     const brokerCount = plan.nodes + spares.length;
@@ -136,19 +138,19 @@ export class Arena {
     return this.cluster.nodes.filter(({ place }) => place.controllerPort !== null).map(({ id }) => id);
   }
 
-  /** The plaintext listener of a broker. */
+  /** Returns the plaintext listener of a broker. */
   listenerOf(id: number): { readonly host: string; readonly port: number } {
     const { host, port } = this.cluster.node(id).place;
     if (port === null) throw new Error(`node ${id} is not a broker`);
     return { host: this.network?.addressOf(id) ?? host, port };
   }
 
-  /** The disk of a node, null where it has none of its own. */
+  /** Returns the node's dedicated disk, or null if it has none. */
   diskOf(id: number): NodeDisk | null {
     return this.#disks.get(id) ?? null;
   }
 
-  /** Where a node keeps its partitions; its part of the metadata log is elsewhere. */
+  /** Returns the node's log directory. The metadata log is stored separately. */
   dataDirectoryOf(id: number): string {
     return dataDirectory(this.plan, id);
   }
@@ -157,22 +159,22 @@ export class Arena {
     return metadataDirectory(this.plan, id);
   }
 
-  /** The output of all runs of a node. */
+  /** Returns the file that collects the node's output across restarts. */
   logFileOf(id: number): string {
     return logFile(this.plan, id);
   }
 
-  /** True if a broker has a directory for a partition such as `orders-0`. */
+  /** Whether a broker has a directory for a partition such as `orders-0`. */
   hasReplica(id: number, partition: string): boolean {
     return existsSync(join(this.dataDirectoryOf(id), partition));
   }
 
-  /** A program for a node, as it is started there. */
+  /** Wraps a program so that it runs in the node's network namespace. */
   place(program: NodeProgram, id: number): NodeProgram {
     return placed(program, this.network, id);
   }
 
-  /** Has an admin client of its own ask the cluster. */
+  /** Runs `operation` with a new admin client. */
   async ask<T>(
     question: (admin: Admin) => Promise<T>,
     bootstrap = this.cluster.bootstrap.split(','),
@@ -189,15 +191,18 @@ export class Arena {
     }
   }
 
-  /** Creates topics. A try whose answer did not come in time may have done it. @throws ClientError */
+  /**
+   * Creates topics. TOPIC_ALREADY_EXISTS is ignored, because an attempt that timed out may have succeeded.
+   * @throws ClientError
+   */
   async createTopics(topics: Parameters<Admin['createTopics']>[0]): Promise<void> {
     for (const { error } of await this.ask((admin) => admin.createTopics(topics)))
       if (error !== null && error.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) throw error;
   }
 
   /**
-   * The partitions that have no leader or miss a replica; null if a broker does not respond. Every broker is
-   * asked, because one that was cut off still reports the state from before its fault.
+   * Returns the leaderless or under-replicated partitions, or null if a broker does not respond. Queries
+   * every broker, because one that was partitioned away still reports stale state.
    */
   async troubledPartitions(): Promise<string[] | null> {
     const views = await Promise.all(
@@ -225,7 +230,8 @@ export class Arena {
   }
 
   /**
-   * Waits until every node is there and every replica in sync. @throws Error that names those that are not
+   * Waits until all brokers are present and every ISR is full.
+   * @throws Error listing the unhealthy partitions on timeout
    */
   async untilInSync(timeoutMs: number): Promise<void> {
     let last: string[] | null = null;
@@ -237,7 +243,9 @@ export class Arena {
     });
   }
 
-  /** Waits until every node, also a dedicated controller, has just fetched the end of the metadata log. */
+  /**
+   * Waits until every node, including dedicated controllers, has fetched up to the end of the metadata log.
+   */
   async untilQuorumIsInSync(timeoutMs: number): Promise<void> {
     const sinceMs = Date.now();
     const isInSync = async (): Promise<boolean> => {
@@ -251,13 +259,13 @@ export class Arena {
     await eventually('all nodes follow the metadata log', isInSync, { timeoutMs, intervalMs: 250 });
   }
 
-  /** Shuts the brokers down. One that waits for a quorum that is already gone is killed. */
+  /** Shuts down the brokers. A broker that hangs because the quorum is already gone is killed. */
   async stop(): Promise<void> {
     const brokers = this.brokerIds.map((id) => this.cluster.node(id).process);
     await Promise.all(brokers.map((broker) => broker.stop(STOP_TIMEOUT_MS).catch(() => undefined)));
   }
 
-  /** Ends all nodes. */
+  /** Terminates all nodes. */
   async close(): Promise<void> {
     await this.#end();
     await this.#ports.close();

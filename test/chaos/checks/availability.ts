@@ -1,4 +1,4 @@
-/** What a cluster owes its clients while a majority of its controllers is healthy. */
+/** Availability guarantees that must hold while a majority of the controllers is healthy. */
 import type { Fault } from '../faults/fault.ts';
 import { outageBoundMs, type Timeouts } from '../timeouts.ts';
 import type { Outage } from './write-probes.ts';
@@ -6,7 +6,10 @@ import type { Outage } from './write-probes.ts';
 /** The injected faults by node id. */
 export type Victims = ReadonlyMap<number, Pick<Fault, 'recovery' | 'keepsSession'>>;
 
-/** The longest outage that a partition may have; infinite if it need not recover before the repair. */
+/**
+ * Returns the longest allowed outage of a partition, or infinity if it need not recover until the fault is
+ * healed.
+ */
 export function allowedOutageMs(replicas: readonly number[], victims: Victims, timeouts: Timeouts): number {
   const [fault, ...others] = replicas.flatMap((id) => victims.get(id) ?? []);
   if (fault === undefined) return outageBoundMs(timeouts, 'uninterrupted');
@@ -14,7 +17,7 @@ export function allowedOutageMs(replicas: readonly number[], victims: Victims, t
   return outageBoundMs(timeouts, fault.recovery);
 }
 
-/** The violated invariants with their details. */
+/** Returns the violated invariants with their details. */
 export function availabilityViolations(
   { outages, fenced }: { readonly outages: readonly Outage[]; readonly fenced: ReadonlySet<number> },
   victims: Victims,

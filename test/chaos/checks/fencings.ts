@@ -6,8 +6,8 @@ import { batchesIn } from '../replica-logs.ts';
 const FENCED = 1;
 
 /**
- * The brokers that a node's metadata log has fenced since a wall-clock time. Polling would miss a broker that
- * is unfenced by its next heartbeat.
+ * Returns the brokers fenced since a wall-clock time, according to a node's metadata log. Polling would miss
+ * a broker that is unfenced by its next heartbeat.
  */
 export function fencedSince(metadataDirectory: string, sinceMs: number): Set<number> {
   const fenced = new Set<number>();

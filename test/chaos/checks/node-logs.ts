@@ -1,4 +1,4 @@
-/** Finds failed assertions, and errors that no injected fault explains, in the output of Odradek's nodes. */
+/** Scans the output of Odradek nodes for failed assertions and for errors that no injected fault explains. */
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { eventOf, isEvent } from '../../harness/logged-events.ts';
 import type { Arena } from '../arena.ts';
@@ -7,25 +7,25 @@ import type { History } from '../history.ts';
 /** The logger adds a stack to errors that are bugs; Node prints one when the process crashes. */
 const BUG = /AssertionFailure|"\w+Stack":|^\s+at /;
 const ERROR = /"level":"error"/;
-/** What a node reports when it has lost contact with the quorum or has no in-sync replica to turn to. */
+/** Events logged when a node loses contact with the quorum or a partition has no in-sync replica to elect. */
 const isOutageEvent = isEvent('quorum.unavailable', 'controller.activation_failed', 'controller.offline');
-/** The same for released versions without event codes, which run during a rolling upgrade. */
+/** Matches the same errors in releases that predate event codes, which run during a rolling upgrade. */
 const OUTAGE_MESSAGE = /"message":"[^"]*(quorum|controller)/i;
-/** Counts repeats of a line that has been checked. It may be written long after the fault. */
+/** Summarizes repeats of a line that was already checked. It may be logged long after the fault. */
 const REPEAT_SUMMARY = /"suppressed":\d/;
 const MAX_SHOWN_CHARACTERS = 1_500;
 
-/** What has happened to a node. */
+/** The faults that may explain a node's errors. */
 export interface Circumstances {
   readonly hasBrokenStorage: boolean;
-  /** It was faulty itself, or the quorum may have been lost. */
+  /** The node itself was faulty, or the quorum may have been lost. */
   readonly mayHaveLostQuorum: boolean;
 }
 
 /** A node without faults in a healthy cluster. */
 export const HEALTHY: Circumstances = { hasBrokenStorage: false, mayHaveLostQuorum: false };
 
-/** True if a log line is an anomaly. */
+/** Whether a log line is an anomaly. */
 export function isUnexplained(line: string, { hasBrokenStorage, mayHaveLostQuorum }: Circumstances): boolean {
   if (BUG.test(line)) return true;
   if (!ERROR.test(line) || REPEAT_SUMMARY.test(line) || hasBrokenStorage) return false;
@@ -33,7 +33,7 @@ export function isUnexplained(line: string, { hasBrokenStorage, mayHaveLostQuoru
   return !(mayHaveLostQuorum && isOutage);
 }
 
-/** Follows the log files of all nodes. */
+/** Tails the log files of all nodes. */
 export class NodeLogs {
   readonly #arena: Arena;
   readonly #history: History;
