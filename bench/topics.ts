@@ -16,7 +16,8 @@ export async function createTopic(
   const admin = new Admin(ports, { bootstrap: [`127.0.0.1:${broker.port}`] });
   try {
     const [outcome] = await admin.createTopics([{ name, numPartitions, replicationFactor: 1, configs }]);
-    if (outcome === undefined || outcome.error !== null) throw outcome?.error ?? new Error('no answer');
+    if (outcome === undefined || outcome.error !== null)
+      throw outcome?.error ?? new Error('the CreateTopics response does not include the topic');
     return outcome.topicId;
   } finally {
     admin.close();
@@ -43,6 +44,7 @@ export async function fillTopic(
     seconds: 60,
     answers,
   });
-  if (report.answers !== answers) throw new Error(`only ${report.answers} of ${answers} batches were taken`);
+  if (report.answers !== answers)
+    throw new Error(`only ${report.answers} of ${answers} batches were acknowledged`);
   return records;
 }

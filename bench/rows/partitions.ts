@@ -100,7 +100,8 @@ async function recoveryRows(): Promise<Row[]> {
       const recovered = await startBroker(directory, { logFile });
       await recovered.stop();
       const took = /"checkedBytes":(\d+),"tookMs":(\d+)/.exec(readFileSync(logFile, 'utf8'));
-      if (Number(took?.[1]) !== bytes) throw new Error(`${took?.[1]} of ${bytes} bytes were checked`);
+      if (Number(took?.[1]) !== bytes)
+        throw new Error(`recovery checked only ${took?.[1]} of ${bytes} bytes`);
       ours.push(bytes / (Number(took?.[2]) / 1000));
       const input = `${logFiles(directory, 'large-0').join('\n')}\n`;
       const check = spawnSync(bareProgram('recover'), { input, encoding: 'utf8' });
@@ -123,7 +124,7 @@ async function writeOne({ port }: Server): Promise<void> {
   const { batch } = batchOfSize(RECORD_BYTES, RECORD_BYTES);
   const answer = await ask(port, produceFrame('topic0', PARTITIONS_PER_TOPIC - 1, batch, -1));
   const errorCode = answer === null ? -1 : produceErrorCode(answer);
-  if (errorCode !== 0) throw new Error(`a record was refused with error code ${errorCode}`);
+  if (errorCode !== 0) throw new Error(`the record was rejected with error code ${errorCode}`);
 }
 
 function row(what: string, measured: string, more: Partial<Row> = {}): Row {

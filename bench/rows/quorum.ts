@@ -94,7 +94,8 @@ function simulatedRows(): Row[] {
     });
   };
   for (let i = 0; i < WINDOW; i++) give();
-  if (!clock.runUntilTrue(() => done === TOGETHER, 600_000)) throw new Error('the quorum stands still');
+  if (!clock.runUntilTrue(() => done === TOGETHER, 600_000))
+    throw new Error('the quorum stopped making progress');
   const virtualSeconds = (clock.monotonicMs() - startedMs) / 1000;
   const { user, system } = process.cpuUsage(cpu);
   const each = (user + system) / TOGETHER;
@@ -106,7 +107,7 @@ function simulatedRows(): Row[] {
     row(
       `three simulated voters, ${WINDOW} requests under way`,
       `${(TOGETHER / virtualSeconds).toFixed(0)} commits per virtual second`,
-      `${each.toFixed(0)} µs CPU a commit, all three nodes`,
+      `${each.toFixed(0)} µs CPU per commit across all three nodes`,
     ),
   ];
 }

@@ -116,7 +116,7 @@ async function take(
   );
   const taken = reports.reduce((sum, report) => sum + report.answers, 0);
   if (taken !== answers * PARTITIONS)
-    throw new Error(`${cluster.name} took ${taken} of ${answers * PARTITIONS} batches`);
+    throw new Error(`${cluster.name} acknowledged only ${taken} of ${answers * PARTITIONS} batches`);
   const gigabytes = (taken * batchBytes) / 1e9;
   return {
     cost: (cluster.cpuSeconds - before) / gigabytes,
@@ -189,7 +189,7 @@ const FOLLOWED_TURN_BYTES = 256 * MEGABYTE;
 /** Compares a node that only follows with a bare program that ingests the same bytes. */
 async function followerRow(cluster: BenchCluster): Promise<Row> {
   const [leader, follower] = cluster.nodes;
-  if (leader === undefined || follower === undefined) throw new Error('the cluster has three nodes');
+  if (leader === undefined || follower === undefined) throw new Error('expected a cluster of three nodes');
   const partitions = Array.from({ length: 4 }, (_, partitionIndex) => partitionIndex);
   const brokerIds = [leader.id, follower.id];
   const assignments = partitions.map((partitionIndex) => ({ partitionIndex, brokerIds }));

@@ -160,7 +160,7 @@ async function handshakeRow(
     let count = 0;
     for (const { stdout, stderr } of await Promise.all(clients)) {
       const found = /^(\d+) connections in \d+ real seconds/m.exec(stdout);
-      if (found === null) throw new Error(`openssl s_time says ${stdout}${stderr}`);
+      if (found === null) throw new Error(`unexpected output from openssl s_time: ${stdout}${stderr}`);
       count += Number(found[1]);
     }
     const seconds = (performance.now() - startedMs) / 1000;
@@ -174,7 +174,7 @@ async function handshakeRow(
     const [rate, costMs] = (['rate', 'costMs'] as const).map((name) =>
       median(turns.map((turn) => turn[side][name])),
     );
-    return `${rate?.toFixed(0)} a second (${costMs?.toFixed(2)} ms CPU each)`;
+    return `${rate?.toFixed(0)} per second (${costMs?.toFixed(2)} ms CPU each)`;
   };
   const ratio = median(turns.map((turn) => turn.own.rate / turn.other.rate));
   return {

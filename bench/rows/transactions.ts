@@ -68,7 +68,8 @@ async function prepare(broker: BrokerProcess, ports: ClientPorts): Promise<void>
   await broker.start();
   const admin = new Admin(ports, { bootstrap: [broker.bootstrap] });
   const [made] = await admin.createTopics([{ name: TOPIC, numPartitions: PARTITIONS, replicationFactor: 1 }]);
-  if (made?.error !== null) throw made?.error ?? new Error('no answer for the topic');
+  if (made?.error !== null)
+    throw made?.error ?? new Error('the CreateTopics response does not include the topic');
   admin.close();
 }
 

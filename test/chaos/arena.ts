@@ -215,13 +215,15 @@ export class Arena {
     try {
       const { brokers } = await this.ask((admin) => admin.describeCluster(), [address]);
       const topics = await this.ask((admin) => admin.describeTopics(null), [address]);
-      if (brokers.length < this.plan.nodes) return [`${this.plan.nodes - brokers.length} nodes are away`];
+      if (brokers.length < this.plan.nodes)
+        return [`${this.plan.nodes - brokers.length} brokers are missing`];
       return topics.flatMap(({ name, partitions }) =>
         partitions
           .filter(({ leader, isr, replicas }) => leader < 0 || isr.length < replicas.length)
           .map(
             ({ partition, leader, isr, replicas }) =>
-              `${name}-${partition} (leader ${leader}, in sync ${isr.join(' ')} of ${replicas.join(' ')})`,
+              `${name}-${partition} (leader ${leader}, ISR ${isr.join(' ')}, replicas ` +
+              `${replicas.join(' ')})`,
           ),
       );
     } catch {
@@ -237,9 +239,9 @@ export class Arena {
     let last: string[] | null = null;
     const isInSync = async (): Promise<boolean> => (last = await this.troubledPartitions())?.length === 0;
     await eventually('all replicas are in sync', isInSync, { timeoutMs, intervalMs: 250 }).catch(() => {
-      const what = (last as string[] | null)?.slice(0, 20).join(', ') ?? 'no node answers';
+      const what = (last as string[] | null)?.slice(0, 20).join(', ') ?? 'a broker does not respond';
       const seconds = (timeoutMs * PATIENCE) / 1000;
-      throw new Error(`After ${seconds} s without faults not all replicas are in sync: ${what}`);
+      throw new Error(`Replicas are still out of sync after ${seconds} s without faults: ${what}`);
     });
   }
 
@@ -256,7 +258,10 @@ export class Arena {
       );
       return this.ids.every((id) => current.some(({ nodeId }) => nodeId === id));
     };
-    await eventually('all nodes follow the metadata log', isInSync, { timeoutMs, intervalMs: 250 });
+    await eventually('all nodes have caught up with the metadata log', isInSync, {
+      timeoutMs,
+      intervalMs: 250,
+    });
   }
 
   /** Shuts down the brokers. A broker that hangs because the quorum is already gone is killed. */

@@ -33,7 +33,7 @@ export function availabilityViolations(
     const invariant = replicas.some((id) => victims.has(id))
       ? 'a partition recovers from a faulty replica in time'
       : 'a partition with healthy replicas stays writable';
-    const outage = `accepted no write for ${Math.round(longestMs)} ms; at most ${allowedMs} ms are allowed`;
+    const outage = `accepted no write for ${Math.round(longestMs)} ms (limit: ${allowedMs} ms)`;
     found.push([invariant, `${name} on brokers ${replicas.join(', ')} ${outage}`]);
   }
   return found;
