@@ -45,23 +45,23 @@ export async function quotasRows(): Promise<Row[]> {
       await createTopic(broker, GREEDY, GREEDY_CONNECTIONS);
       await limitGreedy(broker);
       await others(broker, 1);
-      const turns: { alone: LoadReport; beside: LoadReport; greedyBytes: number }[] = [];
+      const turns: { alone: LoadReport; withGreedy: LoadReport; greedyBytes: number }[] = [];
       for (let turn = 0; turn < TURNS; turn++) {
         const alone = await others(broker, SECONDS);
         const greedy = takeAll(broker, SECONDS + 2);
         await sleep(1000);
-        const beside = await others(broker, SECONDS);
+        const withGreedy = await others(broker, SECONDS);
         const { sentBytes, seconds } = await greedy;
-        turns.push({ alone, beside, greedyBytes: sentBytes / seconds });
+        turns.push({ alone, withGreedy, greedyBytes: sentBytes / seconds });
         await sleep(REST_MS);
       }
-      const ratio = median(turns.map(({ alone, beside }) => beside.p99Us / alone.p99Us));
-      const p99 = (side: 'alone' | 'beside') => median(turns.map((turn) => turn[side].p99Us)).toFixed(0);
+      const ratio = median(turns.map(({ alone, withGreedy }) => withGreedy.p99Us / alone.p99Us));
+      const p99 = (side: 'alone' | 'withGreedy') => median(turns.map((turn) => turn[side].p99Us)).toFixed(0);
       const greedy = median(turns.map(({ greedyBytes }) => greedyBytes)) / 1e6;
       return [
         {
           what: `p99 of ${SMALL_RATE} small produces a second beside a client held to ${QUOTA_BYTES / 1e6} MB/s (it got ${greedy.toFixed(0)})`,
-          measured: `${p99('beside')} µs`,
+          measured: `${p99('withGreedy')} µs`,
           beside: `without it ${p99('alone')} µs`,
           ratio: `${ratio.toFixed(2)}× ${ratio <= MAX_RATIO ? 'holds' : 'MISSED'}`,
         },

@@ -6,7 +6,7 @@ import { type BenchCluster, withClusters } from '../cluster-pair.ts';
 import {
   cpuSeconds,
   loadBeside,
-  measured,
+  measureLoad,
   median,
   type Row,
   startBare,
@@ -209,7 +209,7 @@ async function followerRow(cluster: BenchCluster): Promise<Row> {
         await loadBeside(leader.place.port ?? 0, load);
         const own = cpuSeconds(follower.process.pid) - before;
         touchMemory(TOUCHED_PER_BYTE * FOLLOWED_TURN_BYTES);
-        const other = (await measured(bare, load)).cpuSeconds;
+        const other = (await measureLoad(bare, load)).cpuSeconds;
         if (turn === 0) continue;
         costs[0].push(own / gigabytes);
         costs[1].push(other / gigabytes);

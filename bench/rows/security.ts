@@ -20,7 +20,7 @@ import { createPorts } from '../../src/io/node/ports.ts';
 import { AclOperation, ResourceType } from '../../src/security/authorizer.ts';
 import {
   cpuSeconds,
-  measured,
+  measureLoad,
   median,
   type Row,
   type Server,
@@ -145,7 +145,7 @@ async function securedKafka(tools: KafkaTools, directory: string): Promise<Secur
 async function handshakeRow(
   openssl: string,
   directory: string,
-  [own, other]: readonly [Secured, Secured],
+  [odradek, kafka]: readonly [Secured, Secured],
   isCertified: boolean,
 ): Promise<Row> {
   const measure = async ({ process, port, certifiedPort }: Secured) => {
@@ -166,21 +166,21 @@ async function handshakeRow(
     const seconds = (performance.now() - startedMs) / 1000;
     return { rate: count / seconds, costMs: ((cpuSeconds(process.pid) - before) * 1000) / count };
   };
-  for (const broker of [own, other]) await measure(broker);
-  const turns: Readonly<Record<'own' | 'other', { rate: number; costMs: number }>>[] = [];
+  for (const broker of [odradek, kafka]) await measure(broker);
+  const turns: Readonly<Record<'odradek' | 'kafka', { rate: number; costMs: number }>>[] = [];
   for (let turn = 0; turn < HANDSHAKE_TURNS; turn++)
-    turns.push({ own: await measure(own), other: await measure(other) });
-  const figures = (side: 'own' | 'other') => {
+    turns.push({ odradek: await measure(odradek), kafka: await measure(kafka) });
+  const figures = (side: 'odradek' | 'kafka') => {
     const [rate, costMs] = (['rate', 'costMs'] as const).map((name) =>
       median(turns.map((turn) => turn[side][name])),
     );
     return `${rate?.toFixed(0)} per second (${costMs?.toFixed(2)} ms CPU each)`;
   };
-  const ratio = median(turns.map((turn) => turn.own.rate / turn.other.rate));
+  const ratio = median(turns.map((turn) => turn.odradek.rate / turn.kafka.rate));
   return {
     what: `full TLS handshakes, ${isCertified ? 'both sides show certificates' : 'RSA key of 2048 bits'}`,
-    measured: figures('own'),
-    beside: `Apache Kafka ${figures('other')}`,
+    measured: figures('odradek'),
+    beside: `Apache Kafka ${figures('kafka')}`,
     ratio: `${ratio.toFixed(2)}×${ratio < 1 ? ' MISSED' : ''}`,
   };
 }
@@ -216,7 +216,7 @@ async function rulesRows(directory: string): Promise<Row[]> {
     const costs = new Map<Server, number[]>(nodes.map((node) => [node, []]));
     for (let turn = -WARM_UP_TURNS; turn < RULES_TURNS; turn++)
       for (const node of turn % 2 === 0 ? nodes : nodes.toReversed()) {
-        const { cpuSeconds: seconds, answers } = await measured(node, load);
+        const { cpuSeconds: seconds, answers } = await measureLoad(node, load);
         if (turn >= 0) costs.get(node)?.push((seconds / answers) * 1e6);
       }
     const costOf = (side: readonly Server[]): number =>

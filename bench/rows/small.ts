@@ -22,7 +22,7 @@ export async function smallRows(former?: string): Promise<Row[]> {
   return await withDirectory(async (directory) => {
     const broker = await startBroker(directory);
     const other = await (former === undefined ? startBare('echo') : startFormer(former));
-    const servers = { broker, other, name: former === undefined ? 'bare echo' : 'former' };
+    const servers = { broker, other, name: former === undefined ? 'bare echo' : 'baseline' };
     try {
       await createTopic(broker, 'small', 1);
       if (former !== undefined) await createTopic(other, 'small', 1);
