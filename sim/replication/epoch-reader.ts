@@ -15,33 +15,32 @@ const END_OF_EPOCH = callOf(OffsetForLeaderEpochRequest, OffsetForLeaderEpochRes
 const COMPUTE = new InlineCompute();
 const RETRY_MS = 50;
 const MAX_BYTES = 1_048_576;
-/** Highest version that names topics by name. */
+/** The last version that addresses topics by name. */
 const FETCH_BY_NAME = 12;
 
-/** What one such reader reads. */
 export interface EpochReaderPlan {
   readonly topic: string;
   readonly partition: number;
   /**
-   * Whether each fetch names the epoch of the last record, as replicas do (KIP-595); else the leader is asked
-   * for the end of that epoch whenever there is a new one, as Java consumers do (KIP-320).
+   * If true, every fetch carries the last fetched epoch, as replicas do (KIP-595). Otherwise the reader sends
+   * OffsetForLeaderEpoch after each leader change, as Java consumers do (KIP-320).
    */
   readonly namesLastEpoch: boolean;
   readonly pauseMs: number;
 }
 
 /**
- * Reads one partition by its leader epochs: an old leader refuses it, and a new one tells it if what it has
- * read is not what is there. Of a partition that loses nothing this is never so.
+ * Reads one partition using leader epochs, so that a stale leader rejects its fetches and a new leader
+ * reports any divergence from the records already read. A partition that loses no data must never diverge.
  */
 export class EpochReader {
   readonly #plan: EpochReaderPlan;
   readonly #host: ClientHost;
   readonly #cluster: Cluster;
   #offset = 0;
-  /** Epoch of the last record, -1 before one. */
+  /** Epoch of the last record read, or -1. */
   #lastEpoch = -1;
-  /** The leader epoch in which the position was last compared with the log. */
+  /** The leader epoch in which the position was last validated. */
   #comparedIn = -1;
   #isStopped = false;
 
@@ -51,12 +50,10 @@ export class EpochReader {
     this.#cluster = new Cluster(host.ports, host.options);
   }
 
-  /** Begins to read. */
   start(): void {
     this.#refresh();
   }
 
-  /** Ends it. */
   stop(): void {
     this.#isStopped = true;
     this.#cluster.close();
@@ -127,7 +124,7 @@ export class EpochReader {
     this.#lastEpoch = leaderEpoch;
   }
 
-  /** Asks where the epoch of the last record ends. */
+  /** Validates the position by requesting the end offset of the last record's epoch. */
   #compare(leader: number, currentLeaderEpoch: number): void {
     const { topic, partition } = this.#plan;
     const partitions = [{ partition, currentLeaderEpoch, leaderEpoch: this.#lastEpoch }];

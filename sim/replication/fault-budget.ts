@@ -1,4 +1,4 @@
-/** A partition as the newest metadata has it, as far as the budget goes. */
+/** The part of a partition's latest metadata that the budget needs. */
 export interface BudgetedPartition {
   readonly name: string;
   readonly replicas: readonly number[];
@@ -7,18 +7,21 @@ export interface BudgetedPartition {
 }
 
 /**
- * How many unclean stops replicas survive where a stop may take what a machine had not flushed: of each
- * partition `min.insync.replicas - 1`, until all its replicas are in sync again. A kill counts as well, since
- * nobody can tell it from a loss of power afterwards, and whoever comes back after either is no longer taken
- * for in sync.
+ * Limits unclean shutdowns in runs where a crash can lose unflushed data. Each partition tolerates
+ * `min.insync.replicas - 1` of them until all its replicas are back in sync. Process kills are included,
+ * because they cannot be distinguished from power failures afterwards and both remove the replica from the
+ * ISR.
  */
 export class FaultBudget {
-  /** Stops that count, by partition. */
+  /** Unclean shutdowns charged to each partition. */
   readonly #spent = new Map<string, number>();
-  /** Nodes that have not been registered again since. */
+  /** Nodes that have not re-registered since their unclean shutdown. */
   readonly #away = new Set<number>();
 
-  /** Whether `node` may end uncleanly now; if so, it counts. */
+  /**
+   * Charges an unclean shutdown of `node` to the budget. Returns false, without charging, if the budget is
+   * exhausted.
+   */
   spend(node: number, partitions: readonly BudgetedPartition[]): boolean {
     const own = partitions.filter(({ replicas }) => replicas.includes(node));
     const isLeft = own.every(
@@ -30,12 +33,12 @@ export class FaultBudget {
     return true;
   }
 
-  /** The controller has registered a node again after its stop. */
+  /** Called when the controller has re-registered a node after its shutdown. */
   returned(node: number): void {
     this.#away.delete(node);
   }
 
-  /** Looks at the metadata: where all replicas are in sync again, nothing is spent. */
+  /** Resets the budget of each partition whose replicas are all back in sync. */
   renew(partitions: readonly BudgetedPartition[]): void {
     for (const { name, replicas, isr } of partitions) {
       const isWhole = isr.length === replicas.length && !replicas.some((node) => this.#away.has(node));

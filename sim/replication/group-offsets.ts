@@ -5,12 +5,13 @@ import type { CommittedValue } from '../groups/group-events.ts';
 import { type GroupLedger, valueOf } from '../groups/ledger.ts';
 import type { ClientHost } from './client-host.ts';
 
-/** An offset that a group commits. */
 export interface GroupOffset extends TopicPartition {
   readonly offset: number;
 }
 
-/** Reads and commits the offsets of a group with the project's own client, and tells the checkers. */
+/**
+ * Fetches and commits a group's offsets with the built-in client, and reports the results to the checkers.
+ */
 export class GroupOffsets {
   readonly #group: string;
   readonly #host: ClientHost;
@@ -22,7 +23,10 @@ export class GroupOffsets {
     this.#ledger = ledger;
   }
 
-  /** What is committed of some partitions, by name; without those of which nothing is. @throws ClientError */
+  /**
+   * Returns the committed offsets by partition name. Partitions without a committed offset are omitted.
+   * @throws ClientError
+   */
   async find(admin: GroupAdmin, partitions: readonly TopicPartition[]): Promise<Map<string, number>> {
     const ask = this.#ledger.ask({ api: 'fetch', group: this.#group, actor: this.#host.name });
     const committed = await admin.committedOffsets(this.#group);
@@ -34,8 +38,8 @@ export class GroupOffsets {
   }
 
   /**
-   * Commits offsets by `send`, which says whether they are committed. @returns the same
-   * @throws ClientError as `send` does
+   * Commits offsets through `send` and returns its result, which is whether the commit succeeded.
+   * @throws ClientError if `send` does
    */
   async commit(offsets: readonly GroupOffset[], send: () => Promise<boolean>): Promise<boolean> {
     const { world, options, name: actor } = this.#host;
@@ -44,15 +48,15 @@ export class GroupOffsets {
     const ask = this.#ledger.ask(what);
     const startedMs = world.clock.monotonicMs();
     const isCommitted = await send();
-    // One that is refused in the end may have been carried out before, and its answer lost.
+    // A commit that was finally rejected may have succeeded on an earlier attempt whose response was lost.
     this.#ledger.told(ask, isCommitted ? ErrorCode.NONE : null);
-    // The client has sent it again, and the first one may still be under way to a broker that stands still.
+    // The client has retried, and the first attempt may still be in flight to a frozen broker.
     if (world.clock.monotonicMs() - startedMs >= options.requestTimeoutMs) this.#ledger.ask(what);
     return isCommitted;
   }
 }
 
-/** A partition's name as checkers know it. */
+/** Formats a partition name for the checkers. */
 export function nameOf({ topic, partition }: TopicPartition): string {
   return `${topic}-${partition}`;
 }

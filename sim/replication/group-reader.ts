@@ -7,11 +7,10 @@ import type { ClientHost } from './client-host.ts';
 import { type GroupOffset, GroupOffsets, nameOf } from './group-offsets.ts';
 import { showFailure, showRead } from './reader.ts';
 
-/** How a member of a group reads. */
 export interface GroupReaderPlan {
   readonly group: string;
   readonly topic: string;
-  /** Time between two commits, about. */
+  /** Approximate time between commits. */
   readonly commitEveryMs: number;
   readonly isReset: boolean;
 }
@@ -19,12 +18,12 @@ export interface GroupReaderPlan {
 const POLL_MS = 300;
 const RETRY_MS = 100;
 const SESSION_TIMEOUT_MS = 6_000;
-/** How long one join, commit or look at offsets is tried. */
+/** Timeout for a join, commit or offset fetch, including retries. */
 const TIMEOUT_MS = 5_000;
 
 /**
- * An application that reads a topic as a member of a group, goes on at the committed offsets, and commits how
- * far it came: each with the project's own client.
+ * A consumer group application built on the built-in client. It resumes from the committed offsets and
+ * periodically commits its position.
  */
 export class GroupReader {
   readonly #plan: GroupReaderPlan;
@@ -34,7 +33,7 @@ export class GroupReader {
   readonly #admin: GroupAdmin;
   readonly #consumer: Consumer;
   #isStopped = false;
-  /** Commits that were accepted. */
+  /** Number of accepted commits. */
   committed = 0;
 
   constructor(plan: GroupReaderPlan, host: ClientHost, ledger: GroupLedger) {
@@ -56,17 +55,16 @@ export class GroupReader {
     });
   }
 
-  /** Its name in messages. */
   get name(): string {
     return this.#host.name;
   }
 
-  /** Joins and reads until it is stopped. */
+  /** Joins the group and consumes until stopped. */
   start(): void {
     this.#run().catch((error: Error) => this.#host.world.fail(error));
   }
 
-  /** Ends it without leaving the group. */
+  /** Stops without leaving the group. */
   stop(): void {
     this.#isStopped = true;
     this.#member.close();
@@ -86,7 +84,7 @@ export class GroupReader {
     }
   }
 
-  /** Joins, reads what it was given, and commits, until the group wants it to join again. */
+  /** Joins the group, then consumes and commits the assigned partitions until the next rebalance. */
   async #readGeneration(): Promise<void> {
     const assigned = await this.#member.join();
     const positions = await this.#offsets.find(this.#admin, assigned);

@@ -5,12 +5,15 @@ import { type MetadataRecord, metadataRecord } from '../../src/metadata/metadata
 import { NO_LEADER } from '../../src/metadata/partition-registration.ts';
 import { type ReplicatedClusterPlan, topicConfigs } from './replicated-cluster.ts';
 
-/** Leaves more room than a run uses: the protocol has no way to continue after the last int32 epoch. */
+/**
+ * Leaves more headroom than any run uses, because the protocol cannot continue past the maximum int32 epoch.
+ */
 const FIRST_EPOCH = 2 ** 31 - 5_000;
 
 /**
- * The topics of a run as bootstrap records, with leader and partition epochs close to overflow. Only for
- * clusters without eligible leader replicas, where the last in-sync replica is elected once it registers.
+ * Returns bootstrap records that create the run's topics with leader and partition epochs close to overflow.
+ * Only for clusters without eligible leader replicas, where the last in-sync replica is elected once it
+ * registers.
  */
 export function topicsWithHighEpochs(plan: ReplicatedClusterPlan, random: Random): MetadataRecord[] {
   const brokers = plan.nodes.filter(({ isBroker }) => isBroker).map(({ id }) => id);

@@ -11,7 +11,7 @@ import { securityOf } from '../cluster/cluster-security.ts';
 import type { ClientHost } from './client-host.ts';
 
 const TIMEOUT_MS = 2_000;
-/** The last version of each that addresses topics by name. */
+/** The last version of each API that addresses topics by name. */
 const PRODUCE_BY_NAME = 12;
 const DELETE_BY_NAME = 5;
 
@@ -27,7 +27,7 @@ export class Intruder {
     this.#links = new PeerLinks({ ...host.ports, ...host.options, security: securityOf('intruder') });
   }
 
-  /** Sends one request about a topic to any broker. */
+  /** Sends a random request for the topic to a random broker. */
   attempt(name: string): void {
     const { random, ports } = this.#host;
     const timeoutMs = TIMEOUT_MS;

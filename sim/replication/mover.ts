@@ -14,29 +14,29 @@ import type { ClientHost } from './client-host.ts';
 
 const CANCEL_SHARE = 0.2;
 const THROTTLE_SHARE = 0.2;
-/** Bytes a second: from less than one batch to more than all that is written. */
+/** Throttle rates in bytes per second, from less than one batch to more than the total write rate. */
 const RATES = [1_000, 30_000, 1_000_000];
 const TIMEOUT_MS = 5_000;
 
 /**
- * Has partitions move to other brokers, also while they are on their way, and at times back; now and then a
- * topic is throttled, or no more.
+ * Reassigns partitions to other brokers, including partitions that are already being reassigned. It
+ * occasionally cancels a reassignment, or sets or clears a replication throttle.
  */
 export class Mover {
   readonly #host: ClientHost;
   readonly #admin: Admin;
   readonly #brokers: readonly number[];
-  /** Changes of configurations that are not answered. */
+  /** Number of config changes in flight. */
   #changes = 0;
 
-  /** @param brokers ids of all */
+  /** @param brokers IDs of all brokers */
   constructor(host: ClientHost, brokers: readonly number[]) {
     this.#host = host;
     this.#admin = new Admin(host.ports, { ...host.options, timeoutMs: TIMEOUT_MS });
     this.#brokers = brokers;
   }
 
-  /** Moves one partition, which keeps as many replicas as it has. */
+  /** Reassigns a random partition without changing its replication factor. */
   move(image: MetadataImage): void {
     const { random } = this.#host;
     const topics = [...image.topics.all()];
@@ -49,7 +49,7 @@ export class Mover {
     this.#send({ topic, partition, replicas: isCancelled ? null : this.#some(count) });
   }
 
-  /** Throttles all replicas of a topic, or none of them any more, and gives all brokers another rate. */
+  /** Throttles either all or none of a topic's replicas, and sets a new rate on all brokers. */
   #throttle(topic: string): void {
     const { random } = this.#host;
     const replicas = random.chance(0.5) ? '*' : '';
@@ -61,11 +61,11 @@ export class Mover {
   }
 
   /**
-   * Has brokers copy as fast as they can again. To be called until it returns true: below the rate of the
-   * writers replicas never come in sync.
+   * Removes the replication throttle. Call it until it returns true, because replicas throttled below the
+   * write rate never catch up.
    */
   unthrottle(image: MetadataImage): boolean {
-    // One of before may still throttle them.
+    // An earlier change that is still in flight could set the throttle again.
     if (this.#changes > 0) return false;
     const [{ name: rate }] = changes('rate', null);
     if (!image.configs.of(ConfigResourceType.BROKER, '').has(rate)) return true;
@@ -107,13 +107,12 @@ export class Mover {
     );
   }
 
-  /** Ends it. */
   close(): void {
     this.#admin.close();
   }
 }
 
-/** The same value for leaders and followers, null to remove it. */
+/** Returns changes that set a throttle config for both leaders and followers. A null value deletes it. */
 function changes(what: 'replicas' | 'rate', value: string | null): [ConfigChange, ConfigChange] {
   const operation = value === null ? ConfigOperation.DELETE : ConfigOperation.SET;
   return [

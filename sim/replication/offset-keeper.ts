@@ -4,21 +4,20 @@ import type { GroupLedger } from '../groups/ledger.ts';
 import { type ClientHost, later } from './client-host.ts';
 import { GroupOffsets } from './group-offsets.ts';
 
-/** What a keeper of offsets does. */
 export interface OffsetKeeperPlan {
   readonly topic: string;
-  /** Mean pause between two requests. */
+  /** Mean pause between requests. */
   readonly pauseMs: number;
 }
 
-/** So many groups that each offset is read now and then before it is overwritten. */
+/** Enough groups that an offset is sometimes fetched before it is overwritten. */
 const GROUPS = 5;
 const COMMITS = 0.5;
 const TIMEOUT_MS = 5_000;
 
 /**
- * An application that assigns partitions itself and has groups keep its offsets: commits to one of them and
- * looks what another has, again and again.
+ * A consumer with manually assigned partitions that stores its offsets in several groups. It repeatedly
+ * commits to or fetches from a random group.
  */
 export class OffsetKeeper {
   readonly #plan: OffsetKeeperPlan;
@@ -26,7 +25,7 @@ export class OffsetKeeper {
   readonly #admin: GroupAdmin;
   readonly #groups: readonly { readonly id: string; readonly offsets: GroupOffsets }[];
   #lastOffset = 0;
-  /** Groups that are still to be read a last time; null while it commits. */
+  /** Number of groups left in the final fetch pass, or null before `finish` is called. */
   #unread: number | null = null;
   #isStopped = false;
 
@@ -38,17 +37,15 @@ export class OffsetKeeper {
     this.#groups = ids.map((id) => ({ id, offsets: new GroupOffsets(id, host, ledger) }));
   }
 
-  /** Its name in messages. */
   get name(): string {
     return this.#host.name;
   }
 
-  /** True once it has read the offsets of all groups after `finish`. */
+  /** Whether the final fetch of all groups' offsets is complete. */
   get isFinished(): boolean {
     return this.#unread === 0;
   }
 
-  /** Begins to commit and to read. */
   start(): void {
     later(this.#host, this.#plan.pauseMs, () => {
       if (this.#isStopped) return;
@@ -63,12 +60,11 @@ export class OffsetKeeper {
     });
   }
 
-  /** Commits nothing more, and reads the offsets of all groups once again. */
+  /** Stops committing and fetches every group's offsets one last time. */
   finish(): void {
     this.#unread = this.#groups.length;
   }
 
-  /** Ends it. */
   stop(): void {
     this.#isStopped = true;
     this.#admin.close();

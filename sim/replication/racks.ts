@@ -3,12 +3,12 @@ import { RACK_AWARE } from '../../src/config/replica-selector.ts';
 import type { ClusterPlan } from '../cluster/cluster-scenario.ts';
 import type { ReaderPlan } from './reader.ts';
 
-/** Share of the runs in which nodes are in racks. */
+/** Fraction of runs in which nodes have racks. */
 const RACKS_SHARE = 0.2;
 
 /**
- * Puts the nodes of some runs into racks: beside each reader there is one then that reads from the replicas
- * in its rack, and soon asks the leaders again.
+ * Assigns racks to the nodes in some runs. Each reader is then paired with a second one that fetches from the
+ * replica in its rack and frequently goes back to the leader.
  */
 export function drawRacks<Plan extends ClusterPlan & { readonly readers: readonly ReaderPlan[] }>(
   plan: Plan,

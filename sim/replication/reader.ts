@@ -7,29 +7,27 @@ import { type ClientHost, later } from './client-host.ts';
 const POLL_MS = 1_000;
 const RETRY_MS = 50;
 
-/** Where a reader reads. */
 export interface ReaderPlan {
   readonly topic: string;
   readonly partitions: number;
   readonly maxWaitMs: number;
   readonly maxBytes: number;
-  /** Mean pause between two polls. */
+  /** Mean pause between polls. */
   readonly pauseMs: number;
-  /** Whether an offset that is not there makes it begin again; else it is an error. */
+  /** Whether an out-of-range offset resets the reader to the earliest offset instead of causing an error. */
   readonly isReset: boolean;
-  /** Whether it is given only what is committed of transactions; default false. */
+  /** Whether to read with `read_committed` isolation. Defaults to false. */
   readonly isCommitted?: boolean;
-  /** The rack whose replicas it reads, and how soon it asks leaders again; it reads from leaders without. */
+  /** Enables fetching from followers: the reader's rack, and how soon it goes back to the leader. */
   readonly nearby?: { readonly rack: string; readonly metadataMaxAgeMs: number };
 }
 
-/** A record as a reader got it. */
 export interface ReadRecord {
   readonly offset: number;
   readonly record: RecordIdentity;
 }
 
-/** An application that reads all partitions of a topic from the beginning, with the project's own client. */
+/** An application that reads all partitions of a topic from the beginning, using the built-in client. */
 export class Reader {
   readonly plan: ReaderPlan;
   readonly #host: ClientHost;
@@ -38,7 +36,7 @@ export class Reader {
   readonly #onRecords: ((partition: number, records: readonly ReadRecord[]) => void) | null;
   #isStopped = false;
 
-  /** @param onRecords gets what it reads, in place of the checkers */
+  /** @param onRecords receives the records instead of the checkers */
   constructor(
     plan: ReaderPlan,
     host: ClientHost,
@@ -58,20 +56,18 @@ export class Reader {
     });
   }
 
-  /** Its name in messages. */
   get name(): string {
     return this.#host.name;
   }
 
-  /** Offset up to which it has read a partition. */
+  /** Returns the offset up to which the partition has been read. */
   position(partition: number): number {
     const position = this.#positions.get(partition) ?? 0;
     if (this.plan.isCommitted !== true) return position;
-    // Also over what it was not given.
+    // Include the aborted records and markers that the consumer skipped.
     return Math.max(position, this.#consumer.position(this.plan.topic, partition));
   }
 
-  /** Begins to read. */
   start(): void {
     const { topic, partitions } = this.plan;
     const assignments: Assignment[] = [];
@@ -81,7 +77,6 @@ export class Reader {
     this.#poll();
   }
 
-  /** Ends it. */
   stop(): void {
     this.#isStopped = true;
     this.#consumer.close();
@@ -112,7 +107,9 @@ export class Reader {
   }
 }
 
-/** Tells the checkers of an error that a reader never gets of a topic that loses nothing. */
+/**
+ * Traces a reader's error, and reports it to the checkers if it indicates unexpected data loss or corruption.
+ */
 export function showFailure(
   { world, name, meetsDamage }: ClientHost,
   { topic, isReset }: Pick<ReaderPlan, 'topic' | 'isReset'>,
@@ -124,7 +121,7 @@ export function showFailure(
     world.emit({ kind: 'unsound', partition: topic, detail: `${name}: ${error.message}` });
 }
 
-/** Tells the checkers where a reader was and what it got. */
+/** Reports a reader's position and the range it received to the checkers. */
 export function showRead(
   { world, name: reader }: ClientHost,
   partition: string,

@@ -13,36 +13,36 @@ interface Place {
 }
 
 /**
- * Follows the log of one replica on its disk, whether or not a broker runs there: reads the headers of the
- * batches that have come since the last look. A cut is noticed by the last batch that is no longer there.
+ * Tracks one replica's log by reading its disk directly, whether or not the broker is running. Each refresh
+ * reads the headers of newly appended batches. Truncation is detected when the last known batch is gone.
  */
 export class ReplicaLog {
   readonly #disk: VirtualDisk;
   readonly #directories: readonly string[];
   #batches: LogBatch[] = [];
   #places: Place[] = [];
-  /** The directory that the log was in at the last look. */
+  /** The directory that held the log at the last refresh. */
   #home: unknown = null;
   readonly #header = Buffer.alloc(BATCH_HEADER_BYTES);
   readonly #view = new BatchView();
 
-  /** @param directories paths of which one is the partition's directory; it may change */
+  /** @param directories the possible paths of the partition directory, which may move between them */
   constructor(disk: VirtualDisk, directories: readonly string[]) {
     this.#disk = disk;
     this.#directories = directories;
   }
 
-  /** All batches so far; the array grows and shrinks with `look`. */
+  /** All known batches. `refresh` updates this array. */
   get batches(): readonly LogBatch[] {
     return this.#batches;
   }
 
-  /** Looks again. @returns how many of the former batches are still there */
+  /** Rereads the log from disk. Returns how many of the previously known batches are unchanged. */
   look(): number {
     const former = this.#home;
     const segments = this.#segments();
     if (former === null || this.#home === null || former === this.#home) return this.#follow(segments);
-    // It was moved, or lost and begun again: what counts is what it holds.
+    // The log was moved, or lost and recreated, so compare it by content.
     const before = this.#batches;
     this.#batches = [];
     this.#places = [];
@@ -55,7 +55,8 @@ export class ReplicaLog {
   }
 
   /**
-   * The copy that is about to take the log's place, when no directory has the log's name; null in general.
+   * Returns the future log that is about to replace the current one, or null. Used when no directory has the
+   * partition's name.
    */
   #copy(): TreeNode | null {
     for (const path of this.#directories) {
@@ -82,7 +83,7 @@ export class ReplicaLog {
       for (;;) {
         const batch = this.#read(file, position);
         if (batch === null) break;
-        // What follows a segment that was not removed in time begins before its end.
+        // A segment that has not been deleted yet can overlap the one that follows it.
         if (batch.offset < (this.#batches.at(-1)?.endOffset ?? 0)) break;
         const endPosition = position + this.#view.sizeBytes;
         this.#batches.push(batch);
@@ -93,7 +94,7 @@ export class ReplicaLog {
     return kept;
   }
 
-  /** Changes a byte of the records in the batch of that index. */
+  /** Corrupts one byte of the records in the batch at `index`. */
   damage(index: number, random: Random, nowMs: number): void {
     const { file, position, endPosition } = this.#places[index] as Place;
     const at = random.between(position + BATCH_HEADER_BYTES, endPosition - 1);
@@ -121,7 +122,10 @@ export class ReplicaLog {
     return now !== null && isSameBatch(now, before);
   }
 
-  /** The whole batch at a position, null if there is none; `#view` is on it then. */
+  /**
+   * Returns the complete batch at `position`, or null if there is none. Leaves `#view` pointing at its
+   * header.
+   */
   #read(file: FileNode, position: number): LogBatch | null {
     const { content } = file;
     if (content.read(position, this.#header, 0, BATCH_HEADER_BYTES) < BATCH_HEADER_BYTES) return null;

@@ -14,18 +14,21 @@ type ReplicaState = { -readonly [K in Exclude<keyof ReplicaFacts, 'batches' | 'k
 
 interface Watched {
   readonly logs: Map<number, ReplicaLog>;
-  /** What was told last. */
+  /** The last reported state, serialized for comparison. */
   told: string;
 }
 
-/** Looks at all replicas from outside: at the newest metadata, at the disks, and at what brokers lead. */
+/**
+ * Observes all replicas from the outside, using the latest metadata, the disks, and each broker's leadership
+ * state.
+ */
 export class ReplicaWatch {
   readonly #world: World;
   readonly #nodes: readonly ClusterNode[];
   readonly #partitions = new Map<string, Watched>();
-  /** Nodes that ended uncleanly and have not been registered again since. */
+  /** Nodes that have not re-registered since an unclean shutdown. */
   readonly #away = new Map<number, { readonly hasLostData: boolean; offset: number }>();
-  /** The newest metadata that any node has had; null before there is any. */
+  /** The latest metadata image seen on any node, or null if there is none yet. */
   image: MetadataImage | null = null;
 
   constructor(world: World, nodes: readonly ClusterNode[]) {
@@ -33,15 +36,18 @@ export class ReplicaWatch {
     this.#nodes = nodes;
   }
 
-  /** A node has ended uncleanly. @param hasLostData whether what it had not flushed is lost, or all */
+  /**
+   * Records an unclean shutdown.
+   * @param hasLostData whether the node lost unflushed data or its whole disk
+   */
   ended(node: number, hasLostData: boolean): void {
     const former = this.#away.get(node)?.hasLostData ?? false;
     this.#away.set(node, { hasLostData: hasLostData || former, offset: this.#offset });
   }
 
   /**
-   * Tells the checkers of each partition that has changed since the last look. @returns nodes that the
-   * controller has registered again since they ended
+   * Reports every partition that changed since the last call to the checkers. Returns the nodes that have
+   * re-registered since their unclean shutdown.
    */
   look(): number[] {
     for (const { image } of this.#nodes)
@@ -61,18 +67,18 @@ export class ReplicaWatch {
     return returned;
   }
 
-  /** Offset after the last record that any replica has. */
+  /** Returns the highest log end offset of any replica. */
   endOffset(partition: string): number {
     const logs = [...(this.#partitions.get(partition)?.logs.values() ?? [])];
     return Math.max(0, ...logs.map(({ batches }) => endOf(batches)));
   }
 
-  /** What is on the disks of a partition's replicas, by node. */
+  /** Returns the on-disk logs of a partition's replicas, by node ID. */
   logsOf(partition: string): ReadonlyMap<number, ReplicaLog> {
     return this.#partitions.get(partition)?.logs ?? new Map();
   }
 
-  /** Why the replicas of a partition are not equal, null if all are. */
+  /** Describes the first difference between the replicas of any partition, or returns null if all match. */
   findUnequal(): string | null {
     for (const [partition, { logs }] of this.#partitions) {
       const [first, ...others] = logs;
@@ -96,7 +102,7 @@ export class ReplicaWatch {
     const name = `${topic}-${id}`;
     let watched = this.#partitions.get(name);
     if (watched === undefined) this.#partitions.set(name, (watched = { logs: new Map(), told: '' }));
-    // Whoever had a replica may delete it.
+    // A broker that is no longer a replica may delete its log.
     for (const node of watched.logs.keys()) if (!replicas.includes(node)) watched.logs.delete(node);
     const facts: ReplicaFacts[] = [];
     const states: unknown[] = [];
@@ -108,7 +114,7 @@ export class ReplicaWatch {
       const kept = log.look();
       if (kept !== before || log.batches.length !== before) changes++;
       const state = this.#stateOf(node, topic, id);
-      // Nobody elects it, and its segments may be on their way to their places.
+      // A lost replica cannot be elected, and a repair may be replacing its segments.
       if (directoryOf(registration, node.id) === LOST_DIRECTORY) state.isAsRegistered = false;
       states.push(state);
       facts.push({ ...state, batches: log.batches, kept });

@@ -20,7 +20,7 @@ import type { ReplicatedTopicPlan, ReplicationScenario } from './replication-sce
 
 const CREATE_LIMIT_MS = 60_000;
 
-/** What is to be known of a run beforehand. */
+/** The scenario parameters that a replicated cluster needs. */
 export type ReplicatedClusterPlan = Pick<
   ReplicationScenario,
   | 'nodes'
@@ -34,13 +34,12 @@ export type ReplicatedClusterPlan = Pick<
   | 'requestTimeoutMs'
 > &
   Partial<Pick<ReplicationScenario, 'damageEveryMs' | 'bootstrapRecords'>> & {
-    /** Present if clients have to authenticate, in which case a user without ACLs tries its luck. */
+    /** If set, clients must authenticate and a user without ACLs periodically attempts requests. */
     readonly security?: { readonly intrudesEveryMs: number };
-    /** Present if there is a compacted topic as well. */
+    /** If set, the run also has a compacted topic. */
     readonly compaction?: CompactionPlan;
   };
 
-/** The configs that a topic of a run is created with. */
 export function topicConfigs(topic: ReplicatedTopicPlan): Record<string, string> {
   return {
     'min.insync.replicas': String(topic.minInsyncReplicas),
@@ -48,7 +47,9 @@ export function topicConfigs(topic: ReplicatedTopicPlan): Record<string, string>
   };
 }
 
-/** Nodes with replicated topics: lets happen to them what the scenario allows, and looks at all replicas. */
+/**
+ * A cluster with replicated topics. It keeps faults within the scenario's limits and monitors all replicas.
+ */
 export class ReplicatedCluster {
   readonly machines: ClusterMachines;
   readonly watch: ReplicaWatch;
@@ -59,8 +60,8 @@ export class ReplicatedCluster {
   #compacted: CompactedTopicWriter | null = null;
 
   /**
-   * @param promised `min.insync.replicas` of topics that may lose nothing
-   * @param clients hosts of clients, which may be cut off as well
+   * @param durableTopics `min.insync.replicas` of each topic that must not lose data
+   * @param clients client hosts, which network partitions can also affect
    */
   constructor(
     world: World,
@@ -80,7 +81,7 @@ export class ReplicatedCluster {
     this.watch = new ReplicaWatch(world, this.machines.nodes);
   }
 
-  /** Brings a client's machine up. */
+  /** Creates a client host. */
   host(name: string): ClientHost {
     const { brokers, internet } = this.machines;
     return clientHost(this.#world, internet, name, {
@@ -91,7 +92,7 @@ export class ReplicatedCluster {
     });
   }
 
-  /** Creates the topics of the scenario once all nodes are up, and starts the clients of its variants. */
+  /** Creates the scenario's topics once all nodes are up, then starts the clients added by `withVariants`. */
   async createTopics({ ports, options }: ClientHost): Promise<void> {
     const admin = new Admin(ports, { ...options, timeoutMs: CREATE_LIMIT_MS });
     await this.machines.expect(() => this.machines.findUnhealed());
@@ -110,7 +111,7 @@ export class ReplicatedCluster {
     this.#startVariantClients();
   }
 
-  /** The cluster may have been formatted with some. */
+  /** Some topics may already exist from the bootstrap records. */
   #missingTopics() {
     const { topics, compaction, replicationFactor } = this.#plan;
     const wanted = topics.map((topic) => ({
@@ -142,7 +143,10 @@ export class ReplicatedCluster {
     );
   }
 
-  /** A partition that has no leader or not all replicas in sync, null if there is none. */
+  /**
+   * Describes a partition that is leaderless, under-replicated or being reassigned, or returns null if there
+   * is none.
+   */
   findOutOfSync(): string | null {
     for (const topic of this.watch.image?.topics.all() ?? [])
       for (const [id, { leader, isr, replicas, addingReplicas, removingReplicas }] of topic.partitions) {
@@ -154,7 +158,7 @@ export class ReplicatedCluster {
     return null;
   }
 
-  /** A reader that has not read all there is, null if there is none. */
+  /** Describes a reader that has not reached the log end, or returns null if there is none. */
   findBehind(readers: readonly Reader[]): string | null {
     for (const reader of readers) {
       const { topic, partitions } = reader.plan;
@@ -168,7 +172,7 @@ export class ReplicatedCluster {
     return null;
   }
 
-  /** A reader that has seen nothing yet reads every topic as a whole, or only what is committed of it. */
+  /** Reads every topic from the beginning with a new reader and reports its contents to the checkers. */
   async audit(auditor: ClientHost, isCommitted = false, topics = this.#plan.topics): Promise<void> {
     for (const topic of topics) {
       const found = Array.from({ length: topic.partitions }, (): ReadRecord[] => []);
@@ -211,7 +215,7 @@ export class ReplicatedCluster {
     if (this.#world.failure === null) writer.audit(replicas());
   }
 
-  // What may happen.
+  // Fault budget
 
   #mayStop(node: ClusterNode, kind: UncleanStop): boolean {
     if (this.#plan.losses !== 'losses' || !node.plan.isBroker) return true;

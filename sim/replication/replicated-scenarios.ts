@@ -13,24 +13,22 @@ import {
   type ReplicationScenario,
 } from './replication-scenario.ts';
 
-/** Scenarios that change no timeout and last minutes of virtual time. */
+/** Scenarios that use the default timeouts and last minutes of virtual time. */
 export const LONG_SCENARIOS = [AVAILABILITY_SCENARIO, DEFAULT_TIMEOUTS_SCENARIO] as const;
 
-/** Mean pause of the clients that `withVariants` adds to those. */
+/** Mean pause of the clients that `withVariants` adds to the long scenarios. */
 const SLOW_PAUSE_MS = 2_000;
 
-/** All scenarios that `ReplicationRun` runs. */
+/** All scenarios that `ReplicationRun` supports. */
 export const REPLICATED_SCENARIOS = [...REPLICATION_SCENARIOS, ...LONG_SCENARIOS] as const;
 
-/** Name of such a scenario. */
 export type ReplicatedScenarioName = (typeof REPLICATED_SCENARIOS)[number];
 
-/** True for the name of such a scenario. */
 export function isReplicatedScenario(name: string): name is ReplicatedScenarioName {
   return REPLICATED_SCENARIOS.some((scenario) => scenario === name);
 }
 
-/** Draws a run with its node faults and variants. @param run `nodes` is the number of brokers */
+/** Generates a scenario, including its node faults and variants. `nodes` is the number of brokers. */
 export function drawReplicatedScenario(
   name: ReplicatedScenarioName,
   { seed, nodes }: { readonly seed: number; readonly nodes?: number | undefined },

@@ -1,47 +1,47 @@
-/** A partition, as `topic-partition`. */
+/** A partition, formatted as `topic-partition`. */
 type PartitionName = string;
 
-/** A batch as it lies in the log of a replica. Two with equal fields hold the same records. */
+/** A batch in a replica's log. Batches with equal fields contain the same records. */
 export interface LogBatch {
   readonly offset: number;
-  /** Offset after its last record. */
+  /** Offset after the last record. */
   readonly endOffset: number;
   readonly leaderEpoch: number;
   readonly crc: number;
 }
 
-/** One replica, from its machine's disk and, while its broker is up, from the broker. */
+/** The observed state of one replica, read from its disk and, if it is up, from its broker. */
 export interface ReplicaFacts {
   readonly node: number;
-  /** Its log, in order, from offset 0 on. */
+  /** The replica's log, in order from offset 0. */
   readonly batches: readonly LogBatch[];
-  /** So many of them were there at the last look, and have been since. */
+  /** Number of leading batches that are unchanged since the previous observation. */
   readonly kept: number;
-  /** What its broker takes for the high watermark; null while it is not up or has no such replica. */
+  /** The broker's high watermark, or null if the broker is down or does not host the replica. */
   readonly highWatermark: number | null;
-  /** The leader epoch in which it leads; null if it does not. */
+  /** The epoch in which this replica is the leader, or null if it is not. */
   readonly leadsIn: number | null;
   /**
-   * False from a loss of power or of the disk until the controller has registered the broker again: what the
-   * metadata says of the replica was true before.
+   * False from a power failure or disk loss until the broker re-registers. In that window the metadata
+   * describes the replica as it was before the failure.
    */
   readonly isAsRegistered: boolean;
   readonly isFenced: boolean;
 }
 
-/** What is seen of replicas, and of clients as they go on reading. */
+/** Observations of replicas and of reader progress. */
 export type ReplicationEvent =
-  /** A partition as the newest metadata has it, with its replicas; each time that something has changed. */
+  /** A partition's latest metadata and its replicas. Emitted whenever either changes. */
   | {
       readonly kind: 'replicas';
       readonly partition: PartitionName;
       readonly leaderEpoch: number;
       readonly isr: readonly number[];
       readonly elr: readonly number[];
-      /** Those of brokers that are no longer to have one are not among them. */
+      /** Excludes replicas that have been removed from the assignment. */
       readonly replicas: readonly ReplicaFacts[];
     }
-  /** A reader that wanted to go on at `position` was handed records `[first, end)`. */
+  /** A reader at `position` received the records in `[first, end)`. */
   | {
       readonly kind: 'read-on';
       readonly reader: string;
@@ -49,13 +49,13 @@ export type ReplicationEvent =
       readonly position: number;
       readonly first: number;
       readonly end: number;
-      /** How many records it was handed. */
+      /** Number of records received. */
       readonly count: number;
-      /** As the broker told it with them. */
+      /** The high watermark in the fetch response. */
       readonly highWatermark: number;
     };
 
-/** One line for the trace. */
+/** Formats an event as a trace line. */
 export function describeReplicationEvent(event: ReplicationEvent): string {
   if (event.kind === 'read-on') {
     const { reader, partition, position, first, end } = event;

@@ -14,9 +14,9 @@ import { promisedTopics, type ReplicationScenario } from './replication-scenario
 import { Writer } from './writer.ts';
 
 /**
- * A run of replicated partitions: applications write to and read from them, alone and in groups, while nodes
- * stop, lose their data and stand still and the ways between them are cut. Then all that ends: all replicas
- * must come to be in sync and equal, and every client be served.
+ * Simulates replicated partitions. Producers, standalone consumers and consumer groups run while nodes stop,
+ * lose data, freeze and are partitioned. After the faults are lifted, all replicas must become in sync and
+ * identical, and every client must make progress.
  */
 export class ReplicationRun {
   readonly #world: World;
@@ -85,7 +85,7 @@ export class ReplicationRun {
     ];
   }
 
-  /** Runs until `events` have happened and everything has healed. What is broken is in `world.failure`. */
+  /** Simulates `events` events, then heals the cluster. Any violation is recorded in `world.failure`. */
   async run(events: number): Promise<void> {
     const { episodes, topics } = this.#scenario;
     await this.#cluster.machines.start();
@@ -115,7 +115,7 @@ export class ReplicationRun {
     await machines.drive(() => clock.eventsRun >= end, Number.POSITIVE_INFINITY);
   }
 
-  // The end.
+  // Healing
 
   async #heal(): Promise<void> {
     const { machines } = this.#cluster;

@@ -11,19 +11,18 @@ import type { OffsetKeeperPlan } from './offset-keeper.ts';
 import type { ReaderPlan } from './reader.ts';
 import type { WriterPlan } from './writer.ts';
 
-/** Name of the scenario in which clients write to and read from replicated partitions. */
+/** Clients produce to and consume from replicated partitions. */
 export const REPLICATION_SCENARIO = 'replication' as const;
 
-/** Name of the scenario in which the partitions move between brokers as well. */
+/** Adds partition reassignments. */
 export const REASSIGNMENT_SCENARIO = 'reassignments' as const;
 
-/** Name of the scenario in which brokers have two log directories, between which replicas move. */
+/** Adds a second log directory to each broker, and moves replicas between the two. */
 export const DIRECTORY_SCENARIO = 'directories' as const;
 
-/** Name of the scenario in which disks change bytes of records as well. */
+/** Adds on-disk corruption of records. */
 export const DAMAGE_SCENARIO = 'damage' as const;
 
-/** Scenarios with clients of replicated partitions. */
 export const REPLICATION_SCENARIOS = [
   REPLICATION_SCENARIO,
   REASSIGNMENT_SCENARIO,
@@ -31,21 +30,20 @@ export const REPLICATION_SCENARIOS = [
   DAMAGE_SCENARIO,
 ] as const;
 
-/** Name of such a scenario. */
 export type ReplicationScenarioName = (typeof REPLICATION_SCENARIOS)[number];
 
-/** Replicas of each partition, and the least number of brokers. */
+/** Also the minimum number of brokers. */
 export const REPLICATION_FACTOR = 3;
 const OFFSETS_TOPIC = '__consumer_offsets';
 
 /**
- * What the nodes lose, and so what is promised. `kills`: processes alone, without limit, and nothing that was
- * acknowledged is lost. `losses`: also what a machine had not flushed, or its disk; nothing is lost within
- * `FaultBudget`. `ruin`: the same without limit; the cluster must only recover.
+ * What nodes can lose in a run, which determines the durability guarantee.
+ * - `kills`: unlimited process kills. No acknowledged record may be lost.
+ * - `losses`: also unflushed data or whole disks, within `FaultBudget`. No acknowledged record may be lost.
+ * - `ruin`: unlimited data loss. The cluster only has to recover.
  */
 export type Losses = 'kills' | 'losses' | 'ruin';
 
-/** A topic of a run. */
 export interface ReplicatedTopicPlan {
   readonly name: string;
   readonly partitions: number;
@@ -53,22 +51,22 @@ export interface ReplicatedTopicPlan {
   readonly hasUncleanElections: boolean;
 }
 
-/** Everything about a run that is decided before it starts. */
+/** All parameters of a run, fixed before it starts. */
 export interface ReplicationScenario extends ClusterPlan {
   readonly replicationFactor: number;
   readonly losses: Losses;
   readonly hasElr: boolean;
   readonly topics: readonly ReplicatedTopicPlan[];
-  /** `min.insync.replicas` of what groups commit. */
+  /** `min.insync.replicas` of `__consumer_offsets`. */
   readonly offsetsMinInsyncReplicas: number;
   readonly requestTimeoutMs: number;
-  /** Mean time from one move of a partition to the next; 0 for none. */
+  /** Mean time between partition reassignments; 0 disables them. */
   readonly movesEveryMs: number;
-  /** Mean time from one move of a replica to another log directory of its broker to the next; 0 for none. */
+  /** Mean time between replica moves to another log directory; 0 disables them. */
   readonly directoryMovesEveryMs: number;
-  /** Mean time from one damaged batch to the next; 0 for none. */
+  /** Mean time between batch corruptions; 0 disables them. */
   readonly damageEveryMs: number;
-  /** Faults that strike one at a time, in place of those of `faults`; see `FaultEpisodes`. */
+  /** If set, these faults are injected one at a time instead of `faults`. See `FaultEpisodes`. */
   readonly episodes?: readonly EpisodeKind[];
   readonly writers: readonly WriterPlan[];
   readonly readers: readonly ReaderPlan[];
@@ -78,8 +76,8 @@ export interface ReplicationScenario extends ClusterPlan {
 }
 
 /**
- * Whether what was acknowledged in a topic is never lost. Where data is lost, this takes eligible leader
- * replicas: without them the last in-sync replica leads again, whatever its machine has lost.
+ * Whether acknowledged records in the topic must never be lost. If nodes can lose data, this requires
+ * eligible leader replicas; without them the last in-sync replica is re-elected regardless of what it lost.
  */
 export function isPromised(
   { losses, hasElr }: Pick<ReplicationScenario, 'losses' | 'hasElr'>,
@@ -88,12 +86,12 @@ export function isPromised(
   return !hasUncleanElections && (losses === 'kills' || (losses === 'losses' && hasElr));
 }
 
-/** The topic of which a partition's name is. */
+/** Returns the topic of a `topic-partition` name. */
 export function topicOf(partition: string): string {
   return partition.slice(0, partition.lastIndexOf('-'));
 }
 
-/** `min.insync.replicas` of the topics of which a record is promised. */
+/** Returns `min.insync.replicas` for each topic that must not lose acknowledged records. */
 export function promisedTopics(scenario: ReplicationScenario): Map<string, number> {
   const promised = scenario.topics.filter((topic) => isPromised(scenario, topic));
   const topics = new Map(promised.map(({ name, minInsyncReplicas }) => [name, minInsyncReplicas]));
@@ -103,14 +101,14 @@ export function promisedTopics(scenario: ReplicationScenario): Map<string, numbe
 }
 
 /**
- * Draws a run; the same generator state gives the same.
- * @param brokers at least `REPLICATION_FACTOR`; left out, the generator picks
+ * Generates a scenario deterministically from the state of `random`.
+ * @param brokers at least `REPLICATION_FACTOR`; chosen at random if undefined
  */
 function drawReplicationScenario(brokers: number | undefined, random: Random): ReplicationScenario {
   const losses = random.pick(['kills', 'kills', 'losses', 'losses', 'ruin'] as const);
   const hasElr = random.chance(0.7);
   const replicationFactor = REPLICATION_FACTOR;
-  // One that is alone in sync may lose nothing: where nodes do, more are needed.
+  // If nodes can lose data, a single in-sync replica is not enough.
   const leastInSync = losses === 'losses' ? Math.min(2, replicationFactor) : 1;
   const drawMinInsync = (): number => random.between(leastInSync, replicationFactor);
   const topics = Array.from({ length: random.between(1, 2) }, (_, i) => ({
@@ -168,14 +166,14 @@ function drawReplicationScenario(brokers: number | undefined, random: Random): R
   return drawRacks(scenario, random);
 }
 
-/** As `drawReplicationScenario`, with partitions that move between brokers, of which there are some more. */
+/** Like `drawReplicationScenario`, with extra brokers and partition reassignments. */
 function drawReassignmentScenario(brokers: number | undefined, random: Random): ReplicationScenario {
   const count = brokers ?? random.between(REPLICATION_FACTOR + 1, REPLICATION_FACTOR + 2);
   const movesEveryMs = random.pick([100, 500, 2_000]);
   return { ...drawReplicationScenario(count, random), movesEveryMs };
 }
 
-/** As `drawReplicationScenario`, with brokers of two log directories, of which one may fail. */
+/** Like `drawReplicationScenario`, with two log directories per broker, one of which may fail. */
 function drawDirectoryScenario(brokers: number | undefined, random: Random): ReplicationScenario {
   const scenario = drawReplicationScenario(brokers, random);
   return {
@@ -192,8 +190,8 @@ function drawDirectoryScenario(brokers: number | undefined, random: Random): Rep
 }
 
 /**
- * As `drawReplicationScenario`, with damaged batches. Nodes are killed and lose nothing else: all is to be
- * found again.
+ * Like `drawReplicationScenario`, with corrupt batches. Nodes lose no other data, so every record must be
+ * recoverable.
  */
 function drawDamageScenario(brokers: number | undefined, random: Random): ReplicationScenario {
   for (;;) {
@@ -201,7 +199,8 @@ function drawDamageScenario(brokers: number | undefined, random: Random): Replic
     if (scenario.losses !== 'kills') continue;
     const settings = {
       ...scenario.settings,
-      // Only what is checkpointed as flushed is not cut off by a crash, and may be damaged.
+      // Only batches below the checkpointed recovery point can be corrupted, because crash recovery would
+      // truncate the others.
       'log.flush.interval.ms': '50',
       'log.flush.offset.checkpoint.interval.ms': '100',
       'log.initial.task.delay.ms': '100',
@@ -210,7 +209,7 @@ function drawDamageScenario(brokers: number | undefined, random: Random): Replic
   }
 }
 
-/** Draws a run of the named scenario. */
+/** Generates the named scenario. */
 export function drawReplicationRun(
   name: ReplicationScenarioName,
   brokers: number | undefined,
@@ -224,7 +223,7 @@ export function drawReplicationRun(
 }
 
 function drawWriter(id: number, topic: ReplicatedTopicPlan, random: Random): WriterPlan {
-  // The first one is promised something.
+  // The first writer uses acks=all, so that some writes have a durability guarantee.
   const acks = id === 0 ? -1 : random.pick([-1, 1, 1, 0] as const);
   const idempotent = acks === -1 && random.chance(0.75);
   return {
@@ -254,13 +253,12 @@ function drawGroupReaders(
     group: 'group',
     topic: topic.name,
     commitEveryMs: random.pick([50, 500]),
-    // What was read may be gone, or where the group was be forgotten.
+    // Without a durability guarantee, consumed records or the group's committed offsets may be lost.
     isReset: !isPromised(cluster, topic),
   };
   return Array.from({ length: random.between(0, 2) }, () => plan);
 }
 
-/** Draws what happens to the nodes. */
 export function drawFaults(losses: Losses, random: Random): ClusterFaults {
   return {
     stopEveryMs: random.pick([200, 500, 1_500]),
@@ -279,12 +277,12 @@ export function drawFaults(losses: Losses, random: Random): ClusterFaults {
   };
 }
 
-/** Draws the settings of all nodes. */
+/** Generates the settings shared by all nodes. */
 export function drawSettings(
   of: Pick<ReplicationScenario, 'replicationFactor' | 'offsetsMinInsyncReplicas' | 'faults'>,
   random: Random,
 ): Record<string, string> {
-  // A controller that flushes for longer than a session fences everybody, again and again.
+  // If a controller flush takes longer than the session timeout, all brokers are fenced repeatedly.
   const isSlow = of.faults.disk === 'slow';
   return {
     'controller.quorum.election.timeout.ms': '1000',
@@ -312,7 +310,7 @@ export function drawSettings(
   };
 }
 
-/** Draws one controller or three, some of which are brokers too; there are always enough brokers. */
+/** Generates one or three controllers, some of which may also be brokers, and `brokers` brokers in total. */
 export function drawNodes(brokers: number, random: Random): ClusterNodePlan[] {
   const controllers = random.pick([1, 1, 3]);
   const alone = random.between(0, controllers);

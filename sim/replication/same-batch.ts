@@ -1,6 +1,6 @@
 import type { LogBatch } from './replication-events.ts';
 
-/** True if both hold the same records at the same offsets. */
+/** Whether both batches contain the same records at the same offsets. */
 export function isSameBatch(one: LogBatch, other: LogBatch): boolean {
   return (
     one.offset === other.offset &&
