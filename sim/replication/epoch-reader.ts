@@ -115,7 +115,7 @@ export class EpochReader {
 
   #take(bytes: Buffer, highWatermark: number): void {
     const { nextOffset, records, leaderEpoch, problem } = parseBatches(bytes, this.#offset, COMPUTE);
-    const isExpected = this.#host.meetsDamage && problem?.startsWith('wrong crc') === true;
+    const isExpected = this.#host.meetsDamage && problem?.startsWith('invalid CRC') === true;
     if (problem !== null && !isExpected)
       this.#host.world.emit({ kind: 'unsound', partition: this.#name, detail: problem });
     if (records.length === 0) return;
@@ -145,14 +145,16 @@ export class EpochReader {
   }
 
   #refused(errorCode: ErrorCode | null): void {
-    const why = errorCode === null ? 'no answer' : errorName(errorCode);
+    const why = errorCode === null ? 'no response' : errorName(errorCode);
     this.#host.world.note(`${this.#host.name} at ${this.#name}@${this.#offset}: ${why}`);
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) this.#lost(-1, -1);
     this.#refresh();
   }
 
   #lost(epoch: number, endOffset: number): void {
-    const detail = `${this.#host.name} has read epoch ${this.#lastEpoch} up to ${this.#offset}, and is told that epoch ${epoch} ends at ${endOffset}`;
+    const detail =
+      `${this.#host.name} read epoch ${this.#lastEpoch} up to offset ${this.#offset}, but the leader ` +
+      `reports that epoch ${epoch} ends at ${endOffset}`;
     this.#host.world.emit({ kind: 'unsound', partition: this.#name, detail });
   }
 

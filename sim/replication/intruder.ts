@@ -74,7 +74,12 @@ export class Intruder {
     this.#links.send(to, call, request, { timeoutMs: TIMEOUT_MS, maxVersion }, (outcome) => {
       if (outcome instanceof ClientError) return;
       if (resultsOf(outcome)?.some(({ errorCode }) => errorCode === ErrorCode.NONE) === true)
-        world.fail(new Violation('a user without ACLs is denied', `${to.host} served its ${call.name}`));
+        world.fail(
+          new Violation(
+            'a user without ACLs is denied',
+            `${to.host} allowed an unauthorized ${call.name} request`,
+          ),
+        );
     });
   }
 }

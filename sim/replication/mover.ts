@@ -54,7 +54,7 @@ export class Mover {
     const { random } = this.#host;
     const replicas = random.chance(0.5) ? '*' : '';
     const rate = String(random.pick(RATES));
-    void this.#alter(`${topic}: replicas '${replicas}' throttled at ${rate} bytes a second`, [
+    void this.#alter(`${topic}: throttle replicas '${replicas}' at ${rate} bytes/s`, [
       { type: ResourceType.TOPIC, name: topic, changes: changes('replicas', replicas) },
       { type: ResourceType.BROKER, name: '', changes: changes('rate', rate) },
     ]);
@@ -70,7 +70,7 @@ export class Mover {
     const [{ name: rate }] = changes('rate', null);
     if (!image.configs.of(ConfigResourceType.BROKER, '').has(rate)) return true;
     const resource = { type: ResourceType.BROKER, name: '', changes: changes('rate', null) };
-    void this.#alter('not throttled any more', [resource]);
+    void this.#alter('remove the replication throttle', [resource]);
     return false;
   }
 
@@ -97,7 +97,7 @@ export class Mover {
 
   #send(move: PartitionMove): void {
     const { world } = this.#host;
-    const what = `${move.topic}-${move.partition} to ${move.replicas?.join() ?? 'where it was'}`;
+    const what = `reassign ${move.topic}-${move.partition} to ${move.replicas?.join() ?? 'its original replicas'}`;
     movePartitions(this.#admin, [move]).then(
       ([outcome]) => world.note(`${what}: ${outcome?.error?.message ?? 'begun'}`),
       (error: Error) => {

@@ -146,7 +146,12 @@ function identify(
   for (const { offset, key } of records) {
     const record = key === null ? null : parseRecordKey(key.toString());
     if (record !== null) read.push({ offset, record });
-    else world.emit({ kind: 'unsound', partition, detail: `${name}: nobody wrote what is at ${offset}` });
+    else
+      world.emit({
+        kind: 'unsound',
+        partition,
+        detail: `${name}: the record at offset ${offset} was never produced`,
+      });
   }
   return read;
 }

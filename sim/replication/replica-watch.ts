@@ -87,7 +87,7 @@ export class ReplicaWatch {
         const place = first[1].batches.findIndex((batch, i) => !isSame(batch, batches[i]));
         if (place < 0 && batches.length === first[1].batches.length) continue;
         const at = first[1].batches[place]?.offset ?? endOf(first[1].batches);
-        return `${node} and ${first[0]} have different records of ${partition} from ${at} on`;
+        return `replicas ${node} and ${first[0]} of ${partition} diverge at offset ${at}`;
       }
     }
     return null;

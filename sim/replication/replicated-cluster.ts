@@ -151,9 +151,12 @@ export class ReplicatedCluster {
     for (const topic of this.watch.image?.topics.all() ?? [])
       for (const [id, { leader, isr, replicas, addingReplicas, removingReplicas }] of topic.partitions) {
         if (leader < 0 || isr.length < replicas.length)
-          return `${topic.name}-${id} is led by ${leader}, and in sync are ${isr.join(' and ')} of ${replicas.join(' and ')}`;
+          return (
+            `${topic.name}-${id} has leader ${leader}, ISR ${isr.join(' and ')}, replicas ` +
+            `${replicas.join(' and ')}`
+          );
         if (addingReplicas.length + removingReplicas.length > 0)
-          return `${topic.name}-${id} is in sync, and still on its way to other brokers`;
+          return `${topic.name}-${id} is in sync but its reassignment has not completed`;
       }
     return null;
   }
@@ -166,7 +169,7 @@ export class ReplicatedCluster {
         const name = `${topic}-${partition}`;
         const [position, endOffset] = [reader.position(partition), this.watch.endOffset(name)];
         if (position < endOffset)
-          return `${reader.name} is at ${position} of ${name}, which ends at ${endOffset}`;
+          return `${reader.name} is at offset ${position} of ${name}, which ends at ${endOffset}`;
       }
     }
     return null;
@@ -220,7 +223,7 @@ export class ReplicatedCluster {
   #mayStop(node: ClusterNode, kind: UncleanStop): boolean {
     if (this.#plan.losses !== 'losses' || !node.plan.isBroker) return true;
     const isAllowed = this.#budget.spend(node.id, this.#budgeted());
-    if (isAllowed) this.#world.note(`${node.host} may end: ${kind}`);
+    if (isAllowed) this.#world.note(`${node.host} is allowed to crash: ${kind}`);
     return isAllowed;
   }
 

@@ -59,12 +59,12 @@ export type ReplicationEvent =
 export function describeReplicationEvent(event: ReplicationEvent): string {
   if (event.kind === 'read-on') {
     const { reader, partition, position, first, end } = event;
-    return `${reader} at ${partition}@${position} got ${first} to ${end}`;
+    return `${reader} at ${partition}@${position} received offsets ${first} to ${end}`;
   }
   const { partition, leaderEpoch, isr, elr, replicas } = event;
   const states = replicas.map(
     ({ node, batches, highWatermark, leadsIn }) =>
       `${node}${leadsIn === null ? '' : `*${leadsIn}`}:${batches.at(-1)?.endOffset ?? 0}/${highWatermark ?? '-'}`,
   );
-  return `${partition} in epoch ${leaderEpoch} isr ${isr.join(',')} elr ${elr.join(',')} has ${states.join(' ')}`;
+  return `${partition} epoch ${leaderEpoch} isr ${isr.join(',')} elr ${elr.join(',')} replicas ${states.join(' ')}`;
 }

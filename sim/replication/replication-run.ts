@@ -122,7 +122,9 @@ export class ReplicationRun {
     await machines.heal();
     await machines.expect(() => {
       const { image } = this.#cluster.watch;
-      return image === null || this.#mover?.unthrottle(image) === false ? 'replicas stay throttled' : null;
+      return image === null || this.#mover?.unthrottle(image) === false
+        ? 'replicas are still throttled'
+        : null;
     });
     this.#mover?.close();
     this.#directoryMover?.close();
@@ -130,17 +132,19 @@ export class ReplicationRun {
     const committed = this.#groupReaders.reduce((sum, reader) => sum + reader.committed, 0);
     await machines.expect(() => {
       const idle = this.#writers.find(({ acknowledged }, i) => acknowledged === before[i]);
-      if (idle !== undefined) return `nothing that ${idle.name} writes is acknowledged`;
+      if (idle !== undefined) return `no write from ${idle.name} has been acknowledged`;
       const now = this.#groupReaders.reduce((sum, reader) => sum + reader.committed, 0);
-      return this.#groupReaders.length > 0 && now === committed ? 'no member of the group can commit' : null;
+      return this.#groupReaders.length > 0 && now === committed
+        ? 'no group member has committed an offset'
+        : null;
     });
     for (const writer of this.#writers) writer.drain();
     for (const keeper of this.#offsetKeepers) keeper.finish();
     await machines.expect(() => {
       const busy = this.#writers.find(({ isDrained }) => !isDrained);
-      if (busy !== undefined) return `${busy.name} does not know what became of all that it wrote`;
+      if (busy !== undefined) return `${busy.name} still has outstanding writes`;
       const unread = this.#offsetKeepers.find(({ isFinished }) => !isFinished);
-      if (unread !== undefined) return `${unread.name} does not find the offsets that it has committed`;
+      if (unread !== undefined) return `${unread.name} cannot fetch its committed offsets`;
       return this.#cluster.findOutOfSync() ?? this.#cluster.findBehind(this.#readers);
     });
     for (const client of this.#clients) client.stop();
